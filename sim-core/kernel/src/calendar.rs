@@ -1,7 +1,7 @@
 //! The event calendar: pending events, ordered by time and then by the order in which they were scheduled.
 //!
-//! There is no cancel: a wake-up is a hint, whoever set it keeps its own deadline, and a stale one does nothing.
-//! Deadlines that are nearly always met would fill the calendar; equal delays form a plain queue instead, a lane.
+//! Events cannot be cancelled. A model keeps its own deadlines and ignores stale events. Timeouts that rarely expire
+//! would bloat the calendar, so events with a common delay go into a plain FIFO queue instead, called a lane.
 
 mod far;
 mod heap;
@@ -15,29 +15,29 @@ use crate::time::{SimDuration, SimTime};
 use heap::Heap;
 use ladder::Ladder;
 
-/// The pending events of one run, and its clock.
+/// The pending events and the clock of one run.
 ///
-/// Order: time; at one instant the events of [`Calendar::schedule`] in the order of scheduling, also those scheduled
-/// for now while now is handled; after them the lanes, in the order of their declaration.
+/// Events are ordered by time. At the same instant, events from [`Calendar::schedule`] fire first, in scheduling order,
+/// including those added while that instant is being handled. Lanes follow in the order of their declaration.
 #[derive(Clone, Debug)]
 pub struct Calendar<E> {
     now: SimTime,
     ladder: Ladder<E>,
-    /// Holds the events in place of the ladder while ties are shuffled.
+    /// Replaces the ladder when tie shuffling is enabled.
     shuffled: Option<Box<Heap<E>>>,
     lanes: Vec<Queue<E>>,
-    /// For each lane the time of its head and its index, or [`NO_HEAD`].
+    /// The time of each lane's first event and the lane's index, or [`NO_HEAD`] if the lane is empty.
     heads: Vec<(SimTime, usize)>,
-    /// The first of the heads.
+    /// The minimum of `heads`.
     first_head: (SimTime, usize),
     scheduled: u64,
     popped: u64,
-    /// The most pending events before any pop so far.
+    /// The maximum number of pending events, updated at each pop.
     peak: u64,
 }
 
-/// A queue of events with one delay in common, see [`Calendar::lane`]. Valid in the calendar that declared it and
-/// in that one's clones.
+/// A handle to a FIFO queue of events with a common delay; see [`Calendar::lane`]. Valid only in the calendar that
+/// declared it and in clones of that calendar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Lane(usize);
 
@@ -50,7 +50,7 @@ struct Queue<E> {
 const NO_HEAD: (SimTime, usize) = (SimTime::MAX, usize::MAX);
 
 impl<E: Copy> Calendar<E> {
-    /// An empty calendar at time zero.
+    /// Creates an empty calendar at time zero.
     pub fn new() -> Calendar<E> {
         Calendar {
             now: SimTime::ZERO,
@@ -65,35 +65,35 @@ impl<E: Copy> Calendar<E> {
         }
     }
 
-    /// The present: the time of the last event that was popped, or what the run has advanced to since.
+    /// Returns the current time: that of the last popped event or of the last [`Calendar::advance_to`].
     pub fn now(&self) -> SimTime {
         self.now
     }
 
-    /// How many events are pending, in lanes too.
+    /// Returns the number of pending events, including those in lanes.
     pub fn len(&self) -> usize {
         (self.scheduled - self.popped) as usize
     }
 
-    /// Whether nothing is pending.
+    /// Returns whether no event is pending.
     pub fn is_empty(&self) -> bool {
         self.scheduled == self.popped
     }
 
-    /// How many events were ever scheduled, in lanes too.
+    /// Returns the total number of events scheduled so far, including those in lanes.
     pub fn scheduled(&self) -> u64 {
         self.scheduled
     }
 
-    /// The most events that were ever pending at once, in lanes too.
+    /// Returns the maximum number of events that were pending at once, including those in lanes.
     pub fn peak(&self) -> usize {
         self.len().max(self.peak as usize)
     }
 
-    /// Schedules `event` at the point `at`.
+    /// Schedules `event` at time `at`.
     ///
     /// # Panics
-    /// If `at` lies before [`Calendar::now`].
+    /// If `at` is before [`Calendar::now`].
     #[inline]
     pub fn schedule(&mut self, at: SimTime, event: E) {
         if at < self.now {
@@ -106,30 +106,30 @@ impl<E: Copy> Calendar<E> {
         self.scheduled += 1;
     }
 
-    /// Schedules `event` at `delay` from now.
+    /// Schedules `event` to fire after `delay`.
     ///
     /// # Panics
-    /// If that lies beyond [`SimTime::MAX`].
+    /// If the resulting time exceeds [`SimTime::MAX`].
     #[inline]
     pub fn schedule_after(&mut self, delay: SimDuration, event: E) {
         self.schedule(self.now + delay, event);
     }
 
-    /// Declares a lane for events that all fire at `delay` from when they are scheduled, such as time-outs.
+    /// Declares a lane for events that all have the same `delay`, such as timeouts.
     ///
-    /// A lane is a queue beside the calendar: it costs the other events nothing, however many wait in it. Each
-    /// declaration makes a lane of its own, also for a delay that another one has.
+    /// A lane is a separate FIFO queue, so its length does not slow down other events. Each call creates a new lane,
+    /// even if another lane has the same delay.
     pub fn lane(&mut self, delay: SimDuration) -> Lane {
         self.lanes.push(Queue { delay, waiting: VecDeque::new() });
         self.heads.push(NO_HEAD);
         Lane(self.lanes.len() - 1)
     }
 
-    /// Schedules `event` at the lane's delay from now, after every other event of that instant: an answer that
-    /// arrives at its deadline counts as answered.
+    /// Schedules `event` to fire after the lane's delay. It fires after all regular events of that instant, so a
+    /// response that arrives exactly at its deadline is not a timeout.
     ///
     /// # Panics
-    /// If that lies beyond [`SimTime::MAX`], or if another calendar declared the lane.
+    /// If the resulting time exceeds [`SimTime::MAX`], or if another calendar declared the lane.
     #[inline]
     pub fn schedule_in_lane(&mut self, lane: Lane, event: E) {
         let queue = &mut self.lanes[lane.0];
@@ -142,7 +142,7 @@ impl<E: Copy> Calendar<E> {
         self.scheduled += 1;
     }
 
-    /// The time of the next event, if any is pending.
+    /// Returns the time of the next event, or `None` if no event is pending.
     pub fn next_time(&self) -> Option<SimTime> {
         let pending = match &self.shuffled {
             None => self.ladder.next_time(),
@@ -152,13 +152,13 @@ impl<E: Copy> Calendar<E> {
         pending.into_iter().chain(in_lanes).min()
     }
 
-    /// Takes the next event, and makes its time the present.
+    /// Removes the next event and advances the clock to its time.
     #[inline]
     pub fn pop(&mut self) -> Option<(SimTime, E)> {
         self.pop_until(SimTime::MAX)
     }
 
-    /// Takes the next event if it is due at or before `limit`, and makes its time the present.
+    /// Removes the next event if it is due at or before `limit`, and advances the clock to its time.
     #[inline]
     pub fn pop_until(&mut self, limit: SimTime) -> Option<(SimTime, E)> {
         let (time, event) = match self.pop_pending(limit.min(self.first_head.0)) {
@@ -167,14 +167,15 @@ impl<E: Copy> Calendar<E> {
         };
         debug_assert!(time >= self.now, "time never runs backwards");
         self.now = time;
-        // Between two pops the number only grows, so that its peaks lie before pops.
+        // The count only grows between pops, so it peaks just before a pop.
         self.peak = self.peak.max(self.scheduled - self.popped);
         self.popped += 1;
         Some((time, event))
     }
 
-    /// Events that are next, or nearly, and were not told of before: a few dozen at a time, and most of those that were
-    /// scheduled for some while ahead. A hint, for whoever wants to fetch from memory what they are about.
+    /// Returns upcoming events, as a hint for prefetching their data.
+    ///
+    /// Events are returned once, in batches of a few dozen. Most events that were scheduled well ahead are included.
     #[inline]
     pub fn come_near(&mut self) -> &[E] {
         match &self.shuffled {
@@ -183,20 +184,20 @@ impl<E: Copy> Calendar<E> {
         }
     }
 
-    /// Makes `now` the present, between events.
+    /// Advances the clock to `now` without handling an event.
     ///
     /// # Panics
-    /// If that is in the past, or would leave a pending event in the past.
+    /// If `now` is in the past or later than a pending event.
     pub fn advance_to(&mut self, now: SimTime) {
         assert!(now >= self.now, "time never runs backwards: {now} is before {}", self.now);
         assert!(self.next_time().is_none_or(|next| next >= now), "no pending event is passed over");
         self.now = now;
     }
 
-    /// From here on, events at one instant come in a pseudo-random order that `key` determines, in place of the order
-    /// of scheduling; events scheduled for now while now is handled join the draw. Lanes stay in order.
+    /// Orders simultaneous events pseudo-randomly by `key` from here on, instead of by scheduling order. This includes
+    /// events that are added while their instant is being handled. Lanes keep their order.
     ///
-    /// A run's facts may not depend on the order of ties: this is how to find out.
+    /// Tests use this to check that results do not depend on the order of ties.
     pub fn shuffle_ties(&mut self, key: u64) {
         let mut heap = Heap::new(Some(key));
         while let Some((at, event)) = self.pop_pending(SimTime::MAX) {
@@ -219,15 +220,15 @@ impl<E: Copy> Calendar<E> {
         if time > limit || self.first_head == NO_HEAD {
             return None;
         }
-        let waiting = &mut self.lanes[lane].waiting;
-        let popped = waiting.pop_front();
-        self.heads[lane] = waiting.front().map_or(NO_HEAD, |&(at, _)| (at, lane));
+        let events = &mut self.lanes[lane].waiting;
+        let popped = events.pop_front();
+        self.heads[lane] = events.front().map_or(NO_HEAD, |&(at, _)| (at, lane));
         self.first_head = self.heads.iter().copied().min().unwrap_or(NO_HEAD);
         popped
     }
 }
 
-/// Kept apart: the words for a panic would cost every call that does not panic.
+/// Out of line, so that formatting the message does not slow down `schedule`.
 #[cold]
 #[inline(never)]
 fn refuse_the_past(at: SimTime, now: SimTime) -> ! {

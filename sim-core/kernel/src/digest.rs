@@ -1,9 +1,9 @@
 //! A platform-independent rolling hash of all handled events. Runs that handled the same events at the same times have
 //! the same digest. Other runs collide with a probability of 1 in 2^64.
 //!
-//! The mixing (128-bit products folded to 64 bits, as wyhash has them) is fixed here because a name in `std` may
-//! change its values in any release. Each word of an event is multiplied on its own, so the products overlap in the
-//! processor, and only one multiplication per event waits for the event before.
+//! The mixing function (128-bit products folded to 64 bits, as in wyhash) is defined here because the hashers in `std`
+//! may change between releases. Each word of an event is multiplied independently, so the CPU can pipeline the
+//! products, and only one multiplication per event depends on the previous event.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -12,41 +12,41 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::time::SimTime;
 
-/// 2^64 divided by the golden ratio: an odd number without pattern.
+/// 2^64 divided by the golden ratio: an odd constant with well-mixed bits.
 const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
-/// The fractional part of pi, 64 bits, made odd by its last digit.
+/// The first 64 bits of the fractional part of pi, which form an odd number.
 const PI: u64 = 0x243f_6a88_85a3_08d3;
 
-/// A digest of everything that was handled so far (or of any bytes), 64 bits.
+/// A 64-bit digest of the events handled so far, or of arbitrary bytes.
 ///
-/// Prints, and is serialised, as 16 hexadecimal digits.
+/// Displayed and serialized as 16 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(u64);
 
 impl Digest {
-    /// The digest of a run in which nothing has happened yet.
+    /// The digest of a run before its first event.
     pub const EMPTY: Digest = Digest(PI);
 
-    /// The digest of some bytes, such as a serialised plan.
+    /// Returns the digest of `bytes`, such as a serialized plan.
     pub fn of_bytes(bytes: &[u8]) -> Digest {
-        let mut words = Words::new();
-        words.write_u64(bytes.len() as u64);
-        words.write(bytes);
-        Digest::EMPTY.then(words)
+        let mut hasher = Words::new();
+        hasher.write_u64(bytes.len() as u64);
+        hasher.write(bytes);
+        Digest::EMPTY.then(hasher)
     }
 
-    /// Takes one more handled event into the digest.
+    /// Adds a handled event to the digest.
     #[inline]
     pub fn handled<E: Hash>(&mut self, now: SimTime, event: &E) {
-        let mut words = Words::new();
-        words.write_u64(now.as_nanos());
-        event.hash(&mut words);
-        *self = self.then(words);
+        let mut hasher = Words::new();
+        hasher.write_u64(now.as_nanos());
+        event.hash(&mut hasher);
+        *self = self.then(hasher);
     }
 
     #[inline]
-    fn then(self, words: Words) -> Digest {
-        Digest(folded(self.0.rotate_left(29) ^ words.sum, GOLDEN).wrapping_add(PI))
+    fn then(self, hasher: Words) -> Digest {
+        Digest(folded(self.0.rotate_left(29) ^ hasher.sum, GOLDEN).wrapping_add(PI))
     }
 }
 
@@ -76,10 +76,10 @@ impl<'de> Deserialize<'de> for Digest {
     }
 }
 
-/// The words of one event, each folded with a secret of its place, so that their order counts.
+/// A hasher for one event. Each word is mixed with a position-dependent constant, so their order matters.
 ///
-/// Every integer enters as one 64-bit word, whatever its width and the machine's byte order or pointer size.
-/// (A slice or array of integers is the exception: std hands over its memory, so it is read as little-endian.)
+/// Every integer is hashed as a 64-bit word, regardless of its width, the byte order and the pointer size. Slices and
+/// arrays of integers are the exception: `std` passes their raw memory, which is read as little-endian.
 struct Words {
     sum: u64,
     secret: u64,
@@ -172,7 +172,7 @@ impl Hasher for Words {
     }
 }
 
-/// The two halves of the 128-bit product, one laid over the other.
+/// Returns the XOR of the two halves of the 128-bit product.
 #[inline]
 fn folded(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);
@@ -198,14 +198,14 @@ mod tests {
     }
 
     #[test]
-    fn the_digest_is_pinned() {
+    fn digest_values_are_pinned() {
         let digest = digest_of(&[(1, Event::Arrives(7)), (2, Event::Leaves { request: 7, seat: 1 })]);
         assert_eq!(digest.to_string(), "f8e955a14b4a10b0");
         assert_eq!(Digest::of_bytes(b"a plan of eighteen").to_string(), "686b74c36d987c8e");
     }
 
     #[test]
-    fn time_order_and_every_field_count() {
+    fn digest_depends_on_time_order_and_every_field() {
         let all = [
             digest_of(&[]),
             digest_of(&[(1, Event::Arrives(7))]),
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_count_with_their_length() {
+    fn byte_digest_depends_on_length() {
         assert_ne!(Digest::of_bytes(b""), Digest::of_bytes(b"\0"));
         assert_ne!(Digest::of_bytes(b"\0"), Digest::of_bytes(b"\0\0"));
     }

@@ -1,9 +1,9 @@
 //! Probability distributions ([`Law`]) for durations and amounts.
 //!
-//! A [`Law`] is written as people say it, `0.3ms` or `lognormal(median 38s, p95 75s, floor 24s)`, and sampled from a
-//! keyed [`Draw`]. Every law but the gamma is sampled by inversion of one uniform value, so a larger uniform value is
-//! a larger sample under any parameters, and paired runs stay paired. Logarithms and powers are libm's, whose last
-//! bit is the same everywhere.
+//! A [`Law`] is parsed from text such as `0.3ms` or `lognormal(median 38s, p95 75s, floor 24s)`, and sampled with a
+//! keyed [`Draw`]. All distributions except the gamma use inverse transform sampling. A larger uniform value therefore
+//! gives a larger sample for any parameters, which keeps paired runs correlated. Logarithms and powers come from
+//! `libm`, so results are bit-identical on every platform.
 //!
 //! ```
 //! use sim_kernel::{Law, Purpose, RunKey};
@@ -25,15 +25,14 @@ pub use error::LawError;
 use std::sync::Arc;
 
 use rand::Rng;
-use rand::distr::Distribution;
 
 use crate::random::{Draw, standard_normal_quantile, uniform_of};
 use crate::time::SimDuration;
 
-/// A distribution of one real value: seconds, where the value is a time.
+/// A probability distribution over real numbers. Times are in seconds.
 ///
-/// Its parameters are checked when it is made, so sampling cannot fail. Small laws are stored inline; sampling never
-/// allocates.
+/// Parameters are validated on construction, so sampling cannot fail. Small distributions are stored inline, and
+/// sampling never allocates.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Law(Form);
 
@@ -51,25 +50,26 @@ enum Form {
     Mixture(Vec<(f64, Law)>),
 }
 
-/// No sampled duration is longer, in seconds (31.7 years), so that a heavy tail cannot outrun the clock.
+/// The cap on sampled durations, in seconds (31.7 years), so that a heavy tail cannot overflow the clock.
 const LONGEST_S: f64 = 1e9;
 
-/// The 95 % quantile of the standard normal law.
+/// The 95 % quantile of the standard normal distribution.
 const NORMAL_P95: f64 = 1.644_853_626_951_472_2;
 
-/// Every parameter is finite and at most 10^9 in size. The constructors panic on parameters that make no law, for they are meant for figures in code; what users write
-/// goes through [`str::parse`], and measured histograms through [`Law::try_empirical`].
+/// Every parameter must be finite and at most 10^9 in magnitude. The constructors panic on invalid parameters, because
+/// they are meant for constants in code. Use [`str::parse`] for user input and [`Law::try_empirical`] for measured
+/// histograms.
 impl Law {
-    /// Always `value`.
+    /// Creates a distribution that always yields `value`.
     ///
     /// # Panics
-    /// Unless it is in the range of parameters.
+    /// If `value` is not finite or exceeds 10^9 in magnitude.
     #[must_use]
     pub fn constant(value: f64) -> Self {
         Self::sound(Form::Constant(value))
     }
 
-    /// Each value between `low` and `high` is equally likely.
+    /// Creates a uniform distribution between `low` and `high`.
     ///
     /// # Panics
     /// Unless `low <= high`.
@@ -78,25 +78,25 @@ impl Law {
         Self::sound(Form::Uniform { low, high })
     }
 
-    /// The time to the next of events that come independently of each other, `mean` apart on average.
+    /// Creates an exponential distribution with the given mean.
     ///
     /// # Panics
-    /// Unless `mean` is more than 0.
+    /// Unless `mean > 0`.
     #[must_use]
     pub fn exponential(mean: f64) -> Self {
         Self::sound(Form::Exponential { mean })
     }
 
-    /// The normal law. It reaches below zero: [`Law::duration`] takes such values as zero.
+    /// Creates a normal distribution. Samples can be negative; [`Law::duration`] clamps them to zero.
     ///
     /// # Panics
-    /// Unless `sd` is 0 or more.
+    /// Unless `sd >= 0`.
     #[must_use]
     pub fn normal(mean: f64, sd: f64) -> Self {
         Self::sound(Form::Normal { mean, sd })
     }
 
-    /// The log-normal law with that median and 95 % quantile.
+    /// Creates a log-normal distribution with the given median and 95 % quantile.
     ///
     /// # Panics
     /// Unless `0 < median <= p95`.
@@ -105,34 +105,36 @@ impl Law {
         Self::lognormal_from(median, p95, 0.0)
     }
 
-    /// The log-normal law whose values below `floor` are raised to it; median and 95 % quantile stay.
+    /// Creates a log-normal distribution whose samples are at least `floor`. The median and 95 % quantile are
+    /// unaffected.
     ///
     /// # Panics
-    /// Unless `0 <= floor <= median <= p95` and `median` is more than 0.
+    /// Unless `0 <= floor <= median <= p95` and `median > 0`.
     #[must_use]
     pub fn lognormal_from(median: f64, p95: f64, floor: f64) -> Self {
         Self::sound(lognormal_form(median, p95, floor))
     }
 
-    /// The Weibull law: `scale` is its 63 % quantile; a `shape` below 1 means a falling hazard rate.
+    /// Creates a Weibull distribution. `scale` is its 63 % quantile, and a `shape` below 1 gives a decreasing hazard
+    /// rate.
     ///
     /// # Panics
-    /// Unless `scale` is more than 0, and `shape` between 0.01 and 10^6.
+    /// Unless `scale > 0` and `shape` is between 0.01 and 10^6.
     #[must_use]
     pub fn weibull(scale: f64, shape: f64) -> Self {
         Self::sound(Form::Weibull { scale, shape })
     }
 
-    /// The gamma law, of mean `shape * scale`.
+    /// Creates a gamma distribution with mean `shape * scale`.
     ///
     /// # Panics
-    /// Unless `scale` is more than 0, and `shape` between 0.01 and 10^6.
+    /// Unless `scale > 0` and `shape` is between 0.01 and 10^6.
     #[must_use]
     pub fn gamma(shape: f64, scale: f64) -> Self {
         Self::sound(Form::Gamma { shape, scale })
     }
 
-    /// The triangular law: from `low` to `high`, most often near `mode`.
+    /// Creates a triangular distribution between `low` and `high` that peaks at `mode`.
     ///
     /// # Panics
     /// Unless `low <= mode <= high`.
@@ -141,28 +143,28 @@ impl Law {
         Self::sound(Form::Triangular { low, mode, high })
     }
 
-    /// A measured histogram: (upper end of a bucket, share of all values up to there), both rising, the last share 1.
+    /// Creates a distribution from a cumulative histogram of (upper bucket bound, cumulative probability) points. Both
+    /// must be ascending, and the last probability must be 1.
     ///
-    /// Inside a bucket values are equally likely. The first bucket begins at 0, or at the first upper end if the
-    /// share there is 0.
+    /// Values are uniform within a bucket. The first bucket starts at 0, or at the first bound if its probability is 0.
     ///
     /// # Errors
-    /// When the points make no distribution: see [`LawError`].
+    /// If the points do not form a valid distribution; see [`LawError`].
     pub fn try_empirical(points: Vec<(f64, f64)>) -> Result<Self, LawError> {
         Self::checked(Form::Empirical(points))
     }
 
-    /// One of several laws, each with its probability; the probabilities add up to 1.
+    /// Creates a mixture from (probability, distribution) pairs.
     ///
     /// # Panics
-    /// Unless they do, or if a part is itself a mixture.
+    /// If the probabilities do not sum to 1, or if a component is itself a mixture.
     #[must_use]
     pub fn mixture(parts: Vec<(f64, Law)>) -> Self {
         Self::sound(Form::Mixture(parts))
     }
 
     fn sound(form: Form) -> Self {
-        Self::checked(form).unwrap_or_else(|error| panic!("a law in code is sound: {error}"))
+        Self::checked(form).unwrap_or_else(|error| panic!("invalid distribution: {error}"))
     }
 
     fn checked(form: Form) -> Result<Self, LawError> {
@@ -170,25 +172,25 @@ impl Law {
         Ok(Self(form))
     }
 
-    /// One value of this law.
+    /// Draws one sample.
     #[inline]
     pub fn sample(&self, draw: &mut Draw) -> f64 {
-        Distribution::sample(self, draw)
+        rand::distr::Distribution::sample(self, draw)
     }
 
-    /// One value, taken as seconds: what is below zero becomes zero, and nothing is longer than 10^9 s.
+    /// Draws one sample as a duration, clamped to between 0 and 10^9 s.
     #[inline]
     pub fn duration(&self, draw: &mut Draw) -> SimDuration {
         SimDuration::from_secs_f64(self.sample(draw).min(LONGEST_S))
     }
 
-    /// The law of the *still* mode: always this law's median.
+    /// Returns a constant distribution at the median, for runs without jitter (`--still`).
     #[must_use]
     pub fn still(&self) -> Self {
         Self(Form::Constant(self.median()))
     }
 
-    /// The value if there is only one.
+    /// Returns the value of a constant distribution, or `None` for any other kind.
     #[must_use]
     pub fn as_constant(&self) -> Option<f64> {
         match self.0 {
@@ -197,7 +199,7 @@ impl Law {
         }
     }
 
-    /// The mean; infinite where a Weibull law's overflows.
+    /// Returns the mean, which can overflow to infinity for a Weibull distribution.
     #[must_use]
     pub fn mean(&self) -> f64 {
         match &self.0 {
@@ -211,11 +213,11 @@ impl Law {
             Form::Empirical(points) => {
                 buckets(points).map(|bucket| bucket.share() * bucket.low.midpoint(bucket.high)).sum()
             }
-            Form::Mixture(parts) => parts.iter().map(|(weight, law)| weight * law.mean()).sum(),
+            Form::Mixture(parts) => parts.iter().map(|(weight, distribution)| weight * distribution.mean()).sum(),
         }
     }
 
-    /// The median: half of all values lie below.
+    /// Returns the median.
     #[must_use]
     pub fn median(&self) -> f64 {
         match &self.0 {
@@ -225,24 +227,25 @@ impl Law {
         }
     }
 
-    /// The value that a share `p` of all values stays below or at.
+    /// Returns the `p`-quantile, for `p` in (0, 1).
     ///
-    /// Range: `p` in (0, 1). Gamma laws and mixtures are solved by bisection to the last bit.
+    /// Gamma distributions and mixtures are solved by bisection to full precision.
     #[must_use]
     pub fn quantile(&self, p: f64) -> f64 {
         match &self.0 {
             Form::Gamma { shape, scale } => scale * gamma_quantile(*shape, p),
             Form::Mixture(parts) => {
-                let ends = || parts.iter().map(|(_, law)| law.quantile(p));
-                // The mixture's quantile lies between those of its parts.
-                let (low, high) = (ends().fold(f64::INFINITY, f64::min), ends().fold(f64::NEG_INFINITY, f64::max));
+                let quantiles = || parts.iter().map(|(_, distribution)| distribution.quantile(p));
+                // The quantile of a mixture is bracketed by the quantiles of its components.
+                let (low, high) =
+                    (quantiles().fold(f64::INFINITY, f64::min), quantiles().fold(f64::NEG_INFINITY, f64::max));
                 bisect(low, high, |x| self.cdf(x) >= p)
             }
             form => form.at_level(p),
         }
     }
 
-    /// The share of values at or below `x`.
+    /// Returns the probability that a sample is at most `x`.
     #[must_use]
     pub fn cdf(&self, x: f64) -> f64 {
         match &self.0 {
@@ -259,24 +262,24 @@ impl Law {
             Form::Gamma { shape, scale } => gamma_cdf(*shape, x / scale),
             Form::Triangular { low, mode, high } => triangular_cdf(*low, *mode, *high, x),
             Form::Empirical(points) => buckets(points).map(|bucket| bucket.share_below(x)).sum(),
-            Form::Mixture(parts) => parts.iter().map(|(weight, law)| weight * law.cdf(x)).sum(),
+            Form::Mixture(parts) => parts.iter().map(|(weight, distribution)| weight * distribution.cdf(x)).sum(),
         }
     }
 }
 
-impl Distribution<f64> for Law {
+impl rand::distr::Distribution<f64> for Law {
     #[inline]
     fn sample<R: Rng + ?Sized>(&self, rng: &mut R) -> f64 {
-        let law = match &self.0 {
+        let distribution = match &self.0 {
             Form::Mixture(parts) => part_at(parts, uniform_of(rng.next_u64())),
             _ => self,
         };
-        match &law.0 {
+        match &distribution.0 {
             Form::Constant(value) => *value,
             Form::Gamma { shape, scale } => scale * gamma_sample(*shape, rng),
             Form::LogNormal { steps, .. } => {
                 let p = uniform_of(rng.next_u64());
-                steps.at_level(p).unwrap_or_else(|| law.0.at_level(p))
+                steps.at_level(p).unwrap_or_else(|| distribution.0.at_level(p))
             }
             form => form.at_level(uniform_of(rng.next_u64())),
         }
@@ -284,7 +287,7 @@ impl Distribution<f64> for Law {
 }
 
 impl Form {
-    /// The inverse of the distribution function, for the laws that are sampled by it.
+    /// Evaluates the inverse CDF. Must not be called for gamma distributions or mixtures.
     #[inline]
     fn at_level(&self, p: f64) -> f64 {
         match self {
@@ -298,7 +301,9 @@ impl Form {
             Form::Weibull { scale, shape } => scale * libm::pow(-libm::log(1.0 - p), 1.0 / shape),
             Form::Triangular { low, mode, high } => triangular_quantile(*low, *mode, *high, p),
             Form::Empirical(points) => empirical_quantile(points, p),
-            Form::Gamma { .. } | Form::Mixture(_) => unreachable!("gamma laws and mixtures have no closed inverse"),
+            Form::Gamma { .. } | Form::Mixture(_) => {
+                unreachable!("gamma distributions and mixtures have no closed inverse")
+            }
         }
     }
 }
@@ -309,15 +314,15 @@ fn lognormal_form(median: f64, p95: f64, floor: f64) -> Form {
     Form::LogNormal { median, p95, floor, sigma, steps: Steps::of(quantile) }
 }
 
-/// The quantiles of a law in equal steps of probability, from which all samples but those of the tails are taken: between
-/// two of them values are equally likely, which moves a sample by 0.1 % at most for a law as wide as a server's times. A
-/// power and two polynomials for each sample took a tenth of a run.
+/// Precomputed quantiles at equal probability steps. Samples outside the tails are interpolated linearly from this
+/// table, with an error of at most 0.1 % for typical service time distributions. Computing each sample exactly costs a
+/// tenth of the run time.
 #[derive(Clone, Debug, PartialEq)]
 struct Steps(Arc<[f64; Steps::COUNT + 1]>);
 
 impl Steps {
     const COUNT: usize = 256;
-    /// Steps at either end that are left to the law itself.
+    /// The number of steps at each end that are computed exactly instead of interpolated.
     const TAIL: usize = 4;
 
     fn of(quantile: impl Fn(f64) -> f64) -> Self {
@@ -325,7 +330,7 @@ impl Steps {
         Self(Arc::new(std::array::from_fn(|step| quantile(inner(step)))))
     }
 
-    /// The value at a level; none in the tails.
+    /// Returns the interpolated `p`-quantile, or `None` in the tails.
     #[inline]
     fn at_level(&self, p: f64) -> Option<f64> {
         let level = p * Self::COUNT as f64;
@@ -339,15 +344,15 @@ impl Steps {
 }
 
 fn lognormal_mean(median: f64, floor: f64, sigma: f64) -> f64 {
-    let free = median * libm::exp(0.5 * sigma * sigma);
+    let unclamped_mean = median * libm::exp(0.5 * sigma * sigma);
     if floor <= 0.0 {
-        return free;
+        return unclamped_mean;
     }
     if sigma == 0.0 {
         return median.max(floor);
     }
-    let depth = libm::log(floor / median) / sigma;
-    floor * normal_cdf(depth) + free * normal_cdf(sigma - depth)
+    let floor_z = libm::log(floor / median) / sigma;
+    floor * normal_cdf(floor_z) + unclamped_mean * normal_cdf(sigma - floor_z)
 }
 
 fn triangular_cdf(low: f64, mode: f64, high: f64, x: f64) -> f64 {
@@ -372,7 +377,7 @@ fn triangular_quantile(low: f64, mode: f64, high: f64, p: f64) -> f64 {
     }
 }
 
-/// A histogram's bucket: its ends, and the shares of values below them.
+/// A histogram bucket, with the cumulative probability at each bound.
 struct Bucket {
     low: f64,
     high: f64,
@@ -382,9 +387,9 @@ struct Bucket {
 
 impl Bucket {
     fn ending_at(points: &[(f64, f64)], i: usize) -> Self {
-        let (low, share_low) = if i == 0 { (0.0, 0.0) } else { points[i - 1] };
-        let (high, share_high) = points[i];
-        Self { low, high, share_low, share_high }
+        let (low, cdf_low) = if i == 0 { (0.0, 0.0) } else { points[i - 1] };
+        let (high, cdf_high) = points[i];
+        Self { low, high, share_low: cdf_low, share_high: cdf_high }
     }
 
     fn share(&self) -> f64 {
@@ -404,24 +409,24 @@ fn buckets(points: &[(f64, f64)]) -> impl Iterator<Item = Bucket> + '_ {
 }
 
 fn empirical_quantile(points: &[(f64, f64)], p: f64) -> f64 {
-    let i = points.partition_point(|&(_, share)| share < p).min(points.len() - 1);
+    let i = points.partition_point(|&(_, cumulative)| cumulative < p).min(points.len() - 1);
     let bucket = Bucket::ending_at(points, i);
     bucket.low + (bucket.high - bucket.low) * ((p - bucket.share_low) / bucket.share()).min(1.0)
 }
 
-/// The part of a mixture that a uniform value falls to.
-fn part_at(parts: &[(f64, Law)], chosen: f64) -> &Law {
-    let mut below = 0.0;
+/// Returns the mixture component that a uniform value selects.
+fn part_at(parts: &[(f64, Law)], uniform: f64) -> &Law {
+    let mut cumulative = 0.0;
     let part = parts.iter().find(|(weight, _)| {
-        below += weight;
-        chosen < below
+        cumulative += weight;
+        uniform < cumulative
     });
-    // The weights may add up to a little less than 1.
+    // The weights may sum to slightly less than 1.
     &part.or(parts.last()).expect("a mixture has parts").1
 }
 
-/// A value of the gamma law of scale 1 (Marsaglia and Tsang, ACM TOMS 26, 2000): about one attempt in twenty is
-/// rejected. A shape below 1 is that of shape + 1, times a power of a uniform value.
+/// Samples the gamma distribution with scale 1 (Marsaglia and Tsang, ACM TOMS 26, 2000), rejecting about 5 % of
+/// attempts. For a shape below 1, it samples with `shape + 1` and multiplies by a power of a uniform value.
 fn gamma_sample<R: Rng + ?Sized>(shape: f64, rng: &mut R) -> f64 {
     if shape < 1.0 {
         let power = libm::pow(uniform_of(rng.next_u64()), 1.0 / shape);
@@ -433,20 +438,20 @@ fn gamma_sample<R: Rng + ?Sized>(shape: f64, rng: &mut R) -> f64 {
         let x = standard_normal_quantile(uniform_of(rng.next_u64()));
         let root = 1.0 + c * x;
         let v = root * root * root;
-        let accepted = uniform_of(rng.next_u64());
-        if v > 0.0 && libm::log(accepted) < 0.5 * x * x + d * (1.0 - v + libm::log(v)) {
+        let uniform = uniform_of(rng.next_u64());
+        if v > 0.0 && libm::log(uniform) < 0.5 * x * x + d * (1.0 - v + libm::log(v)) {
             return d * v;
         }
     }
 }
 
-/// The regularised lower incomplete gamma function P(shape, x): its power series, or where that converges slowly
-/// the continued fraction of its complement (both in the Digital Library of Mathematical Functions, chapter 8).
+/// Computes the regularized lower incomplete gamma function P(shape, x) from its power series or, where that converges
+/// slowly, from the continued fraction of its complement (Digital Library of Mathematical Functions, chapter 8).
 fn gamma_cdf(shape: f64, x: f64) -> f64 {
     if x <= 0.0 {
         return 0.0;
     }
-    let front = libm::exp(shape * libm::log(x) - x - libm::lgamma(shape));
+    let prefactor = libm::exp(shape * libm::log(x) - x - libm::lgamma(shape));
     if x < shape + 1.0 {
         let mut term = 1.0 / shape;
         let mut sum = term;
@@ -456,15 +461,15 @@ fn gamma_cdf(shape: f64, x: f64) -> f64 {
             term *= x / n;
             sum += term;
         }
-        return (front * sum).min(1.0);
+        return (prefactor * sum).min(1.0);
     }
-    // Backwards through enough of the fraction x + 1 - a - 1 (1 - a) / (x + 3 - a - 2 (2 - a) / ...).
+    // Evaluates x + 1 - a - 1 (1 - a) / (x + 3 - a - 2 (2 - a) / ...) backwards from a sufficient depth.
     let depth = 200 + shape.sqrt().min(1e4) as u32 * 8;
     let fraction = (1..=depth).rev().map(f64::from).fold(0.0, |tail, k| {
         let numerator = k * (k - shape);
         numerator / (x + 2.0 * k + 1.0 - shape - tail)
     });
-    (1.0 - front / (x + 1.0 - shape - fraction)).clamp(0.0, 1.0)
+    (1.0 - prefactor / (x + 1.0 - shape - fraction)).clamp(0.0, 1.0)
 }
 
 fn gamma_quantile(shape: f64, p: f64) -> f64 {
@@ -475,7 +480,7 @@ fn gamma_quantile(shape: f64, p: f64) -> f64 {
     bisect(0.0, high, |x| gamma_cdf(shape, x) >= p)
 }
 
-/// The smallest value in `low..=high` for which `reached` holds, if it holds from some value up to `high`.
+/// Returns the smallest value in `low..=high` for which the monotone predicate `reached` holds.
 fn bisect(mut low: f64, mut high: f64, reached: impl Fn(f64) -> bool) -> f64 {
     if reached(low) {
         return low;

@@ -10,8 +10,8 @@
 //! | [`time`] | Simulated time, in integer nanoseconds |
 //! | [`calendar`] | The queue of pending events |
 //! | [`model`] | The [`Model`] trait and the event loop |
-//! | [`random`] | Random draws, keyed by purpose, entity and ordinal |
-//! | [`laws`] | Probability distributions (`Law`) and their text form |
+//! | [`random`] | Random draws, keyed by stream, entity and ordinal |
+//! | [`laws`] | Probability distributions and their text syntax |
 //! | [`stations`] | Queues, servers and token buckets |
 //! | [`statistics`] | Counters, histograms and time series |
 //! | [`digest`] | A hash of all handled events, to check that runs are reproducible |
@@ -31,9 +31,9 @@
 //!
 //! impl Model for Clock {
 //!     type Event = Tick;
-//!     fn handle(&mut self, _now: SimTime, tick: Tick, future: &mut Calendar<Tick>) {
+//!     fn handle(&mut self, _now: SimTime, tick: Tick, calendar: &mut Calendar<Tick>) {
 //!         self.ticks += 1;
-//!         future.schedule_after(SimDuration::from_secs(1), tick);
+//!         calendar.schedule_after(SimDuration::from_secs(1), tick);
 //!     }
 //! }
 //!

@@ -7,27 +7,27 @@ use crate::calendar::Calendar;
 use crate::digest::Digest;
 use crate::time::SimTime;
 
-/// Events at one instant that a run survives; one more and it is [`Stuck`].
+/// The maximum number of events at one instant. A run that exceeds it fails with [`Stuck`].
 const EVENTS_PER_INSTANT_MAX: u64 = 10_000_000;
 
-/// All that the kernel asks of a model: how does the world answer one event?
+/// The state and event handlers of a simulated system.
 pub trait Model {
-    /// All that can ever happen, as one closed enum of small values.
+    /// The event type, typically an enum of small values.
     type Event: Copy + Hash;
 
-    /// Answers `event`, which happens `now`, and schedules what follows from it in `future`.
-    fn handle(&mut self, now: SimTime, event: Self::Event, future: &mut Calendar<Self::Event>);
+    /// Handles `event` at time `now`, and schedules any follow-up events in `calendar`.
+    fn handle(&mut self, now: SimTime, event: Self::Event, calendar: &mut Calendar<Self::Event>);
 
-    /// Learns that `event` will happen soon, perhaps, and may touch what it is about, so that memory brings the rows of
-    /// several events at once. Changes nothing.
+    /// Prefetches the data of an event that is likely to fire soon, so that the cache misses of several events overlap.
+    /// Must not change the model's behaviour.
     #[inline]
     fn foresee(&self, _event: &Self::Event) {}
 }
 
-/// A run that no longer gets anywhere: more than ten million events happened at one instant.
+/// The error for a livelocked run: more than ten million events occurred at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stuck {
-    /// The instant that did not end.
+    /// The time at which the clock stopped advancing.
     pub at: SimTime,
 }
 
@@ -44,21 +44,21 @@ impl fmt::Display for Stuck {
 
 impl std::error::Error for Stuck {}
 
-/// A model with its calendar and the digest of its past: a plain value, whose clone goes on exactly as it does.
+/// A model with its calendar and event digest. A clone continues exactly like the original.
 #[derive(Clone, Debug)]
 pub struct Simulation<M: Model> {
-    /// The world that answers the events.
+    /// The simulated system.
     pub model: M,
     calendar: Calendar<M::Event>,
     digest: Digest,
     handled: u64,
-    /// The value of `handled` when the present instant began.
+    /// The value of `handled` at the start of the current instant.
     handled_before: u64,
     instant: SimTime,
 }
 
 impl<M: Model> Simulation<M> {
-    /// A run of `model` at time zero, with nothing scheduled yet.
+    /// Creates a simulation of `model` at time zero, with an empty calendar.
     pub fn new(model: M) -> Simulation<M> {
         Simulation {
             model,
@@ -70,31 +70,31 @@ impl<M: Model> Simulation<M> {
         }
     }
 
-    /// The calendar, to schedule first events, faults and changes.
+    /// Returns the calendar, for scheduling initial events, faults and changes.
     pub fn future(&mut self) -> &mut Calendar<M::Event> {
         &mut self.calendar
     }
 
-    /// Does something to the model now, outside its events: a change of what is simulated.
+    /// Applies `change` to the model and the calendar at the current time, outside of any event.
     pub fn act(&mut self, change: impl FnOnce(&mut M, &mut Calendar<M::Event>)) {
         change(&mut self.model, &mut self.calendar);
     }
 
-    /// The present: the limit of the last [`Simulation::run_until`], or zero.
+    /// Returns the current time: the limit of the last [`Simulation::run_until`], or zero.
     pub fn now(&self) -> SimTime {
         self.calendar.now()
     }
 
-    /// Handles every event at or before `limit`, in order; then it is `limit`.
+    /// Handles all events up to and including `limit` in order, then advances the clock to `limit`.
     ///
-    /// Runs in pieces and in one go are the same run. With [`SimTime::MAX`] the run goes on until nothing is pending,
-    /// and the clock stays at the last event.
+    /// Splitting a run into several calls does not change its result. With [`SimTime::MAX`], the run continues until no
+    /// event is pending, and the clock stays at the last event.
     ///
     /// # Errors
-    /// [`Stuck`] if more than ten million events happen at one instant. The rest of them stay pending.
+    /// [`Stuck`] if more than ten million events occur at one instant. The remaining events stay pending.
     ///
     /// # Panics
-    /// If `limit` lies before [`Simulation::now`].
+    /// If `limit` is before [`Simulation::now`].
     pub fn run_until(&mut self, limit: SimTime) -> Result<(), Stuck> {
         while let Some((now, event)) = self.calendar.pop_until(limit) {
             if now != self.instant {
@@ -115,12 +115,12 @@ impl<M: Model> Simulation<M> {
         Ok(())
     }
 
-    /// The digest of every (time, event) handled so far.
+    /// Returns the digest of all (time, event) pairs handled so far.
     pub fn digest(&self) -> Digest {
         self.digest
     }
 
-    /// How many events were handled so far.
+    /// Returns the number of events handled so far.
     pub fn handled(&self) -> u64 {
         self.handled
     }
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
     use crate::time::SimDuration;
 
-    /// Two kinds of walkers that wake each other, through schedule, lanes and zero delays.
+    /// A test model whose two event kinds trigger each other through delays, zero delays and a lane.
     #[derive(Clone)]
     struct Walk {
         steps: u64,
@@ -147,14 +147,14 @@ mod tests {
     impl Model for Walk {
         type Event = Step;
 
-        fn handle(&mut self, _now: SimTime, step: Step, future: &mut Calendar<Step>) {
+        fn handle(&mut self, _now: SimTime, step: Step, calendar: &mut Calendar<Step>) {
             self.steps += 1;
             let delay = SimDuration::from_nanos(self.steps.wrapping_mul(0x9e37_79b9) % 1_000);
             match step {
-                Step::Left(walker) => future.schedule_after(delay, Step::Right { walker, hops: 2 }),
-                Step::Right { walker, hops: 0 } => future.schedule_in_lane(self.lane, Step::Left(walker)),
+                Step::Left(walker) => calendar.schedule_after(delay, Step::Right { walker, hops: 2 }),
+                Step::Right { walker, hops: 0 } => calendar.schedule_in_lane(self.lane, Step::Left(walker)),
                 Step::Right { walker, hops } => {
-                    future.schedule_after(SimDuration::ZERO, Step::Right { walker, hops: hops - 1 });
+                    calendar.schedule_after(SimDuration::ZERO, Step::Right { walker, hops: hops - 1 });
                 }
             }
         }
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clone_goes_on_exactly_as_its_original() {
+    fn clone_continues_like_original() {
         let mut original = walk();
         original.run_until(SimTime::from_nanos(20_000)).unwrap();
         let mut clone = original.clone();
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_in_pieces_is_the_same_run() {
+    fn splitting_a_run_does_not_change_it() {
         let (mut whole, mut pieces) = (walk(), walk());
         whole.run_until(SimTime::from_nanos(30_000)).unwrap();
         for piece in 1..=30 {
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn another_past_has_another_digest() {
+    fn digest_differs_once_events_differ() {
         let (mut one, mut other) = (walk(), walk());
         other.future().schedule(SimTime::from_nanos(20_000), Step::Left(50));
         one.run_until(SimTime::from_nanos(19_999)).unwrap();
@@ -207,12 +207,12 @@ mod tests {
     }
 
     #[test]
-    fn an_instant_that_does_not_end_is_a_named_error() {
+    fn livelock_returns_stuck() {
         struct Echo;
         impl Model for Echo {
             type Event = u8;
-            fn handle(&mut self, now: SimTime, event: u8, future: &mut Calendar<u8>) {
-                future.schedule(now, event);
+            fn handle(&mut self, now: SimTime, event: u8, calendar: &mut Calendar<u8>) {
+                calendar.schedule(now, event);
             }
         }
         let mut simulation = Simulation::new(Echo);
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn most_of_what_was_scheduled_ahead_is_foreseen_before_it_happens() {
+    fn most_events_are_prefetched_before_they_fire() {
         #[derive(Default)]
         struct Watchful {
             handled: u32,
@@ -236,12 +236,12 @@ mod tests {
         impl Model for Watchful {
             type Event = u32;
 
-            fn handle(&mut self, _now: SimTime, _event: u32, _future: &mut Calendar<u32>) {
+            fn handle(&mut self, _now: SimTime, _event: u32, _calendar: &mut Calendar<u32>) {
                 self.handled += 1;
             }
 
             fn foresee(&self, event: &u32) {
-                // Events happen in the order of their numbers; the one that is handled just now has been counted not yet.
+                // Events fire in numerical order, and the current event has not been counted yet.
                 assert!(*event >= self.handled, "{event} was handled before");
                 self.foreseen.borrow_mut().push(*event);
             }
@@ -252,8 +252,8 @@ mod tests {
             let at = SimTime::ZERO + SimDuration::from_micros(u64::from(event) * 17);
             simulation.future().schedule(at, event);
         }
-        simulation.run_until(SimTime::MAX).expect("time goes on");
-        let foreseen = simulation.model.foreseen.into_inner();
-        assert!(foreseen.len() > 9_000, "{} of them", foreseen.len());
+        simulation.run_until(SimTime::MAX).expect("the run is not stuck");
+        let prefetched = simulation.model.foreseen.into_inner();
+        assert!(prefetched.len() > 9_000, "{} of them", prefetched.len());
     }
 }

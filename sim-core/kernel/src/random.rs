@@ -1,8 +1,8 @@
 //! Keyed random draws: the same key gives the same values, regardless of the caller and the order of calls.
 //!
-//! A [`Draw`] is a pure function of (run key, purpose, entity, ordinal), so nothing needs to be stored between
-//! draws, and one request more moves nobody else's. What belongs to a traveller is keyed by the traveller, what
-//! belongs to a thing's own clock by that thing and its count.
+//! A [`Draw`] is a pure function of (run key, stream, entity, ordinal). No state is kept between draws, and an
+//! additional request does not affect the draws of other requests. Draws for a request are keyed by that request. Draws
+//! for a component's periodic activity are keyed by the component and a counter.
 //!
 //! The generator is Philox2x64 with seven rounds (Salmon, Moraes, Dror and Shaw, "Parallel random numbers: as easy
 //! as 1, 2, 3", SC 2011), tested against the vectors published with Random123. Six rounds already pass
@@ -27,14 +27,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::SimDuration;
 
-/// What a draw is for, such as `"etcd/fsync"`.
+/// The ID of a random stream, derived from a name such as `"etcd/fsync"`.
 ///
-/// The name is part of every result: renaming a purpose changes results as a new seed does.
+/// The name seeds the stream, so renaming it changes results just as a new seed does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Purpose(u64);
 
 impl Purpose {
-    /// The purpose of that name: FNV-1a over its bytes, then a finalizer, so that similar names lie far apart.
+    /// Hashes `name` with FNV-1a and a finalizer, so that similar names give unrelated IDs.
     #[must_use]
     pub const fn new(name: &str) -> Self {
         let bytes = name.as_bytes();
@@ -48,31 +48,31 @@ impl Purpose {
     }
 }
 
-/// The key of one run, made of seed, replication and branches: the only source of randomness in it.
+/// The only source of randomness in a run, derived from the seed, the replication number and any branches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RunKey(u64);
 
 impl RunKey {
-    /// The key of replication `replication` under `seed`. Replications of one seed have distinct keys.
+    /// Returns the key for a seed and a replication number. Replications of one seed have distinct keys.
     #[must_use]
     pub const fn new(seed: u64, replication: u32) -> Self {
         let seed = mixed(seed.wrapping_add(GOLDEN_RATIO));
         Self(mixed(seed.wrapping_add(replication as u64)))
     }
 
-    /// The key of branch `k` of this run: its draws are independent of this run's and of its other branches'.
+    /// Returns the key of branch `k`, whose draws are independent of this run and of its other branches.
     #[must_use]
     pub const fn branch(self, k: u32) -> Self {
-        // Were it not for the second constant, branch 0 of one replication could be another replication.
+        // The second constant keeps branch 0 of one replication from colliding with another replication.
         let parent = mixed(self.0 ^ SQRT_3);
         Self(mixed(parent.wrapping_add(k as u64)))
     }
 
-    /// The draw number `ordinal` of `entity` for `purpose`. Costs nothing until a value is asked of it.
+    /// Returns draw number `ordinal` of `entity` in `stream`. No value is computed until one is requested.
     #[inline]
     #[must_use]
-    pub const fn draw(self, purpose: Purpose, entity: u64, ordinal: u64) -> Draw {
-        Draw { key: self.0 ^ purpose.0, counter: [entity, ordinal], words: 0, spare: 0 }
+    pub const fn draw(self, stream: Purpose, entity: u64, ordinal: u64) -> Draw {
+        Draw { key: self.0 ^ stream.0, counter: [entity, ordinal], words: 0, spare: 0 }
     }
 }
 
@@ -82,10 +82,10 @@ impl fmt::Display for RunKey {
     }
 }
 
-/// One keyed draw: the short stream of random words that belongs to one key.
+/// A short sequence of random words that is determined by one key.
 ///
-/// Most laws take one word; those that reject or mix take as many as they need, without touching another key's.
-/// It implements rand's traits, so the laws of `rand_distr` can be sampled from it too.
+/// Most distributions consume one word. Rejection sampling and mixtures consume more, without affecting other draws.
+/// `Draw` implements the `rand` traits, so it can also be used with `rand_distr`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Draw {
     key: u64,
@@ -95,7 +95,7 @@ pub struct Draw {
 }
 
 impl Draw {
-    /// The next 64 random bits of this draw.
+    /// Returns the next 64 random bits.
     #[inline]
     pub fn next_u64(&mut self) -> u64 {
         let block = self.words / 2;
@@ -104,26 +104,26 @@ impl Draw {
         if is_second {
             return self.spare;
         }
-        // The step differs from Philox's own key step: equal ones would make block n a late round of block 0.
+        // The increment must differ from Philox's key step, or block n would reuse the round keys of block 0.
         let [value, spare] = philox2x64::<7>(self.counter, self.key.wrapping_add(block.wrapping_mul(SQRT_3)));
         self.spare = spare;
         value
     }
 
-    /// A uniform value in the open interval (0, 1): an odd multiple of 2^-53, so neither 0 nor 1, and symmetric.
+    /// Returns a uniform value in the open interval (0, 1). It is an odd multiple of 2^-53, and so symmetric about 0.5.
     #[inline]
     pub fn uniform(&mut self) -> f64 {
         uniform_of(self.next_u64())
     }
 
-    /// A uniform whole number in 0..n, unbiased: multiplication with rejection (Lemire, ACM TOMACS 2019).
+    /// Returns an unbiased uniform integer in `0..n`, by multiplication with rejection (Lemire, ACM TOMACS 2019).
     ///
     /// # Panics
     ///
-    /// When `n` is 0.
+    /// If `n` is 0.
     #[inline]
     pub fn below(&mut self, n: u64) -> u64 {
-        assert!(n > 0, "a choice needs something to choose from");
+        assert!(n > 0, "the range must not be empty");
         let (mut choice, mut rest) = wide_product(self.next_u64(), n);
         if rest < n {
             let excess = n.wrapping_neg() % n;
@@ -134,26 +134,26 @@ impl Draw {
         choice
     }
 
-    /// A uniform part of a span: from nothing up to the whole, which is not reached.
+    /// Returns a uniform duration from zero up to, but excluding, `span`.
     #[inline]
     pub fn part_of(&mut self, span: SimDuration) -> SimDuration {
         SimDuration::from_nanos(wide_product(self.next_u64(), span.as_nanos()).0)
     }
 
-    /// True with `probability`: never at 0 or less, always at 1 or more.
+    /// Returns true with the given probability: never at 0 or less, and always at 1 or more.
     #[inline]
     pub fn chance(&mut self, probability: f64) -> bool {
         self.uniform() < probability
     }
 
-    /// A value of the standard normal law (mean 0, standard deviation 1), by inversion: it grows with the uniform
-    /// value beneath it, so that paired runs stay paired.
+    /// Samples the standard normal distribution by inversion. The sample grows with the underlying uniform value, which
+    /// keeps paired runs correlated.
     #[inline]
     pub fn normal(&mut self) -> f64 {
         standard_normal_quantile(self.uniform())
     }
 
-    /// A value of the exponential law of mean 1, by inversion. Range: 0 to 37.
+    /// Samples the exponential distribution with mean 1 by inversion. The result is between 0 and 37.
     #[inline]
     pub fn exponential(&mut self) -> f64 {
         -libm::log(1.0 - self.uniform())
@@ -181,14 +181,14 @@ impl TryRng for Draw {
     }
 }
 
-/// A random word as a uniform value: see [`Draw::uniform`].
+/// Converts a random word to a uniform value; see [`Draw::uniform`].
 #[inline]
 pub(crate) fn uniform_of(word: u64) -> f64 {
     const STEP: f64 = 1.0 / (1_u64 << 53) as f64;
     ((word >> 11) | 1) as f64 * STEP
 }
 
-/// The value that a standard normal variable stays below with probability `p`.
+/// Returns the `p`-quantile of the standard normal distribution.
 ///
 /// Range: `p` in (0, 1); -infinity at 0 and infinity at 1. Relative error about 1e-16.
 /// Source: algorithm AS 241, PPND16 (Wichura, Applied Statistics 37, 1988).
@@ -209,7 +209,8 @@ pub fn standard_normal_quantile(p: f64) -> f64 {
     tail.copysign(q)
 }
 
-/// The factors of numerator and denominator for each power, lowest first: both are worked out side by side.
+/// The numerator and denominator coefficients for each power, lowest first. They are paired so that both polynomials
+/// are evaluated together.
 type Rational = [[f64; 2]; 8];
 
 const fn rational(numerator: [f64; 8], denominator: [f64; 8]) -> Rational {
@@ -294,12 +295,12 @@ const FAR_TAIL: Rational = rational(
     ],
 );
 
-/// Both polynomials in pairs of powers, then pairs of pairs (Estrin's scheme): the processor works on several at once.
+/// Evaluates a rational function with Estrin's scheme, which allows instruction-level parallelism.
 #[inline]
-fn ratio(x: f64, factors: &Rational) -> f64 {
+fn ratio(x: f64, coefficients: &Rational) -> f64 {
     let (x2, x4) = (x * x, (x * x) * (x * x));
     let sum = |low: [f64; 2], high: [f64; 2], x: f64| [low[0] + high[0] * x, low[1] + high[1] * x];
-    let [a, b, c, d, e, f, g, h] = *factors;
+    let [a, b, c, d, e, f, g, h] = *coefficients;
     let lower = sum(sum(a, b, x), sum(c, d, x), x2);
     let upper = sum(sum(e, f, x), sum(g, h, x), x2);
     let [numerator, denominator] = sum(lower, upper, x4);
@@ -309,10 +310,10 @@ fn ratio(x: f64, factors: &Rational) -> f64 {
 /// Philox's key step: 2^64 divided by the golden ratio.
 const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// The fraction of the square root of three, times 2^64: unrelated to the golden ratio.
+/// The fractional part of the square root of 3, times 2^64. It is unrelated to the golden ratio.
 const SQRT_3: u64 = 0xbb67_ae85_84ca_a73b;
 
-/// Philox2x64 of `ROUNDS` rounds: a bijection of the counter for each key.
+/// Computes Philox2x64 with `ROUNDS` rounds, which is a bijection of the counter for each key.
 #[inline]
 const fn philox2x64<const ROUNDS: u32>(counter: [u64; 2], key: u64) -> [u64; 2] {
     let [mut left, mut right] = counter;
@@ -327,14 +328,14 @@ const fn philox2x64<const ROUNDS: u32>(counter: [u64; 2], key: u64) -> [u64; 2] 
     [left, right]
 }
 
-/// The 128-bit product's high and low half.
+/// Returns the high and low halves of the 128-bit product.
 #[inline]
 const fn wide_product(a: u64, b: u64) -> (u64, u64) {
     let product = a as u128 * b as u128;
     ((product >> 64) as u64, product as u64)
 }
 
-/// A bijection in which each bit depends on all: the finalizer of SplitMix64 (variant 13 of Stafford's).
+/// Applies the SplitMix64 finalizer (Stafford's variant 13), a bijection with full avalanche.
 const fn mixed(mut x: u64) -> u64 {
     x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -347,7 +348,7 @@ mod tests {
 
     /// Counter, key and result as in Random123's file `kat_vectors`, for 7 and for 10 rounds.
     #[test]
-    fn philox_gives_its_published_vectors() {
+    fn philox_matches_published_vectors() {
         const PI: [u64; 3] = [0x243f_6a88_85a3_08d3, 0x1319_8a2e_0370_7344, 0xa409_3822_299f_31d0];
         let seven = philox2x64::<7>;
         assert_eq!(seven([0, 0], 0), [0xb41d_a69f_bfef_c666, 0x511e_9ce1_a553_4056]);
@@ -360,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn a_draw_runs_through_blocks_of_one_key() {
+    fn draw_consumes_consecutive_philox_blocks() {
         let mut draw = RunKey::new(1, 0).draw(Purpose::new("a"), 5, 9);
         let key = draw.key;
         let [w0, w1] = philox2x64::<7>([5, 9], key);

@@ -1,4 +1,4 @@
-//! Simulated time in whole nanoseconds. A float clock needs epsilons; an integer one has exact equality and order.
+//! Simulated time in integer nanoseconds. Unlike floats, integers compare exactly and need no epsilon.
 //!
 //! All arithmetic is checked, in release builds too: 2^64 ns are 584 years, so an overflow is a bug in the model.
 
@@ -15,16 +15,16 @@ const NANOS_PER_MIN: u64 = 60 * NANOS_PER_SEC;
 
 /// A point in simulated time, in nanoseconds since the run began.
 ///
-/// Prints as hours, minutes, seconds and milliseconds (`0:10:02.345`), cut off, not rounded, below the millisecond:
-/// columns align and an event never seems to lie after one that it precedes. Serialised as integer nanoseconds.
+/// Displayed as `0:10:02.345`, truncated to milliseconds, so that columns align and an event never appears later than
+/// it happened. Serialized as integer nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SimTime(u64);
 
 /// A span of simulated time, in nanoseconds.
 ///
-/// Prints in the largest unit that it fills, with at most three decimals (rounded): `12ms`, `1.4s`, `8m30s`, `2h5m`.
-/// Serialised as integer nanoseconds.
+/// Displayed in the largest unit that fits, rounded to at most three decimals: `12ms`, `1.4s`, `8m30s`, `2h5m`.
+/// Serialized as integer nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SimDuration(u64);
@@ -32,10 +32,10 @@ pub struct SimDuration(u64);
 impl SimTime {
     /// The beginning of the run.
     pub const ZERO: SimTime = SimTime(0);
-    /// The last point that can be told, some 584 years after the beginning; as a limit it means "to the end".
+    /// The latest representable time, about 584 years after the start. As a limit, it means "run to completion".
     pub const MAX: SimTime = SimTime(u64::MAX);
 
-    /// The point `nanos` nanoseconds after the beginning of the run.
+    /// Returns the time `nanos` nanoseconds after the start of the run.
     #[inline]
     pub const fn from_nanos(nanos: u64) -> SimTime {
         SimTime(nanos)
@@ -52,13 +52,13 @@ impl SimTime {
         self.since_start().as_secs_f64()
     }
 
-    /// The span from the beginning of the run.
+    /// Returns the time elapsed since the start of the run.
     #[inline]
     pub const fn since_start(self) -> SimDuration {
         SimDuration(self.0)
     }
 
-    /// The span from `earlier` to here, or zero if `earlier` is in fact later.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     #[inline]
     pub const fn saturating_since(self, earlier: SimTime) -> SimDuration {
         SimDuration(self.0.saturating_sub(earlier.0))
@@ -66,18 +66,18 @@ impl SimTime {
 }
 
 impl SimDuration {
-    /// No time at all.
+    /// A duration of zero.
     pub const ZERO: SimDuration = SimDuration(0);
-    /// The longest span, some 584 years.
+    /// The longest duration, about 584 years.
     pub const MAX: SimDuration = SimDuration(u64::MAX);
 
-    /// A span of whole nanoseconds.
+    /// Creates a duration from nanoseconds.
     #[inline]
     pub const fn from_nanos(nanos: u64) -> SimDuration {
         SimDuration(nanos)
     }
 
-    /// A span of whole microseconds.
+    /// Creates a duration from microseconds.
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
@@ -86,7 +86,7 @@ impl SimDuration {
         SimDuration::of(micros, NANOS_PER_MICRO)
     }
 
-    /// A span of whole milliseconds.
+    /// Creates a duration from milliseconds.
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
@@ -95,7 +95,7 @@ impl SimDuration {
         SimDuration::of(millis, NANOS_PER_MILLI)
     }
 
-    /// A span of whole seconds.
+    /// Creates a duration from seconds.
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
@@ -104,7 +104,7 @@ impl SimDuration {
         SimDuration::of(secs, NANOS_PER_SEC)
     }
 
-    /// A span of whole minutes.
+    /// Creates a duration from minutes.
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
@@ -113,33 +113,34 @@ impl SimDuration {
         SimDuration::of(mins, NANOS_PER_MIN)
     }
 
-    /// This duration times a factor, rounded to a nanosecond; a negative factor gives zero.
+    /// Multiplies the duration by `factor`, rounding to a nanosecond. A negative factor gives zero.
     #[must_use]
     #[inline]
     pub fn scaled(self, factor: f64) -> SimDuration {
         SimDuration::from_secs_f64(self.as_secs_f64() * factor)
     }
 
-    /// The one place where floats become durations: sampled or computed seconds, rounded to the nearest nanosecond.
+    /// Creates a duration from fractional seconds, rounding to the nearest nanosecond. All conversions from floats go
+    /// through this function.
     ///
-    /// Negative values and NaN become zero (a normal law may well draw below zero); what is too long becomes
+    /// Negative values, which a normal distribution can produce, and NaN become zero. Values that are too large become
     /// [`SimDuration::MAX`].
     #[inline]
     pub fn from_secs_f64(secs: f64) -> SimDuration {
         let nanos = secs * NANOS_PER_SEC as f64;
-        // `as` cuts off, clamps to 0..=u64::MAX and takes NaN to 0. What it cuts off is exact, and rounds half away from
-        // zero as `f64::round` does, which is a call of some length on processors without SSE 4.1.
+        // `as` truncates, saturates and maps NaN to 0. The remainder is exact, so this matches `f64::round`, which is a
+        // slow library call on CPUs without SSE 4.1.
         let whole = nanos as u64;
         SimDuration(whole.saturating_add(u64::from(nanos - whole as f64 >= 0.5)))
     }
 
-    /// The span in nanoseconds.
+    /// Returns the duration in nanoseconds.
     #[inline]
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
 
-    /// The span in seconds, for statistics; exact to a nanosecond up to 104 days.
+    /// Returns the duration in seconds. It is exact to a nanosecond for up to 104 days.
     #[inline]
     pub fn as_secs_f64(self) -> f64 {
         self.0 as f64 / NANOS_PER_SEC as f64
@@ -249,7 +250,7 @@ impl fmt::Display for SimDuration {
     }
 }
 
-/// Nanoseconds in the largest unit that they fill. Rounding comes before the choice: 999.9996 us is 1ms.
+/// Formats nanoseconds in the largest unit that fits. It rounds before choosing the unit, so 999.9996 us is `1ms`.
 fn spelled(nanos: u64) -> String {
     for (unit, name) in [(1, "ns"), (NANOS_PER_MICRO, "us"), (NANOS_PER_MILLI, "ms")] {
         let thousandths = rounded_thousandths(nanos, unit);
@@ -267,7 +268,7 @@ fn spelled(nanos: u64) -> String {
 }
 
 fn rounded_thousandths(nanos: u64, unit: u64) -> u64 {
-    // In 128 bits, since the longest durations times 1,000 leave 64.
+    // Uses 128 bits, because the longest durations overflow 64 bits when multiplied by 1,000.
     ((u128::from(nanos) * 1_000 + u128::from(unit) / 2) / u128::from(unit)).try_into().unwrap_or(u64::MAX)
 }
 
@@ -281,7 +282,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_prints_as_a_clock_and_never_rounds_up() {
+    fn time_displays_as_clock_and_truncates() {
         let time = |nanos| SimTime::from_nanos(nanos).to_string();
         assert_eq!(time(0), "0:00:00.000");
         assert_eq!(time(602_345_999_999), "0:10:02.345");
@@ -290,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn a_duration_prints_in_the_largest_unit_that_it_fills() {
+    fn duration_displays_in_largest_fitting_unit() {
         let cases = [
             (SimDuration::ZERO, "0ns"),
             (SimDuration::from_nanos(999), "999ns"),
@@ -327,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn arithmetic_keeps_points_and_spans_apart() {
+    fn time_and_duration_arithmetic_is_consistent() {
         let start = SimTime::from_nanos(5);
         let span = SimDuration::from_nanos(3);
         assert_eq!((start + span) - start, span);
@@ -338,13 +339,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "584 years")]
-    fn time_never_wraps() {
+    fn time_overflow_panics() {
         let _ = SimTime::MAX + SimDuration::from_nanos(1);
     }
 
     #[test]
     #[should_panic(expected = "a later time minus an earlier one")]
-    fn no_span_is_negative() {
+    fn negative_duration_panics() {
         let _ = SimTime::ZERO - SimTime::from_nanos(1);
     }
 }

@@ -7,40 +7,42 @@ use crate::verdict::Decision;
 use crate::verdict::FEW_RUNS;
 use serde::{Deserialize, Serialize};
 
-/// What the replications of one plan tell together.
+/// The aggregated results of all replications of one plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Findings {
-    /// How many replications there were.
+    /// The number of replications.
     pub replications: u32,
-    /// Every measure over all replications, in the order of the records.
+    /// The estimate of each metric over all replications, in record order.
     pub total: Vec<Estimate>,
-    /// The same by case, most probable first. Cases that no replication drew are absent.
+    /// The estimates per case, most probable case first. Cases that no replication drew are omitted.
     pub cases: Vec<CaseFindings>,
-    /// Every series over all replications.
+    /// Each time series, aggregated over all replications.
     pub bands: Vec<Band>,
     /// One row per replication, in order.
     pub runs: Vec<RunRow>,
-    /// What became of the objectives that the study was asked about.
+    /// The verdict on each objective of the study.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub decisions: Vec<Decision>,
 }
 
 impl Findings {
-    /// A measure whose name is that of another with this ending has the same expected value, and less variance.
+    /// The name suffix of a metric that estimates the mean of another metric with lower variance.
     pub const EXPECTED: &str = ".expected";
 
-    /// The place in [`Findings::total`] of the values that best estimate the mean of the measure at `column`: its own, or
-    /// those of the measure that ends in [`Findings::EXPECTED`]. A few runs are judged one by one, so they keep their own.
+    /// Returns the column of [`Findings::total`] that best estimates the mean of the metric at `column`.
+    ///
+    /// This is the metric with the suffix [`Findings::EXPECTED`] if there is one, and `column` otherwise. Very small
+    /// studies always use `column`, because their runs are judged individually.
     pub fn column_for_mean(&self, column: usize) -> usize {
-        let own = &self.total[column];
-        let is_estimator = |other: &Estimate| other.name.strip_suffix(Self::EXPECTED) == Some(&own.name);
-        (own.unit == Unit::Share && self.replications >= FEW_RUNS)
+        let estimate = &self.total[column];
+        let is_estimator = |other: &Estimate| other.name.strip_suffix(Self::EXPECTED) == Some(&estimate.name);
+        (estimate.unit == Unit::Share && self.replications >= FEW_RUNS)
             .then(|| self.total.iter().position(is_estimator))
             .flatten()
             .unwrap_or(column)
     }
 
-    /// A measure over all replications that gave it a value, by its place in [`Findings::total`].
+    /// Returns the stratified mean of the metric at `column` of [`Findings::total`], over the runs that have a value.
     pub fn mean(&self, column: usize) -> Option<Mean> {
         if self.runs.is_empty() {
             return self.total[column].as_mean();
@@ -54,60 +56,63 @@ impl Findings {
         Mean::of(&self.runs.iter().map(point).collect::<Vec<_>>(), &weights)
     }
 
-    /// Whether the 95 % interval of a measure reaches no further than a share of its mean; one without a value never will.
-    pub fn is_precise(&self, measure: &str, share: f64) -> bool {
-        let found = self.total.iter().find(|estimate| estimate.name == measure);
-        let Some((mean, half)) = found.and_then(|found| Some((found.mean?, found.half_width?))) else { return true };
-        half <= share * mean.abs()
+    /// Returns whether the half-width of a metric's 95 % interval is at most `fraction` of its mean. Also returns true
+    /// if the metric has no interval, so that a study does not wait for one.
+    pub fn is_precise(&self, metric: &str, fraction: f64) -> bool {
+        let found = self.total.iter().find(|estimate| estimate.name == metric);
+        let Some((mean, half_width)) = found.and_then(|found| Some((found.mean?, found.half_width?))) else {
+            return true;
+        };
+        half_width <= fraction * mean.abs()
     }
 }
 
-/// What the replications of one case tell.
+/// The aggregated results of the replications that drew one case.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CaseFindings {
     /// The case and its exact probability.
     pub case: Case,
-    /// How many replications drew it.
+    /// The number of replications that drew this case.
     pub replications: u32,
-    /// Every measure over those replications.
+    /// The estimate of each metric over those replications.
     pub measures: Vec<Estimate>,
 }
 
-/// A measure over replications, with its 95 % interval (Student t, stratified by case).
+/// The estimate of a metric over replications, with its 95 % confidence interval (Student's t, stratified by case).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Estimate {
-    /// The measure's name.
+    /// The name of the metric.
     pub name: String,
-    /// Its unit.
+    /// The unit of the metric.
     pub unit: Unit,
-    /// Whether more is better.
+    /// The direction in which the metric improves.
     pub better: Better,
-    /// What it is, in a sentence.
+    /// A one-sentence description of the metric.
     pub definition: String,
-    /// Replications that gave a value.
+    /// The number of replications that have a value.
     pub n: u32,
     /// Mean of the values; `None` if there is none.
     pub mean: Option<f64>,
-    /// Half the width of the 95 % interval of the mean; `None` below two values.
+    /// The half-width of the 95 % interval of the mean; `None` with fewer than two values.
     pub half_width: Option<f64>,
     /// Smallest and largest value.
     pub range: Option<[f64; 2]>,
-    /// Replications in which the wait that it measures was not over at the end: the true mean is larger.
+    /// The number of censored replications: the measured wait outlasted the run, so the true mean is larger.
     #[serde(default, skip_serializing_if = "is_none")]
     pub unfinished: u32,
 }
 
 impl Estimate {
-    /// Takes over a mean with the interval that misses the truth with probability `error`; it needs two values.
-    pub(crate) fn is(&mut self, mean: Option<Mean>, error: f64) {
+    /// Sets the mean and its half-width at significance level `alpha`. The half-width needs at least two values.
+    pub(crate) fn is(&mut self, mean: Option<Mean>, alpha: f64) {
         self.mean = mean.map(|mean| mean.value);
-        self.half_width = mean.filter(|_| self.n > 1).and_then(|mean| mean.half_width(error));
+        self.half_width = mean.filter(|_| self.n > 1).and_then(|mean| mean.half_width(alpha));
     }
 
-    /// What is still known of it where the rows of the replications were left out.
+    /// Reconstructs the mean and its standard error from the summary, for findings without per-run rows.
     fn as_mean(&self) -> Option<Mean> {
         let freedom = self.half_width.map_or(0, |_| self.n.saturating_sub(1).max(1));
-        let error = self.half_width.map_or(0.0, |half| half / quantile(0.05, freedom));
+        let error = self.half_width.map_or(0.0, |half_width| half_width / quantile(0.05, freedom));
         Some(Mean { value: self.mean?, error, freedom, skewness: 0.0 })
     }
 }
@@ -116,35 +121,35 @@ fn is_none(count: &u32) -> bool {
     *count == 0
 }
 
-/// A series over replications: per window the mean, or the median of times, and its 95 % interval.
+/// A time series over replications: the mean of each window (the median for times) and its 95 % interval.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Band {
-    /// The series' name.
+    /// The name of the series.
     pub name: String,
-    /// Its unit.
+    /// The unit of the series.
     pub unit: Unit,
     /// Length of a window, seconds.
     pub window_s: f64,
-    /// What it is, in a sentence.
+    /// A one-sentence description of the series.
     pub definition: String,
-    /// Per window: mean over the replications that have a value there; of a series in seconds, their median.
+    /// The mean of each window over the replications that have a value there, or the median for a series in seconds.
     pub mean: Vec<Option<f64>>,
-    /// Per window: lower end of the interval (equal to the mean below two values).
+    /// The lower bound of each window's interval. It equals the mean with fewer than two values.
     pub low: Vec<Option<f64>>,
-    /// Per window: upper end of the interval.
+    /// The upper bound of each window's interval.
     pub high: Vec<Option<f64>>,
 }
 
-/// One replication in short.
+/// The metric values of one replication.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunRow {
-    /// Its number, from 0.
+    /// The replication number, starting at 0.
     pub replication: u32,
     /// Index into [`Findings::cases`].
     pub case: usize,
-    /// The values of the measures, in the order of [`Findings::total`].
+    /// The metric values, in the order of [`Findings::total`].
     pub values: Vec<Option<f64>>,
-    /// The places of those whose wait was not over when the run ended.
+    /// The columns of censored values, whose wait had not ended by the end of the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unfinished: Vec<u32>,
 }

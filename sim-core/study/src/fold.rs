@@ -5,20 +5,20 @@ use crate::model::{Case, Measure, Outcome, Series, Unit};
 use crate::sample::Sample;
 use crate::stratified::Mean;
 
-/// Replications of which the median of a window is taken, at most.
+/// The maximum number of replications used for the median of a window.
 const MEDIAN_OF: usize = 1_000;
 
-/// What the records seen so far tell. Its size does not grow with their number, but for one row of values each, and the
-/// windows of times up to [`MEDIAN_OF`].
+/// The running aggregate of the records added so far. Per record, it stores only one row of values and, for the first
+/// [`MEDIAN_OF`] records, the windows of series in seconds.
 pub(crate) struct Fold<R> {
-    /// The measures as the first record names them.
+    /// The metric definitions, taken from the first record.
     measures: Vec<Measure>,
-    /// Count and range of each measure over all records, and how often it was unfinished.
+    /// The running statistics of each metric over all records.
     total: Vec<Sample>,
-    /// In the order in which they were first drawn.
+    /// The cases, in order of first appearance.
     cases: Vec<CaseFold<R>>,
     bands: Vec<BandFold>,
-    /// By replication; its case is the place in `cases`.
+    /// One row per replication. Its `case` is an index into `cases`.
     rows: Vec<RunRow>,
 }
 
@@ -26,7 +26,7 @@ struct CaseFold<R> {
     case: Case,
     replications: u32,
     measures: Vec<Sample>,
-    /// The first record that drew it.
+    /// The first record that drew this case.
     record: R,
 }
 
@@ -36,7 +36,7 @@ struct BandFold {
     window_s: f64,
     definition: String,
     windows: Vec<Sample>,
-    /// Of a series in seconds, the values of each window: one client that waits long must not speak for all.
+    /// The values of each window, for a series in seconds. These use the median, so that one outlier does not dominate.
     times: Vec<Vec<f64>>,
 }
 
@@ -45,22 +45,22 @@ impl<R: Outcome> Fold<R> {
         Fold { measures: Vec::new(), total: Vec::new(), cases: Vec::new(), bands: Vec::new(), rows: Vec::new() }
     }
 
-    /// Takes in the record of the next replication. It is kept only if it is the first of its case.
+    /// Adds the record of the next replication. The record itself is kept only if it is the first of its case.
     ///
     /// # Panics
-    /// If its measures or series are not those of the first record: all runs of one plan must name the same ones.
+    /// If its metrics or series differ from those of the first record.
     pub(crate) fn add(&mut self, record: R) {
         if self.rows.is_empty() {
             self.begin(&record);
         }
-        let values: Vec<Option<f64>> = record.measures().iter().map(|measure| measure.value).collect();
+        let values: Vec<Option<f64>> = record.measures().iter().map(|metric| metric.value).collect();
         self.check(&record);
         add_all(&mut self.total, &values);
         for (band, series) in self.bands.iter_mut().zip(record.series()) {
             band.add(series);
         }
-        let is_unfinished = |measure: &Measure| record.unfinished().contains(&measure.name);
-        let unfinished = (0..).zip(record.measures()).filter(|(_, measure)| is_unfinished(measure));
+        let is_unfinished = |metric: &Measure| record.unfinished().contains(&metric.name);
+        let unfinished = (0..).zip(record.measures()).filter(|(_, metric)| is_unfinished(metric));
         let unfinished: Vec<u32> = unfinished.map(|(column, _)| column).collect();
         let case = self.case_of(record, values.len());
         self.cases[case].replications += 1;
@@ -72,15 +72,15 @@ impl<R: Outcome> Fold<R> {
         self.rows.push(RunRow { replication: self.rows.len() as u32, case, values, unfinished });
     }
 
-    /// What the records seen so far tell.
+    /// Returns the findings for the records added so far.
     pub(crate) fn findings(&mut self) -> Findings {
         let order = self.order();
-        let rank = |case: usize| order.iter().position(|other| *other == case).expect("every case has a place");
+        let rank = |case: usize| order.iter().position(|other| *other == case).expect("every case has a rank");
         let runs = self.rows.iter().map(|row| RunRow { case: rank(row.case), ..row.clone() }).collect();
         let estimates = |samples: &[Sample]| self.measures.iter().zip(samples).map(estimate).collect();
         let cases = order.iter().map(|&case| {
-            let CaseFold { case, replications, measures, .. } = &self.cases[case];
-            CaseFindings { case: case.clone(), replications: *replications, measures: estimates(measures) }
+            let CaseFold { case, replications, measures: metrics, .. } = &self.cases[case];
+            CaseFindings { case: case.clone(), replications: *replications, measures: estimates(metrics) }
         });
         let mut findings = Findings {
             replications: self.rows.len() as u32,
@@ -97,14 +97,14 @@ impl<R: Outcome> Fold<R> {
         findings
     }
 
-    /// One record for each case, in the order of [`Findings::cases`].
+    /// Returns one record per case, in the order of [`Findings::cases`].
     pub(crate) fn into_records(self) -> Vec<R> {
         let order = self.order();
         let mut records: Vec<Option<R>> = self.cases.into_iter().map(|case| Some(case.record)).collect();
         order.into_iter().filter_map(|case| records[case].take()).collect()
     }
 
-    /// The places of the cases, the most probable one first.
+    /// Returns the case indices, most probable first.
     fn order(&self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.cases.len()).collect();
         order.sort_by(|&a, &b| {
@@ -121,17 +121,22 @@ impl<R: Outcome> Fold<R> {
     }
 
     fn check(&self, record: &R) {
-        let same_measures = self.measures.iter().map(|m| &m.name).eq(record.measures().iter().map(|m| &m.name));
+        let same_metrics = self.measures.iter().map(|m| &m.name).eq(record.measures().iter().map(|m| &m.name));
         let same_series = self.bands.iter().map(|b| &b.name).eq(record.series().iter().map(|s| &s.name));
-        assert!(same_measures && same_series, "every run of one plan has the same measures and series");
+        assert!(same_metrics && same_series, "every run of one plan has the same metrics and series");
     }
 
-    /// The place of the record's case in `cases`; a new one keeps the record.
-    fn case_of(&mut self, record: R, measures: usize) -> usize {
+    /// Returns the index of the record's case. If the case is new, adds it and keeps the record.
+    fn case_of(&mut self, record: R, metric_count: usize) -> usize {
         let known = self.cases.iter().position(|known| known.case.label == record.case().label);
         known.unwrap_or_else(|| {
             let case = record.case().clone();
-            self.cases.push(CaseFold { case, replications: 0, measures: vec![Sample::default(); measures], record });
+            self.cases.push(CaseFold {
+                case,
+                replications: 0,
+                measures: vec![Sample::default(); metric_count],
+                record,
+            });
             self.cases.len() - 1
         })
     }
@@ -152,8 +157,8 @@ impl BandFold {
     fn add(&mut self, series: &Series) {
         if self.unit == Unit::Seconds {
             self.times.resize(self.times.len().max(series.values.len()), Vec::new());
-            let known = self.times.iter_mut().zip(&series.values).filter(|(times, _)| times.len() < MEDIAN_OF);
-            known.for_each(|(times, value)| times.extend(value));
+            let windows = self.times.iter_mut().zip(&series.values).filter(|(times, _)| times.len() < MEDIAN_OF);
+            windows.for_each(|(times, value)| times.extend(value));
             return;
         }
         if self.windows.len() < series.values.len() {
@@ -178,14 +183,14 @@ impl BandFold {
     }
 }
 
-/// The median of some values, and the ends of its 95 % interval: by ranks, whatever the values' distribution (David and
-/// Nagaraja, Order Statistics, 7.1, with the normal approximation of the binomial one).
+/// Returns the median and the bounds of its distribution-free 95 % interval (David and Nagaraja, Order Statistics, 7.1,
+/// with the normal approximation to the binomial distribution).
 fn median(values: &mut [f64]) -> Option<[f64; 3]> {
     values.sort_unstable_by(f64::total_cmp);
     let last = values.len().checked_sub(1)?;
     let middle = (values[last / 2] + values[last.div_ceil(2)]) / 2.0;
-    let reach = (1.96 * (values.len() as f64).sqrt() / 2.0).ceil() as usize;
-    let (low, high) = ((last / 2).saturating_sub(reach), (last.div_ceil(2) + reach).min(last));
+    let rank_margin = (1.96 * (values.len() as f64).sqrt() / 2.0).ceil() as usize;
+    let (low, high) = ((last / 2).saturating_sub(rank_margin), (last.div_ceil(2) + rank_margin).min(last));
     Some([middle, values[low], values[high]])
 }
 
@@ -197,12 +202,12 @@ fn add_all(samples: &mut [Sample], values: &[Option<f64>]) {
     }
 }
 
-fn estimate((measure, sample): (&Measure, &Sample)) -> Estimate {
+fn estimate((metric, sample): (&Measure, &Sample)) -> Estimate {
     Estimate {
-        name: measure.name.clone(),
-        unit: measure.unit,
-        better: measure.better,
-        definition: measure.definition.clone(),
+        name: metric.name.clone(),
+        unit: metric.unit,
+        better: metric.better,
+        definition: metric.definition.clone(),
         n: sample.n(),
         mean: sample.mean(),
         half_width: sample.half_width(),
@@ -216,7 +221,7 @@ mod tests {
     use super::median;
 
     #[test]
-    fn one_run_that_waits_long_does_not_speak_for_all() {
+    fn median_is_robust_to_one_outlier() {
         let mut times = vec![0.08; 17];
         times.push(15.0);
         assert_eq!(median(&mut times), Some([0.08, 0.08, 0.08]));

@@ -3,58 +3,58 @@
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimTime, Stuck};
 
-/// A model that can be run, forked and asked for its results. Plain value: a clone goes on exactly as its original.
+/// A simulation model that a study can replicate and branch. A clone must continue exactly like the original.
 pub trait Subject: Clone + Send {
-    /// What is to be run; fully validated, shared by all replications.
+    /// The validated input, shared by all replications.
     type Plan: Sync;
-    /// An alteration of the plan from some moment on.
+    /// A change to the plan, applied during a run.
     type Change;
-    /// Everything that was measured in one run.
+    /// The results of one run.
     type Record: Outcome + Send;
 
-    /// Replication `replication` under `seed`, at its beginning, in its steady state. Replications draw
-    /// independently, but for what a model stratifies over them.
+    /// Creates the given replication in its initial steady state. Replications are independent, except for the
+    /// variables that the model stratifies across them.
     fn start(plan: &Self::Plan, seed: u64, replication: u32) -> Self;
     /// Runs up to and including `until`.
     ///
     /// # Errors
-    /// `Stuck` if simulated time stands still.
+    /// `Stuck` if simulated time stops advancing.
     fn run_until(&mut self, until: SimTime) -> Result<(), Stuck>;
-    /// Makes the future of this run independent of its original's from here on.
+    /// Switches to random branch `k`, so that subsequent draws are independent of the original run.
     fn branch(&mut self, k: u32);
-    /// Alters the plan from now on.
+    /// Applies a change to the plan at the current time.
     fn apply(&mut self, change: &Self::Change);
-    /// How near the run is to the rare event of interest, 0 (far) to 1 (there); for importance splitting.
+    /// Returns the progress towards the rare event of interest, from 0 to 1, for importance splitting.
     fn level(&self) -> f64;
-    /// The end of the planned time.
+    /// Returns the end time of a run.
     fn end(plan: &Self::Plan) -> SimTime;
-    /// Replications after which each possibility that is stratified over them has come equally often.
+    /// Returns the number of replications in one stratification cycle, in which each stratum occurs equally often.
     fn round(_plan: &Self::Plan) -> u32 {
         1
     }
-    /// Ends the run and hands out its record.
+    /// Ends the run and returns its record.
     fn finish(self) -> Self::Record;
 }
 
-/// A record as a study sees it.
+/// The results of one run, as a study reads them.
 pub trait Outcome {
-    /// The named results, in an order that is the same for every run of a plan.
+    /// Returns the metrics, in the same order for every run of a plan.
     fn measures(&self) -> &[Measure];
-    /// The results over time, in an order that is the same for every run of a plan.
+    /// Returns the time series, in the same order for every run of a plan.
     fn series(&self) -> &[Series];
-    /// Which of the cases of the mixture this run drew.
+    /// Returns the case that this run drew.
     fn case(&self) -> &Case;
-    /// The measures whose wait was not over when the run ended: the true value is larger.
+    /// Returns the names of censored metrics: their wait outlasted the run, so the true value is larger.
     fn unfinished(&self) -> &[String] {
         &[]
     }
-    /// What in the record cannot be, whatever was run: a mistake of the model, in words. `None` if there is nothing.
+    /// Describes an internal inconsistency of the record, which indicates a bug in the model, or returns `None`.
     fn contradiction(&self) -> Option<String> {
         None
     }
 }
 
-/// Whether more is better.
+/// The direction in which a metric improves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Better {
@@ -62,45 +62,45 @@ pub enum Better {
     Up,
     /// Less is better.
     Down,
-    /// Neither: it describes.
+    /// The metric is descriptive only.
     Neither,
 }
 
-/// The unit of a measure or series.
+/// The unit of a metric or series.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Unit {
-    /// A share, 0 to 1; shown in percent.
+    /// A fraction from 0 to 1, displayed as a percentage.
     Share,
     /// Seconds.
     Seconds,
-    /// A number of things.
+    /// A count.
     Count,
-    /// Things per second.
+    /// A rate per second.
     PerSecond,
     /// US dollars.
     Usd,
 }
 
-/// One named result of one run.
+/// A named metric of one run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Measure {
-    /// Its name: `api.availability.kubelet`.
+    /// The name, such as `api.availability.kubelet`.
     pub name: String,
     /// The unit of `value`.
     pub unit: Unit,
-    /// Whether more is better.
+    /// The direction in which the metric improves.
     pub better: Better,
-    /// The result; `None` if the run gave no sample (nothing to divide by, an event that did not happen).
+    /// The value, or `None` if it is undefined in this run, for example because the measured event did not occur.
     pub value: Option<f64>,
-    /// What it is, in a sentence, for people.
+    /// A one-sentence description for users.
     pub definition: String,
 }
 
-/// One result over time, by windows of equal length from the start of the run.
+/// A time series of one run, in windows of equal length from the start of the run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Series {
-    /// Its name: `api.latency.p99.kubelet`.
+    /// The name, such as `api.latency.p99.kubelet`.
     pub name: String,
     /// The unit of `values`.
     pub unit: Unit,
@@ -108,15 +108,15 @@ pub struct Series {
     pub window_s: f64,
     /// One value per window, at most 600; `None` where a window holds no sample.
     pub values: Vec<Option<f64>>,
-    /// What it is, in a sentence, for people.
+    /// A one-sentence description for users.
     pub definition: String,
 }
 
-/// One case of a mixture: what was drawn that decides the kind of result.
+/// A stratum of the replications: a random outcome that largely determines the result of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Case {
-    /// The case in words: `the zone held an API server and the etcd leader`.
+    /// A description, such as `the zone held an API server and the etcd leader`.
     pub label: String,
-    /// Its exact probability under the plan, 0 to 1.
+    /// The exact probability of the case under the plan, from 0 to 1.
     pub probability: f64,
 }

@@ -3,41 +3,41 @@
 use crate::model::Unit;
 use serde::{Deserialize, Serialize};
 
-/// A bound that a measure must keep: on average over all runs, or in a share of them.
+/// A target that a metric must meet, either on average or in a given fraction of runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Objective {
-    /// The measure's name.
+    /// The name of the metric.
     pub measure: String,
-    /// On which side of the threshold the measure must lie.
+    /// The comparison between the metric and the threshold.
     pub bound: Bound,
-    /// The threshold, in the measure's unit (shares as 0 to 1).
+    /// The threshold, in the metric's unit (fractions are from 0 to 1).
     pub threshold: f64,
-    /// As the user wrote it: `>= 99.95%`, `<= 10m in 95% of runs`.
+    /// The target as the user wrote it, such as `>= 99.95%` or `<= 10m in 95% of runs`.
     pub text: String,
-    /// The share of runs, 0 to 1, that must keep the bound; `None` if their mean must.
+    /// The fraction of runs that must meet the target; `None` if the target applies to the mean.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_of_runs: Option<f64>,
-    /// The variant that alone has this objective; `None` for an objective of the plan itself.
+    /// The variant that this objective is limited to; `None` for an objective of the plan itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
 }
 
-/// Which side of a threshold is wanted.
+/// The comparison that a metric must satisfy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Bound {
-    /// The measure must be at least the threshold.
+    /// The metric must be at least the threshold.
     AtLeast,
-    /// The measure must be at most the threshold.
+    /// The metric must be at most the threshold.
     AtMost,
-    /// The measure must be more than the threshold.
+    /// The metric must be greater than the threshold.
     MoreThan,
-    /// The measure must be less than the threshold.
+    /// The metric must be less than the threshold.
     LessThan,
 }
 
 impl Objective {
-    /// Whether a value keeps the bound.
+    /// Returns whether `value` meets the target.
     pub fn keeps(&self, value: f64) -> bool {
         match self.bound {
             Bound::AtLeast => value >= self.threshold,
@@ -47,19 +47,19 @@ impl Objective {
         }
     }
 
-    /// Whether small values are wanted.
+    /// Returns whether the threshold is an upper bound.
     pub fn is_upper(&self) -> bool {
         matches!(self.bound, Bound::AtMost | Bound::LessThan)
     }
 
-    /// Whether the bound leaves only the end of what is possible, such as no pod at all: a single run beyond it decides.
+    /// Returns whether only the best possible value meets the target, such as zero pods, so that one bad run misses it.
     pub(crate) fn allows_no_exception(&self, unit: Unit) -> bool {
-        let [least, most] = possible(unit);
-        if self.is_upper() { self.threshold <= least } else { self.threshold >= most }
+        let [min, max] = possible(unit);
+        if self.is_upper() { self.threshold <= min } else { self.threshold >= max }
     }
 }
 
-/// The smallest and the largest value that a measure of a unit can have. What faults add to a bill may be negative.
+/// Returns the range of possible values for a unit. Costs can be negative, because a fault can lower the bill.
 pub(crate) fn possible(unit: Unit) -> [f64; 2] {
     match unit {
         Unit::Share => [0.0, 1.0],

@@ -4,29 +4,28 @@ use crate::findings::{Estimate, Findings, RunRow};
 use crate::sample::Sample;
 use crate::stratified::{Mean, Point};
 
-/// How the measures of `other` differ from those of `base`: for each measure of `base`, in its order, an estimate of
-/// other minus base over the replications in which both gave a value.
+/// Estimates `other` minus `base` for each metric of `base`, over the replications in which both have a value.
 ///
-/// Replication k of both must have run with the same seed and number, so that what is random in both is drawn alike:
-/// then the interval of the difference is far narrower than those of the two means (common random numbers).
+/// Both must have been run with the same seed and replication numbers. Common random numbers then make the interval of
+/// the difference far narrower than the intervals of the two means.
 pub fn paired(base: &Findings, other: &Findings) -> Vec<Estimate> {
     paired_among(base, other, 1)
 }
 
-/// The same where `questions` differences are looked at together: their intervals share the 5 %, so that all of them hold in
-/// 95 of 100 studies.
-pub fn paired_among(base: &Findings, other: &Findings, questions: u32) -> Vec<Estimate> {
+/// Like [`paired`], but with a Bonferroni correction, so that the intervals of `comparisons` differences hold jointly
+/// with 95 % confidence.
+pub fn paired_among(base: &Findings, other: &Findings, comparisons: u32) -> Vec<Estimate> {
     let pairs = Pairs::new(base, other);
     let columns = base.total.iter().enumerate();
-    columns.map(|(column, measure)| pairs.difference(column, measure, 0.05 / f64::from(questions.max(1)))).collect()
+    columns.map(|(column, metric)| pairs.difference(column, metric, 0.05 / f64::from(comparisons.max(1)))).collect()
 }
 
-/// The replications that both have, and the cases by which they are stratified.
+/// The replications common to both findings, with their stratum weights.
 struct Pairs<'a> {
     rows: Vec<(&'a RunRow, &'a RunRow)>,
     base: &'a Findings,
     other: &'a Findings,
-    /// Probabilities of the cases; a single one where the two have drawn different cases in some replication.
+    /// The probability of each case, or a single weight if any pair of runs drew different cases.
     weights: Vec<f64>,
 }
 
@@ -34,27 +33,31 @@ impl<'a> Pairs<'a> {
     fn new(base: &'a Findings, other: &'a Findings) -> Pairs<'a> {
         let rows: Vec<_> = base.runs.iter().zip(&other.runs).filter(|(a, b)| a.replication == b.replication).collect();
         let label = |findings: &'a Findings, row: &RunRow| findings.cases.get(row.case).map(|case| &case.case.label);
-        let is_one_mixture = rows.iter().all(|(a, b)| label(base, a).is_some() && label(base, a) == label(other, b));
+        let have_same_cases = rows.iter().all(|(a, b)| label(base, a).is_some() && label(base, a) == label(other, b));
         let weights =
-            if is_one_mixture { base.cases.iter().map(|case| case.case.probability).collect() } else { vec![1.0] };
+            if have_same_cases { base.cases.iter().map(|case| case.case.probability).collect() } else { vec![1.0] };
         Pairs { rows, base, other, weights }
     }
 
-    /// Where one of the two runs was not over the difference is a bound, and where neither was there is none.
-    fn difference(&self, column: usize, measure: &Estimate, error: f64) -> Estimate {
-        let theirs = self.other.total.iter().position(|estimate| estimate.name == measure.name);
-        // Both sides take their better estimator, or neither does: only then do their errors cancel.
-        let better = theirs.map(|theirs| (self.base.column_for_mean(column), self.other.column_for_mean(theirs)));
-        let (column, theirs) = match better {
-            Some((own, other)) if own != column && Some(other) != theirs => (own, Some(other)),
-            _ => (column, theirs),
+    /// Estimates the difference in one metric. A pair with one censored value gives only a bound, and a pair with two
+    /// is skipped.
+    fn difference(&self, column: usize, metric: &Estimate, alpha: f64) -> Estimate {
+        let other_column = self.other.total.iter().position(|estimate| estimate.name == metric.name);
+        // The errors cancel only if both sides use the same estimator.
+        let mean_columns = other_column
+            .map(|other_column| (self.base.column_for_mean(column), self.other.column_for_mean(other_column)));
+        let (column, other_column) = match mean_columns {
+            Some((base_column, other)) if base_column != column && Some(other) != other_column => {
+                (base_column, Some(other))
+            }
+            _ => (column, other_column),
         };
-        let waits = |row: &RunRow, column: usize| row.unfinished.contains(&(column as u32));
+        let is_censored = |row: &RunRow, column: usize| row.unfinished.contains(&(column as u32));
         let (mut points, mut sample) = (Vec::with_capacity(self.rows.len()), Sample::default());
         for (base, other) in &self.rows {
-            let value = theirs.and_then(|theirs| {
-                let unfinished = [waits(base, column), waits(other, theirs)];
-                let value = other.values[theirs]? - base.values[column]?;
+            let value = other_column.and_then(|other_column| {
+                let unfinished = [is_censored(base, column), is_censored(other, other_column)];
+                let value = other.values[other_column]? - base.values[column]?;
                 (unfinished != [true; 2]).then_some((value, unfinished != [false; 2]))
             });
             if let Some((value, is_bound)) = value {
@@ -68,8 +71,8 @@ impl<'a> Pairs<'a> {
             points.push(Point { case, y: value.map_or(0.0, |(value, _)| value), x });
         }
         let mut difference =
-            Estimate { n: sample.n(), range: sample.range(), unfinished: sample.unfinished(), ..measure.clone() };
-        difference.is(Mean::of(&points, &self.weights), error);
+            Estimate { n: sample.n(), range: sample.range(), unfinished: sample.unfinished(), ..metric.clone() };
+        difference.is(Mean::of(&points, &self.weights), alpha);
         difference
     }
 }
@@ -108,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn what_both_runs_share_drops_out_of_the_difference() {
+    fn common_noise_cancels_in_difference() {
         let base = findings("latency", &[Some(10.0), Some(90.0), None, Some(50.0)]);
         let other = findings("latency", &[Some(12.0), Some(92.0), Some(1.0), Some(52.0)]);
         let difference = &paired(&base, &other)[0];
@@ -116,15 +119,15 @@ mod tests {
     }
 
     #[test]
-    fn a_measure_that_the_other_lacks_has_no_difference() {
+    fn metric_missing_on_one_side_has_no_difference() {
         let difference = &paired(&findings("latency", &[Some(1.0)]), &findings("cost", &[Some(2.0)]))[0];
         assert_eq!((difference.n, difference.mean), (0, None));
     }
 
     #[test]
-    fn means_and_differences_come_from_the_better_estimator_where_both_sides_have_one() {
-        let with_estimator = |own: [f64; 2], expected: [f64; 2]| {
-            let mut both = findings("share", &own.map(Some).repeat(3));
+    fn low_variance_estimator_is_used_only_if_both_sides_have_it() {
+        let with_estimator = |observed: [f64; 2], expected: [f64; 2]| {
+            let mut both = findings("share", &observed.map(Some).repeat(3));
             both.total[0].unit = Unit::Share;
             both.total.push(Estimate { name: "share.expected".to_owned(), ..both.total[0].clone() });
             both.runs.iter_mut().zip(expected.repeat(3)).for_each(|(run, value)| run.values.push(Some(value)));

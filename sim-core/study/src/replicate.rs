@@ -12,70 +12,69 @@ use sim_kernel::{SimTime, Stuck};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-/// How often a run is replicated, and on how many threads.
+/// The number of replications and of threads to run them on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Replications {
     /// Number of replications.
     pub count: u32,
-    /// Threads to use; 0 takes those of the caller's rayon pool, by default one for each core. 1 is the
+    /// The number of threads. 0 uses the caller's rayon pool, which by default has one thread per core. 1 uses the
     /// calling thread.
     pub threads: usize,
 }
 
-/// What a study hands out.
+/// The result of replicating a plan.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Study<R> {
-    /// What the replications tell together.
+    /// The aggregated results.
     pub findings: Findings,
-    /// One full record for each case, in the order of [`Findings::cases`]: that of the first replication that drew it.
+    /// The record of the first replication that drew each case, in the order of [`Findings::cases`].
     pub records: Vec<R>,
 }
 
-/// Why a study came to no end.
+/// The reason why a study did not complete.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StudyError {
-    /// Simulated time stood still in one of the replications.
+    /// Simulated time stopped advancing in a replication.
     #[error("replication {replication}: {stuck}")]
     Stuck {
-        /// The first replication that it happened to.
+        /// The first affected replication.
         replication: u32,
-        /// Where.
+        /// The kernel's error, with the simulated time.
         stuck: Stuck,
     },
-    /// The record of a replication contradicts itself: a mistake of the model.
+    /// The record of a replication is inconsistent, which indicates a bug in the model.
     #[error("replication {replication}: {what}")]
     Contradiction {
-        /// The first replication that it happened to.
+        /// The first affected replication.
         replication: u32,
-        /// What cannot be.
+        /// A description of the inconsistency.
         what: String,
     },
-    /// The stop flag was raised.
+    /// The stop flag was set.
     #[error("interrupted")]
     Interrupted,
-    /// The machine gives no threads.
+    /// The worker threads could not be started.
     #[error("cannot start worker threads: {0}")]
     Threads(String),
 }
 
-/// Replications for each thread after which all threads wait for the slowest. It bounds the records that wait for an earlier one.
+/// Replications per thread in one batch. Threads synchronize after each batch, which bounds the out-of-order records.
 const RUNS_PER_THREAD: u32 = 32;
 
-/// Parts of a run between which the stop flag is looked at.
+/// The number of times that a run checks the stop flag.
 const PARTS: u64 = 100;
 
-/// Runs `plan` with the keys `(seed, 0)`, `(seed, 1)`, ... and folds the records in this order, so that the result is
-/// the same, byte by byte, for any number of threads.
+/// Runs `plan` with the keys `(seed, 0)`, `(seed, 1)`, ... and aggregates the records in that order, so that the result
+/// is identical for any number of threads.
 ///
-/// `progress` is told how many replications are done, of how many; it is called from any of the threads. If `stop` is
-/// raised the study ends within a hundredth of a run.
+/// `progress` receives the completed and total numbers of replications, and may be called from any thread. If `stop` is
+/// set, the study ends within 1 % of a run.
 ///
-/// Memory: one record for each case, and those that have ended before an earlier one, at most 32 for each thread.
+/// It keeps one record per case in memory, plus at most 32 out-of-order records per thread.
 ///
 /// # Errors
-/// [`StudyError::Stuck`] if simulated time stands still in a replication, [`StudyError::Contradiction`] if the record of
-/// one contradicts itself, [`StudyError::Interrupted`] if `stop` was
-/// raised, [`StudyError::Threads`] if the threads cannot be had.
+/// [`StudyError::Stuck`] if simulated time stops advancing, [`StudyError::Contradiction`] if a record is inconsistent,
+/// [`StudyError::Interrupted`] if `stop` is set, and [`StudyError::Threads`] if the threads cannot be started.
 pub fn replicate<S: Subject>(
     plan: &S::Plan,
     seed: u64,
@@ -88,16 +87,16 @@ pub fn replicate<S: Subject>(
     Ok(replicated.finish())
 }
 
-/// Runs of one plan that were carried out before, or by another process, and a place for new ones.
+/// A cache of the completed runs of one plan, including those from earlier or concurrent processes.
 pub trait Finished<R>: Sync {
-    /// The record of a replication; `None` if it has to be run.
+    /// Returns the cached record of a replication, or `None` if it has to be run.
     fn find(&self, replication: u32) -> Option<R>;
 
-    /// Is told of a replication that was just run.
+    /// Stores the record of a replication that has just completed.
     fn keep(&self, replication: u32, record: &R);
 }
 
-/// The replications of one plan so far. More can be added: the result is that of as many at once.
+/// The replications of one plan so far. Adding replications in steps gives the same result as running them all at once.
 pub struct Replicated<'a, S: Subject> {
     plan: &'a S::Plan,
     seed: u64,
@@ -107,33 +106,33 @@ pub struct Replicated<'a, S: Subject> {
 }
 
 impl<'a, S: Subject> Replicated<'a, S> {
-    /// None yet.
+    /// Creates a study without any replications.
     pub fn new(plan: &'a S::Plan, seed: u64) -> Self {
         Replicated { plan, seed, done: 0, fold: Fold::new(), finished: None }
     }
 
-    /// The same, but what is finished is not run again.
-    pub fn beside(self, finished: Option<&'a dyn Finished<S::Record>>) -> Self {
-        Replicated { finished, ..self }
+    /// Sets a cache of completed runs, which are then not run again.
+    pub fn beside(self, cache: Option<&'a dyn Finished<S::Record>>) -> Self {
+        Replicated { finished: cache, ..self }
     }
 
     /// Adds replications until there are `replications.count`, as [`replicate`] does.
     ///
     /// # Errors
-    /// Those of [`replicate`]. What was there before stays.
+    /// See [`replicate`]. Replications that were already aggregated are kept.
     pub fn run_to(
         &mut self,
         replications: Replications,
         progress: &(dyn Fn(u32, u32) + Sync),
         stop: &AtomicBool,
     ) -> Result<(), StudyError> {
-        let own =
+        let dedicated_pool =
             (replications.threads > 1).then(|| ThreadPoolBuilder::new().num_threads(replications.threads).build());
-        let pool = own.transpose().map_err(|error| StudyError::Threads(error.to_string()))?;
+        let pool = dedicated_pool.transpose().map_err(|error| StudyError::Threads(error.to_string()))?;
         let done = AtomicU32::new(self.done);
-        let (of, finished) = ((self.plan, self.seed), self.finished);
+        let (plan_and_seed, cache) = ((self.plan, self.seed), self.finished);
         let run = |replication: u32| {
-            let record = recorded::<S>(of, replication, finished, stop)?;
+            let record = recorded::<S>(plan_and_seed, replication, cache, stop)?;
             progress(done.fetch_add(1, Ordering::Relaxed) + 1, replications.count);
             Ok(record)
         };
@@ -151,44 +150,44 @@ impl<'a, S: Subject> Replicated<'a, S> {
                     lock().finish(replication, record);
                 }
             };
-            let side_by_side = || (0..threads).into_par_iter().with_max_len(1).for_each(work);
+            let run_in_parallel = || (0..threads).into_par_iter().with_max_len(1).for_each(work);
             match &pool {
-                Some(pool) => pool.install(side_by_side),
-                // A further thread would have a heap of its own, which the caller could not use afterwards.
+                Some(pool) => pool.install(run_in_parallel),
+                // Another thread would allocate from its own arena, which the caller could not reuse afterwards.
                 None if threads == 1 => work(0),
-                None => side_by_side(),
+                None => run_in_parallel(),
             }
             lock().first_error().map_or(Ok(()), Err)?;
         }
         Ok(())
     }
 
-    /// What they tell together.
+    /// Returns the aggregated results so far.
     pub fn findings(&mut self) -> Findings {
         self.fold.findings()
     }
 
-    /// What they tell together, and a record for each case.
+    /// Returns the aggregated results and one record per case.
     pub fn finish(mut self) -> Study<S::Record> {
         Study { findings: self.fold.findings(), records: self.fold.into_records() }
     }
 }
 
-/// The record of one replication of a plan with a seed: from `finished`, or run now and handed to it.
+/// Returns the record of one replication from `cache`, or runs the replication and stores its record there.
 ///
 /// # Errors
-/// Those of [`replicate`].
+/// See [`replicate`].
 pub fn recorded<S: Subject>(
     (plan, seed): (&S::Plan, u64),
     replication: u32,
-    finished: Option<&dyn Finished<S::Record>>,
+    cache: Option<&dyn Finished<S::Record>>,
     stop: &AtomicBool,
 ) -> Result<S::Record, StudyError> {
-    if let Some(record) = finished.and_then(|finished| finished.find(replication)) {
+    if let Some(record) = cache.and_then(|cache| cache.find(replication)) {
         return Ok(record);
     }
     let record = run_one::<S>(plan, seed, replication, stop)?;
-    finished.inspect(|finished| finished.keep(replication, &record));
+    cache.inspect(|cache| cache.keep(replication, &record));
     Ok(record)
 }
 

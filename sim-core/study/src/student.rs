@@ -36,15 +36,15 @@ const TABLE: [f64; 30] = [
     2.042272456301238,
 ];
 
-/// The 0.975 quantile of the standard normal distribution, and the factors of the first four powers of 1/freedom in
-/// the quantile's expansion around it (Abramowitz and Stegun, 26.7.5).
+/// The 0.975 quantile of the standard normal distribution, followed by the first four coefficients of the t quantile's
+/// expansion in 1/freedom (Abramowitz and Stegun, 26.7.5).
 const NORMAL: f64 = 1.959963984540054;
 const EXPANSION: [f64; 4] = [2.372271230298563, 2.822498615739612, 2.5558496795077233, 1.5895340533938235];
 
-/// The 0.975 quantile of Student's t with `freedom` degrees of freedom, right to seven digits.
+/// Returns the 0.975 quantile of Student's t with `freedom` degrees of freedom, accurate to seven digits.
 ///
-/// Sums and products alone: a library's quantile would ask the platform for logarithms, and machines differ in their
-/// last bit.
+/// It uses only basic arithmetic. A library would call the platform's logarithm, whose last bit differs between
+/// machines.
 ///
 /// # Panics
 /// If `freedom` is 0.
@@ -57,13 +57,13 @@ pub(crate) fn quantile_975(freedom: u32) -> f64 {
     NORMAL + EXPANSION.iter().rev().fold(0.0, |sum, factor| (sum + factor) * step)
 }
 
-/// Degrees of freedom beyond which [`quantile`] counts no further: its result is then too large by 0.3 % at most.
+/// The cap on the degrees of freedom in [`quantile`]. Above it, the result is too large by at most 0.3 %.
 const FREEDOM_MAX: u32 = 1_000;
 
-/// What a quantity of Student's distribution exceeds with the probability `p` to both sides together.
+/// Returns the critical value of Student's t for the two-sided significance level `p`.
 ///
 /// # Panics
-/// If `freedom` is 0 or `p` does not lie between 0 and 1.
+/// If `freedom` is 0 or `p` is not strictly between 0 and 1.
 pub(crate) fn quantile(p: f64, freedom: u32) -> f64 {
     assert!(p > 0.0 && p < 1.0, "a probability between 0 and 1");
     if p == 0.05 {
@@ -81,7 +81,7 @@ pub(crate) fn quantile(p: f64, freedom: u32) -> f64 {
     high
 }
 
-/// The probability beyond `t` and below `-t` (Abramowitz and Stegun, 26.7.3 and 26.7.4).
+/// Returns the two-sided tail probability of `t` (Abramowitz and Stegun, 26.7.3 and 26.7.4).
 fn tail(t: f64, freedom: u32) -> f64 {
     assert!(freedom > 0, "an interval needs two values");
     let n = f64::from(freedom);
@@ -92,8 +92,8 @@ fn tail(t: f64, freedom: u32) -> f64 {
     let (mut sum, mut term) = (0.0, 1.0);
     for k in 1..=terms {
         sum += term;
-        let above = f64::from(2 * k - 1 + is_odd);
-        term *= q * above / (above + 1.0);
+        let numerator = f64::from(2 * k - 1 + is_odd);
+        term *= q * numerator / (numerator + 1.0);
     }
     match is_odd {
         0 => 1.0 - u * sum,
@@ -107,24 +107,24 @@ mod tests {
     use statrs::distribution::{ContinuousCDF, StudentsT};
 
     #[test]
-    fn agrees_with_the_distribution() {
+    fn quantile_975_matches_statrs() {
         for freedom in (1..200).chain([500, 1_000, 10_000, 1_000_000]) {
-            let law = StudentsT::new(0.0, 1.0, f64::from(freedom)).expect("valid");
-            let share = law.cdf(quantile_975(freedom));
-            assert!((share - 0.975).abs() < 1e-8, "{freedom}: {share}");
+            let distribution = StudentsT::new(0.0, 1.0, f64::from(freedom)).expect("valid");
+            let probability = distribution.cdf(quantile_975(freedom));
+            assert!((probability - 0.975).abs() < 1e-8, "{freedom}: {probability}");
         }
     }
 
     #[test]
-    fn tails_and_quantiles_are_those_of_the_distribution() {
+    fn tails_and_quantiles_match_reference_values() {
         for (t, freedom, p) in [(2.0, 1, 0.295_167_2), (3.0, 18, 0.007_685_4), (2.9, 287, 0.004_020_0)] {
             assert!((tail(t, freedom) - p).abs() < 1e-7, "{t} {freedom}: {}", tail(t, freedom));
         }
         for freedom in (1..40).chain([99, 100, 999, 1_000]) {
-            let law = StudentsT::new(0.0, 1.0, f64::from(freedom)).expect("valid");
+            let distribution = StudentsT::new(0.0, 1.0, f64::from(freedom)).expect("valid");
             for p in [0.5, 0.05 / 6.0, 0.001] {
-                let share = 2.0 * law.cdf(-quantile(p, freedom));
-                assert!((share / p - 1.0).abs() < 1e-8, "{freedom} {p}: {share}");
+                let probability = 2.0 * distribution.cdf(-quantile(p, freedom));
+                assert!((probability / p - 1.0).abs() < 1e-8, "{freedom} {p}: {probability}");
             }
         }
         assert!(
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn falls_from_each_degree_to_the_next() {
+    fn quantile_decreases_with_degrees_of_freedom() {
         for freedom in 1..100 {
             assert!(quantile_975(freedom) > quantile_975(freedom + 1), "{freedom}");
         }

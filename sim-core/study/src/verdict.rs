@@ -1,71 +1,74 @@
 //! Verdicts: met, missed or inconclusive (`open`). The confidence interval decides, not the mean.
 //!
-//! Who looks often at 95 % intervals and stops at the first one that decides is wrong in one of five close calls. So a study
-//! looks seldom, and its looks share the 5 %: that is sound however they depend on each other (repeated confidence intervals,
-//! Jennison and Turnbull, Group Sequential Methods, 9, with Bonferroni's bound).
+//! Checking 95 % intervals repeatedly and stopping at the first conclusive one gives a wrong verdict in about 20 % of
+//! close cases. A study therefore makes only a few interim analyses and divides the 5 % error rate among them. This is
+//! valid for any correlation between the analyses (repeated confidence intervals with a Bonferroni bound; Jennison and
+//! Turnbull, Group Sequential Methods, 9).
 
 use crate::binomial::share_interval;
 use crate::findings::Findings;
 use crate::objective::{Objective, possible};
 use serde::{Deserialize, Serialize};
 
-/// How often a verdict may be wrong.
+/// The maximum probability of a wrong verdict.
 const ERROR: f64 = 0.05;
-/// Runs of which too few are equal to say that all are: what happens in 1 run of 25 is seen in 95 of 100 studies of so many.
+/// The number of identical runs needed to conclude early that all runs agree. An outcome that occurs in 1 run of 25
+/// appears among this many runs with 95 % probability.
 const EQUAL_RUNS: u32 = 72;
-/// Runs of which an interval tells next to nothing: they are judged only where all of them agree.
+/// Below this number of runs, the interval is uninformative, and a verdict is given if all runs agree.
 pub(crate) const FEW_RUNS: u32 = 6;
 
-/// Numbers of runs at which a study looks whether they decide.
+/// The run counts at which a study makes an interim analysis.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Looks(Vec<u32>);
 
-/// One of them.
+/// One interim analysis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Look {
-    /// Runs until then.
+    /// The number of runs completed at this analysis.
     pub runs: u32,
-    /// How many looks there may be, this one included: they share the error.
+    /// The total number of planned analyses, among which the error rate is divided.
     pub of: u32,
-    /// Whether there is no other after it.
+    /// Whether this is the final analysis.
     pub is_last: bool,
 }
 
 impl Looks {
-    /// A single look, after so many runs.
+    /// Plans a single analysis after `runs` runs.
     pub fn once(runs: u32) -> Looks {
         Looks(vec![runs])
     }
 
-    /// Looks after `first` runs, after twice as many, and so on up to `limit`. A limit below `first` leaves one look there.
+    /// Plans analyses after `first` runs and after each doubling, with the last at `limit`. If `limit` is below
+    /// `first`, there is a single analysis at `limit`.
     pub fn up_to(limit: u32, first: u32) -> Looks {
         let doubled = std::iter::successors(Some(first.max(1)), |runs| runs.checked_mul(2));
         Looks(doubled.take_while(|runs| *runs < limit).chain([limit]).collect())
     }
 
-    /// The looks in their order.
+    /// Iterates over the analyses in order.
     pub fn iter(&self) -> impl Iterator<Item = Look> {
-        let of = self.0.len() as u32;
-        (1..).zip(&self.0).map(move |(at, &runs)| Look { runs, of, is_last: at == of })
+        let analyses = self.0.len() as u32;
+        (1..).zip(&self.0).map(move |(number, &runs)| Look { runs, of: analyses, is_last: number == analyses })
     }
 }
 
-/// How an objective is judged.
+/// The verdict on an objective.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Judged {
-    /// The measure keeps the bound.
+    /// The metric meets the target.
     Met,
-    /// It does not.
+    /// The metric misses the target.
     Missed,
-    /// The runs do not decide it.
+    /// The runs are inconclusive.
     Open,
-    /// There is no such measure, or no run gave it a value.
+    /// The metric does not exist, or no run has a value for it.
     Unknown,
 }
 
 impl Judged {
-    /// The word for it: `met`, `missed`, `open`, `unknown`.
+    /// Returns `met`, `missed`, `open` or `unknown`.
     pub fn word(self) -> &'static str {
         match self {
             Judged::Met => "met",
@@ -76,135 +79,144 @@ impl Judged {
     }
 }
 
-/// What the runs say of an objective.
+/// The verdict on an objective, with its statistical evidence.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Decision {
     /// The objective.
     pub objective: Objective,
-    /// How it is judged.
+    /// The verdict.
     pub outcome: Judged,
-    /// The runs that it rests on: the first so many.
+    /// The number of runs that the verdict is based on, counted from the first replication.
     pub runs: u32,
-    /// Looks that share the 5 % in which a verdict may be wrong.
+    /// The number of interim analyses among which the 5 % error rate is divided.
     pub looks: u32,
-    /// The measure's mean, or the share of runs that keep the bound.
+    /// The mean of the metric, or the fraction of runs that meet the target.
     pub value: Option<f64>,
-    /// The interval that decides; `None` with a single run.
+    /// The confidence interval that the verdict is based on; `None` with a single run.
     pub interval: Option<[f64; 2]>,
-    /// Of an open one, about how many runs would decide it; `None` if that cannot be said.
+    /// The estimated number of runs needed to resolve an inconclusive verdict; `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runs_needed: Option<u32>,
 }
 
 impl Decision {
-    /// Judges an objective by the findings of a look.
-    pub fn at(look: Look, objective: &Objective, findings: &Findings) -> Decision {
+    /// Evaluates an objective at one interim analysis.
+    pub fn at(analysis: Look, objective: &Objective, findings: &Findings) -> Decision {
         let column = findings.total.iter().position(|estimate| estimate.name == objective.measure);
         let evidence = column.and_then(|column| match objective.share_of_runs {
-            Some(share) => Evidence::of_share(objective, share, findings, column, look),
-            None => Evidence::of_mean(objective, findings, column, look),
+            Some(fraction) => Evidence::of_share(objective, fraction, findings, column, analysis),
+            None => Evidence::of_mean(objective, findings, column, analysis),
         });
         let known = evidence.as_ref();
-        let outcome = known.map_or(Judged::Unknown, |evidence| evidence.outcome(look));
+        let outcome = known.map_or(Judged::Unknown, |evidence| evidence.outcome(analysis));
         Decision {
             objective: objective.clone(),
             outcome,
             runs: findings.replications,
-            looks: look.of,
+            looks: analysis.of,
             value: known.map(|evidence| evidence.value),
             interval: known.and_then(|evidence| evidence.interval),
             runs_needed: known.filter(|_| outcome == Judged::Open).and_then(|evidence| evidence.runs_needed()),
         }
     }
 
-    /// The same for one of several plans of which the best is wanted. Among many, one may seem to meet by
-    /// chance: so MET has its part of the 5 % among `met` plans, MISSED among `missed`.
-    pub fn among(look: Look, objective: &Objective, findings: &Findings, met: u32, missed: u32) -> Decision {
-        let shared_by = |plans: u32| {
-            let of = look.of.saturating_mul(plans.max(1));
-            Decision { looks: look.of, ..Decision::at(Look { of, ..look }, objective, findings) }
+    /// Evaluates an objective for one of several candidate plans. Since one of many may pass by chance, the error rate
+    /// is further divided among `met` plans for a MET verdict, and among `missed` plans for a MISSED verdict.
+    pub fn among(analysis: Look, objective: &Objective, findings: &Findings, met: u32, missed: u32) -> Decision {
+        let corrected_for = |plans: u32| {
+            let analyses = analysis.of.saturating_mul(plans.max(1));
+            Decision { looks: analysis.of, ..Decision::at(Look { of: analyses, ..analysis }, objective, findings) }
         };
-        let surely = shared_by(met);
-        let refused = shared_by(missed);
-        match (surely.outcome, refused.outcome) {
-            (Judged::Open, Judged::Missed) => refused,
-            (Judged::Missed, Judged::Open) => refused,
-            _ => surely,
+        let for_met = corrected_for(met);
+        let for_missed = corrected_for(missed);
+        match (for_met.outcome, for_missed.outcome) {
+            (Judged::Open, Judged::Missed) => for_missed,
+            (Judged::Missed, Judged::Open) => for_missed,
+            _ => for_met,
         }
     }
 
-    /// This decision after a later look: what was decided stays so, and has the newer figures unless these say otherwise.
+    /// Combines this decision with a later one. A conclusive verdict is final, and takes the later values only if the
+    /// later verdict agrees.
     pub fn then(self, later: Decision) -> Decision {
         let is_decided = matches!(self.outcome, Judged::Met | Judged::Missed);
         if is_decided && later.outcome != self.outcome { self } else { later }
     }
 }
 
-/// What decides an objective.
+/// The statistics that determine a verdict.
 struct Evidence {
     runs: u32,
     value: f64,
     interval: Option<[f64; 2]>,
-    /// On which side of this the interval must lie, and whether above it.
+    /// The threshold that the interval is compared with.
     threshold: f64,
+    /// Whether the interval must be above the threshold to meet the objective.
     above: bool,
-    /// Whether the value keeps the bound.
+    /// Whether the point estimate meets the target.
     keeps: bool,
-    /// Whether a single exception is enough.
+    /// Whether a single violating run misses the objective.
     allows_no_exception: bool,
-    /// Whether all runs say the same.
+    /// Whether all runs agree.
     agree: bool,
-    /// Runs whose wait was not over: they cannot be said to keep an upper bound, nor to miss a lower one.
+    /// The number of censored runs. They can neither meet an upper bound nor miss a lower bound conclusively.
     unfinished: u32,
 }
 
 impl Evidence {
-    fn of_mean(objective: &Objective, findings: &Findings, column: usize, look: Look) -> Option<Evidence> {
+    fn of_mean(objective: &Objective, findings: &Findings, column: usize, analysis: Look) -> Option<Evidence> {
         let (mean, estimate) = (findings.mean(column)?, &findings.total[column]);
-        let keeps = objective.keeps(mean.value);
+        let meets_target = objective.keeps(mean.value);
         let mut values = findings.runs.iter().filter_map(|run| run.values.get(column).copied()?);
-        let [least, most] = possible(estimate.unit);
-        let interval = mean.interval(ERROR / f64::from(look.of));
+        let [min, max] = possible(estimate.unit);
+        let interval = mean.interval(ERROR / f64::from(analysis.of));
         Some(Evidence {
             runs: estimate.n,
             value: mean.value,
-            interval: interval.map(|ends| ends.map(|end| end.clamp(least, most))),
+            interval: interval.map(|ends| ends.map(|end| end.clamp(min, max))),
             threshold: objective.threshold,
             above: !objective.is_upper(),
-            keeps,
+            keeps: meets_target,
             allows_no_exception: objective.allows_no_exception(estimate.unit),
-            agree: mean.error == 0.0 || estimate.n < FEW_RUNS && values.all(|value| objective.keeps(value) == keeps),
+            agree: mean.error == 0.0
+                || estimate.n < FEW_RUNS && values.all(|value| objective.keeps(value) == meets_target),
             unfinished: estimate.unfinished,
         })
     }
 
-    /// A run whose wait was not over keeps no upper bound.
-    fn of_share(objective: &Objective, share: f64, findings: &Findings, column: usize, look: Look) -> Option<Evidence> {
-        let valued = findings.runs.iter().filter_map(|run| Some((run.values.get(column).copied()??, run)));
-        let kept = valued.map(|(value, run)| {
+    /// Collects the evidence for an objective on a fraction of runs. A censored run counts as missing an upper bound.
+    fn of_share(
+        objective: &Objective,
+        fraction: f64,
+        findings: &Findings,
+        column: usize,
+        analysis: Look,
+    ) -> Option<Evidence> {
+        let values = findings.runs.iter().filter_map(|run| Some((run.values.get(column).copied()??, run)));
+        let passed = values.map(|(value, run)| {
             objective.keeps(value) && !(objective.is_upper() && run.unfinished.contains(&(column as u32)))
         });
-        let (good, runs) = kept.fold((0, 0), |(good, runs), kept| (good + u32::from(kept), runs + 1));
+        let (good, runs) = passed.fold((0, 0), |(good, runs), passed| (good + u32::from(passed), runs + 1));
         let value = f64::from(good) / f64::from(runs);
         (runs > 0).then(|| Evidence {
             runs,
             value,
-            interval: Some(share_interval(good, runs, ERROR / f64::from(look.of))),
-            threshold: share,
+            interval: Some(share_interval(good, runs, ERROR / f64::from(analysis.of))),
+            threshold: fraction,
             above: true,
-            keeps: value >= share,
-            allows_no_exception: share >= 1.0,
-            agree: share >= 1.0 && good == runs,
+            keeps: value >= fraction,
+            allows_no_exception: fraction >= 1.0,
+            agree: fraction >= 1.0 && good == runs,
             unfinished: 0,
         })
     }
 
-    fn outcome(&self, look: Look) -> Judged {
-        let is_never = self.unfinished > 0 && self.unfinished >= self.runs;
-        let judged = match self.interval {
-            _ if is_never && !self.above => Judged::Missed,
+    fn outcome(&self, analysis: Look) -> Judged {
+        let is_always_censored = self.unfinished > 0 && self.unfinished >= self.runs;
+        let verdict = match self.interval {
+            _ if is_always_censored && !self.above => Judged::Missed,
             _ if self.allows_no_exception && !self.keeps => Judged::Missed,
-            _ if self.agree && !look.is_last && self.runs < EQUAL_RUNS => Judged::Open,
+            _ if self.agree && !analysis.is_last && self.runs < EQUAL_RUNS => Judged::Open,
             _ if self.agree => {
                 if self.keeps {
                     Judged::Met
@@ -216,20 +228,21 @@ impl Evidence {
             Some([_, high]) if high <= self.threshold => self.on_the_side(false),
             _ => Judged::Open,
         };
-        // What was not over would have grown: a mean that is already too large stays so, no other verdict is sure.
-        let is_sure = self.unfinished == 0 || (judged == Judged::Missed) != self.above;
-        if is_sure { judged } else { Judged::Open }
+        // Censored values are underestimates, so only a verdict that the mean is above the threshold is reliable.
+        let is_reliable = self.unfinished == 0 || (verdict == Judged::Missed) != self.above;
+        if is_reliable { verdict } else { Judged::Open }
     }
 
-    fn on_the_side(&self, above: bool) -> Judged {
-        if self.above == above { Judged::Met } else { Judged::Missed }
+    fn on_the_side(&self, is_above: bool) -> Judged {
+        if self.above == is_above { Judged::Met } else { Judged::Missed }
     }
 
-    /// An interval narrows with the root of the number of runs, and only its end beyond the threshold has to.
+    /// Estimates the runs needed for the interval to exclude the threshold, given that its width shrinks with the
+    /// square root of the number of runs.
     fn runs_needed(&self) -> Option<u32> {
         let [low, high] = self.interval?;
-        let reach = if self.threshold < self.value { self.value - low } else { high - self.value };
-        let ratio = reach / (self.value - self.threshold).abs();
+        let margin = if self.threshold < self.value { self.value - low } else { high - self.value };
+        let ratio = margin / (self.value - self.threshold).abs();
         let runs = f64::from(self.runs) * ratio * ratio;
         (self.unfinished == 0 && runs.is_finite()).then_some(runs.ceil() as u32)
     }

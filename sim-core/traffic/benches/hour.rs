@@ -1,7 +1,7 @@
-//! An hour of 10,000 requests a second through an ALB and two tiers of 99 pods: `cargo bench -p sim-traffic`.
-//! The same again with an NLB and six proxy pods in place of the ALB.
+//! Benchmarks an hour of 10,000 requests per second through an ALB and two tiers of 99 pods, and through an NLB and six
+//! proxy pods instead of the ALB.
 //!
-//! `-- SECONDS` simulates less than the hour, and scales the times up.
+//! Run it with `cargo bench -p sim-traffic`. With `-- SECONDS`, it simulates a shorter time and scales the results up.
 
 #[expect(dead_code, reason = "the tests use the rest")]
 #[path = "../tests/traffic/rig.rs"]
@@ -16,7 +16,7 @@ use sim_traffic::*;
 
 const PODS: u32 = 99;
 const PROXY_PODS: u32 = 6;
-/// Simulated seconds of one turn.
+/// The simulated seconds that each run advances before the next run continues.
 const TURN: u64 = 20;
 
 fn main() {
@@ -27,21 +27,22 @@ fn main() {
         Run::of(cluster().one_by_one(), None),
         Run::of(behind_proxy(), None),
     ];
-    // They take turns, so that the machine's other work slows all of them alike.
+    // Interleaves the runs, so that other load on the machine slows them equally.
     for start in (0..seconds).step_by(TURN as usize) {
         runs.iter_mut().for_each(|run| run.advance(start..seconds.min(start + TURN)));
     }
     let memory = number_in("/proc/self/status", "VmHWM:").map(|kib| kib * 1024.0 / 1e6);
-    let [(calm, facts), (zone_lost, _), (plain, plain_facts), (proxied, _)] = runs.map(|run| run.finish(seconds));
-    assert_eq!(facts, plain_facts, "both ways give the same facts");
-    let figures = [
-        ("calm, CPU s an hour", Some(calm), 15.0),
+    let [(baseline, counts), (zone_lost, _), (plain, reference_counts), (proxied, _)] =
+        runs.map(|run| run.finish(seconds));
+    assert_eq!(counts, reference_counts, "both ways give the same facts");
+    let results = [
+        ("calm, CPU s an hour", Some(baseline), 15.0),
         ("a zone lost, CPU s an hour", Some(zone_lost), 25.0),
         ("with a proxy hop, CPU s an hour", Some(proxied), 25.0),
-        ("calm, as a share of one by one", Some(calm / plain), 0.6),
+        ("calm, as a share of one by one", Some(baseline / plain), 0.6),
         ("peak memory of all four, MB", memory, 10.0),
     ];
-    for (name, found, target) in figures {
+    for (name, found, target) in results {
         let Some(found) = found else { continue };
         println!("{name:32}{found:7.2}   target: at most {target}{}", if found > target { "   MISSED" } else { "" });
     }
@@ -51,7 +52,7 @@ fn cluster() -> Traffic {
     on_shared_cores(start(two_tiers(alb()), PODS), 2 * PODS)
 }
 
-/// Gives the pods what a cluster gives them on a quiet node of two vCPUs that six of them share.
+/// Configures each pod's CPU as the cluster does for six pods on a lightly loaded node with two vCPUs.
 fn on_shared_cores(mut traffic: Traffic, pods: u32) -> Traffic {
     for pod in 0..pods {
         traffic.set_node_cpu(at(0), NodeId(pod), 2000);
@@ -61,20 +62,20 @@ fn on_shared_cores(mut traffic: Traffic, pods: u32) -> Traffic {
     traffic
 }
 
-/// Pooled connections on all legs, and four workers a pod at a load of 0.6.
+/// Returns two tiers with pooled connections on all hops, and four workers per pod at 60 % utilization.
 fn two_tiers(mut layout: Layout) -> Layout {
     let client = Client { timeout: secs(1), retries: 2, connections: POOLED, ..CLIENT };
     layout.window = secs(60);
     (layout.services[0].workers, layout.services[0].service_time) =
         (4, Law::exponential(0.6 * 4.0 * f64::from(PODS) / 1e4));
-    // 0.2 ms of CPU a request, as a scenario has by default.
+    // 0.2 ms of CPU per request, which is the default in scenarios.
     layout.services[0].cpu_share = 0.0002 / layout.services[0].service_time.mean();
     layout.sources[0] = Source { load: steady(1e4, true), clients: 200, client, ..layout.sources[0] };
     add_tier(&mut layout, client);
     layout
 }
 
-/// The proxy has ingress-nginx's settings, and takes 0.2 ms for a request.
+/// Returns traffic through a proxy that has ingress-nginx's settings and takes 0.2 ms per request.
 fn behind_proxy() -> Traffic {
     let mut layout = two_tiers(behind(BalancerKind::Network, TargetType::Ip));
     let route = Call { to: ServiceId(0), fan_out: 1.0, required: true, client: NGINX_CLIENT };
@@ -93,7 +94,7 @@ fn behind_proxy() -> Traffic {
 
 struct Run {
     traffic: Traffic,
-    /// The second in which a zone goes dark.
+    /// The second at which a zone fails.
     zone_loss: Option<u64>,
     cpu_seconds: f64,
 }
@@ -103,7 +104,7 @@ impl Run {
         Self { traffic, zone_loss, cpu_seconds: 0.0 }
     }
 
-    /// Reads the traffic once a second, as a cluster does.
+    /// Advances the run, reading the traffic once a second as the cluster does.
     #[inline(never)]
     fn advance(&mut self, seconds: Range<u64>) {
         #[expect(clippy::disallowed_methods, reason = "wall time stands in where the system does not tell CPU time")]
@@ -124,7 +125,7 @@ impl Run {
         self.cpu_seconds += clock() - before;
     }
 
-    /// CPU seconds for each simulated hour, and the counts.
+    /// Returns the CPU seconds per simulated hour, and the counts.
     fn finish(mut self, seconds: u64) -> (f64, Counts) {
         let (counts, spent) = (total(&mut self.traffic, seconds), self.cpu_seconds);
         println!("{} requests, {} retries, {} failed: {spent:.2} s", counts.sent, counts.retries, counts.failed());
@@ -132,7 +133,7 @@ impl Run {
     }
 }
 
-/// The number that follows a label in a file.
+/// Returns the number that follows `label` in a file.
 fn number_in(file: &str, label: &str) -> Option<f64> {
     std::fs::read_to_string(file).ok()?.split_once(label)?.1.split_whitespace().next()?.parse().ok()
 }

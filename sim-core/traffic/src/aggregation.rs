@@ -1,17 +1,17 @@
-//! Steady traffic, counted in aggregate from a sample of individual requests.
+//! Aggregation of steady traffic: its counts are extrapolated from a sample of simulated requests.
 //!
 //! ```text
-//! settling -> sampling -> (wide margins?) -> skipping -> the sample is used up -> sampling
+//! settling -> sampling -> (safe margins?) -> skipping -> the sample has expired -> sampling
 //!    ^           |                              |
 //!    \-----------+---- anything changes --------/
 //! ```
 //!
-//! While requests are skipped, those in flight are paused with their queues, workers and connections. They continue at the
-//! instant of the next change, so a change needs no notice. Health checks and controllers are never skipped.
+//! While requests are skipped, those in flight are paused together with their queues, workers and connections. They
+//! resume at the next change, so changes need not be known in advance. Health checks and controllers are never skipped.
 //!
-//! A sample cannot show that a rare failure does not occur. So none may be possible by the state of routes and connections
-//! (`routes`) or within reach of the load (`margins`), unless failures are so frequent that the sample measures them.
-//! All decisions are made on whole seconds, so they do not depend on when the traffic is read.
+//! A sample cannot rule out a rare failure. Skipping therefore requires that no route or connection can fail (`routes`)
+//! and that the load is far from timeouts and overload (`margins`), unless failures are frequent enough for the sample
+//! to measure them. Decisions are made on whole seconds, so they do not depend on when the traffic is read.
 
 mod margins;
 mod resumption;
@@ -36,19 +36,19 @@ use timing::Timing;
 const SECOND: SimDuration = SimDuration::from_secs(1);
 /// The time from a failure or a backlog to the next sample.
 const RESTART_DELAY: SimDuration = SimDuration::from_secs(5);
-/// A rate that moves by more than this fraction has changed.
+/// A rate change by more than this fraction ends the steady state.
 const RATE_TOLERANCE: f64 = 0.02;
-/// Fewer requests a second are cheap enough to simulate.
+/// Traffic below this many requests per second is cheap enough to simulate in full.
 const RATE_MIN: f64 = 10.0;
 
 /// The settings of [`Traffic::aggregating`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Aggregation {
-    /// The flows whose own results matter, as indices into [`Reader::flows`]. A sample must be large for each of them, and
-    /// not just for all sources together.
+    /// The flows that are reported individually, as indices into [`Reader::flows`]. A sample must have enough requests
+    /// of each.
     pub watched_flows: Vec<usize>,
-    /// Whether every request is simulated while any fail, so that the number of failures varies from minute to minute.
+    /// Whether to simulate every request while any fail, so that failure counts keep their natural variation.
     pub simulates_failures: bool,
 }
 
@@ -59,16 +59,18 @@ pub(crate) struct Aggregator {
     /// The next whole second; `None` if every request is simulated.
     pub next_second: Option<SimTime>,
     state: State,
-    /// The last change that requests can see, and the rate of each source since then.
+    /// The time of the last change that affects requests.
     changed: SimTime,
+    /// The rate of each source at that change.
     rates: Vec<f64>,
-    /// No sample starts earlier.
+    /// The earliest start of the next sample.
     not_before: SimTime,
-    /// The samples that were rejected since that change. Each makes the next larger, or a lucky one would pass in the end.
+    /// The number of samples rejected since the last change. Each doubles the next sample, so that one does not
+    /// eventually pass by chance.
     rejections: u32,
-    /// The attempts that have failed so far.
+    /// The number of failed attempts so far.
     pub failures: u64,
-    /// The requests and calls that were not simulated.
+    /// The number of requests and calls that were not simulated.
     skipped: u64,
 }
 
@@ -80,10 +82,10 @@ enum State {
     Skipping(Box<Skip>),
 }
 
-/// What becomes of a sample after another second.
+/// The evaluation of a sample after each second.
 enum Verdict {
     Continue,
-    /// It holds the aftermath of a change.
+    /// The sample includes transient effects of a change.
     Restart,
     Reject,
     Accept,
@@ -109,13 +111,13 @@ impl Traffic {
         self
     }
 
-    /// Returns to individual requests until a new sample is complete, as a change does.
+    /// Simulates individual requests again until a new sample is complete, as after a change.
     pub fn stop_aggregating(&mut self, now: SimTime) {
         self.catch_up(now);
         self.restart_settling(now);
     }
 
-    /// Something that requests can see is about to change.
+    /// Resumes any paused requests and restarts the settling period. Call this before a change that affects requests.
     pub(crate) fn restart_settling(&mut self, now: SimTime) {
         if self.aggregator.next_second.is_none() {
             return;
@@ -129,7 +131,7 @@ impl Traffic {
         aggregator.rates.extend(self.arrivals.iter().map(|arrivals| arrivals.rate()));
     }
 
-    /// The rate of a source is about to become `rate`.
+    /// Restarts the settling period if the new `rate` of a source is outside the tolerance.
     pub(crate) fn follow_rate(&mut self, now: SimTime, source: SourceId, rate: f64) {
         let Some(&steady) = self.aggregator.rates.get(source.index()) else { return };
         if (rate - steady).abs() > RATE_TOLERANCE * steady {
@@ -138,7 +140,7 @@ impl Traffic {
         }
     }
 
-    /// Whether requests can see a change by itself. What a controller makes of it is a change of its own.
+    /// Returns whether a change affects requests directly. A controller's reaction to it counts as a separate change.
     pub(crate) fn is_visible(&self, change: &Change) -> bool {
         match change {
             Change::Controller { .. } | Change::Rate(..) => false,
@@ -150,7 +152,7 @@ impl Traffic {
         }
     }
 
-    /// When the requests in flight were paused, if they are.
+    /// Returns the time at which the requests in flight were paused, or `None` if they are running.
     pub(crate) fn paused_at(&self) -> Option<SimTime> {
         match &self.aggregator.state {
             State::Skipping(skip) => Some(skip.since),
@@ -158,7 +160,7 @@ impl Traffic {
         }
     }
 
-    /// The traffic has reached a whole second.
+    /// Advances the aggregation state machine at a whole second.
     pub(crate) fn end_second(&mut self, now: SimTime) {
         self.aggregator.next_second = Some(now + SECOND);
         match std::mem::take(&mut self.aggregator.state) {
@@ -205,7 +207,8 @@ impl Traffic {
 }
 
 impl Reader<'_> {
-    /// The requests and calls in [`Reader::flows`] that were counted in aggregate; see [`Traffic::aggregating`].
+    /// Returns the number of requests and calls in [`Reader::flows`] that were counted in aggregate; see
+    /// [`Traffic::aggregating`].
     pub fn aggregated(self) -> u64 {
         self.0.aggregator.skipped
     }

@@ -21,38 +21,38 @@ use crate::layout::{Algorithm, Client};
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Balancing {
-    /// How the list is kept up to date.
+    /// The mechanism that keeps the list up to date.
     pub discovery: Discovery,
-    /// From a write of the EndpointSlice until a calling pod, or DNS, knows of it; drawn for each pod.
+    /// The delay from an EndpointSlice write until a calling pod, or DNS, sees it; drawn for each pod.
     pub lag: Law,
     /// [`Algorithm::LeastOutstanding`] is Envoy's least request: the less busy of two random pods, by the caller's count.
     pub algorithm: Algorithm,
-    /// How often a retry picks again if it gets a pod that the request has tried, at most 1,000. Istio has 5.
-    /// ingress-nginx has 0: its retry takes whichever pod is next in turn.
+    /// The maximum number of times that a retry picks again to avoid a pod it has already tried, up to 1,000. Istio
+    /// uses 5. ingress-nginx uses 0, so its retry takes the next pod in the rotation.
     pub reselections: u32,
     /// Prefer the caller's zone, with this overprovisioning factor (1.4 in Envoy; 1 to 1,000). The zone keeps the fraction
     /// min(1, factor × the fraction of its pods that are not ejected).
     pub locality: Option<f64>,
-    /// Passive health checks, which each calling pod makes for itself.
+    /// Passive health checks, which each calling pod performs independently.
     pub outlier_detection: Option<OutlierDetection>,
 }
 
 impl Balancing {
-    /// Round robin, without reselection, locality and outlier detection.
+    /// Creates round-robin balancing without reselection, locality or outlier detection.
     pub fn new(discovery: Discovery, lag: Law) -> Self {
         let algorithm = Algorithm::RoundRobin;
         Self { discovery, lag, algorithm, reselections: 0, locality: None, outlier_detection: None }
     }
 }
 
-/// Where a calling pod gets its list of endpoints.
+/// The source of a calling pod's endpoint list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Discovery {
-    /// Every change is pushed to it.
+    /// The control plane pushes every change to the pod.
     Watch,
-    /// As in gRPC: it resolves a headless Service again only after a connection has closed or failed, and passes over
-    /// pods to which it cannot connect. Needs [`Connections::Multiplexed`](crate::Connections::Multiplexed).
+    /// The pod resolves a headless Service again only after a connection has closed or failed, and skips pods that it
+    /// cannot connect to, as gRPC does. Requires [`Connections::Multiplexed`](crate::Connections::Multiplexed).
     Dns {
         /// The minimum time between two resolutions (30 s in grpc-go).
         min_interval: SimDuration,
@@ -63,24 +63,25 @@ pub enum Discovery {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct OutlierDetection {
-    /// The number of consecutive errors of any kind that eject a pod; 0: never.
+    /// The number of consecutive errors of any kind that eject a pod; 0 disables this.
     pub consecutive_5xx: u32,
-    /// The same without status 500.
+    /// The number of consecutive errors other than status 500 that eject a pod; 0 disables this.
     pub consecutive_gateway_errors: u32,
     /// The time between the sweeps that end ejections, above zero.
     pub interval: SimDuration,
-    /// An ejection lasts this long times the number of ejections. Each sweep that a pod stays in takes one off.
+    /// An ejection lasts this long times the pod's ejection count. Each sweep that finds the pod healthy decrements the
+    /// count.
     pub base_ejection_time: SimDuration,
     /// The longest ejection, unless the base time is longer.
     pub max_ejection_time: SimDuration,
-    /// A pod is ejected only if no more than this percentage of the list is then ejected, 0 to 100.
+    /// The maximum percentage of the list that may be ejected, 0 to 100.
     pub max_ejection_percent: f64,
-    /// If less than this percentage is left, ejections are ignored; 0 to 100.
+    /// Ejections are ignored if less than this percentage of the list is healthy, 0 to 100.
     pub panic_threshold_percent: f64,
 }
 
 impl OutlierDetection {
-    /// Ejects any number of pods for a fixed time, without a panic threshold.
+    /// Creates settings with a fixed ejection time, no ejection limit and no panic threshold.
     pub fn new(consecutive_5xx: u32, interval: SimDuration, base_ejection_time: SimDuration) -> Self {
         Self {
             consecutive_5xx,
@@ -94,44 +95,44 @@ impl OutlierDetection {
     }
 }
 
-/// A call is made by an HTTP proxy.
+/// An HTTP proxy that makes a call.
 ///
-/// The call's [`Client`] is then the proxy's: its timeout for each attempt once connected, connect timeout, connections, retries, backoff
-/// and retry budget.
+/// The call's [`Client`] then describes the proxy: its per-attempt timeout once connected, connect timeout,
+/// connections, retries, backoff and retry budget.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Proxy {
-    /// Whose requests it forwards.
+    /// The role of the proxy: gateway or sidecar.
     pub role: ProxyRole,
-    /// The failures that it retries. It never retries for lack of endpoints.
+    /// The failures that are retried. A lack of endpoints is never retried.
     pub retry_on: Vec<RetryOn>,
-    /// The fraction of requests that are not retried once they have been sent, as POST in nginx; 0 to 1.
+    /// The fraction of requests that are not retried once sent, like POST in nginx; 0 to 1.
     pub non_idempotent: f64,
     /// The timeout of all attempts together, above zero: Envoy's route timeout.
     pub timeout: Option<SimDuration>,
     /// No retry starts later than this after the first attempt: nginx's `proxy_next_upstream_timeout`.
     pub retry_within: Option<SimDuration>,
-    /// Its status codes when the last attempt got none.
+    /// The status codes returned if the last attempt got no response.
     pub codes: StatusCodes,
 }
 
 impl Proxy {
-    /// A proxy that retries nothing and has no overall timeout.
+    /// Creates a proxy without retries or an overall timeout.
     pub fn new(role: ProxyRole, codes: StatusCodes) -> Self {
         Self { role, retry_on: Vec::new(), non_idempotent: 0.0, timeout: None, retry_within: None, codes }
     }
 }
 
-/// Where a proxy runs. It cancels a request when its own client does, which is no error of the called pod; that
-/// pod still finishes its work.
+/// The role of a proxy. In either role, it cancels a request when its client does. This does not count as an error of
+/// the called pod, which still finishes the work.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum ProxyRole {
     /// The calling pod is the proxy and the call is a route, so its status is passed on. Its fan-out is at most 1.
     Gateway,
-    /// The application calls through a sidecar, with this client. Its timeout covers all of the sidecar's attempts, and each
-    /// of its retries starts them again. Its retry budget stands in for the sidecar's. If the call fails,
-    /// the application answers 500.
+    /// The application calls through a sidecar, using this client. The application's timeout covers all of the
+    /// sidecar's attempts, and each of its retries restarts them. Its retry budget replaces the sidecar's. If the call
+    /// fails, the application responds with 500.
     Sidecar(Client),
 }
 
@@ -150,17 +151,17 @@ pub enum RetryOn {
     Reset,
     /// The timeout of one attempt expired.
     Timeout,
-    /// The pod answered 500.
+    /// The pod responded with 500.
     Http500,
-    /// The pod answered 502.
+    /// The pod responded with 502.
     Http502,
-    /// The pod or its sidecar answered 503, or gRPC's `UNAVAILABLE`.
+    /// The pod or its sidecar responded with 503, or with gRPC's `UNAVAILABLE`.
     Http503,
-    /// The pod answered 504.
+    /// The pod responded with 504.
     Http504,
 }
 
-/// The status that a proxy returns for each failure of its own. A pod's 5xx passes through.
+/// The status codes that a proxy generates for its own failures. A pod's 5xx is passed through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StatusCodes {
@@ -175,14 +176,14 @@ pub struct StatusCodes {
 }
 
 impl StatusCodes {
-    /// `ngx_http_upstream_next`, and ingress-nginx's `balancer.rewrite` for an empty list.
+    /// The codes of nginx's `ngx_http_upstream_next`, and of ingress-nginx's `balancer.rewrite` for an empty list.
     pub const NGINX: Self = Self {
         reset: Symptom::Http502,
         connect_timeout: Symptom::Http504,
         timeout: Symptom::Http504,
         no_endpoint: Symptom::Http503,
     };
-    /// Envoy's response flags UF and UC, UF, UT, and UH.
+    /// The codes for Envoy's response flags UF and UC (reset), UF (connect timeout), UT (timeout) and UH (no endpoint).
     pub const ENVOY: Self = Self {
         reset: Symptom::Http503,
         connect_timeout: Symptom::Http503,

@@ -1,4 +1,4 @@
-//! The options that shape a call graph: alternatives, and what requests of some sources cost.
+//! Options of a call graph: alternative calls, and request costs per source.
 
 use sim_kernel::Law;
 
@@ -6,40 +6,40 @@ use crate::ids::SourceId;
 use crate::layout::LayoutError;
 use crate::topology::{ServiceOptions, Topology};
 
-/// A try counts its pending calls in 16 bits.
+/// The limit on concurrent calls, because an attempt counts its pending calls in 16 bits.
 const CALLS_AT_ONCE_MAX: f64 = 60_000.0;
 
-/// Makes a call one of several, of which a request makes exactly one.
+/// Marks a call as one of several alternatives, of which a request makes exactly one.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Alternative {
     /// Adjacent calls with the same number are alternatives of each other.
     pub group: u32,
-    /// Its chance, relative to the other alternatives that apply to the request: 0 to 10^12. If all have 0, none is made.
+    /// The weight relative to the other applicable alternatives, 0 to 10^12. If all weights are 0, no call is made.
     pub weight: f64,
 }
 
 impl Alternative {
-    /// An alternative of this group, with this weight.
+    /// Creates an alternative with the given group and weight.
     pub fn new(group: u32, weight: f64) -> Self {
         Self { group, weight }
     }
 }
 
-/// What the requests of some sources cost a Service's pods, at any depth of calls.
+/// The cost to a Service's pods of requests that originate from certain sources, at any call depth.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ClassCost {
-    /// The sources.
+    /// The sources that this cost applies to.
     pub sources: Vec<SourceId>,
-    /// In place of [`Service::service_time`](crate::Service::service_time).
+    /// Overrides [`Service::service_time`](crate::Service::service_time).
     pub service_time: Law,
-    /// In place of [`Service::cpu_share`](crate::Service::cpu_share).
+    /// Overrides [`Service::cpu_share`](crate::Service::cpu_share).
     pub cpu_share: f64,
 }
 
 impl ClassCost {
-    /// The cost of the requests of these sources.
+    /// Creates a cost for the requests of `sources`.
     pub fn new(sources: Vec<SourceId>, service_time: Law, cpu_share: f64) -> Self {
         Self { sources, service_time, cpu_share }
     }
@@ -55,8 +55,8 @@ impl Topology {
 
     fn problem_of(&self, options: &ServiceOptions, index: usize) -> Option<(&'static str, String)> {
         let count = self.layout.sources.len();
-        let of_calls = options.calls.iter().flat_map(|call| call.sources.iter().flatten());
-        let mut sources = of_calls.chain(options.class_costs.iter().flat_map(|cost| &cost.sources));
+        let call_sources = options.calls.iter().flat_map(|call| call.sources.iter().flatten());
+        let mut sources = call_sources.chain(options.class_costs.iter().flat_map(|cost| &cost.sources));
         if let Some(source) = sources.find(|source| source.index() >= count) {
             return Some(("sources", format!("expected an index below {count}, found {}", source.0)));
         }
@@ -67,13 +67,13 @@ impl Topology {
         if let Some(cost) = options.class_costs.iter().find(|cost| !(0.0..=1.0).contains(&cost.cpu_share)) {
             return Some(("class_costs.cpu_share", format!("expected 0 to 1, found {}", cost.cpu_share)));
         }
-        let mut at_once = 0.0;
+        let mut concurrent = 0.0;
         for (position, call) in self.layout.services[index].calls.iter().enumerate() {
-            at_once = call.fan_out.ceil() + if options.joins_stage(position) { at_once } else { 0.0 };
-            if at_once > CALLS_AT_ONCE_MAX {
+            concurrent = call.fan_out.ceil() + if options.joins_stage(position) { concurrent } else { 0.0 };
+            if concurrent > CALLS_AT_ONCE_MAX {
                 return Some((
                     "calls",
-                    format!("a request makes {at_once} concurrent calls, but the limit is {CALLS_AT_ONCE_MAX}"),
+                    format!("a request makes {concurrent} concurrent calls, but the limit is {CALLS_AT_ONCE_MAX}"),
                 ));
             }
         }
@@ -82,13 +82,13 @@ impl Topology {
 }
 
 impl ServiceOptions {
-    /// Whether this call is an alternative of the one before it.
+    /// Returns whether this call is an alternative to the previous one.
     pub(crate) fn joins_choice(&self, index: usize) -> bool {
         let group = |index: usize| self.calls[index].alternative.map(|alternative| alternative.group);
         index > 0 && group(index).is_some() && group(index) == group(index - 1)
     }
 
-    /// Whether this call is made at the same time as the one before it, or in its place.
+    /// Returns whether this call runs in parallel with the previous one or is an alternative to it.
     pub(crate) fn joins_stage(&self, index: usize) -> bool {
         index > 0 && (self.calls[index].with_previous || self.joins_choice(index))
     }

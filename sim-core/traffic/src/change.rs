@@ -4,20 +4,20 @@ use sim_kernel::SimDuration;
 
 use crate::ids::{BalancerId, NodeId, PodId, ServiceId, SourceId, ZoneId};
 
-/// A change in what requests meet. Repeating a state is harmless, and changes to unknown pods are ignored.
+/// A cluster change that affects requests. Repeating a state is harmless, and changes to unknown pods are ignored.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Change {
-    /// A node has appeared or changed. A node is announced before its pods.
+    /// A node was added or changed. A node must be reported before its pods.
     Node(NodeId, Node),
-    /// A pod has an address. It starts as [`Process::Down`], and is no endpoint yet.
+    /// A pod has received an IP address. It starts as [`Process::Down`] and is not yet an endpoint.
     PodAdded {
         /// The pod.
         pod: PodId,
         /// The Service that it serves.
         service: ServiceId,
-        /// Its node.
+        /// The node that it runs on.
         node: NodeId,
-        /// The CPU that it can use, in thousandths of a core: its limit, or else what its node has.
+        /// The CPU available to the pod in millicores: its limit, or else the capacity of its node.
         cpu_limit_milli: Option<u64>,
     },
     /// A pod's server has changed its state.
@@ -26,30 +26,30 @@ pub enum Change {
     Endpoint(PodId, Endpoint),
     /// A pod has become slow or faulty, or has recovered.
     PodImpaired(PodId, Impairment),
-    /// The same for all present and future pods of a Service, on top of each pod's own impairment.
+    /// All current and future pods of a Service are impaired, in addition to each pod's own impairment.
     ServiceImpaired(ServiceId, Impairment),
     /// The CPU that a pod's server can use has changed, as when another process competes for it.
     PodCpu(PodId, Option<u64>),
-    /// A pod's answers take this much longer, without holding a worker, as behind a proxy that delays them.
+    /// A pod's responses are delayed by this time without holding a worker, as by a fault-injecting proxy.
     PodDelay(PodId, SimDuration),
-    /// A pod's own network interface has changed. This affects requests to the pod and its calls. Health checks see
-    /// the delay and a cut, but no partial loss.
+    /// A pod's network interface has changed. This affects both incoming requests and the pod's calls. Health checks
+    /// see the delay and a total loss, but not a partial loss.
     PodLink {
         /// The pod.
         pod: PodId,
         /// Time added to each round trip.
         delay: SimDuration,
-        /// The share of round trips that lose a packet; 1 cuts the pod off.
+        /// The fraction of round trips that lose a packet; 1 disconnects the pod.
         loss: f64,
     },
-    /// A zone has gone dark or come back. Nothing in a dark zone answers: pods, nodes, the nodes of load balancers.
+    /// A zone has failed or recovered. In a failed zone, no pod, node or load balancer node responds.
     Zone {
         /// The zone.
         zone: ZoneId,
-        /// Whether it is dark.
+        /// Whether the zone is down.
         dark: bool,
     },
-    /// The network between two places has changed, in both directions.
+    /// The network link between two locations has changed, in both directions.
     Link {
         /// One end; `None` is the world outside the VPC.
         from: Option<ZoneId>,
@@ -57,48 +57,48 @@ pub enum Change {
         to: ZoneId,
         /// Time added to each healthy round trip.
         delay: SimDuration,
-        /// The share of round trips that lose a packet; 1 is a partition.
+        /// The fraction of round trips that lose a packet; 1 is a partition.
         loss: f64,
     },
     /// A zonal shift of all ALBs and NLBs away from a zone has taken effect, or (`None`) has ended.
     ZonalShift(Option<ZoneId>),
-    /// How CoreDNS answers. Clients in the cluster look up a name for each new connection.
+    /// The behaviour of CoreDNS has changed. In-cluster clients make a DNS lookup for each new connection.
     Dns {
-        /// The share of queries without an answer, 0 to 1.
+        /// The fraction of queries that get no response, 0 to 1.
         loss: f64,
-        /// The duration of a look-up that is answered.
+        /// The duration of a successful lookup.
         time: SimDuration,
     },
-    /// This share of look-ups is answered with an error (SERVFAIL), so that the client fails at once.
+    /// This fraction of DNS lookups returns SERVFAIL, so that the client fails immediately.
     DnsErrors(f64),
-    /// Whether a balancer with a [`Capacity`](crate::Capacity) can grow, as it can at first.
+    /// Sets whether a load balancer with a [`Capacity`](crate::Capacity) can scale up, which it initially can.
     CanGrow(BalancerId, bool),
-    /// Whether a balancer's targets can be changed: its controller runs, and reaches the API server and the ELB API.
+    /// Sets whether a load balancer's controller is running and can reach the API server and the ELB API.
     Controller {
         /// The load balancer.
         balancer: BalancerId,
-        /// Whether its controller works, as it does at first.
+        /// Whether the controller can change targets; initially true.
         works: bool,
     },
-    /// This share of a balancer's health checks fails whatever the target does.
+    /// This fraction of a load balancer's health checks fails regardless of the target's state.
     ChecksFail(BalancerId, f64),
-    /// An open-loop source sends this many times the rate of its curve; at first 1.
+    /// Sets the factor on the rate curve of an open-loop source; initially 1.
     Rate(SourceId, f64),
-    /// Everything told so far happened long ago: endpoints have propagated, and targets are registered and checked.
-    /// For the start of a run.
+    /// Treats all previous changes as long past: endpoints have propagated, and targets are registered and checked. Use
+    /// this at the start of a run.
     Settled,
 }
 
-/// A node, as far as requests are concerned.
+/// The state of a node that is relevant to requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// Its zone.
+    /// The node's zone.
     pub zone: ZoneId,
-    /// Whether packets reach it and its pods. False for a node that is dead, cut off or terminated.
+    /// Whether packets reach the node and its pods. False for a failed, partitioned or terminated node.
     pub reachable: bool,
-    /// Whether its kube-proxy gets updates. If not, it keeps the endpoints that it has.
+    /// Whether the node's kube-proxy receives updates. If not, it keeps its current endpoints.
     pub watching: bool,
-    /// Whether the controller wants it as an instance target: Ready, not excluded, not Fargate.
+    /// Whether the node qualifies as an instance target: it is Ready, not excluded and not on Fargate.
     pub eligible: bool,
 }
 
@@ -107,13 +107,13 @@ pub struct Node {
 pub enum Process {
     /// Not started, exited or killed: the port refuses connections, and requests in flight are reset.
     Down,
-    /// It accepts requests.
+    /// The server accepts requests.
     Serving,
     /// A graceful shutdown: the port and idle connections are closed, and requests in flight are finished.
     Closing,
-    /// It hangs: the kernel accepts connections, but no request is answered.
+    /// The process hangs: the kernel accepts connections, but no request gets a response.
     Frozen,
-    /// The pod and its address are gone, for good: requests in flight are reset, and new packets are dropped.
+    /// The pod and its address are permanently gone: requests in flight are reset, and new packets are dropped.
     Gone,
 }
 
@@ -122,7 +122,8 @@ pub enum Process {
 pub enum Endpoint {
     /// Not listed, or not ready.
     Absent,
-    /// Its containers are ready, and its readiness gate is closed: a target for load balancers, but not for kube-proxy.
+    /// The containers are ready but the readiness gate is not. The pod is a load balancer target, but kube-proxy does
+    /// not use it.
     Gated,
     /// Ready.
     Ready,
@@ -130,12 +131,12 @@ pub enum Endpoint {
     Terminating,
 }
 
-/// How far a server is from working well.
+/// The degradation of a server.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Impairment {
     /// The factor on service times.
     pub slowdown: f64,
-    /// The share of requests that end in a 500 after their work, 0 to 1.
+    /// The fraction of requests that return 500 after being processed, 0 to 1.
     pub errors: f64,
 }
 

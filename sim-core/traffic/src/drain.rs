@@ -1,4 +1,4 @@
-//! The end of a run: requests that are still open finish or fail, so that none is left out of the results.
+//! Draining at the end of a run: open requests complete or fail, so that all of them appear in the results.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -10,24 +10,24 @@ use crate::traffic::Traffic;
 const DRAIN_MAX: SimDuration = SimDuration::from_secs(2 * 3600);
 
 impl Traffic {
-    /// The flows once every request and call that is open at `now` has been answered or has failed. Pods, nodes and
-    /// the network stay as they are, and no source sends a new request. This traffic itself stays at `now`.
+    /// Returns the flows after every request and call that is open at `now` has succeeded or failed. Pods, nodes and
+    /// the network stay unchanged, and sources send no new requests. This works on a copy, so `self` stays at `now`.
     pub fn drained_flows(&mut self, now: SimTime) -> Vec<Flow> {
         if self.at(now).in_flight() == 0 && self.paused_at().is_none() {
             return self.flows.clone();
         }
-        let mut rest = self.clone();
-        rest.stop_aggregating(now);
-        (rest.is_draining, rest.aggregator.next_second) = (true, None);
-        for arrivals in &mut rest.arrivals {
+        let mut copy = self.clone();
+        copy.stop_aggregating(now);
+        (copy.is_draining, copy.aggregator.next_second) = (true, None);
+        for arrivals in &mut copy.arrivals {
             arrivals.set_rate(now, arrivals.curve, 0.0);
         }
         let mut waited = SimDuration::from_millis(100);
-        while rest.at(now + waited).in_flight() > 0 && waited < DRAIN_MAX {
+        while copy.at(now + waited).in_flight() > 0 && waited < DRAIN_MAX {
             waited = (waited * 2).min(DRAIN_MAX);
         }
-        rest.time_out_all();
-        rest.flows
+        copy.time_out_all();
+        copy.flows
     }
 
     fn time_out_all(&mut self) {

@@ -1,4 +1,5 @@
-//! Exponential values from a table. A request draws several, and libm's logarithm took a tenth of its time.
+//! Table-based exponential sampling. Each request draws several values, and `libm`'s logarithm costs a tenth of its
+//! time.
 
 const CELL_BITS: u32 = 8;
 const CELLS: usize = 1 << CELL_BITS;
@@ -19,16 +20,16 @@ static LOGARITHMS: [f64; CELLS + 1] = {
     table
 };
 
-/// What [`sim_kernel::Draw::exponential`] makes of a random word, to within 2e-6. Always above zero.
+/// Converts a random word like [`sim_kernel::Draw::exponential`], to within 2e-6. The result is always positive.
 #[inline(always)]
 pub fn exponential(word: u64) -> f64 {
     let rest = !word | 1;
     let halvings = rest.leading_zeros();
     let fraction = rest << halvings << 1;
     let cell = (fraction >> (64 - CELL_BITS)) as usize;
-    let within = f64::from((fraction << CELL_BITS >> 40) as u32) / f64::from(1 << 24);
+    let offset = f64::from((fraction << CELL_BITS >> 40) as u32) / f64::from(1 << 24);
     let (low, high) = (LOGARITHMS[cell], LOGARITHMS[cell + 1]);
-    f64::from(halvings + 1) * LOGARITHMS[CELLS] - low - (high - low) * within
+    f64::from(halvings + 1) * LOGARITHMS[CELLS] - low - (high - low) * offset
 }
 
 #[cfg(test)]
@@ -37,7 +38,7 @@ mod tests {
     use sim_kernel::{Purpose, RunKey};
 
     #[test]
-    fn the_table_agrees_with_the_logarithm() {
+    fn table_matches_logarithm() {
         for ordinal in 0..100_000 {
             let draw = || RunKey::new(1, 0).draw(Purpose::new("test"), 0, ordinal);
             assert!((exponential(draw().next_u64()) - draw().exponential()).abs() < 2e-6);

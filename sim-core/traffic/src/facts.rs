@@ -13,16 +13,16 @@ use crate::latencies::Latencies;
 pub struct Flow {
     /// The sender.
     pub caller: Caller,
-    /// The Service that it calls.
+    /// The called Service.
     pub service: ServiceId,
-    /// The load balancer between them.
+    /// The load balancer in front of the Service, if any.
     pub balancer: Option<BalancerId>,
     /// Counts by the window in which a request was first sent, up to the last window with a request.
     pub windows: Vec<Counts>,
 }
 
 impl Flow {
-    /// All windows together.
+    /// Returns the sum of all windows.
     pub fn total(&self) -> Counts {
         self.windows.iter().sum()
     }
@@ -39,7 +39,7 @@ impl Flow {
         (window as u32, counts)
     }
 
-    /// The window of a time that is not in the future.
+    /// Returns the counts of the window that contains `time`, which must not be in the future.
     pub(crate) fn window_at(&mut self, time: SimTime, length: SimDuration) -> &mut Counts {
         let window = (time.as_nanos() / length.as_nanos()) as usize;
         if self.windows.len() <= window {
@@ -64,42 +64,42 @@ pub enum Caller {
     Service(ServiceId),
 }
 
-/// What became of some requests. Counts can be summed: `windows[a..b].iter().sum::<Counts>()`.
+/// The outcomes of a set of requests. Counts can be summed: `windows[a..b].iter().sum::<Counts>()`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Counts {
-    /// Requests: answered, failed, or still in flight.
+    /// The number of requests sent, whether successful, failed or still in flight.
     pub sent: u64,
-    /// Tries after the first.
+    /// The number of attempts after the first.
     pub retries: u64,
-    /// Retries that the budget did not allow.
+    /// The number of retries that the retry budget denied.
     pub retries_denied: u64,
-    /// The latencies of the answered requests, from the first try on.
+    /// The latencies of successful requests, measured from the first attempt.
     pub latencies: Latencies,
-    /// The failed requests, by the failure of their last try; sorted by it.
+    /// The failed requests, grouped and sorted by the failure of their last attempt.
     pub losses: Vec<Loss>,
-    /// Tries that got a worker after waiting for it.
+    /// The number of attempts that had to wait for a worker.
     pub queued: u64,
-    /// The sum of their waits, in microseconds.
+    /// The total wait for workers, in microseconds.
     pub queued_us: u64,
-    /// Tries that a CPU limit delayed.
+    /// The number of attempts that were delayed by CPU throttling.
     pub throttled: u64,
-    /// Connections that the clients opened.
+    /// The number of connections that the clients opened.
     pub connections: u64,
-    /// The bytes of the tries that a pod accepted, with their responses.
+    /// The request and response bytes of all attempts that a pod accepted.
     pub bytes: u64,
-    /// Those that crossed zones from a load balancer to its target. AWS charges for them on an NLB only.
+    /// The bytes that crossed zones between a load balancer and its target. AWS charges for these only on an NLB.
     pub bytes_across_zones_balancer: u64,
-    /// Those that crossed zones from a pod or a node port to a pod.
+    /// The bytes that crossed zones from a pod or a node port to a pod.
     pub bytes_across_zones_cluster: u64,
 }
 
 impl Counts {
-    /// Requests that were answered.
+    /// Returns the number of successful requests.
     pub fn answered(&self) -> u64 {
         self.latencies.count()
     }
 
-    /// Requests that failed for good.
+    /// Returns the number of requests that failed after all retries.
     pub fn failed(&self) -> u64 {
         self.losses.iter().map(|loss| loss.count).sum()
     }
@@ -120,7 +120,7 @@ impl Counts {
         self.bytes_across_zones_cluster += other.bytes_across_zones_cluster;
     }
 
-    /// The sums that grow in proportion to the requests.
+    /// Returns the counters that are proportional to the number of requests.
     fn sums(&mut self) -> [&mut u64; 9] {
         [
             &mut self.retries,
@@ -135,26 +135,29 @@ impl Counts {
         ]
     }
 
-    /// Their values.
+    /// Returns the values of the counters in [`Counts::sums`].
     fn sum_values(&self) -> [u64; 9] {
         Counts { latencies: Latencies::default(), losses: Vec::new(), ..*self }.sums().map(|sum| *sum)
     }
 
-    /// What has been added since these counts were `before`.
+    /// Returns the difference from the earlier counts `before`.
     pub(crate) fn since(mut self, before: &Counts) -> Counts {
         self.sent -= before.sent;
         self.sums().into_iter().zip(before.sum_values()).for_each(|(sum, before)| *sum = sum.saturating_sub(before));
         self.latencies = self.latencies.since(&before.latencies);
         for loss in &mut self.losses {
-            loss.count -=
-                before.losses.iter().find(|known| known.failure == loss.failure).map_or(0, |known| known.count);
+            loss.count -= before
+                .losses
+                .iter()
+                .find(|existing| existing.failure == loss.failure)
+                .map_or(0, |existing| existing.count);
         }
         self.losses.retain(|loss| loss.count > 0);
         self
     }
 
-    /// Adds `count` requests that were sent within `span` and have ended, in the proportions of a sample in which some have.
-    /// A uniform random value decides all rounding, so that no mean is biased. The failed ones are also added to `all`.
+    /// Adds `count` completed requests, sent within `span`, with outcomes in the proportions of `sample`, which must
+    /// have completed requests. Rounding is randomized by `uniform` to avoid bias. Failures are also added to `all`.
     pub(crate) fn add_like(
         &mut self,
         sample: &Counts,
@@ -192,7 +195,7 @@ impl Counts {
         Some(failure)
     }
 
-    /// Counts the bytes of a try by the zones of its start, its target and its pod.
+    /// Adds the bytes of an attempt, given the zones of its entry point, its target and its pod.
     #[inline(always)]
     pub(crate) fn carry(&mut self, bytes: u32, [from, via, to]: [ZoneId; 3]) {
         let bytes = u64::from(bytes);
@@ -201,7 +204,7 @@ impl Counts {
         self.bytes_across_zones_cluster += bytes * u64::from(via != to);
     }
 
-    /// Counts a try's wait for a worker.
+    /// Adds an attempt's wait for a worker.
     #[inline(always)]
     pub(crate) fn wait(&mut self, time: SimDuration) {
         self.queued += 1;
@@ -209,12 +212,12 @@ impl Counts {
     }
 
     pub(crate) fn lose(&mut self, loss: Loss) {
-        match self.losses.binary_search_by_key(&loss.failure, |known| known.failure) {
+        match self.losses.binary_search_by_key(&loss.failure, |existing| existing.failure) {
             Ok(index) => {
-                let known = &mut self.losses[index];
-                known.count += loss.count;
-                known.first = known.first.min(loss.first);
-                known.last = known.last.max(loss.last);
+                let existing = &mut self.losses[index];
+                existing.count += loss.count;
+                existing.first = existing.first.min(loss.first);
+                existing.last = existing.last.max(loss.last);
             }
             Err(index) => self.losses.insert(index, loss),
         }
@@ -232,96 +235,96 @@ impl<'a> std::iter::Sum<&'a Counts> for Counts {
 /// Requests that failed in the same way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Loss {
-    /// How and why.
+    /// The symptom and cause.
     pub failure: Failure,
-    /// How many.
+    /// The number of requests.
     pub count: u64,
-    /// When the first of them was sent.
+    /// The send time of the first request.
     pub first: SimTime,
-    /// When the last of them was sent.
+    /// The send time of the last request.
     pub last: SimTime,
 }
 
-/// How and why a request failed.
+/// The symptom and root cause of a failed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Failure {
-    /// What the client saw.
+    /// The error that the client saw.
     pub symptom: Symptom,
     /// The root cause.
     pub cause: Cause,
-    /// The Service at which the cause lay: the one called, or one further down the chain of calls.
+    /// The Service in which the failure originated: the called one, or one further down the call chain.
     pub at: ServiceId,
 }
 
-/// What a client sees of a failure.
+/// A failure as the client sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Symptom {
-    /// 500 from the pod: its own error, or a call of its that failed.
+    /// 500 from the pod, because of its own error or a failed call.
     Http500,
     /// 502 from a load balancer or a proxy: the target refused or reset the connection.
     Http502,
     /// 503: a load balancer or a proxy has no target or no capacity, the pod's queue is full, or Envoy cannot reach it.
     Http503,
-    /// 504 from a load balancer or a proxy: the target did not connect or answer in time.
+    /// 504 from a load balancer or a proxy: the target did not connect or respond in time.
     Http504,
     /// The connection was refused.
     Refused,
     /// The connection was reset.
     Reset,
-    /// The client's connect time-out expired.
+    /// The client's connect timeout expired.
     ConnectTimeout,
-    /// The client's request time-out expired.
+    /// The client's request timeout expired.
     Timeout,
     /// The name did not resolve.
     NameNotResolved,
 }
 
-/// Why a request failed.
+/// The root cause of a failed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {
-    /// It was routed to a pod whose port was closed.
+    /// The request was routed to a pod whose port was closed.
     PortClosed,
-    /// It was routed to the address of a pod that no longer existed.
+    /// The request was routed to the address of a pod that no longer existed.
     PodGone,
-    /// The process ended while it held the request.
+    /// The process exited while handling the request.
     PodKilled,
     /// The process hung.
     PodFrozen,
-    /// It was routed to a node that was dead or cut off, or to a pod on one.
+    /// The request was routed to a failed or partitioned node, or to a pod on one.
     NodeUnreachable,
-    /// It was routed to a pod or node in a dark zone.
+    /// The request was routed to a pod or node in a failed zone.
     ZoneDark,
-    /// The network between two zones lost its packets.
+    /// The network dropped the request's packets.
     Network,
     /// The client used the load balancer's address in a zone that it could not reach.
     BalancerUnreachable,
-    /// The load balancer had not grown enough.
+    /// The load balancer had not scaled up enough.
     BalancerOverloaded,
-    /// The load balancer had no target to send it to.
+    /// The load balancer had no target.
     NoTarget,
-    /// kube-proxy, or a caller with its own list, had no endpoint to send it to.
+    /// kube-proxy, or a client-side load balancer, had no endpoint.
     NoEndpoint,
-    /// The load balancer cut the connection of a deregistered or unhealthy target.
+    /// The load balancer reset the connection to a deregistered or unhealthy target.
     ConnectionCut,
-    /// It was sent on an idle connection that the other side had closed.
+    /// The request was sent on an idle connection that the peer had closed.
     IdleClosed,
     /// The pod's queue was full.
     QueueFull,
-    /// It timed out after waiting for a worker.
+    /// The request timed out after waiting for a worker.
     Queueing,
-    /// It timed out after the pod's CPU limit had delayed it.
+    /// The request timed out after being delayed by CPU throttling.
     Throttled,
-    /// The work itself took longer than the time-out.
+    /// The service time alone exceeded the timeout.
     Slow,
-    /// The application answered with an error.
+    /// The application returned an error.
     Application,
-    /// CoreDNS did not answer.
+    /// CoreDNS did not respond, or returned an error.
     Dns,
 }
 
-/// Something that a load balancer did, for the timeline.
+/// A load balancer event for the timeline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Moment {
     /// A target changed its state.
@@ -343,41 +346,42 @@ pub enum Target {
     Node(NodeId),
 }
 
-/// What happens to a target.
+/// A state change of a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TargetEvent {
-    /// The controller registered it.
+    /// The controller registered the target.
     Registered,
-    /// It passed its health checks, and gets traffic.
+    /// The target passed its health checks and receives traffic.
     Healthy,
-    /// It failed its health checks.
+    /// The target failed its health checks.
     Unhealthy,
-    /// The controller deregistered it.
+    /// The controller deregistered the target.
     Deregistered,
-    /// The balancer stopped sending to it, after it became unhealthy or was deregistered.
+    /// The load balancer stopped sending traffic to the unhealthy or deregistered target.
     OutOfRotation,
 }
 
 /// The state of a target group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum GroupHealth {
-    /// It has a healthy target.
+    /// At least one target is healthy.
     Serving,
     /// No target is healthy: an ALB or NLB fails open, and a Classic Load Balancer rejects requests.
     NoneHealthy,
-    /// It has no target that could get traffic.
+    /// The group has no target that could receive traffic.
     Empty,
 }
 
-/// What a pod has done, and is doing.
+/// The cumulative and current load of a pod.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PodLoad {
-    /// Requests that it has accepted since it was added.
+    /// The number of requests accepted since the pod was added.
     pub accepted: u64,
-    /// The CPU time that they have used. Utilization is the difference of two readings over the time between them.
+    /// The CPU time used by those requests. Utilization is the difference of two readings divided by the time between
+    /// them.
     pub cpu: SimDuration,
-    /// Requests that it holds now: waiting, being worked on, or waiting for their calls.
+    /// The number of requests in the pod: queued, running or waiting for calls.
     pub in_flight: u32,
-    /// How long a kubelet's HTTP probe would wait now; `None` if the server is not serving.
+    /// The current wait of a kubelet HTTP probe; `None` if the server is not serving.
     pub probe: Option<SimDuration>,
 }

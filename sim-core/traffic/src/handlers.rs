@@ -32,41 +32,42 @@ use crate::components::tries::Tries;
 use crate::ids::{BalancerId, FlowId, GroupId, ServerId, SourceId, TargetId, TryId, ZoneId};
 use crate::traffic::Traffic;
 
-/// The least time between a step and one that it causes.
+/// The minimum time between a step and any step that it schedules.
 pub const TICK: SimDuration = SimDuration::from_nanos(1);
 
-/// The least time between a balancer's decision to cut connections and the cut. Answers can be booked this far ahead
-/// of a health check.
+/// The minimum time between a load balancer's decision to reset connections and the reset. Responses can therefore be
+/// recorded this far ahead of a health check.
 pub const CUT_NOTICE: SimDuration = SimDuration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
-    /// A back-off or a user's pause is over.
+    /// A backoff or a user's think time has ended.
     Send(TryId),
-    /// Timers of tries with a lost packet or a deadline of their own may be due.
+    /// A retransmission timer or an individual deadline may be due.
     Timers,
     /// A worker of a pod with a queue may be free.
     Wake(ServerId),
-    /// A worker is free, if the pod is still in this life.
+    /// A worker is free, unless the pod's process generation has changed.
     WorkerFree(ServerId, u16),
-    /// A try's own work or its previous call is done.
+    /// An attempt's own work or its previous stage of calls is complete.
     Call(TryId),
-    /// The pod's answer reaches the client.
+    /// The pod's response reaches the client.
     Answer(TryId),
-    /// The client learns of a failure.
+    /// The client observes a failure.
     Fail(TryId),
-    /// A try of a flow may have timed out.
+    /// An attempt of a flow may have timed out.
     Deadline(FlowId),
 }
 
 impl Step {
-    /// The order within an instant. Answers and free workers come first, as they do when they are booked ahead.
+    /// Returns the sort key among simultaneous steps. Responses and free workers come first, which matches the fast
+    /// path.
     pub fn rank(self, tries: &Tries) -> (u8, u64) {
         match self {
             Step::Answer(id) => (0, tries[id].key),
             Step::Wake(server) | Step::WorkerFree(server, _) => (1, server.0.into()),
             Step::Fail(id) => (2, tries[id].key),
-            // Before `Deadline`, which would otherwise fire a shortened deadline only if that try is the first in line.
+            // Before `Deadline`, which would fire a shortened deadline only for the attempt at the head of its queue.
             Step::Timers => (3, 0),
             Step::Deadline(flow) => (4, flow.0.into()),
             Step::Send(id) | Step::Call(id) => (5, tries[id].key),
@@ -76,25 +77,25 @@ impl Step {
 
 #[derive(Clone, Copy, Debug)]
 pub enum Control {
-    /// A source's curve takes its next step.
+    /// A source's rate curve advances to its next step.
     Rate(SourceId),
-    /// The controller has compared a group's targets with those that it should have.
+    /// The controller has compared a group's registered and desired targets.
     Compared(GroupId),
-    /// Its calls to the ELB API have passed the rate limit.
+    /// The controller's ELB API calls have passed the rate limiter.
     Reconciled(GroupId),
-    /// A new target has reached the balancer's nodes.
+    /// A new target has propagated to the load balancer nodes.
     Known(TargetId),
     /// A health check begins.
     Check(TargetId),
     /// A health check has passed or failed.
     Checked(TargetId, bool),
-    /// The balancer's nodes learn that a target is unhealthy.
+    /// The load balancer nodes stop using an unhealthy target.
     Ejected(TargetId),
-    /// The balancer's nodes learn that a target is deregistered.
+    /// A deregistration has propagated to the load balancer nodes.
     Forgotten(TargetId),
-    /// The balancer cuts a target's connections.
+    /// The load balancer resets a target's connections.
     Cut(TargetId),
-    /// AWS notices that a balancer's node has failed (true) or recovered.
+    /// AWS detects that a load balancer node has failed (true) or recovered (false).
     ZoneNoticed(BalancerId, ZoneId, bool),
 }
 

@@ -10,7 +10,7 @@ macro_rules! id {
         pub struct $name(pub $number);
 
         impl $name {
-            /// The number as an index.
+            /// Returns the ID as an index.
             #[inline]
             pub const fn index(self) -> usize {
                 self.0 as usize
@@ -24,11 +24,11 @@ id! {
     ZoneId(u8)
 }
 id! {
-    /// A node, by the cluster's own number. Numbers index a table, so they should be dense.
+    /// A node, numbered by the cluster. The numbers index a table, so they should be dense.
     NodeId(u32)
 }
 id! {
-    /// A pod, by the cluster's own number. A number that is added again stands for a new pod.
+    /// A pod, numbered by the cluster. A number that is added again denotes a new pod.
     PodId(u32)
 }
 id! {
@@ -56,7 +56,7 @@ id! {
     TargetId(u32)
 }
 id! {
-    /// A slot in the table of tries; reused, so no result may depend on it.
+    /// A slot in the table of attempts. Slots are reused, so no result may depend on this ID.
     TryId(u32)
 }
 id! {
@@ -65,16 +65,17 @@ id! {
 }
 
 impl NodeId {
-    /// Above the numbers of the cluster's nodes, and below those that stand for the clients of sources.
+    /// The first ID for external servers. It is above the cluster's nodes and below the pseudo-nodes of source clients.
     const FIRST_OUTSIDE: u32 = 1 << 31;
 
-    /// The place of a zone's servers outside the cluster, such as databases. It needs no announcement, fails only with its
-    /// zone, and is never a target. Callers find a Service with such pods by DNS, without kube-proxy and its delay.
+    /// Returns the pseudo-node for a zone's servers outside the cluster, such as databases. It need not be reported,
+    /// fails only with its zone, and is never a target. Callers find such servers by DNS, without kube-proxy and its
+    /// delay.
     pub const fn outside(zone: ZoneId) -> NodeId {
         NodeId(Self::FIRST_OUTSIDE + zone.0 as u32)
     }
 
-    /// The zone of a place that [`NodeId::outside`] has made.
+    /// Returns the zone of a pseudo-node from [`NodeId::outside`].
     pub(crate) fn outside_zone(self) -> Option<ZoneId> {
         let zone = self.0.checked_sub(Self::FIRST_OUTSIDE)?;
         u8::try_from(zone).ok().map(ZoneId)
@@ -103,12 +104,12 @@ impl Zones {
         (0..(u16::BITS - self.0.leading_zeros()) as u8).map(ZoneId).filter(move |&zone| self.contains(zone))
     }
 
-    /// The member with this number, counting round and round; `None` if there are no members.
+    /// Returns the member at index `number` modulo the size of the set, or `None` if the set is empty.
     pub fn cycled(self, number: u32) -> Option<ZoneId> {
         self.iter().nth(number.checked_rem(self.0.count_ones())? as usize)
     }
 
-    /// The members that pass a test, or all of them if none does.
+    /// Returns the members that pass `test`, or all members if none does.
     pub fn preferring(self, test: impl Fn(ZoneId) -> bool) -> Self {
         let passed: Self = self.iter().filter(|&zone| test(zone)).collect();
         if passed.0 == 0 { self } else { passed }

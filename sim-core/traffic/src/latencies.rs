@@ -1,8 +1,9 @@
-//! A histogram small enough to keep for every window of every flow; the kernel's takes twenty times the memory.
+//! A latency histogram that is small enough to keep for every window of every flow. The kernel's needs 20 times the
+//! memory.
 
 use sim_kernel::SimDuration;
 
-/// Each doubling is cut into 2^5 buckets, which are therefore 1.6 to 3.1 % wide.
+/// Each doubling is split into 2^5 buckets, which are therefore 1.6 to 3.1 % wide.
 const CUT_BITS: u32 = 5;
 
 /// A distribution of latencies. Count, mean, minimum and maximum are exact; quantiles are interpolated within buckets
@@ -36,20 +37,21 @@ impl Latencies {
             return;
         }
         self.cover(other.min, other.max);
-        for (mine, theirs) in self.counts[other.first - self.first..].iter_mut().zip(&other.counts) {
-            *mine += theirs;
+        for (bucket, other_count) in self.counts[other.first - self.first..].iter_mut().zip(&other.counts) {
+            *bucket += other_count;
         }
         self.count += other.count;
         self.sum_ns += other.sum_ns;
     }
 
-    /// The values that have been added since this distribution was `before`. Its extremes are the ends of their buckets.
+    /// Returns the values added since the earlier state `before`. The minimum and maximum are only accurate to a
+    /// bucket.
     pub(crate) fn since(mut self, before: &Self) -> Self {
         if before.count == 0 {
             return self;
         }
-        for (mine, theirs) in self.counts[before.first - self.first..].iter_mut().zip(&before.counts) {
-            *mine -= theirs;
+        for (bucket, other_count) in self.counts[before.first - self.first..].iter_mut().zip(&before.counts) {
+            *bucket -= other_count;
         }
         let mut added = Self::default();
         let (Some((min, ..)), Some((_, max, _))) = (self.buckets().next(), self.buckets().last()) else { return added };
@@ -59,7 +61,7 @@ impl Latencies {
         Self { count: self.count - before.count, sum_ns: self.sum_ns - before.sum_ns, ..added }
     }
 
-    /// Adds `count` values by systematic sampling from a distribution that has some, starting at a uniform random value.
+    /// Adds `count` values by systematic sampling from the non-empty `sample`, with the random offset `uniform`.
     pub(crate) fn add_like(&mut self, sample: &Self, count: u64, uniform: f64) {
         if count == 0 {
             return;
@@ -69,29 +71,29 @@ impl Latencies {
         }
         let ratio = count as f64 / sample.count as f64;
         let (mut sampled, mut added) = (0, 0);
-        for (mine, &theirs) in self.counts[sample.first - self.first..].iter_mut().zip(&sample.counts) {
-            if theirs > 0 {
-                sampled += theirs;
+        for (bucket, &other_count) in self.counts[sample.first - self.first..].iter_mut().zip(&sample.counts) {
+            if other_count > 0 {
+                sampled += other_count;
                 let due = ((sampled as i64 as f64 * ratio + uniform) as i64 as u64).min(count);
                 let due = if sampled == sample.count { count } else { due };
-                *mine += due - std::mem::replace(&mut added, due);
+                *bucket += due - std::mem::replace(&mut added, due);
             }
         }
         self.count += count;
         self.sum_ns += (sample.sum_ns as f64 * ratio) as u128;
     }
 
-    /// The number of values.
+    /// Returns the number of values.
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// The mean; `None` without values.
+    /// Returns the mean, or `None` if there are no values.
     pub fn mean(&self) -> Option<SimDuration> {
         Some(SimDuration::from_nanos(self.sum_ns.checked_div(u128::from(self.count))? as u64))
     }
 
-    /// The value that a share `q` (0 to 1) of all values does not exceed; `None` without values.
+    /// Returns the `q`-quantile, for `q` from 0 to 1, or `None` if there are no values.
     pub fn quantile(&self, q: f64) -> Option<SimDuration> {
         let mut rank = q.clamp(0.0, 1.0) * self.count as f64;
         for (low, high, count) in self.buckets() {
@@ -103,7 +105,7 @@ impl Latencies {
         None
     }
 
-    /// The share of values at or below `limit`; `None` without values.
+    /// Returns the fraction of values at or below `limit`, or `None` if there are no values.
     pub fn share_at_most(&self, limit: SimDuration) -> Option<f64> {
         let within = self.buckets().take_while(|&(low, ..)| low <= limit).fold(0.0, |sum, (low, high, count)| {
             let part = if high <= limit { 1.0 } else { (limit - low).as_secs_f64() / (high - low).as_secs_f64() };
@@ -112,7 +114,7 @@ impl Latencies {
         (self.count > 0).then(|| within / self.count as f64)
     }
 
-    /// The ends and the count of each bucket that has values.
+    /// Iterates over the bounds and counts of the non-empty buckets.
     fn buckets(&self) -> impl Iterator<Item = (SimDuration, SimDuration, f64)> {
         let filled = (self.first..).zip(&self.counts).filter(|&(_, &count)| count > 0);
         filled.map(|(bucket, &count)| (low_of(bucket).max(self.min), low_of(bucket + 1).min(self.max), count as f64))

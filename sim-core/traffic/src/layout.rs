@@ -9,73 +9,73 @@ use sim_kernel::{Law, SimDuration};
 
 use crate::ids::{BalancerId, GroupId, ServiceId, ZoneId};
 
-/// Everything that requests meet, apart from pods and nodes, which arrive as [`Change`](crate::Change)s.
+/// The fixed configuration of the traffic. Pods and nodes are reported separately, as [`Change`](crate::Change)s.
 ///
-/// Laws are in seconds. [`Layout::check`] states the limits.
+/// Distributions are in seconds. [`Layout::check`] lists the limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Layout {
     /// The number of zones, 1 to 15.
     pub zones: u8,
     /// The length of the windows in which requests are counted, from time zero on.
     pub window: SimDuration,
-    /// Round-trip times and the cluster's own plumbing.
+    /// Round-trip times, and the settings of kube-proxy and DNS.
     pub network: Network,
-    /// The pace of the controller that registers targets.
+    /// The timing and rate limit of the controller that registers targets.
     pub controller: Controller,
     /// The Services.
     pub services: Vec<Service>,
     /// The load balancers.
     pub balancers: Vec<Balancer>,
-    /// Their target groups. The Ingresses of one group are several target groups of one balancer.
+    /// The target groups. The Ingresses of one IngressGroup are separate target groups of one load balancer.
     pub groups: Vec<TargetGroup>,
-    /// Where requests come from.
+    /// The request sources.
     pub sources: Vec<Source>,
 }
 
 /// The healthy network, kube-proxy, and the resolver in each pod.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Network {
-    /// A round trip within a zone.
+    /// The round-trip time within a zone.
     pub round_trip_in_zone: SimDuration,
-    /// A round trip between two zones.
+    /// The round-trip time between two zones.
     pub round_trip_across_zones: SimDuration,
-    /// A round trip between an external client and a load balancer.
+    /// The round-trip time between an external client and a load balancer.
     pub round_trip_outside: SimDuration,
-    /// TCP's first retransmission time-out on a link that loses packets; it doubles with each further loss.
+    /// TCP's initial retransmission timeout. It doubles with each further loss.
     pub retransmission: SimDuration,
-    /// From a write of an EndpointSlice until a node's kube-proxy has applied it; drawn for each node.
+    /// The delay from an EndpointSlice write until a node's kube-proxy has applied it; drawn for each node.
     pub proxy_delay: Law,
-    /// How long a pod waits for CoreDNS before it asks again.
+    /// The time that a pod waits for CoreDNS before it retries a query.
     pub dns_timeout: SimDuration,
-    /// How often a pod asks CoreDNS in all, 1 to 100.
+    /// The total number of attempts per DNS lookup, 1 to 100.
     pub dns_attempts: u32,
 }
 
-/// The controller that keeps target groups in step with endpoints and nodes.
+/// The controller that synchronizes target groups with endpoints and nodes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Controller {
     /// The duration of one reconcile, without waiting for the rate limit.
     pub reconcile: Law,
-    /// Target groups that it reconciles at once, at least 1.
+    /// The number of target groups that are reconciled concurrently, at least 1.
     pub workers: u32,
-    /// Its limit on RegisterTargets and DeregisterTargets calls a second, 0.001 to 10^6.
+    /// The rate limit on RegisterTargets and DeregisterTargets calls per second, 0.001 to 10^6.
     pub calls_per_second: f64,
     /// The burst of that limit, at least 1.
     pub burst: u32,
-    /// Targets in one call, at least 1.
+    /// The maximum number of targets per call, at least 1.
     pub targets_per_call: u32,
 }
 
-/// A Service, and how its pods serve.
+/// A Service and the request handling of its pods.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Service {
-    /// Requests that a pod works on at once, at least 1.
+    /// The number of requests that a pod processes concurrently, at least 1.
     pub workers: u32,
-    /// Requests that may wait for a worker in a pod; it rejects any more.
+    /// The number of requests that may wait for a worker in a pod. Further requests are rejected.
     pub queue: u32,
-    /// A request's own time in the pod, without waiting, throttling and calls.
+    /// The processing time of a request, excluding queueing, throttling and calls.
     pub service_time: Law,
-    /// The share of that time that is spent on a CPU, 0 to 1.
+    /// The fraction of the service time that is spent on a CPU, 0 to 1.
     pub cpu_share: f64,
     /// Whether a worker stays busy during its calls (a thread pool) or not (an event loop).
     pub holds_worker: bool,
@@ -89,11 +89,11 @@ pub struct Service {
     pub calls: Vec<Call>,
 }
 
-/// Which endpoints kube-proxy prefers.
+/// The endpoints that kube-proxy prefers, from a Service's `spec.trafficDistribution`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Distribution {
-    /// None: all ready endpoints are equally likely.
+    /// No preference: all ready endpoints are equally likely.
     Any,
     /// `PreferClose` or `PreferSameZone`.
     SameZone,
@@ -106,7 +106,8 @@ pub enum Distribution {
 pub struct Call {
     /// The service that is called.
     pub to: ServiceId,
-    /// Parallel calls for each request, 0 to 1,000; the request waits for all. A fraction is the chance of one more.
+    /// The number of parallel calls per request, 0 to 1,000. The request waits for all of them. A fractional part is
+    /// the probability of one more call.
     pub fan_out: f64,
     /// Whether the request fails if the call does.
     pub required: bool,
@@ -114,47 +115,50 @@ pub struct Call {
     pub client: Client,
 }
 
-/// How a client connects, waits and retries.
+/// The connection, timeout and retry settings of a client.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Client {
-    /// The time-out of each try, above zero. For a client without one, give the time after which TCP gives up.
+    /// The timeout of each attempt, above zero. For a client without one, use TCP's retransmission limit.
     pub timeout: SimDuration,
-    /// How long it waits for a connection.
+    /// The timeout for establishing a connection.
     pub connect_timeout: SimDuration,
-    /// How it reuses connections.
+    /// The connection reuse policy.
     pub connections: Connections,
-    /// It does not reuse a connection that is older than this; `None`: no limit.
+    /// The maximum age at which a connection is reused; `None` for no limit.
     pub connection_age_max: Option<SimDuration>,
-    /// Tries after the first, at most 100.
+    /// The number of attempts after the first, at most 100.
     pub retries: u32,
-    /// The pause before the first retry; it doubles with each further one.
+    /// The backoff before the first retry. It doubles with each further retry.
     pub backoff: SimDuration,
-    /// The longest pause.
+    /// The maximum backoff.
     pub backoff_max: SimDuration,
-    /// The share of each pause that is random, 0 to 1 (full jitter).
+    /// The fraction of each backoff that is random, from 0 to 1 (full jitter).
     pub jitter: f64,
     /// A limit on retries, shared by all clients of the source or call.
     pub budget: Option<RetryBudget>,
 }
 
 impl Client {
-    /// The pause after try number `attempt` (from 0), for a uniform random value.
+    /// Returns the backoff after attempt number `attempt`, counted from 0. `uniform` is the random value for the
+    /// jitter.
     pub(crate) fn pause(&self, attempt: u8, uniform: f64) -> SimDuration {
         let doubled = SimDuration::from_nanos(self.backoff.as_nanos().saturating_mul(1 << attempt.min(63)));
         doubled.min(self.backoff_max).scaled(1.0 - self.jitter * uniform)
     }
 }
 
-/// How a client reuses connections. A connection stays with its pod, or with its zone of a layer 7 balancer.
+/// The connection reuse policy of a client. A connection is pinned to its pod, or to its zone of a layer 7 load
+/// balancer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Connections {
-    /// A new connection for each try.
+    /// A new connection for each attempt.
     PerRequest,
-    /// HTTP/1.1: one request at a time on each. The client takes the most recently used idle one, or opens another.
+    /// HTTP/1.1: one request at a time per connection. The client reuses the most recently idle one, or opens a new
+    /// one.
     Pooled {
-        /// Idle connections that it keeps.
+        /// The maximum number of idle connections.
         idle_max: u32,
-        /// How long it keeps them.
+        /// The time after which an idle connection is closed.
         idle_timeout: SimDuration,
     },
     /// HTTP/2 and gRPC: one connection for all requests.
@@ -167,7 +171,7 @@ pub enum Connections {
 /// A token bucket from which each retry takes one token.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RetryBudget {
-    /// Tokens that each request adds, such as 0.1.
+    /// The tokens that each request adds, such as 0.1.
     pub per_request: f64,
     /// The size of the bucket, which starts full.
     pub burst: f64,
@@ -176,45 +180,46 @@ pub struct RetryBudget {
 /// A population of clients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Source {
-    /// Where they send their requests.
+    /// The destination of the requests.
     pub entry: Entry,
-    /// When they send.
+    /// The arrival process.
     pub load: Load,
-    /// Their number, 1 to 10^6; each has its own connections and DNS cache. In a closed loop, these are the users.
+    /// The number of clients, 1 to 10^6. Each has its own connections and DNS cache. In a closed loop, these are the
+    /// users.
     pub clients: u32,
-    /// How each behaves.
+    /// The settings of each client.
     pub client: Client,
-    /// How long a client keeps a load balancer's addresses beyond their TTL.
+    /// The time for which a client caches a load balancer's addresses beyond their TTL.
     pub dns_cache: SimDuration,
 }
 
-/// Where a source's requests enter.
+/// The entry point of a source's requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Entry {
     /// From outside, through a load balancer to this target group.
     Balancer(GroupId),
-    /// At a ClusterIP, from clients that are spread evenly over the zones that are not dark.
+    /// At a ClusterIP, from clients that are spread evenly over the zones that are up.
     ClusterIp(ServiceId),
 }
 
-/// When a source sends.
+/// The arrival process of a source.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Load {
-    /// Open loop: requests arrive whatever became of earlier ones.
+    /// Open loop: requests arrive regardless of the outcome of earlier ones.
     Open {
-        /// Points of (time since zero, requests a second up to 10^7), in order of time, joined by straight lines. Two
-        /// points at one time make a step. The first rate holds before them, and the last after them.
+        /// Points of (time, requests per second up to 10^7) in time order, interpolated linearly. Two points at the
+        /// same time form a step. The rate is constant before the first point and after the last.
         rates: Vec<(SimDuration, f64)>,
         /// The curve repeats with this period.
         period: Option<SimDuration>,
         /// Poisson arrivals, or evenly spaced ones.
         poisson: bool,
     },
-    /// Closed loop: each client waits for its answer, thinks, and sends again.
+    /// Closed loop: each client waits for its response, thinks, and sends again.
     Closed {
-        /// The pause after each answer or failure.
+        /// The think time after each response or failure.
         think: Law,
-        /// The least time between two requests of a client, above zero.
+        /// The minimum time between two requests of a client, above zero.
         pace: SimDuration,
     },
 }
@@ -222,25 +227,25 @@ pub enum Load {
 /// An Elastic Load Balancer: one node and one address in each of its zones.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Balancer {
-    /// Its type.
+    /// The type of load balancer.
     pub kind: BalancerKind,
-    /// Its zones, at least one. Targets in other zones get no traffic.
+    /// The enabled zones, at least one. Targets in other zones receive no traffic.
     pub zones: Vec<ZoneId>,
-    /// Its idle time-out, above zero.
+    /// The idle timeout, above zero.
     pub idle_timeout: SimDuration,
-    /// How long a layer 7 balancer waits for a connection to a target.
+    /// The timeout of a layer 7 load balancer for connecting to a target.
     pub connect_timeout: SimDuration,
-    /// From RegisterTargets to the first health check. One passed check makes a new target healthy.
+    /// The delay from RegisterTargets to the first health check. One passed check makes a new target healthy.
     pub registration: Law,
-    /// From DeregisterTargets to the last new request or connection.
+    /// The delay from DeregisterTargets to the last new request or connection.
     pub deregistration: Law,
-    /// From the check that marks a target unhealthy to the last new request or connection.
+    /// The delay from the check that marks a target unhealthy to the last new request or connection.
     pub ejection: Law,
-    /// From the loss or return of its node in a zone to the change in DNS.
+    /// The delay from the failure or recovery of a load balancer node to the change in DNS.
     pub zone_detection: Law,
-    /// The TTL of its name.
+    /// The TTL of the load balancer's DNS records.
     pub dns_ttl: SimDuration,
-    /// Its own capacity; `None`: always enough.
+    /// The load balancer's own capacity; `None` for unlimited.
     pub capacity: Option<Capacity>,
 }
 
@@ -259,30 +264,30 @@ pub enum BalancerKind {
 }
 
 impl BalancerKind {
-    /// Whether it routes each request (layer 7) rather than each connection (layer 4).
+    /// Returns whether this type routes each request (layer 7) rather than each connection (layer 4).
     pub fn routes_requests(self) -> bool {
         matches!(self, Self::Application | Self::ClassicHttp)
     }
 
-    /// Whether it supports zonal shift.
+    /// Returns whether this type supports zonal shift.
     pub fn can_shift(self) -> bool {
         matches!(self, Self::Application | Self::Network)
     }
 
-    /// Whether it sends to all targets when none is healthy.
+    /// Returns whether this type routes to all targets when none is healthy.
     pub fn fails_open(self) -> bool {
         matches!(self, Self::Application | Self::Network)
     }
 }
 
-/// A load balancer that needs time to grow.
+/// The capacity of a load balancer that needs time to scale up.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Capacity {
-    /// Requests a second that it takes at first, at least 1.
+    /// The initial capacity in requests per second, at least 1.
     pub initial: f64,
-    /// After each period it can take this many times what it carried in its busiest second.
+    /// After each period, the capacity grows to this multiple of the peak requests per second.
     pub growth: f64,
-    /// That period, above zero.
+    /// The scaling period, above zero.
     pub period: SimDuration,
 }
 
@@ -293,22 +298,23 @@ pub struct TargetGroup {
     pub balancer: BalancerId,
     /// The Service.
     pub service: ServiceId,
-    /// Pods or nodes.
+    /// The type of target: pods or nodes.
     pub target_type: TargetType,
-    /// How a target is chosen.
+    /// The routing algorithm.
     pub algorithm: Algorithm,
-    /// Whether each node of the balancer sends to all zones.
+    /// Whether cross-zone load balancing is enabled.
     pub cross_zone: bool,
     /// The health check.
     pub check: HealthCheck,
-    /// This long after DeregisterTargets, but not while new traffic still arrives, the balancer cuts the target's
-    /// requests and connections. Zero: no connection draining. `None`: they stay, as on an NLB by default.
+    /// The time after DeregisterTargets at which the target's requests and connections are reset, but not before new
+    /// traffic has stopped. Zero disables connection draining. `None` leaves connections open, as an NLB does by
+    /// default.
     pub deregistration_delay: Option<SimDuration>,
-    /// A target's share grows linearly for this long after it becomes healthy; zero: off.
+    /// The time over which a newly healthy target's weight ramps up linearly; zero disables slow start.
     pub slow_start: SimDuration,
 }
 
-/// What is registered in a target group.
+/// The type of the targets in a target group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TargetType {
@@ -320,29 +326,29 @@ pub enum TargetType {
     InstanceLocal,
 }
 
-/// How a load balancer chooses a target.
+/// The algorithm that selects a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Algorithm {
-    /// In turn.
+    /// Round robin.
     RoundRobin,
-    /// The one with the fewest requests in flight.
+    /// The target with the fewest outstanding requests.
     LeastOutstanding,
-    /// At random, which is also what a flow hash amounts to.
+    /// A random target, which also models a flow hash.
     Random,
 }
 
 /// A target group's health check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HealthCheck {
-    /// An HTTP check waits in the pod's queue; a TCP check needs only an open port.
+    /// Whether this is an HTTP check, which waits in the pod's queue, or a TCP check, which needs only an open port.
     pub http: bool,
-    /// From the start of one check to the start of the next, at least 100 ms.
+    /// The time between the starts of consecutive checks, at least 100 ms.
     pub interval: SimDuration,
-    /// How long a check waits.
+    /// The timeout of a check.
     pub timeout: SimDuration,
     /// Consecutive successes that make an unhealthy target healthy again.
     pub healthy_threshold: u32,
-    /// Consecutive failures that make it unhealthy.
+    /// Consecutive failures that make a target unhealthy.
     pub unhealthy_threshold: u32,
 }

@@ -13,7 +13,7 @@
 //!
 //! [`Traffic::aggregating`] counts steady traffic from a sample instead of simulating each request.
 //!
-//! For a complete example, see `tests/traffic/rig.rs`, which builds a layout and a cluster for it.
+//! For a complete example, see `tests/traffic/fixtures.rs`, which builds a layout and a cluster for it.
 //!
 //! # What is not modeled
 //!

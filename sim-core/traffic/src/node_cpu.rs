@@ -8,26 +8,26 @@ use crate::ids::{NodeId, PodId};
 use crate::reader::Reader;
 use crate::traffic::Traffic;
 
-/// What a pod's requests have had of the CPU since the pod was added.
+/// The CPU usage and waits of a pod's requests since the pod was added.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PodCpu {
-    /// The requests that the pod has accepted.
+    /// The number of accepted requests.
     pub requests: u64,
-    /// The CPU time that they have used.
+    /// The CPU time that the requests have used.
     pub used: SimDuration,
-    /// The sum of the delays by the pod's CPU limit.
+    /// The total delay from throttling by the pod's CPU limit.
     pub limit_wait: SimDuration,
-    /// The sum of the waits for the node's cores.
+    /// The total wait for the node's cores.
     pub node_wait: SimDuration,
-    /// How long a request that begins now would wait for the pod's CPU limit.
+    /// The current throttling delay for a new request.
     pub limit_backlog: SimDuration,
-    /// How long it would wait for a core.
+    /// The current wait for a core for a new request.
     pub node_backlog: SimDuration,
 }
 
 impl Traffic {
-    /// Sets the millicores that the requests on a node share. Reservations that have been made stay as they are.
+    /// Sets the millicores that the requests on a node share. Existing reservations are not affected.
     ///
     /// # Panics
     /// If the node is unknown.
@@ -43,21 +43,21 @@ impl Traffic {
         self.cores[node.index()].get_or_insert_with(Cores::default).resize(milli);
     }
 
-    /// Sets the millicores that a pod's requests get whatever others do, and whether they may also use free cores.
-    /// A pod without a share, or on a node without [`Traffic::set_node_cpu`], has as many cores as workers.
+    /// Sets the millicores that are guaranteed to a pod's requests, and whether they may also use idle cores. A pod
+    /// without a share, or on a node without [`Traffic::set_node_cpu`], has one core per worker.
     pub fn set_cpu_share(&mut self, now: SimTime, pod: PodId, milli: u64, borrows: bool) {
         self.at(now);
         let Some(index) = self.pods.get(&pod).map(|server| server.index()) else { return };
         let server = &self.servers[index];
-        let is_known = server.share.as_ref().is_some_and(|share| share.has(milli, borrows));
-        if !is_known && self.cores.get(server.node.index()).is_some_and(Option::is_some) {
+        let is_unchanged = server.share.as_ref().is_some_and(|share| share.has(milli, borrows));
+        if !is_unchanged && self.cores.get(server.node.index()).is_some_and(Option::is_some) {
             self.restart_settling(now);
             self.servers[index].share.get_or_insert_with(Share::default).resize(milli, borrows);
         }
     }
 
-    /// Sets the fraction of each period of its CPU limit after which a pod's other threads have used up the quota. For the rest
-    /// of the period, it neither starts nor ends a request, nor continues one after a call. With 1 it always runs.
+    /// Sets the fraction of each CFS period after which a pod's other threads have exhausted its quota. For the rest of
+    /// the period, the pod cannot start, finish or continue a request. A fraction of 1 disables this.
     pub fn set_cpu_window(&mut self, now: SimTime, pod: PodId, fraction: f64) {
         self.at(now);
         if let Some(&server) = self.pods.get(&pod) {
@@ -66,8 +66,8 @@ impl Traffic {
         }
     }
 
-    /// Lets the requests of a pod that need less than a millisecond of CPU use so many millicores beside the node's cores,
-    /// which is faster to simulate. Meant for a quiet node, where they would hardly wait.
+    /// Lets a pod's requests with less than 1 ms of CPU time use up to `milli` millicores without contending for the
+    /// node's cores, which is faster to simulate. Use this on a lightly loaded node, where they would hardly wait.
     pub fn set_cpu_allowance(&mut self, now: SimTime, pod: PodId, milli: u64) {
         self.at(now);
         if let Some(server) = self.pods.get(&pod) {
@@ -77,7 +77,7 @@ impl Traffic {
 }
 
 impl Reader<'_> {
-    /// A pod's use of the CPU; `None` if it was never added.
+    /// Returns a pod's CPU usage, or `None` if the pod was never added.
     pub fn pod_cpu(self, pod: PodId) -> Option<PodCpu> {
         let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.now);
         Some(PodCpu {

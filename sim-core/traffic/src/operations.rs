@@ -6,26 +6,28 @@ use crate::balancing::ProxyRole;
 use crate::layout::check::{Checked, exists, within, wrong};
 use crate::topology::{ServiceOptions, Topology};
 
-/// Positions in a Service's calls and steps, and the calls that a request has made, are counted in 16 bits.
+/// The limit on steps and calls, because positions and call counts are stored in 16 bits.
 const COUNT_MAX: usize = 60_000;
 
-/// A kind of request to a Service. A request has the operation that its caller's [`OperationStep`] names, or else a random one.
+/// A kind of request to a Service. The caller's [`OperationStep`] may name the operation; otherwise it is drawn at
+/// random.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Operation {
-    /// Its chance among the requests whose caller names no operation: 0 to 10^12. If all have 0, these have none.
+    /// The weight among requests that name no operation, 0 to 10^12. If all weights are 0, such requests have no
+    /// operation.
     pub weight: f64,
-    /// In place of the Service's, and of its request class's. Its mean CPU time changes in proportion.
+    /// Overrides the service time of the Service and of the request class. The mean CPU time scales in proportion.
     pub service_time: Option<Law>,
-    /// What it calls, after the Service's calls that are in no step of any operation.
+    /// The calls of this operation. They follow the Service's calls that appear in no operation's steps.
     pub steps: Vec<OperationStep>,
 }
 
 impl Operation {
-    /// The most operations of one Service.
+    /// The maximum number of operations per Service.
     pub const MAX: usize = 255;
 
-    /// An operation without steps or a service time of its own.
+    /// Creates an operation without steps or its own service time.
     pub fn new(weight: f64) -> Self {
         Self { weight, service_time: None, steps: Vec::new() }
     }
@@ -37,16 +39,16 @@ impl Operation {
 pub struct OperationStep {
     /// The index among the Service's calls.
     pub call: u16,
-    /// In place of [`Call::fan_out`](crate::Call::fan_out).
+    /// Overrides [`Call::fan_out`](crate::Call::fan_out).
     pub fan_out: f64,
-    /// Whether it runs at the same time as the step before it, instead of after it.
+    /// Whether this step runs in parallel with the previous one.
     pub with_previous: bool,
     /// The index among the operations of the called Service.
     pub operation: Option<u8>,
 }
 
 impl OperationStep {
-    /// A step that makes a call once, after the step before it.
+    /// Creates a step that makes a call once, after the previous step.
     pub fn new(call: u16) -> Self {
         Self { call, fan_out: 1.0, with_previous: false, operation: None }
     }
@@ -84,7 +86,7 @@ impl Topology {
         if proxy.is_some_and(|proxy| matches!(proxy.role, ProxyRole::Gateway)) {
             return wrong("call", "a route cannot be a step".into());
         }
-        let known = self.services[calls[index].to.index()].operations.len();
-        step.operation.iter().try_for_each(|&operation| exists("operation", operation.into(), known))
+        let operation_count = self.services[calls[index].to.index()].operations.len();
+        step.operation.iter().try_for_each(|&operation| exists("operation", operation.into(), operation_count))
     }
 }

@@ -12,8 +12,8 @@ use crate::layout::{Connections, TargetType};
 use crate::traffic::Traffic;
 
 impl Traffic {
-    /// The zone of each registered target of a group, and whether it is healthy, as of the last time that the traffic
-    /// caught up.
+    /// Returns the zone of each registered target of a group and whether it is healthy, without advancing the
+    /// simulation.
     ///
     /// # Panics
     /// If the layout has no such group.
@@ -22,12 +22,13 @@ impl Traffic {
         targets.map(|target| (target.zone, target.health == Health::Healthy))
     }
 
-    /// The time that the requests in flight have reached.
+    /// Returns the time that the requests in flight have reached, which lags behind while they are paused.
     pub(crate) fn request_time(&self) -> SimTime {
         self.paused_at().unwrap_or(self.now)
     }
 
-    /// How long an HTTP probe of a pod would wait now. Requests are skipped only while none waits long.
+    /// Returns the current wait of an HTTP probe. It is zero while requests are skipped, because skipping requires
+    /// short waits.
     pub(crate) fn probe(&self, server: &Server) -> Option<SimDuration> {
         match self.paused_at() {
             Some(_) => (server.process == Process::Serving).then_some(SimDuration::ZERO),
@@ -41,34 +42,34 @@ impl Traffic {
 pub struct Reader<'a>(pub(crate) &'a Traffic);
 
 impl<'a> Reader<'a> {
-    /// The counts of each source, then those of each Service's calls, in the order of the layout.
+    /// Returns the counts of each source, followed by those of each Service's calls, in layout order.
     pub fn flows(self) -> &'a [Flow] {
         &self.0.flows
     }
 
-    /// How many requests of a flow have failed in each way, in all its windows. `flow` is an index into [`Reader::flows`].
+    /// Returns the number of failed requests per failure over all windows. `flow` is an index into [`Reader::flows`].
     pub fn failures(self, flow: usize) -> impl Iterator<Item = (Failure, u64)> + Clone + use<'a> {
         self.0.losses.get(flow).into_iter().flat_map(|all| &all.losses).map(|loss| (loss.failure, loss.count))
     }
 
-    /// The names that clients in the cluster have looked up so far: one for each attempt to connect.
+    /// Returns the number of DNS lookups by in-cluster clients so far: one per connection attempt.
     pub fn look_ups(self) -> u64 {
         self.0.look_ups
     }
 
-    /// How often the callers of a flow have ejected a pod as an outlier. `flow` is an index into [`Reader::flows`].
+    /// Returns the number of outlier ejections by the callers of a flow. `flow` is an index into [`Reader::flows`].
     pub fn ejections(self, flow: usize) -> u64 {
         self.0.senders.get(flow).and_then(|sender| sender.upstream.as_ref()).map_or(0, |upstream| upstream.ejections)
     }
 
-    /// A pod's load; `None` if it was never added.
+    /// Returns a pod's load, or `None` if the pod was never added.
     pub fn pod(self, pod: PodId) -> Option<PodLoad> {
         let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.request_time());
         let (accepted, in_flight) = (server.accepted, server.in_flight);
         Some(PodLoad { accepted, cpu: server.cpu_used(now), in_flight, probe: self.0.probe(server) })
     }
 
-    /// The CPU time that all past and present pods of a Service have spent on requests.
+    /// Returns the CPU time that all past and present pods of a Service have spent on requests.
     pub fn service_cpu(self, service: ServiceId) -> SimDuration {
         let servers =
             self.0.servers.iter().filter(|server| self.0.services[server.service.index()].listed_in.contains(&service));
@@ -77,8 +78,8 @@ impl<'a> Reader<'a> {
         )
     }
 
-    /// Whether the controller would open a pod's readiness gates now: it works, and the pod is healthy in each target
-    /// group of type ip whose Service selects it.
+    /// Returns whether a pod's readiness gates are satisfied: the controller is working, and the pod is healthy in
+    /// every `ip` target group whose Service selects it.
     pub fn gate_is_open(self, pod: PodId) -> bool {
         let traffic = self.0;
         let Some(&server) = traffic.pods.get(&pod) else { return false };
@@ -92,7 +93,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// CloudWatch's `HealthyHostCount`.
+    /// Returns CloudWatch's `HealthyHostCount` for a target group.
     ///
     /// # Panics
     /// If the layout has no such group.
@@ -101,18 +102,18 @@ impl<'a> Reader<'a> {
         registered.filter(|id| self.0.targets[id.index()].health == Health::Healthy).count() as u32
     }
 
-    /// The clients' connections to a load balancer, busy or idle.
+    /// Returns the number of client connections to a load balancer, whether busy or idle.
     pub fn open_connections(self, balancer: BalancerId) -> u64 {
         let (traffic, now) = (self.0, self.0.request_time());
-        let of_flow = traffic.senders.iter().enumerate().filter_map(|(flow, sender)| {
+        let per_flow = traffic.senders.iter().enumerate().filter_map(|(flow, sender)| {
             let front = sender.front.filter(|front| front.balancer == balancer)?;
             let pools = &traffic.pools[sender.first_pool as usize..][..traffic.layout.sources[flow].clients as usize];
-            let idle = |most: u32, timeout: SimDuration| -> usize {
-                let open = pools.iter().map(|pool| pool.iter().filter(|one| now - one.idle_since < timeout));
-                open.map(|open| open.take(most as usize).count()).sum()
+            let idle = |max: u32, timeout: SimDuration| -> usize {
+                let open = pools.iter().map(|pool| pool.iter().filter(|conn| now - conn.idle_since < timeout));
+                open.map(|open| open.take(max as usize).count()).sum()
             };
-            let tries = traffic.tries.iter().filter(|(_, one)| one.request.flow.index() == flow);
-            let busy = tries.filter(|(_, one)| matches!(one.phase, Phase::Waiting | Phase::Failing));
+            let tries = traffic.tries.iter().filter(|(_, this)| this.request.flow.index() == flow);
+            let busy = tries.filter(|(_, this)| matches!(this.phase, Phase::Waiting | Phase::Failing));
             Some(match sender.client.connections {
                 Connections::PerRequest => busy.count(),
                 Connections::Pooled { idle_max, idle_timeout } => {
@@ -121,11 +122,11 @@ impl<'a> Reader<'a> {
                 Connections::Multiplexed { .. } => idle(1, SimDuration::MAX),
             })
         });
-        of_flow.sum::<usize>() as u64
+        per_flow.sum::<usize>() as u64
     }
 
-    /// The requests and calls that were sent, and have neither been answered nor failed for good.
+    /// Returns the number of requests and calls that have been sent and have neither succeeded nor finally failed.
     pub fn in_flight(self) -> u64 {
-        self.0.tries.iter().filter(|(_, one)| one.is_open()).count() as u64
+        self.0.tries.iter().filter(|(_, this)| this.is_open()).count() as u64
     }
 }

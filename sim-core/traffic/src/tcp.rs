@@ -2,19 +2,20 @@
 
 use sim_kernel::SimDuration;
 
-/// How TCP retransmits, apart from its first timeout for data, which is [`Network::retransmission`](crate::Network).
-/// The defaults are those of Linux without `tcp_syn_linear_timeouts`. Kernels that have it retransmit the first five
-/// SYNs a second apart, and so reconnect sooner after a short interruption.
+/// TCP retransmission settings. The initial timeout for data is [`Network::retransmission`](crate::Network).
+///
+/// The defaults are those of Linux without `tcp_syn_linear_timeouts`. Kernels with that setting retransmit the first
+/// five SYNs a second apart, and so reconnect sooner after a short interruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Tcp {
     /// The delay before the first retransmission of a SYN; it doubles with each further one (`TCP_TIMEOUT_INIT`).
     pub syn_timeout: SimDuration,
-    /// How often a SYN is retransmitted (`tcp_syn_retries`).
+    /// The number of SYN retransmissions (`tcp_syn_retries`).
     pub syn_retries: u8,
     /// The longest delay between two retransmissions (`TCP_RTO_MAX`).
     pub timeout_max: SimDuration,
-    /// How long unacknowledged data is retransmitted before the connection is aborted (`tcp_retries2`).
+    /// The time for which unacknowledged data is retransmitted before the connection is aborted (`tcp_retries2`).
     pub give_up: SimDuration,
 }
 
@@ -30,15 +31,15 @@ impl Default for Tcp {
 }
 
 impl Tcp {
-    /// The delay after a segment has been lost `losses` times, from 1. It doubles from `first` on, as in Linux's
-    /// `tcp_retransmit_timer`, and is at least one jiffy.
+    /// Returns the delay after a segment's loss number `losses`, counted from 1. It starts at `first` and doubles, as
+    /// in Linux's `tcp_retransmit_timer`, and is at least one jiffy.
     pub(crate) fn backoff(&self, first: SimDuration, losses: u32) -> SimDuration {
         let jiffy = SimDuration::from_millis(1);
         let doubled = first.max(jiffy).as_nanos().saturating_mul(1 << (losses - 1).min(63));
         SimDuration::from_nanos(doubled).min(self.timeout_max).max(jiffy)
     }
 
-    /// How long `connect` waits for a response to its SYNs.
+    /// Returns how long `connect` waits for a response to its SYNs.
     pub(crate) fn connect_limit(&self) -> SimDuration {
         let delays = (0..=u32::from(self.syn_retries)).map(|retry| self.backoff(self.syn_timeout, retry + 1));
         SimDuration::from_nanos(delays.map(SimDuration::as_nanos).fold(0, u64::saturating_add))

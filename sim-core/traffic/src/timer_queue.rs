@@ -1,4 +1,4 @@
-//! Timers that carry more than a step of the wheel can. The wheel needs a step only for the first of them.
+//! Timers whose payload is too large for the timing wheel. Only the earliest timer needs a step in the wheel.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -7,15 +7,15 @@ use sim_kernel::SimTime;
 
 use crate::aggregation::Shift;
 
-/// Timers in the order of their times, and then of their keys. One replaces an earlier one with the same time and key.
+/// Timers ordered by time and then by key. A new timer replaces one with the same time and key.
 #[derive(Clone, Debug)]
 pub struct TimerQueue<T> {
     order: BinaryHeap<Reverse<Entry>>,
-    /// The values stay in place, since moving them would take most of the time.
+    /// The payloads, stored outside the heap because moving them would dominate the cost.
     values: Vec<T>,
     free: Vec<usize>,
     added: u64,
-    /// The time of the step for which [`TimerQueue::next_step`] has asked last, until it is taken.
+    /// The time last returned by [`TimerQueue::next_step`], until that step has been handled.
     step: Option<SimTime>,
 }
 
@@ -33,16 +33,16 @@ impl<T: Copy> TimerQueue<T> {
     }
 
     pub fn set(&mut self, at: SimTime, key: u64, value: T) {
-        let place = self.free.pop().unwrap_or(self.values.len());
-        match self.values.get_mut(place) {
+        let slot = self.free.pop().unwrap_or(self.values.len());
+        match self.values.get_mut(slot) {
             Some(unused) => *unused = value,
             None => self.values.push(value),
         }
         self.added += 1;
-        self.order.push(Reverse(Entry { at, key, number: Reverse(self.added), place }));
+        self.order.push(Reverse(Entry { at, key, number: Reverse(self.added), place: slot }));
     }
 
-    /// The key and value of the first timer, if it is due. When none is left, the step of this time is over.
+    /// Removes and returns the first timer if it is due. If none is due, marks the current step as handled.
     pub fn pop_due(&mut self, now: SimTime) -> Option<(u64, T)> {
         let Some(first) = self.first().filter(|first| first.at <= now) else {
             self.step.take_if(|step| *step <= now);
@@ -55,13 +55,13 @@ impl<T: Copy> TimerQueue<T> {
         Some((first.key, self.values[first.place]))
     }
 
-    /// The time for which a step must be scheduled, unless one comes early enough.
+    /// Returns the time at which to schedule a step, or `None` if an early enough step is already scheduled.
     pub fn next_step(&mut self) -> Option<SimTime> {
         let first = self.first()?.at;
         self.step.is_none_or(|step| first < step).then(|| *self.step.insert(first))
     }
 
-    /// Moves the timers like the steps of the wheel, and lets `shift_value` move the times in their values.
+    /// Shifts all timers, and calls `shift_value` to shift the times in their payloads.
     pub fn shift(&mut self, shift: Shift, shift_value: impl Fn(&mut T)) {
         let mut entries = std::mem::take(&mut self.order).into_vec();
         for Reverse(entry) in &mut entries {
@@ -83,9 +83,9 @@ mod tests {
     use sim_kernel::{Purpose, RunKey, SimDuration};
     use std::collections::{BTreeMap, BTreeSet};
 
-    /// The steps that it asks for are all that drives it, as in a run.
+    /// As in a real run, the queue is polled only at the steps that it requests.
     #[test]
-    fn every_timer_fires_at_its_time_in_the_order_of_a_sorted_map() {
+    fn timers_fire_on_time_in_sorted_map_order() {
         let mut draw = RunKey::new(1, 0).draw(Purpose::new("test"), 0, 0);
         let (mut queue, mut expected, mut steps) = (TimerQueue::new(), BTreeMap::new(), BTreeSet::new());
         let (mut now, mut fired) = (SimTime::ZERO, 0);

@@ -1,6 +1,7 @@
-//! A [`Layout`] together with the options that it cannot hold.
+//! A [`Layout`] together with its extensible options.
 //!
-//! Every struct here can grow: start from `Default::default()`, which changes nothing, and set its fields.
+//! The structs here are non-exhaustive. Start from `Default::default()`, which has no effect, and set the fields you
+//! need.
 
 use sim_kernel::SimDuration;
 
@@ -11,7 +12,7 @@ use crate::layout::{Layout, LayoutError};
 use crate::operations::Operation;
 use crate::tcp::Tcp;
 
-/// Everything that is fixed for a run.
+/// The complete fixed configuration of a run.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Topology {
@@ -23,7 +24,7 @@ pub struct Topology {
     pub groups: Vec<GroupOptions>,
     /// One entry for each of [`Layout::sources`].
     pub sources: Vec<SourceOptions>,
-    /// How lost packets are retransmitted.
+    /// The TCP retransmission settings.
     pub tcp: Tcp,
 }
 
@@ -31,21 +32,24 @@ pub struct Topology {
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct ServiceOptions {
-    /// The Services whose pods are its endpoints, as those of a stable and a canary Deployment are. Empty if it has its own
-    /// pods. Of a Service with members only the `distribution` counts: each pod serves and calls as its own Service says.
+    /// The Services whose pods are this Service's endpoints, such as a stable and a canary Deployment. Empty if it has
+    /// its own pods. A Service with members uses only its `distribution`; each pod otherwise follows the settings of
+    /// its own Service.
     pub members: Vec<ServiceId>,
     /// One entry for each of its calls.
     pub calls: Vec<CallOptions>,
-    /// What the requests of some sources cost. The first entry with a request's source counts.
+    /// The request costs per source. The first entry that lists a request's source applies.
     pub class_costs: Vec<ClassCost>,
-    /// The kinds of its requests. The [`fan_out`](crate::Call::fan_out) of a call that is in their steps should be its mean.
+    /// The kinds of requests. For a call that appears in their steps, [`fan_out`](crate::Call::fan_out) should be the
+    /// mean.
     pub operations: Vec<Operation>,
     /// The mean of an exponentially distributed CPU time that each request needs in addition to its
     /// [`cpu_share`](crate::Service::cpu_share). It adds to the service time only by waits for CPU.
     pub independent_cpu: SimDuration,
-    /// Gives that time a gamma distribution with this coefficient of variation instead: 0.1 to 10.
+    /// The coefficient of variation of `independent_cpu`, 0.1 to 10. If set, that time has a gamma distribution.
     pub cpu_variation: Option<f64>,
-    /// Its pods ask their peers to stop using a connection of this age, as gRPC's GOAWAY does. No request is lost by it.
+    /// The age at which pods ask their peers to stop using a connection, like gRPC's GOAWAY. No request fails because
+    /// of it.
     pub connection_age_max: Option<SimDuration>,
     /// Whether a worker skips a queued request whose client no longer waits for it.
     pub drops_abandoned: bool,
@@ -55,15 +59,15 @@ pub struct ServiceOptions {
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct CallOptions {
-    /// Only the requests that began at these sources make the call, through however many calls they came. `None`: all.
+    /// Restricts the call to requests that originate from these sources, at any call depth; `None` for all sources.
     pub sources: Option<Vec<SourceId>>,
-    /// Makes it one of several adjacent calls, of which a request makes exactly one.
+    /// Makes the call one of several adjacent alternatives, of which a request makes exactly one.
     pub alternative: Option<Alternative>,
-    /// Whether it is made at the same time as the call before it, instead of after it.
+    /// Whether the call runs in parallel with the previous one.
     pub with_previous: bool,
-    /// The caller picks a pod for each request, from an endpoint list of its own. `None`: it connects to the ClusterIP.
+    /// Client-side load balancing for each request. With `None`, the caller connects to the ClusterIP.
     pub balancing: Option<Balancing>,
-    /// The call passes through a proxy in the calling pod.
+    /// A proxy in the calling pod that the call passes through.
     pub proxy: Option<Proxy>,
 }
 
@@ -71,7 +75,7 @@ pub struct CallOptions {
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct GroupOptions {
-    /// Replaces its load balancer's [`registration`](crate::Balancer::registration) time.
+    /// Overrides the load balancer's [`registration`](crate::Balancer::registration) delay.
     pub registration: Option<sim_kernel::Law>,
 }
 
@@ -100,7 +104,7 @@ impl Topology {
     /// Checks the layout and the options.
     ///
     /// # Errors
-    /// Those of [`Layout::check`]; for a list of options of the wrong length; and for a member that does not exist or has
+    /// Any error of [`Layout::check`], an option list of the wrong length, or a member that does not exist or has
     /// members itself.
     pub fn check(&self) -> Result<(), LayoutError> {
         self.check_lengths()?;

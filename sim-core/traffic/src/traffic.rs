@@ -1,10 +1,10 @@
 //! The state of the traffic simulation, and the loop that advances it to the current time.
 //!
-//! While it catches up, nothing can change before the *horizon*: the present, or the next time a load balancer may cut
-//! connections. An answer that is due before the horizon is therefore certain, and is booked at once, without an
-//! event. This is exact because all effects of an answer carry their time (a connection is idle *from*, a worker is
-//! free *at*) or are sums. Whatever depends on order (a call, a failure, a retry) is a step in a calendar.
-//! `handlers/bulk.rs` takes this furthest, for tries to which nothing unusual happens.
+//! While the simulation catches up, nothing can change before the *horizon*: the target time, or the next time at which
+//! a load balancer may reset connections. A response that is due before the horizon is therefore certain, and is
+//! recorded immediately without an event. This is exact because each effect of a response either carries its time (when
+//! a connection becomes idle or a worker free) or is a sum. Anything that depends on order, such as a call, a failure
+//! or a retry, is a step in a calendar. `handlers/fast_path.rs` applies this to whole attempts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,10 +34,10 @@ use crate::tcp::Tcp;
 use crate::topology::{GroupOptions, Topology};
 use crate::wheel::Wheel;
 
-/// The requests of one run, and everything that they meet. A clone goes on exactly as its original.
+/// The traffic simulation of one run. A clone continues exactly like the original.
 ///
-/// Every method that takes `now` first simulates all that happens before `now`, and panics if `now` is earlier than
-/// in the call before.
+/// Every method that takes `now` first simulates everything before `now`, and panics if `now` is earlier than in the
+/// previous call.
 #[derive(Clone, Debug)]
 pub struct Traffic {
     pub(crate) layout: Layout,
@@ -47,9 +47,9 @@ pub struct Traffic {
     pub(crate) is_one_by_one: bool,
     pub(crate) steps: Wheel<Step>,
     pub(crate) controls: Calendar<Control>,
-    /// The times of the controls that cut connections.
+    /// The times of the scheduled connection resets.
     pub(crate) cuts: BTreeSet<SimTime>,
-    /// Room for sorting the steps of one instant.
+    /// A buffer for sorting simultaneous steps.
     ties: Vec<Step>,
 
     pub(crate) arrivals: Vec<Arrivals>,
@@ -58,9 +58,9 @@ pub struct Traffic {
     pub(crate) pools: Vec<Pool>,
     pub(crate) peers: Peers,
     pub(crate) tries: Tries,
-    /// By the slot of a try that a proxy pod holds: the try that forwards it. Many are out of date.
+    /// For each attempt that a proxy pod holds, the attempt that forwards it. Many entries are stale.
     pub(crate) forwarded: Vec<TryId>,
-    /// An eighth of the shortest time-out. Shorter work does not explain a time-out, and is not noted as a cause.
+    /// An eighth of the shortest timeout. Shorter work cannot explain a timeout and is not recorded as a cause.
     pub(crate) notable_delay: SimDuration,
     pub(crate) tcp: Tcp,
     pub(crate) timers: Timers,
@@ -70,7 +70,7 @@ pub struct Traffic {
     pub(crate) aggregator: Aggregator,
 
     pub(crate) fabric: Fabric,
-    /// The last change. A try sent since then still has the path that it was sent on.
+    /// The time of the last change. The path of an attempt that was sent since then is still valid.
     pub(crate) changed: SimTime,
     pub(crate) dns_loss: f64,
     pub(crate) dns_errors: f64,
@@ -78,16 +78,16 @@ pub struct Traffic {
     pub(crate) dns_time: SimDuration,
     pub(crate) proxy_delay_max: SimDuration,
     pub(crate) services: Vec<ServiceState>,
-    /// By Service: how its own pods handle a request.
+    /// The request handling settings of each Service's own pods.
     pub(crate) handlers: Vec<Handler>,
-    /// By Service: which calls a request makes.
+    /// The call plan of each Service.
     pub(crate) scripts: Vec<Script>,
-    /// The Services whose endpoints have changed at this instant; all those changes make one version.
+    /// The Services whose endpoints have changed at the current instant. These changes are published as one version.
     pub(crate) unpublished: BTreeSet<ServiceId>,
     pub(crate) servers: Vec<Server>,
-    /// By node, where its pods compete for CPU.
+    /// The cores of each node on which pods compete for CPU.
     pub(crate) cores: Vec<Option<Cores>>,
-    /// Whether a change of a node or a Service may have outdated [`Server::is_sound`].
+    /// Whether a node or Service change may have made [`Server::is_sound`] stale.
     pub(crate) needs_review: bool,
     pub(crate) pods: BTreeMap<PodId, ServerId>,
     pub(crate) sidecars: BTreeMap<ServerId, Sidecar>,
@@ -100,24 +100,24 @@ pub struct Traffic {
     pub(crate) shift: Option<ZoneId>,
 
     pub(crate) flows: Vec<Flow>,
-    /// By flow: the losses of all its windows, and no other counts.
+    /// The failures of each flow over all windows. The other counts are unused.
     pub(crate) losses: Vec<Counts>,
     pub(crate) moments: Vec<(SimTime, Moment)>,
 }
 
 impl Traffic {
-    /// Traffic at time zero, without nodes and pods. Its sources send from then on.
+    /// Creates the traffic at time zero, without nodes or pods. The sources start sending immediately.
     ///
     /// # Errors
-    /// Those of [`Layout::check`].
+    /// See [`Layout::check`].
     pub fn new(layout: Layout, run: RunKey) -> Result<Self, LayoutError> {
         Self::of_topology(layout.into(), run)
     }
 
-    /// The same for a layout with options.
+    /// Creates the traffic for a layout with options.
     ///
     /// # Errors
-    /// Those of [`Topology::check`].
+    /// See [`Topology::check`].
     pub fn of_topology(topology: Topology, run: RunKey) -> Result<Self, LayoutError> {
         topology.check()?;
         let layout = topology.layout.clone();
@@ -177,8 +177,8 @@ impl Traffic {
         Ok(traffic)
     }
 
-    /// Switches the shortcuts off: every try goes step by step, and every answer and every end of a worker's job is an
-    /// event. The results are the same, to the last count; this is the reference that tests compare with.
+    /// Disables the fast path, so that every attempt, response and worker release is an event. All counts stay exactly
+    /// the same. Tests use this as the reference.
     #[must_use]
     pub fn one_by_one(mut self) -> Self {
         self.senders.iter_mut().for_each(|sender| sender.books_ahead = false);
@@ -199,19 +199,19 @@ impl Traffic {
         self.resume_pods(now);
     }
 
-    /// The results and the state at `now`.
+    /// Advances to `now` and returns the results and state at that time.
     pub fn at(&mut self, now: SimTime) -> Reader<'_> {
         self.catch_up(now);
         Reader(self)
     }
 
-    /// What the load balancers have done since the last call, in order of time.
+    /// Returns the load balancer events since the last call, in time order.
     pub fn take_moments(&mut self, now: SimTime) -> Vec<(SimTime, Moment)> {
         self.catch_up(now);
         std::mem::take(&mut self.moments)
     }
 
-    /// Uses another key for all draws from `now` on, as a branch of a run does.
+    /// Uses a new key for all draws from `now` on, for branching a run.
     pub fn rekey(&mut self, now: SimTime, run: RunKey) {
         self.stop_aggregating(now);
         self.run = run;
@@ -250,8 +250,8 @@ impl Traffic {
         self.handlers = handlers;
     }
 
-    /// The bulk way draws a request's work before it knows the pod. It therefore serves a shared Service only if the
-    /// choice of the pod makes no difference.
+    /// Registers a Service that is shared by `members`. The fast path draws a request's work before it knows the pod,
+    /// so it is enabled only if all members handle requests identically.
     fn share_service(&mut self, shared: ServiceId, members: &[ServiceId]) {
         let Some(first) = members.first() else { return };
         for member in members {
@@ -277,7 +277,7 @@ impl Traffic {
         }
     }
 
-    /// At one instant, controls come first, then steps, then arrivals.
+    /// Simulates up to `now`. At the same instant, control events come first, then steps, then arrivals.
     fn advance(&mut self, now: SimTime) {
         while let Some(service) = self.unpublished.pop_first() {
             self.services[service.index()].endpoints.publish(self.now, self.proxy_delay_max);
@@ -318,8 +318,8 @@ impl Traffic {
         }
     }
 
-    /// The order of scheduling depends on the horizon, so it must not decide ties. No step schedules another for its
-    /// own instant.
+    /// Runs simultaneous steps in rank order. The scheduling order depends on the horizon, so it must not break ties.
+    /// No step schedules another for the same instant.
     #[cold]
     fn run_ties(&mut self, at: SimTime, first: [Step; 2]) {
         let mut ties = std::mem::take(&mut self.ties);

@@ -1,7 +1,7 @@
 //! The calendar of request events: a timing wheel for the next quarter of a second, and a heap for later events.
 //!
-//! Unlike the kernel's calendar it does not keep the order of scheduling, which steps do not need, and finding that
-//! nothing is due takes two comparisons. The traffic asks that before every arrival and after every step.
+//! Unlike the kernel's calendar, it does not preserve scheduling order, which steps do not need. Finding that nothing
+//! is due takes two comparisons, which matters because it is polled before every arrival and after every step.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -17,12 +17,12 @@ const NONE: u32 = u32::MAX;
 
 #[derive(Clone, Debug)]
 pub struct Wheel<E> {
-    /// The open slot, counted from time zero, and its events with the next one last.
+    /// The number of the current slot, counted from time zero. `open` holds its events, with the next one last.
     slot: u64,
     open: Vec<(SimTime, E)>,
-    /// No slot between the open one and this one has events.
+    /// The next slot that may have events.
     next_slot: u64,
-    /// The following slots, as linked lists in `cells`, with a bit for each that has events.
+    /// The list heads in `cells` for the following slots. `filled` has a bit for each non-empty slot.
     heads: Box<[u32; SLOTS]>,
     filled: [u64; SLOTS / 64],
     cells: Vec<(SimTime, E, u32)>,
@@ -118,7 +118,7 @@ mod tests {
     use sim_kernel::{Calendar, Purpose, RunKey, SimDuration};
 
     #[test]
-    fn the_wheel_agrees_with_the_kernel_s_calendar() {
+    fn wheel_matches_kernel_calendar() {
         let mut draw = RunKey::new(1, 0).draw(Purpose::new("test"), 0, 0);
         let mut span = |bits| SimDuration::from_nanos(draw.next_u64() >> (63 - draw.below(bits)));
         let (mut wheel, mut calendar, mut now) = (Wheel::new(), Calendar::new(), SimTime::ZERO);

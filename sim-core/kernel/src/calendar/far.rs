@@ -1,42 +1,43 @@
-//! The events that come later, in slots by the highest digit in which their time differs from a common base.
+//! Far-future events, in radix slots keyed by the highest digit in which their time differs from a common base.
 //!
-//! A time's digits are those of the base up to that one, so slots are in order of time: lower levels first, and
-//! within a level lower digits. A slot is a chain of chunks in one store; a chunk that was read is the next to be
-//! written, so the store stays as small, and as warm in the cache, as what is pending.
+//! All higher digits equal those of the base, so slots are ordered by time: by level first, then by digit. A slot is a
+//! linked list of chunks in a shared store. The most recently freed chunk is reused first, which keeps the store small
+//! and in cache.
 
 use std::ops::Range;
 
 use super::near::Near;
 use super::sort::{SORTED_MAX, sort};
 
-/// Bits of a digit: 2, 3 and 5 were measured too. Fewer move an event more often, more make slots that hold too little.
+/// Bits per digit. 2, 3 and 5 were also benchmarked: fewer bits move events more often, and more leave slots too
+/// sparse.
 const DIGIT_BITS: u32 = 4;
 const DIGITS: usize = 1 << DIGIT_BITS;
 const LEVELS: usize = u64::BITS.div_ceil(DIGIT_BITS) as usize;
-/// Events in a chunk.
+/// Events per chunk.
 const CHUNK: usize = SORTED_MAX;
-/// Bits of an event's number in its key.
+/// The low bits of a sort key, which hold the event's index.
 const NUMBER_BITS: u32 = SORTED_MAX.ilog2();
-/// Slots from this level up are never sorted, so that time and number of an event fit in one 64-bit key.
+/// Slots from this level up are never sorted, so that an event's time offset and index fit in one 64-bit key.
 const SORTED_LEVELS: usize = ((u64::BITS - NUMBER_BITS) / DIGIT_BITS) as usize;
 const NO_CHUNK: u32 = u32::MAX;
 
 #[derive(Clone, Debug)]
 pub(super) struct Far<E> {
-    /// At or before every time in the slots; what equals it lies in the slot of its lowest digit.
+    /// A lower bound on all stored times. An event at exactly this time goes into the slot of its lowest digit.
     base: u64,
-    /// Bit n is set if any slot of level n is taken.
+    /// Bit n is set if any slot of level n is occupied.
     levels: u16,
-    /// For each level: bit n is set if the slot of digit n is taken.
+    /// For each level, bit n is set if the slot of digit n is occupied.
     digits: [u16; LEVELS],
     slots: Box<[Slot; LEVELS * DIGITS]>,
     store: Vec<Entry<E>>,
-    /// For each chunk the next one in its chain.
+    /// The successor of each chunk in its list.
     next: Vec<u32>,
-    /// The first chunk in the chain of those that are free.
+    /// The head of the free list of chunks.
     free: u32,
     keys: [u64; SORTED_MAX],
-    /// For each key the place of its event in the store.
+    /// The index in `store` of each key's event.
     places: [u32; SORTED_MAX],
 }
 
@@ -50,7 +51,7 @@ struct Entry<E> {
 struct Slot {
     /// The first chunk.
     head: u32,
-    /// Where in the store the next event goes. At the start of a chunk it means that a new chunk is needed.
+    /// The index in the store for the next event. A value at a chunk boundary means that a new chunk is needed.
     end: u32,
 }
 
@@ -83,7 +84,7 @@ impl<E: Copy> Far<E> {
         }
         let slot = &mut self.slots[slot];
         let entry = &mut self.store[slot.end as usize];
-        // Field by field: an entry built first and copied then would stall, see `Near`.
+        // Writes field by field, because copying a freshly built entry stalls store forwarding; see `Near`.
         entry.time = time;
         entry.event = event;
         slot.end += 1;
@@ -93,7 +94,7 @@ impl<E: Copy> Far<E> {
         self.lowest().map(|slot| self.earliest(slot))
     }
 
-    /// The earliest time in a taken slot.
+    /// Returns the earliest time in an occupied slot.
     pub(super) fn earliest(&self, slot: usize) -> u64 {
         let slot = &self.slots[slot];
         let (mut earliest, mut chunk) = (u64::MAX, slot.head);
@@ -105,7 +106,7 @@ impl<E: Copy> Far<E> {
         earliest
     }
 
-    /// The taken slot of the earliest times.
+    /// Returns the occupied slot with the earliest times.
     #[inline]
     pub(super) fn lowest(&self) -> Option<usize> {
         let level = self.levels.trailing_zeros() as usize;
@@ -113,13 +114,13 @@ impl<E: Copy> Far<E> {
         Some(level * DIGITS + digits.trailing_zeros() as usize)
     }
 
-    /// Whether all times in `slot` are equal because they have no digit left in which to differ.
+    /// Returns whether `slot` is on the lowest level, where all times in a slot are equal.
     #[inline]
     pub(super) fn is_instant(&self, slot: usize) -> bool {
         slot < DIGITS
     }
 
-    /// The slot in which `time`, which is not before the base, belongs.
+    /// Returns the slot for `time`, which must not be before the base.
     #[inline]
     pub(super) fn slot_of(&self, time: u64) -> usize {
         let highest_bit = u64::BITS - 1 - (time ^ self.base | 1).leading_zeros();
@@ -127,20 +128,20 @@ impl<E: Copy> Far<E> {
         level as usize * DIGITS + (time >> (level * DIGIT_BITS)) as usize % DIGITS
     }
 
-    /// The first time that belongs in `slot`.
+    /// Returns the start of the time range of `slot`.
     pub(super) fn start_of(&self, slot: usize) -> u64 {
         let shift = (slot / DIGITS) as u32 * DIGIT_BITS;
         let above = (self.base >> shift) & !(DIGITS as u64 - 1);
         (above | (slot % DIGITS) as u64) << shift
     }
 
-    /// The first time that belongs no longer in `slot`, or the maximum.
+    /// Returns the exclusive end of the time range of `slot`, saturating at `u64::MAX`.
     pub(super) fn end_of(&self, slot: usize) -> u64 {
         let shift = (slot / DIGITS) as u32 * DIGIT_BITS;
         self.start_of(slot).saturating_add(1 << shift)
     }
 
-    /// Moves the base up to `base`, which is not after any time in the slots, if every event can stay where it is.
+    /// Raises the base if that moves no event to another slot. `base` must not be after any stored time.
     pub(super) fn raise_base(&mut self, base: u64) {
         if self.lowest().is_none_or(|lowest| self.slot_of(base) < lowest) {
             debug_assert!(self.base <= base, "the base only grows");
@@ -148,7 +149,7 @@ impl<E: Copy> Far<E> {
         }
     }
 
-    /// Whether `slot` can be sorted at once.
+    /// Returns whether `slot` can be sorted in one pass.
     #[inline]
     pub(super) fn is_small(&self, slot: usize) -> bool {
         let level = slot / DIGITS;
@@ -156,7 +157,7 @@ impl<E: Copy> Far<E> {
         level < SORTED_LEVELS && last_chunk(slot) == slot.head
     }
 
-    /// Whether no other slot is taken.
+    /// Returns whether `slot` is the only occupied slot.
     #[inline]
     pub(super) fn is_only(&self, slot: usize) -> bool {
         self.levels.is_power_of_two() && self.digits[slot / DIGITS].is_power_of_two()
@@ -167,9 +168,9 @@ impl<E: Copy> Far<E> {
         self.slots[slot].end as usize - start_of_chunk(self.slots[slot].head)
     }
 
-    /// Empties the small `slot` into the keys to be sorted, of which there are `gathered` so far; gives their number.
+    /// Empties a small slot into the sort buffer, which already holds `gathered` keys, and returns the new key count.
     ///
-    /// The events stay where they are until [`Far::sort_gathered`], before which nothing may be pushed.
+    /// The events stay in the freed chunk, so nothing may be pushed before [`Far::sort_gathered`] is called.
     #[inline]
     pub(super) fn gather(&mut self, slot: usize, gathered: usize) -> usize {
         let count = self.count_of_small(slot);
@@ -177,11 +178,11 @@ impl<E: Copy> Far<E> {
         let start = start_of_chunk(head);
         let entries = &self.store[start..start + count];
         let keys = &mut self.keys[gathered..gathered + count];
-        let places = &mut self.places[gathered..gathered + count];
-        for (offset, ((entry, key), place)) in entries.iter().zip(keys).zip(places).enumerate() {
-            // The number below the time: equal times stay in order of scheduling.
+        let store_indices = &mut self.places[gathered..gathered + count];
+        for (offset, ((entry, key), store_index)) in entries.iter().zip(keys).zip(store_indices).enumerate() {
+            // The index in the low bits keeps equal times in scheduling order.
             *key = ((entry.time - self.base) << NUMBER_BITS) | (gathered + offset) as u64;
-            *place = (start + offset) as u32;
+            *store_index = (start + offset) as u32;
         }
         self.release(head);
         gathered + count
@@ -197,7 +198,7 @@ impl<E: Copy> Far<E> {
         near.append(keys.clone().map(time), keys.map(event));
     }
 
-    /// Moves a whole slot of the lowest level, whose times are all equal, to `near`, which is empty.
+    /// Moves a lowest-level slot, whose times are all equal, to `near`, which must be empty.
     pub(super) fn take(&mut self, slot: usize, near: &mut Near<E>) {
         let slot = self.vacate(slot);
         let mut chunk = slot.head;
@@ -209,21 +210,21 @@ impl<E: Copy> Far<E> {
         near.reverse();
     }
 
-    /// Makes `base`, the earliest time of `slot`, the base, and spreads the slot over those below. It is the lowest.
+    /// Redistributes the lowest occupied slot over lower slots, using its earliest time `base` as the new base.
     pub(super) fn spread(&mut self, slot: usize, base: u64) {
         let slot = self.vacate(slot);
         self.base = base;
         let mut chunk = slot.head;
         while chunk != NO_CHUNK {
-            for place in events_of(chunk, &slot) {
-                let Entry { time, event } = self.store[place];
+            for index in events_of(chunk, &slot) {
+                let Entry { time, event } = self.store[index];
                 self.push(time, event);
             }
             chunk = self.release(chunk);
         }
     }
 
-    /// Marks a slot as empty, and gives what it was.
+    /// Marks a slot as empty and returns its previous value.
     #[inline]
     fn vacate(&mut self, slot: usize) -> Slot {
         let level = slot / DIGITS;
@@ -234,7 +235,7 @@ impl<E: Copy> Far<E> {
         std::mem::replace(&mut self.slots[slot], EMPTY)
     }
 
-    /// Gives `slot` one more chunk, a free one or a new one (filled with `filler`, which is never read).
+    /// Appends a chunk to `slot`, from the free list if possible. `filler` initializes a new chunk and is never read.
     #[inline(never)]
     fn extend(&mut self, slot: usize, filler: Entry<E>) {
         if self.free == NO_CHUNK {
@@ -261,7 +262,7 @@ impl<E: Copy> Far<E> {
         self.store.capacity().max(self.next.capacity())
     }
 
-    /// Frees a chunk that was read, and gives the one behind it.
+    /// Frees a chunk and returns its successor.
     #[inline]
     fn release(&mut self, chunk: u32) -> u32 {
         let following = std::mem::replace(&mut self.next[chunk as usize], self.free);
@@ -278,7 +279,7 @@ fn last_chunk(slot: &Slot) -> u32 {
     (slot.end - 1) / CHUNK as u32
 }
 
-/// Where in the store the events of a slot's chunk lie.
+/// Returns the range of the store that holds the events of a slot's chunk.
 fn events_of(chunk: u32, slot: &Slot) -> Range<usize> {
     let start = start_of_chunk(chunk);
     let end = if chunk == last_chunk(slot) { slot.end as usize } else { start + CHUNK };

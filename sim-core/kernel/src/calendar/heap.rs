@@ -1,5 +1,5 @@
-//! The plain structure: a binary heap on (time, tie, order of scheduling). It shuffles ties, and is the oracle that
-//! tests compare the fast one with.
+//! A binary heap ordered by (time, tiebreaker, sequence number). It implements tie shuffling and is the test oracle for
+//! the ladder.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
@@ -10,13 +10,13 @@ use crate::time::SimTime;
 pub(super) struct Heap<E> {
     entries: BinaryHeap<Entry<E>>,
     pushed: u64,
-    /// The key of the tie shuffle; none keeps ties in order of scheduling.
+    /// The seed for tie shuffling. `None` keeps ties in scheduling order.
     shuffle: Option<u64>,
 }
 
 #[derive(Clone, Debug)]
 struct Entry<E> {
-    /// (time, drawn order among ties or zero, order of scheduling).
+    /// (time, random tiebreaker or zero, sequence number).
     key: (SimTime, u64, u64),
     event: E,
 }
@@ -26,12 +26,12 @@ impl<E> Heap<E> {
         Heap { entries: BinaryHeap::new(), pushed: 0, shuffle }
     }
 
-    /// Kept out of line, away from the ladder's way.
+    /// Out of line, to keep it off the ladder's hot path.
     #[cold]
     #[inline(never)]
     pub(super) fn push(&mut self, at: SimTime, event: E) {
-        let drawn = self.shuffle.map_or(0, |key| scrambled(key, self.pushed));
-        self.entries.push(Entry { key: (at, drawn, self.pushed), event });
+        let tiebreaker = self.shuffle.map_or(0, |key| scrambled(key, self.pushed));
+        self.entries.push(Entry { key: (at, tiebreaker, self.pushed), event });
         self.pushed += 1;
     }
 
@@ -47,9 +47,9 @@ impl<E> Heap<E> {
     }
 }
 
-/// A pseudo-random function of (key, order of scheduling): the finaliser of SplitMix64, once for each.
-fn scrambled(key: u64, order: u64) -> u64 {
-    split_mix(split_mix(key).wrapping_add(order))
+/// Hashes the seed and a sequence number by applying the SplitMix64 finalizer twice.
+fn scrambled(key: u64, sequence: u64) -> u64 {
+    split_mix(split_mix(key).wrapping_add(sequence))
 }
 
 fn split_mix(state: u64) -> u64 {
@@ -59,7 +59,7 @@ fn split_mix(state: u64) -> u64 {
     word ^ (word >> 31)
 }
 
-// The standard heap gives the greatest first, so the order is turned round.
+// `BinaryHeap` is a max-heap, so the order is reversed.
 impl<E> Ord for Entry<E> {
     fn cmp(&self, other: &Entry<E>) -> Ordering {
         other.key.cmp(&self.key)

@@ -1,4 +1,4 @@
-//! The fast structure: a monotone radix ladder (a radix heap whose slots are sorted once they are small).
+//! The default event queue: a monotone radix ladder, which is a radix heap whose slots are sorted once they are small.
 //!
 //! ```text
 //!   push ──time < near_end──> near: sorted, the next event last          ──> pop
@@ -7,33 +7,33 @@
 //!                               └─ lowest slot large: spread over lower slots, with its earliest time as new base
 //! ```
 //!
-//! Since nothing is scheduled for the past, the base only grows, and an event only ever moves to lower slots: a few
-//! sequential copies in its life, in place of a heap's walk through memory. Three rules keep bursts cheap: a slot of
-//! one single instant becomes near as it stands; near gives its later half back when many events land in it; and
-//! slots are opened only when their next event is due.
+//! Events are never scheduled in the past, so the base only grows and events only move to lower slots. Each event costs
+//! a few sequential copies instead of a heap's random memory accesses. Three rules keep bursts cheap: a slot that holds
+//! a single instant moves to `near` without sorting; `near` returns its later half to `far` when it grows too large;
+//! and a slot is processed only when its first event is due.
 //!
-//! Equal times keep the order of scheduling: slots are queues, they are spread in order and into empty slots only,
-//! and in near a new event goes behind its equals.
+//! Equal times keep their scheduling order: slots are FIFO queues, they are redistributed in order and only into empty
+//! slots, and `near` inserts a new event after those with the same time.
 
 use super::far::Far;
 use super::near::Near;
 use crate::time::SimTime;
 
-/// Events beyond which no further slot is sorted into near with others.
+/// The event limit for sorting several slots into `near` together.
 const GATHERED_MAX: usize = 32;
-/// Events up to which near takes whatever comes, if nothing is far.
+/// If `far` is empty and `near` is refilled with at most this many events, all new events go to `near`.
 const ALONE_MAX: usize = 16;
 
 #[derive(Clone, Debug)]
 pub(super) struct Ladder<E> {
     near: Near<E>,
-    /// What is due before this time is in near, all else is far. The maximum if nothing is far.
+    /// Events before this time are in `near`, and all others are in `far`. May be `u64::MAX` if `far` is empty.
     near_end: u64,
-    /// Events in near beyond which its later half goes back to the slots: twice what it was filled with, so that
-    /// the way back is paid by as many insertions, and each insertion moves no more than that.
+    /// The length at which `near` is split. It is twice the length after the last refill, which amortizes the split and
+    /// bounds the cost of an insertion.
     near_max: usize,
     far: Far<E>,
-    /// Whether near was filled since somebody asked what has come near.
+    /// Whether `near` was refilled since upcoming events were last requested.
     is_refilled: bool,
 }
 
@@ -42,7 +42,7 @@ impl<E: Copy> Ladder<E> {
         Ladder { near: Near::new(), near_end: u64::MAX, near_max: 2 * ALONE_MAX, far: Far::new(), is_refilled: false }
     }
 
-    /// Takes an event for the time `at`, which is not before `now`, which is not before that of any event popped.
+    /// Adds an event at time `at`. Requires that `at >= now` and that no event after `now` has been popped.
     #[inline]
     pub(super) fn push(&mut self, at: SimTime, now: SimTime, event: E) {
         let time = at.as_nanos();
@@ -56,7 +56,7 @@ impl<E: Copy> Ladder<E> {
         }
     }
 
-    /// Gives the next event if it is due at or before `limit`.
+    /// Removes the next event if it is due at or before `limit`.
     #[inline]
     pub(super) fn pop_until(&mut self, limit: SimTime) -> Option<(SimTime, E)> {
         let limit = limit.as_nanos();
@@ -66,7 +66,7 @@ impl<E: Copy> Ladder<E> {
         self.near.pop_until(limit).map(|(time, event)| (SimTime::from_nanos(time), event))
     }
 
-    /// The events that have come near together since this was asked last, as far as they are still to come.
+    /// Returns the events in `near` if it was refilled since the last call, and an empty slice otherwise.
     #[inline]
     pub(super) fn come_near(&mut self) -> &[E] {
         let events = self.near.events();
@@ -77,18 +77,18 @@ impl<E: Copy> Ladder<E> {
         self.near.next_time().or_else(|| self.far.next_time()).map(SimTime::from_nanos)
     }
 
-    /// Fills near from the lowest slots, if anything in them is due at or before `limit`.
+    /// Refills `near` from the lowest slots if any of their events is due at or before `limit`.
     #[inline(never)]
     fn refill(&mut self, limit: u64) {
         while self.near_end <= limit {
             let Some(slot) = self.far.lowest() else { return };
-            // If this is all there is, what follows soon would land in near with it: better to keep near short.
-            let small = self.far.is_small(slot);
-            let alone = small && self.far.is_only(slot) && self.far.count_of_small(slot) > ALONE_MAX;
-            if small && !alone {
+            // If this is the only slot, most new events would also go to `near`. Redistributing keeps it short.
+            let is_small = self.far.is_small(slot);
+            let is_large_sole_slot = is_small && self.far.is_only(slot) && self.far.count_of_small(slot) > ALONE_MAX;
+            if is_small && !is_large_sole_slot {
                 return self.gather();
             }
-            // What is scheduled before the earliest of them goes to near, so a vain search is not repeated.
+            // Earlier events go to `near` from here on, so this search is not repeated if nothing is due yet.
             self.near_end = self.far.earliest(slot);
             if self.near_end > limit {
                 return;
@@ -100,7 +100,7 @@ impl<E: Copy> Ladder<E> {
         }
     }
 
-    /// Sorts the lowest slots into near: one, and more as long as they are few events together.
+    /// Sorts the lowest slot into `near`, along with the following slots while the total stays small.
     fn gather(&mut self) {
         self.is_refilled = true;
         let mut gathered = 0;
@@ -118,7 +118,7 @@ impl<E: Copy> Ladder<E> {
         self.far.sort_gathered(gathered, &mut self.near);
     }
 
-    /// Gives the later half of near back to the slots; all of it, if both halves lie in one slot.
+    /// Moves the later half of `near` back to `far`, or all of it if both halves belong to the same slot.
     #[cold]
     #[inline(never)]
     fn split(&mut self, now: u64) {
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
     use crate::calendar::heap::Heap;
 
-    /// Runs the same life through the ladder and its oracle: each event popped schedules what `delays` say.
+    /// Checks that the ladder and the heap pop the same events. `delays` gives the events to schedule after each pop.
     fn agrees_with_the_heap(pending: u64, pops: u64, delays: impl Fn(u64) -> Vec<u64>) {
         let (mut ladder, mut heap) = (Ladder::new(), Heap::new(None));
         let mut scheduled = 0;
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_steady_state_allocates_nothing() {
+    fn steady_state_does_not_allocate() {
         for pending in [30, 1_000, 20_000] {
             let mut ladder = Ladder::new();
             (0..pending).for_each(|n| ladder.push(SimTime::from_nanos(split_mix(n) % 1_000_000), SimTime::ZERO, n));
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn many_pending_events_keep_their_order_under_any_increments() {
+    fn large_queues_stay_ordered_for_any_delay_distribution() {
         agrees_with_the_heap(100_000, 300_000, |number| vec![split_mix(number) % 1_000_000]);
         agrees_with_the_heap(3_000, 100_000, |_| vec![1_000]);
         agrees_with_the_heap(3_000, 100_000, |number| vec![1_000_000 >> (split_mix(number) % 21)]);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn bursts_keep_the_order_of_scheduling() {
+    fn bursts_keep_scheduling_order() {
         for delay in [0, 1, 50_000, 1 << 40] {
             let burst = move |number: u64| if number % 5_000 == 10 { vec![delay; 5_000] } else { vec![] };
             agrees_with_the_heap(100, 40_000, burst);
@@ -193,24 +193,24 @@ mod tests {
     }
 
     #[test]
-    fn a_population_that_swings_keeps_its_order() {
-        // Around every size at which something changes: near alone, one slot, several slots, several chunks.
-        let swing = |number: u64| {
-            let up = (number / 500).is_multiple_of(2);
+    fn growing_and_shrinking_queue_stays_ordered() {
+        // Covers each size threshold: `near` only, one slot, several slots and several chunks.
+        let oscillating = |number: u64| {
+            let is_growing = (number / 500).is_multiple_of(2);
             let delay = |step: u64| split_mix(number + step) % 10_000;
             match split_mix(number) % 3 {
-                0 if up => vec![delay(1), delay(2)],
-                1 if !up => vec![],
+                0 if is_growing => vec![delay(1), delay(2)],
+                1 if !is_growing => vec![],
                 _ => vec![delay(3)],
             }
         };
         for pending in [4, 16, 32, 64, 128, 200] {
-            agrees_with_the_heap(pending, 100_000, swing);
+            agrees_with_the_heap(pending, 100_000, oscillating);
         }
     }
 
     #[test]
-    fn few_events_and_none_at_times_keep_their_order() {
+    fn nearly_empty_queue_stays_ordered() {
         let one_or_two = |number: u64| match split_mix(number) % 100 {
             0 => vec![],
             1 => vec![70, 7],

@@ -1,11 +1,11 @@
-//! The events that come next, sorted.
+//! Near-future events, in a sorted buffer.
 
 use std::cell::Cell;
 
-/// Events in falling order of time, equals in reversed order of scheduling, so that the next one is the last.
+/// Events in descending order of time, with ties in reverse scheduling order, so that the next event is last.
 ///
-/// Times and events lie apart, so that a search reads times only, and a value that was just written is read again in
-/// the same widths (a processor stalls for a dozen cycles otherwise).
+/// Times and events are stored separately. A search then reads only times, and each value is loaded with the width it
+/// was stored with, which avoids a store-forwarding stall of about a dozen cycles.
 #[derive(Clone, Debug)]
 pub(super) struct Near<E> {
     times: Vec<u64>,
@@ -31,7 +31,7 @@ impl<E: Copy> Near<E> {
         self.times.last().copied()
     }
 
-    /// The events, the next one last.
+    /// Returns the events, with the next one last.
     pub(super) fn events(&self) -> &[E] {
         &self.events
     }
@@ -40,11 +40,11 @@ impl<E: Copy> Near<E> {
         self.times[self.times.len() / 2]
     }
 
-    /// Puts an event behind all that are due at or before its time.
+    /// Inserts an event so that it fires after all events due at or before `time`.
     #[inline]
     pub(super) fn insert(&mut self, time: u64, event: E) {
         if let ([only_time], [only_event]) = (&mut self.times[..], &mut self.events[..]) {
-            // Which of two comes first is anyone's guess, and a wrong guess costs more than the rest: no branch here.
+            // The order of two events is unpredictable and a branch miss would dominate, so this is branchless.
             let first_time = time.min(*only_time);
             let pair = [*only_event, event];
             let first = usize::from(time < *only_time);
@@ -56,19 +56,19 @@ impl<E: Copy> Near<E> {
         self.append_one(time, event);
         let times = Cell::from_mut(&mut self.times[..]).as_slice_of_cells();
         let events = Cell::from_mut(&mut self.events[..]).as_slice_of_cells();
-        let mut place = (&times[last], &events[last]);
-        // Neighbours in pairs, for which no bounds are checked: what is due at or before its time moves up by a place.
+        let mut hole = (&times[last], &events[last]);
+        // Shifts the events due at or before `time` up by one. Iterating over windows avoids bounds checks.
         for (times, events) in times.windows(2).zip(events.windows(2)).rev() {
             let earlier = times[0].get();
             if earlier > time {
                 break;
             }
-            place.0.set(earlier);
-            place.1.set(events[0].get());
-            place = (&times[0], &events[0]);
+            hole.0.set(earlier);
+            hole.1.set(events[0].get());
+            hole = (&times[0], &events[0]);
         }
-        place.0.set(time);
-        place.1.set(event);
+        hole.0.set(time);
+        hole.1.set(event);
     }
 
     #[inline]
@@ -77,14 +77,14 @@ impl<E: Copy> Near<E> {
         self.events.push(event);
     }
 
-    /// Puts events behind all others, where they belong if they come in falling order.
+    /// Appends events without sorting. The caller must keep the times in descending order.
     #[inline]
     pub(super) fn append(&mut self, times: impl Iterator<Item = u64>, events: impl Iterator<Item = E>) {
         self.times.extend(times);
         self.events.extend(events);
     }
 
-    /// Turns round events that were appended in order of scheduling, all for one time.
+    /// Reverses the buffer, after simultaneous events were appended in scheduling order.
     pub(super) fn reverse(&mut self) {
         self.times.reverse();
         self.events.reverse();
@@ -105,7 +105,7 @@ impl<E: Copy> Near<E> {
         self.times.capacity().max(self.events.capacity())
     }
 
-    /// Gives all that is due at `end` or later to `take`, in order.
+    /// Removes the events due at or after `end` and passes them to `take` in firing order.
     pub(super) fn give_back(&mut self, end: u64, mut take: impl FnMut(u64, E)) {
         let later = self.times.partition_point(|&time| time >= end);
         for index in (0..later).rev() {

@@ -1,12 +1,12 @@
-//! Sorting a few keys without a branch: the processor never guesses wrong.
+//! A branchless sorting network for small arrays, which avoids branch mispredictions.
 //!
 //! Batcher's odd-even merge sort (1968): 63 exchanges sort 16 keys, 191 sort 32, 543 sort 64. The loops have constant
 //! bounds and are unrolled.
 
-/// The most keys that are sorted at once.
+/// The maximum number of keys per sort.
 pub(super) const SORTED_MAX: usize = 64;
 
-/// Sorts the first `len` keys. Those behind them are lost.
+/// Sorts the first `len` keys. The remaining keys may be overwritten.
 #[inline]
 pub(super) fn sort(keys: &mut [u64; SORTED_MAX], len: usize) {
     let padded = len.next_multiple_of(16);
@@ -57,7 +57,7 @@ fn merge_64(keys: &mut [u64; 64]) {
     neighbours::<64, 1, 64>(keys);
 }
 
-/// In each block, exchanges the first key of the lower half with the first of the upper half, and so on.
+/// Compare-exchanges each key in the lower half of a block with its counterpart in the upper half.
 #[inline(always)]
 fn halves<const BLOCK: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
     for pair in 0..ALL / 2 {
@@ -66,7 +66,8 @@ fn halves<const BLOCK: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
     }
 }
 
-/// In each block, of its runs of `RUN` keys exchanges the second with the third, the fourth with the fifth ...
+/// Splits each block into runs of `RUN` keys and compare-exchanges the second run with the third, the fourth with the
+/// fifth, and so on.
 #[inline(always)]
 fn neighbours<const BLOCK: usize, const RUN: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
     for block in 0..ALL / BLOCK {
@@ -92,29 +93,29 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_network_that_sorts_zeros_and_ones_sorts_everything() {
-        // Knuth's 0-1 principle, in full for 16 keys.
+    fn network_sorts_all_binary_inputs() {
+        // Knuth's 0-1 principle, checked exhaustively for 16 keys.
         for pattern in 0..1_u32 << 16 {
-            let mut keys = std::array::from_fn(|place| u64::from(pattern >> place & 1));
+            let mut keys = std::array::from_fn(|index| u64::from(pattern >> index & 1));
             sort_16(&mut keys);
             assert!(keys.is_sorted(), "pattern {pattern:016b}");
         }
     }
 
     #[test]
-    fn a_merge_of_zeros_and_ones_merges_everything() {
-        // The same principle: two sorted runs of zeros and ones are told by their numbers of ones.
+    fn merges_sort_all_pairs_of_binary_runs() {
+        // By the 0-1 principle. A sorted run of zeros and ones is determined by its number of ones.
         for ones in 0..17 * 17 {
-            let run = |ones: usize| move |place: usize| u64::from(place % 16 >= 16 - ones);
+            let run = |ones: usize| move |index: usize| u64::from(index % 16 >= 16 - ones);
             let (low, high) = (run(ones % 17), run(ones / 17));
-            let mut keys = std::array::from_fn(|place| if place < 16 { low(place) } else { high(place) });
+            let mut keys = std::array::from_fn(|index| if index < 16 { low(index) } else { high(index) });
             merge_32(&mut keys);
             assert!(keys.is_sorted(), "{ones}");
         }
         for ones in 0..33 * 33 {
-            let run = |ones: usize| move |place: usize| u64::from(place % 32 >= 32 - ones);
+            let run = |ones: usize| move |index: usize| u64::from(index % 32 >= 32 - ones);
             let (low, high) = (run(ones % 33), run(ones / 33));
-            let mut keys = std::array::from_fn(|place| if place < 32 { low(place) } else { high(place) });
+            let mut keys = std::array::from_fn(|index| if index < 32 { low(index) } else { high(index) });
             merge_64(&mut keys);
             assert!(keys.is_sorted(), "{ones}");
         }
@@ -122,12 +123,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_keys_of_any_number_are_sorted(mut wanted in proptest::collection::vec(any::<u64>(), 0..=SORTED_MAX)) {
+        fn sort_matches_std_for_any_length(mut expected in proptest::collection::vec(any::<u64>(), 0..=SORTED_MAX)) {
             let mut keys = [7; SORTED_MAX];
-            keys[..wanted.len()].copy_from_slice(&wanted);
-            sort(&mut keys, wanted.len());
-            wanted.sort_unstable();
-            prop_assert_eq!(&keys[..wanted.len()], &wanted[..]);
+            keys[..expected.len()].copy_from_slice(&expected);
+            sort(&mut keys, expected.len());
+            expected.sort_unstable();
+            prop_assert_eq!(&keys[..expected.len()], &expected[..]);
         }
     }
 }

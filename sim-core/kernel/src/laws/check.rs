@@ -1,11 +1,11 @@
-//! What makes a law sound: the one place that knows the ranges of the parameters.
+//! Validation of distribution parameters. All parameter ranges are defined here.
 
 use super::{Form, Law, LawError};
 
-/// No parameter of a law is larger in size: 31.7 years, if it is a time in seconds.
+/// The maximum magnitude of a parameter: 31.7 years for a time in seconds.
 pub(super) const LARGEST: f64 = 1e9;
 
-/// How far the shares of a mixture or a histogram may be from 1 in sum: what rounding to six digits costs.
+/// The tolerance for probabilities that must sum to 1. It allows for rounding to six digits.
 const SUM_TOLERANCE: f64 = 1e-6;
 
 pub(super) fn check(form: &Form) -> Result<(), LawError> {
@@ -45,71 +45,79 @@ pub(super) fn check(form: &Form) -> Result<(), LawError> {
 }
 
 fn check_points(points: &[(f64, f64)]) -> Result<(), LawError> {
-    const LAW: &str = "empirical";
-    let starts_at_zero = points.first().is_some_and(|&(_, share)| share != 0.0);
-    let mut before = if starts_at_zero { Some((0.0, 0.0)) } else { None };
-    for &(upper, share) in points {
-        number(LAW, "bucket bound", upper)?;
-        number(LAW, "cumulative probability", share)?;
-        let range = |allowed: &str, argument, found| {
-            Err(LawError::OutOfRange { law: LAW, argument, found, allowed: allowed.to_owned() })
+    const KIND: &str = "empirical";
+    let starts_at_zero = points.first().is_some_and(|&(_, cumulative)| cumulative != 0.0);
+    let mut previous = if starts_at_zero { Some((0.0, 0.0)) } else { None };
+    for &(upper, cumulative) in points {
+        number(KIND, "bucket bound", upper)?;
+        number(KIND, "cumulative probability", cumulative)?;
+        let out_of_range = |allowed: &str, argument, found| {
+            Err(LawError::OutOfRange { law: KIND, argument, found, allowed: allowed.to_owned() })
         };
-        if !(0.0..=1.0 + SUM_TOLERANCE).contains(&share) {
-            return range("0 to 1 (100%)", "cumulative probability", share);
+        if !(0.0..=1.0 + SUM_TOLERANCE).contains(&cumulative) {
+            return out_of_range("0 to 1 (100%)", "cumulative probability", cumulative);
         }
-        match before {
-            Some((lower, _)) if upper <= lower => return range("more than the previous bound", "bucket bound", upper),
-            Some((_, below)) if share < below => {
-                return range("at least the previous one", "cumulative probability", share);
+        match previous {
+            Some((lower, _)) if upper <= lower => {
+                return out_of_range("more than the previous bound", "bucket bound", upper);
             }
-            _ => before = Some((upper, share)),
+            Some((_, previous_cumulative)) if cumulative < previous_cumulative => {
+                return out_of_range("at least the previous one", "cumulative probability", cumulative);
+            }
+            _ => previous = Some((upper, cumulative)),
         }
     }
-    sums_to_one(LAW, points.last().map_or(0.0, |&(_, share)| share))
+    sums_to_one(KIND, points.last().map_or(0.0, |&(_, cumulative)| cumulative))
 }
 
 fn check_parts(parts: &[(f64, Law)]) -> Result<(), LawError> {
-    for (weight, law) in parts {
+    for (weight, component) in parts {
         positive("mixture", "weight", *weight)?;
-        if matches!(law.0, Form::Mixture(_)) {
+        if matches!(component.0, Form::Mixture(_)) {
             return Err(LawError::NestedMixture);
         }
     }
     sums_to_one("mixture", parts.iter().map(|(weight, _)| weight).sum())
 }
 
-fn sums_to_one(law: &'static str, sum: f64) -> Result<(), LawError> {
-    if (sum - 1.0).abs() <= SUM_TOLERANCE { Ok(()) } else { Err(LawError::NotAllOfIt { law, sum }) }
+fn sums_to_one(kind: &'static str, sum: f64) -> Result<(), LawError> {
+    if (sum - 1.0).abs() <= SUM_TOLERANCE { Ok(()) } else { Err(LawError::NotAllOfIt { law: kind, sum }) }
 }
 
-fn number(law: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
-    // Not a number fails the comparison, too.
+fn number(kind: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
+    // NaN also fails this comparison.
     if found.abs() <= LARGEST {
         return Ok(());
     }
-    Err(LawError::OutOfRange { law, argument, found, allowed: "-10^9 to 10^9".to_owned() })
+    Err(LawError::OutOfRange { law: kind, argument, found, allowed: "-10^9 to 10^9".to_owned() })
 }
 
-fn positive(law: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
-    number(law, argument, found)?;
+fn positive(kind: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
+    number(kind, argument, found)?;
     if found > 0.0 {
         return Ok(());
     }
-    Err(LawError::OutOfRange { law, argument, found, allowed: "more than 0".to_owned() })
+    Err(LawError::OutOfRange { law: kind, argument, found, allowed: "more than 0".to_owned() })
 }
 
-fn shape_of(law: &'static str, found: f64) -> Result<(), LawError> {
+fn shape_of(kind: &'static str, found: f64) -> Result<(), LawError> {
     if (0.01..=1e6).contains(&found) {
         return Ok(());
     }
-    Err(LawError::OutOfRange { law, argument: "shape", found, allowed: "0.01 to 10^6".to_owned() })
+    Err(LawError::OutOfRange { law: kind, argument: "shape", found, allowed: "0.01 to 10^6".to_owned() })
 }
 
-/// `bound` is what the least value is called, if it has a name, and the value.
-fn at_least(law: &'static str, argument: &'static str, found: f64, (name, least): (&str, f64)) -> Result<(), LawError> {
-    if found >= least {
+/// Checks that `found` is at least `minimum`. `name` is the name of the bound in the message, or empty if it has none.
+fn at_least(
+    kind: &'static str,
+    argument: &'static str,
+    found: f64,
+    (name, minimum): (&str, f64),
+) -> Result<(), LawError> {
+    if found >= minimum {
         return Ok(());
     }
-    let allowed = if name.is_empty() { format!("{least} or more") } else { format!("at least the {name} ({least})") };
-    Err(LawError::OutOfRange { law, argument, found, allowed })
+    let allowed =
+        if name.is_empty() { format!("{minimum} or more") } else { format!("at least the {name} ({minimum})") };
+    Err(LawError::OutOfRange { law: kind, argument, found, allowed })
 }

@@ -1,77 +1,77 @@
-//! What can be wrong with a law: what was found, what is allowed, and the nearest valid name.
+//! Errors from parsing or validating a distribution.
 
 use std::error::Error;
 use std::fmt;
 
-/// One thing wrong with a law. Times are in seconds; texts that were found are cut to 40 characters.
+/// An invalid distribution. Times are in seconds, and quoted input is truncated to 40 characters.
 #[derive(Clone, Debug, PartialEq)]
 pub enum LawError {
-    /// The name before the bracket is none of the laws'.
+    /// The name before the parenthesis is not a known distribution.
     UnknownLaw {
-        /// The name.
+        /// The unknown name.
         found: String,
-        /// The law whose name is nearest, if one is near.
+        /// The most similar known name, if any is close.
         nearest: Option<&'static str>,
     },
-    /// There is an opening bracket, and the text does not end with its closing one.
+    /// The text has an opening parenthesis but does not end with a closing one.
     Unclosed {
-        /// The text.
+        /// The input text.
         found: String,
     },
-    /// Where a number belongs, there is none.
+    /// A number was expected.
     NotANumber {
-        /// What is there.
+        /// The text found instead.
         found: String,
     },
-    /// A number is followed by something that is no unit, or by a unit where none belongs.
+    /// A number has an unknown unit, or a unit where none is allowed.
     UnknownUnit {
-        /// The number and what follows.
+        /// The number with its suffix.
         found: String,
-        /// The units that may stand there.
+        /// The allowed units.
         allowed: &'static str,
     },
-    /// A time is a bare number.
+    /// A nonzero time has no unit.
     LacksUnit {
         /// The number.
         found: String,
     },
     /// An argument is missing.
     MissingArgument {
-        /// The law.
+        /// The name of the distribution.
         law: &'static str,
         /// The argument's name.
         argument: &'static str,
-        /// How the law is written.
+        /// The expected syntax.
         form: &'static str,
     },
-    /// An argument has a name that this law does not know, is given twice, or is one too many.
+    /// An argument has an unknown name, is repeated, or exceeds the number of parameters.
     UnexpectedArgument {
-        /// The law.
+        /// The name of the distribution.
         law: &'static str,
         /// The argument, as written.
         found: String,
-        /// How the law is written.
+        /// The expected syntax.
         form: &'static str,
     },
-    /// An argument's value makes no sense for this law.
+    /// An argument is outside its valid range.
     OutOfRange {
-        /// The law.
+        /// The name of the distribution.
         law: &'static str,
         /// The argument's name.
         argument: &'static str,
-        /// Its value.
+        /// The argument's value.
         found: f64,
-        /// The values that would make sense.
+        /// The valid range, as text.
         allowed: String,
     },
-    /// A mixture's weights, or the last share of a histogram, do not come to 1.
+    /// The weights of a mixture do not sum to 1, or the last cumulative probability of a histogram is not 1.
     NotAllOfIt {
-        /// The law.
+        /// The name of the distribution.
         law: &'static str,
-        /// What they come to.
+        /// The actual total.
         sum: f64,
     },
-    /// A part of a mixture is a mixture.
+    /// A component of a mixture is itself a mixture.
     NestedMixture,
 }
 

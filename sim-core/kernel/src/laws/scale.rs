@@ -1,10 +1,10 @@
-//! A law multiplied by a constant.
+//! Scaling of a distribution by a constant factor.
 
 use super::{Form, Law, lognormal_form};
 
 impl Law {
-    /// The law of this one's values times `factor`. `None` unless the factor is positive and finite, and every
-    /// parameter stays in its range.
+    /// Returns this distribution with all values multiplied by `factor`. Returns `None` if the factor is not positive
+    /// and finite, or if a scaled parameter is out of range.
     #[must_use]
     pub fn scaled(&self, factor: f64) -> Option<Law> {
         if !(factor.is_finite() && factor > 0.0) {
@@ -22,7 +22,7 @@ impl Law {
                 Form::Triangular { low: low * factor, mode: mode * factor, high: high * factor }
             }
             Form::Empirical(points) => {
-                Form::Empirical(points.iter().map(|(value, share)| (value * factor, *share)).collect())
+                Form::Empirical(points.iter().map(|(value, cumulative)| (value * factor, *cumulative)).collect())
             }
             Form::Mixture(parts) => {
                 let scaled = parts.iter().map(|(weight, part)| Some((*weight, part.scaled(factor)?)));
@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn scaling_multiplies_the_mean_and_the_quantiles() {
-        let laws = [
+        let distributions = [
             Law::constant(2.0),
             Law::uniform(1.0, 3.0),
             Law::exponential(2.0),
@@ -51,11 +51,11 @@ mod tests {
             Law::try_empirical(vec![(1.0, 0.0), (2.0, 0.5), (6.0, 1.0)]).unwrap(),
             Law::mixture(vec![(0.5, Law::constant(1.0)), (0.5, Law::uniform(2.0, 3.0))]),
         ];
-        for law in laws {
-            let scaled = law.scaled(3.0).unwrap();
-            assert!((scaled.mean() / law.mean() - 3.0).abs() < 1e-6, "{law:?}");
-            assert!((scaled.quantile(0.9) / law.quantile(0.9) - 3.0).abs() < 1e-6, "{law:?}");
-            assert_eq!(law.scaled(f64::INFINITY), None);
+        for distribution in distributions {
+            let scaled = distribution.scaled(3.0).unwrap();
+            assert!((scaled.mean() / distribution.mean() - 3.0).abs() < 1e-6, "{distribution:?}");
+            assert!((scaled.quantile(0.9) / distribution.quantile(0.9) - 3.0).abs() < 1e-6, "{distribution:?}");
+            assert_eq!(distribution.scaled(f64::INFINITY), None);
         }
     }
 }

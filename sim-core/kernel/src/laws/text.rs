@@ -1,15 +1,14 @@
-//! Laws as text: the one form that users write in scenarios and on the command line.
+//! The text syntax of distributions, as used in scenarios and on the command line.
 //!
 //! ```text
-//!   0.3ms                                        always that; only 0 needs no unit
-//!   uniform(0.05ms, 0.3ms)                       arguments in order ...
-//!   lognormal(median 38s, p95 75s, floor 24s)    ... or by name
-//!   empirical(1ms: 92.6%, 2ms: 100%)             upper end of a bucket: share of all values up to there
-//!   mixture(0.9: uniform(1ms, 2ms), 0.1: 5s)     probability: law
+//!   0.3ms                                        a constant; only 0 needs no unit
+//!   uniform(0.05ms, 0.3ms)                       positional arguments
+//!   lognormal(median 38s, p95 75s, floor 24s)    named arguments
+//!   empirical(1ms: 92.6%, 2ms: 100%)             upper bucket bound: cumulative probability
+//!   mixture(0.9: uniform(1ms, 2ms), 0.1: 5s)     probability: distribution
 //! ```
 //!
-//! Reading gives exactly the value that the decimal digits stand for, and writing the shortest digits that read
-//! back as the same law.
+//! Parsing yields the float nearest to the decimal value. Formatting uses the shortest digits that round-trip.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,14 +18,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Form, Law, LawError, lognormal_form};
 
-/// How a law is called, and how it is written.
+/// The name, syntax and arguments of a kind of distribution.
 struct Signature {
     name: &'static str,
     form: &'static str,
     arguments: &'static [Argument],
 }
 
-/// A named argument; `unit` tells whether it is a time, and `default` what holds if it is left out.
+/// A named argument with its unit and optional default.
 struct Argument {
     name: &'static str,
     unit: Unit,
@@ -69,7 +68,7 @@ const SIGNATURES: [Signature; 10] = [
     Signature { name: "mixture", form: "mixture(0.9: 1ms, 0.1: 5s)", arguments: &[] },
 ];
 
-/// The names of all laws, for messages.
+/// Returns the names of all distributions, for error messages.
 pub(super) fn names() -> String {
     SIGNATURES.map(|signature| signature.name).join(", ")
 }
@@ -77,7 +76,7 @@ pub(super) fn names() -> String {
 impl FromStr for Law {
     type Err = LawError;
 
-    /// Reads a law as it is written in scenarios: see the examples at [`Law`]'s module.
+    /// Parses a distribution such as `0.3ms` or `lognormal(median 38s, p95 75s)`.
     fn from_str(text: &str) -> Result<Self, LawError> {
         parse_law(text, true)
     }
@@ -97,7 +96,7 @@ fn parse_law(text: &str, may_be_mixture: bool) -> Result<Law, LawError> {
     let form = match signature.name {
         "empirical" => Form::Empirical(parse_points(signature, inner)?),
         "mixture" if may_be_mixture => Form::Mixture(parse_parts(signature, inner)?),
-        // Refused here and not only by the check, so that no text can drive the reader deeper and deeper.
+        // Rejected before validation, so that input cannot cause unbounded recursion.
         "mixture" => return Err(LawError::NestedMixture),
         _ => plain_form(signature, inner)?,
     };
@@ -119,7 +118,7 @@ fn plain_form(signature: &'static Signature, inner: &str) -> Result<Form, LawErr
     })
 }
 
-/// The arguments in the signature's order, the unused ones 0.
+/// Parses the arguments and returns them in the order of the signature, padded with zeros.
 fn parse_arguments(signature: &'static Signature, inner: &str) -> Result<[f64; 3], LawError> {
     let mut values = [None; 3];
     for item in items(inner) {
@@ -127,14 +126,14 @@ fn parse_arguments(signature: &'static Signature, inner: &str) -> Result<[f64; 3
             Some((name, number)) if is_word(name) => (Some(name), number.trim()),
             _ => (None, item),
         };
-        let place = signature.arguments.iter().enumerate().position(|(i, argument)| match name {
+        let index = signature.arguments.iter().enumerate().position(|(i, argument)| match name {
             Some(name) => argument.name == name,
             None => values[i].is_none(),
         });
         let unexpected =
             || LawError::UnexpectedArgument { law: signature.name, found: excerpt(item), form: signature.form };
-        let place = place.filter(|&i| values[i].is_none()).ok_or_else(unexpected)?;
-        values[place] = Some(parse_number(number, signature.arguments[place].unit)?);
+        let index = index.filter(|&i| values[i].is_none()).ok_or_else(unexpected)?;
+        values[index] = Some(parse_number(number, signature.arguments[index].unit)?);
     }
     let mut filled = [0.0; 3];
     for (i, argument) in signature.arguments.iter().enumerate() {
@@ -150,8 +149,8 @@ fn parse_arguments(signature: &'static Signature, inner: &str) -> Result<[f64; 3
 fn parse_points(signature: &'static Signature, inner: &str) -> Result<Vec<(f64, f64)>, LawError> {
     pairs(signature, inner)
         .map(|pair| {
-            let (upper, share) = pair?;
-            Ok((parse_number(upper, Unit::Time)?, parse_number(share, Unit::Share)?))
+            let (upper, cumulative) = pair?;
+            Ok((parse_number(upper, Unit::Time)?, parse_number(cumulative, Unit::Share)?))
         })
         .collect()
 }
@@ -159,13 +158,13 @@ fn parse_points(signature: &'static Signature, inner: &str) -> Result<Vec<(f64, 
 fn parse_parts(signature: &'static Signature, inner: &str) -> Result<Vec<(f64, Law)>, LawError> {
     pairs(signature, inner)
         .map(|pair| {
-            let (weight, law) = pair?;
-            Ok((parse_number(weight, Unit::Share)?, parse_law(law, false)?))
+            let (weight, distribution) = pair?;
+            Ok((parse_number(weight, Unit::Share)?, parse_law(distribution, false)?))
         })
         .collect()
 }
 
-/// The `left: right` pairs of a list.
+/// Splits a list into `left: right` pairs.
 fn pairs<'a>(
     signature: &'static Signature,
     inner: &'a str,
@@ -180,7 +179,7 @@ fn pairs<'a>(
     })
 }
 
-/// What stands between the commas that are not inside brackets.
+/// Splits a list at the commas outside parentheses.
 fn items(inner: &str) -> impl Iterator<Item = &str> {
     let mut depth = 0_i64;
     let split = inner.split(move |c| {
@@ -191,7 +190,7 @@ fn items(inner: &str) -> impl Iterator<Item = &str> {
         }
         c == ',' && depth == 0
     });
-    // Nothing at all is no item; nothing between two commas is one, and is refused where it is read.
+    // An empty list has no items. An empty item between commas is kept, so that the caller rejects it.
     split.map(str::trim).filter(move |item| !(item.is_empty() && inner.trim().is_empty()))
 }
 
@@ -218,7 +217,7 @@ fn unknown_law(name: &str) -> LawError {
     LawError::UnknownLaw { found, nearest: nearest.map(|(_, name)| name) }
 }
 
-/// How many letters must be changed, added or removed to make one word of the other (Levenshtein's distance).
+/// Returns the Levenshtein distance between two words.
 fn edit_distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();
@@ -234,7 +233,7 @@ fn edit_distance(a: &str, b: &str) -> usize {
     row[b.len()]
 }
 
-/// The first 40 characters: a message must stay readable whatever was found.
+/// Truncates input to 40 characters, to keep error messages readable.
 fn excerpt(text: &str) -> String {
     let text = text.trim();
     match text.char_indices().nth(40) {
@@ -243,7 +242,7 @@ fn excerpt(text: &str) -> String {
     }
 }
 
-/// Reads a time in seconds, a number without unit, or a share of 1.
+/// Parses a time in seconds, a unitless number or a probability.
 fn parse_number(text: &str, unit: Unit) -> Result<f64, LawError> {
     let not_a_number = || LawError::NotANumber { found: excerpt(text) };
     let end = text.find(|c: char| !(c.is_ascii_digit() || "+-.eE".contains(c))).unwrap_or(text.len());
@@ -278,7 +277,7 @@ fn units(unit: Unit) -> &'static str {
     }
 }
 
-/// `digits` times ten to the `shift`, with one rounding only: 0.3 thousandths are the float nearest to 0.0003.
+/// Parses `digits` times 10^`shift` with a single rounding, so that `0.3ms` is the float nearest to 0.0003.
 fn shifted(digits: &str, shift: i64) -> Option<f64> {
     let (mantissa, exponent) = match digits.split_once(['e', 'E']) {
         Some((mantissa, exponent)) => (mantissa, exponent.parse::<i64>().ok()?),
@@ -306,18 +305,19 @@ impl fmt::Display for Law {
             Form::Gamma { shape, scale } => write!(f, "gamma(shape {shape}, scale {})", t(scale)),
             Form::Triangular { low, mode, high } => write!(f, "triangular({}, {}, {})", t(low), t(mode), t(high)),
             Form::Empirical(points) => {
-                let spelled = points.iter().map(|(upper, share)| format!("{}: {}%", t(upper), scaled(*share, 2)));
-                write!(f, "empirical({})", spelled.collect::<Vec<_>>().join(", "))
+                let entries =
+                    points.iter().map(|(upper, cumulative)| format!("{}: {}%", t(upper), scaled(*cumulative, 2)));
+                write!(f, "empirical({})", entries.collect::<Vec<_>>().join(", "))
             }
             Form::Mixture(parts) => {
-                let spelled = parts.iter().map(|(weight, law)| format!("{weight}: {law}"));
-                write!(f, "mixture({})", spelled.collect::<Vec<_>>().join(", "))
+                let entries = parts.iter().map(|(weight, distribution)| format!("{weight}: {distribution}"));
+                write!(f, "mixture({})", entries.collect::<Vec<_>>().join(", "))
             }
         }
     }
 }
 
-/// Seconds in the unit that reads best, such that reading gives the same float again.
+/// Formats seconds in the most readable unit that round-trips to the same float.
 fn spelled_time(seconds: f64) -> String {
     let size = seconds.abs();
     for (unit, factor) in [("h", 3600.0), ("m", 60.0)] {
@@ -336,7 +336,7 @@ fn spelled_time(seconds: f64) -> String {
     scaled(seconds, shift) + unit
 }
 
-/// The shortest digits of `value`, with the point moved `shift` places to the right.
+/// Formats `value` with the shortest digits, with the decimal point moved `shift` places to the right.
 fn scaled(value: f64, shift: i32) -> String {
     if value == 0.0 {
         return "0".to_owned();
@@ -372,7 +372,7 @@ impl<'de> Deserialize<'de> for Law {
     }
 }
 
-/// Takes a law as text.
+/// Deserializes a distribution from a string.
 struct LawVisitor;
 
 impl Visitor<'_> for LawVisitor {
@@ -392,12 +392,12 @@ mod tests {
     use super::*;
 
     fn error(text: &str) -> String {
-        text.parse::<Law>().expect_err("the text is no law").to_string()
+        text.parse::<Law>().expect_err("the text is invalid").to_string()
     }
 
     #[test]
-    fn laws_are_written_as_people_say_them() {
-        let same = [
+    fn canonical_text_round_trips() {
+        let texts = [
             "0.3ms",
             "38s",
             "0s",
@@ -416,14 +416,14 @@ mod tests {
             "empirical(1ms: 92.6%, 2ms: 94.9%, 1s: 100%)",
             "mixture(0.9: uniform(1ms, 2ms), 0.1: 5s)",
         ];
-        for text in same {
-            let law: Law = text.parse().unwrap_or_else(|error| panic!("{text}: {error}"));
-            assert_eq!(law.to_string(), text);
+        for text in texts {
+            let distribution: Law = text.parse().unwrap_or_else(|error| panic!("{text}: {error}"));
+            assert_eq!(distribution.to_string(), text);
         }
     }
 
     #[test]
-    fn other_ways_to_write_them_are_understood() {
+    fn alternative_syntax_is_normalized() {
         let pairs = [
             ("0", "0s"),
             (" 1e-3 s", "1ms"),
@@ -436,8 +436,12 @@ mod tests {
             ("uniform( 60s ,high 2m)", "uniform(60s, 2m)"),
             ("empirical(1ms: 0, 2ms: 1)", "empirical(1ms: 0%, 2ms: 100%)"),
         ];
-        for (text, told) in pairs {
-            assert_eq!(text.parse::<Law>().map(|law| law.to_string()), Ok(told.to_owned()), "{text}");
+        for (text, expected) in pairs {
+            assert_eq!(
+                text.parse::<Law>().map(|distribution| distribution.to_string()),
+                Ok(expected.to_owned()),
+                "{text}"
+            );
         }
     }
 
@@ -474,13 +478,13 @@ mod tests {
             ),
             ("empirical(2s)", "empirical: unexpected argument `2s`; expected empirical(1ms: 92.6%, 2ms: 100%)"),
         ];
-        for (text, told) in pairs {
-            assert_eq!(error(text), told, "{text}");
+        for (text, expected) in pairs {
+            assert_eq!(error(text), expected, "{text}");
         }
     }
 
     #[test]
-    fn noise_of_any_length_gets_a_short_answer() {
+    fn errors_for_long_input_are_short() {
         assert!(error(&"mixture(".repeat(100_000)).len() < 200);
         assert!(error(&"\u{1f980}".repeat(100_000)).len() < 400);
     }

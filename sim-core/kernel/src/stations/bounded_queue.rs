@@ -1,10 +1,10 @@
-//! A waiting line with room for so many, first come, first served.
+//! A FIFO queue with a capacity limit.
 
 use std::collections::VecDeque;
 
 use super::Flow;
 
-/// A first-in-first-out queue that refuses whom it has no room for.
+/// A FIFO queue that rejects arrivals when it is full.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BoundedQueue<T> {
     waiting: VecDeque<T>,
@@ -13,16 +13,16 @@ pub struct BoundedQueue<T> {
 }
 
 impl<T> BoundedQueue<T> {
-    /// An empty queue with room for `room` customers; with `usize::MAX` nobody is ever refused.
+    /// Creates an empty queue for up to `capacity` customers. `usize::MAX` makes it unbounded.
     #[must_use]
-    pub fn new(room: usize) -> Self {
-        Self { waiting: VecDeque::new(), room, flow: Flow::default() }
+    pub fn new(capacity: usize) -> Self {
+        Self { waiting: VecDeque::new(), room: capacity, flow: Flow::default() }
     }
 
-    /// Takes `customer` in at the end.
+    /// Appends `customer` to the queue.
     ///
     /// # Errors
-    /// Hands `customer` back when there is no room.
+    /// Returns `customer` if the queue is full.
     #[inline]
     pub fn push(&mut self, customer: T) -> Result<(), T> {
         self.flow.arrived += 1;
@@ -35,7 +35,7 @@ impl<T> BoundedQueue<T> {
         }
     }
 
-    /// Lets the first one go on.
+    /// Removes and returns the first customer.
     #[inline]
     pub fn pop(&mut self) -> Option<T> {
         let first = self.waiting.pop_front()?;
@@ -43,37 +43,37 @@ impl<T> BoundedQueue<T> {
         Some(first)
     }
 
-    /// Lets `customer` give up, wherever in the queue; false if it is not there. Takes time with the queue's length.
+    /// Removes `customer` from any position in linear time. Returns false if it is not in the queue.
     pub fn withdraw(&mut self, customer: &T) -> bool
     where
         T: PartialEq,
     {
-        let place = self.waiting.iter().position(|waiting| waiting == customer);
-        let found = place.and_then(|place| self.waiting.remove(place)).is_some();
+        let index = self.waiting.iter().position(|waiting| waiting == customer);
+        let found = index.and_then(|index| self.waiting.remove(index)).is_some();
         self.flow.withdrawn += u64::from(found);
         found
     }
 
-    /// How many wait.
+    /// Returns the number of waiting customers.
     #[inline]
     #[must_use]
     pub fn len(&self) -> usize {
         self.waiting.len()
     }
 
-    /// Whether nobody waits.
+    /// Returns whether the queue is empty.
     #[inline]
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
-    /// Those who wait, first come first.
+    /// Iterates over the waiting customers in arrival order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.waiting.iter()
     }
 
-    /// Who came and how they went.
+    /// Returns the arrival and departure counts.
     #[must_use]
     pub fn flow(&self) -> Flow {
         self.flow
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn first_come_first_served_while_there_is_room() {
+    fn queue_is_fifo_and_rejects_when_full() {
         let mut queue = BoundedQueue::new(2);
         assert_eq!([queue.push('a'), queue.push('b'), queue.push('c')], [Ok(()), Ok(()), Err('c')]);
         assert_eq!((queue.pop(), queue.push('d')), (Some('a'), Ok(())));

@@ -1,22 +1,22 @@
-//! Equal servers with one waiting line before them: cores, seats, workers, connections.
+//! Identical servers with a shared FIFO queue, for modelling cores, seats, workers or connections.
 //!
-//! Who is being served is known to the caller, who schedules the end of service; the station counts the busy servers
-//! and keeps those who wait. With as many servers as anybody asks for it is a delay, with no waiting room a loss system.
+//! The station counts busy servers and holds the waiting customers. The caller tracks the customers in service and
+//! schedules their completion. With unlimited servers this is a pure delay, and without a queue it is a loss system.
 
 use super::{BoundedQueue, Flow};
 
-/// What becomes of a customer who arrives.
+/// The outcome of an arrival.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Arrival {
-    /// A server was free: the service begins now.
+    /// A server was free, so service starts immediately.
     Started,
-    /// All servers are busy: the service begins when [`FifoServers::depart`] names this customer.
+    /// All servers are busy. Service starts when [`FifoServers::depart`] returns this customer.
     Queued,
-    /// Neither a server nor a waiting place was free.
+    /// All servers are busy and the queue is full.
     Refused,
 }
 
-/// `servers` equal servers, and a queue that is served in the order of arrival.
+/// Identical servers with a shared FIFO queue.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FifoServers<T> {
     servers: usize,
@@ -26,19 +26,19 @@ pub struct FifoServers<T> {
 }
 
 impl<T: Copy> FifoServers<T> {
-    /// Servers with unlimited waiting room.
+    /// Creates a station with an unbounded queue.
     #[must_use]
     pub fn new(servers: usize) -> Self {
         Self::bounded(servers, usize::MAX)
     }
 
-    /// Servers with `room` waiting places.
+    /// Creates a station whose queue holds up to `capacity` customers.
     #[must_use]
-    pub fn bounded(servers: usize, room: usize) -> Self {
-        Self { servers, busy: 0, queue: BoundedQueue::new(room), flow: Flow::default() }
+    pub fn bounded(servers: usize, capacity: usize) -> Self {
+        Self { servers, busy: 0, queue: BoundedQueue::new(capacity), flow: Flow::default() }
     }
 
-    /// A customer comes.
+    /// Starts, queues or rejects an arriving customer.
     #[inline]
     pub fn arrive(&mut self, customer: T) -> Arrival {
         self.flow.arrived += 1;
@@ -55,10 +55,10 @@ impl<T: Copy> FifoServers<T> {
         }
     }
 
-    /// A service ends. Returns the customer whose service begins now in its place, if anybody waits.
+    /// Completes one service. Returns the waiting customer that takes over the server, if any.
     ///
     /// # Panics
-    /// If nobody is being served.
+    /// If no server is busy.
     #[inline]
     pub fn depart(&mut self) -> Option<T> {
         assert!(self.busy > 0, "only the served depart");
@@ -70,7 +70,7 @@ impl<T: Copy> FifoServers<T> {
         next
     }
 
-    /// A waiting customer gives up; false if it does not wait here.
+    /// Removes a waiting customer. Returns false if it is not in the queue.
     pub fn withdraw(&mut self, customer: &T) -> bool
     where
         T: PartialEq,
@@ -80,13 +80,13 @@ impl<T: Copy> FifoServers<T> {
         found
     }
 
-    /// Changes the number of servers. Fewer: services that run go to their end. More: call
-    /// [`FifoServers::start_next`] until it names nobody.
+    /// Sets the number of servers. After a decrease, running services still complete. After an increase, call
+    /// [`FifoServers::start_next`] until it returns `None`.
     pub fn set_servers(&mut self, servers: usize) {
         self.servers = servers;
     }
 
-    /// Gives a free server to the first who waits, after servers were added.
+    /// Starts serving the first waiting customer if a server is free. Call this after adding servers.
     pub fn start_next(&mut self) -> Option<T> {
         if self.busy >= self.servers {
             return None;
@@ -96,28 +96,28 @@ impl<T: Copy> FifoServers<T> {
         Some(next)
     }
 
-    /// How many are being served.
+    /// Returns the number of customers in service.
     #[inline]
     #[must_use]
     pub fn busy(&self) -> usize {
         self.busy
     }
 
-    /// How many wait.
+    /// Returns the number of waiting customers.
     #[inline]
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.queue.len()
     }
 
-    /// How many are here, served or waiting.
+    /// Returns the number of customers in service or waiting.
     #[inline]
     #[must_use]
     pub fn inside(&self) -> usize {
         self.busy + self.queue.len()
     }
 
-    /// Who came and how they went.
+    /// Returns the arrival and departure counts.
     #[must_use]
     pub fn flow(&self) -> Flow {
         self.flow
@@ -129,30 +129,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_departure_starts_the_first_who_waits() {
-        let mut desk = FifoServers::new(2);
-        let arrivals = [1, 2, 3, 4].map(|customer| desk.arrive(customer));
+    fn departure_starts_first_waiting_customer() {
+        let mut station = FifoServers::new(2);
+        let arrivals = [1, 2, 3, 4].map(|customer| station.arrive(customer));
         assert_eq!(arrivals, [Arrival::Started, Arrival::Started, Arrival::Queued, Arrival::Queued]);
-        assert!(desk.withdraw(&3));
-        assert_eq!([desk.depart(), desk.depart(), desk.depart()], [Some(4), None, None]);
-        assert_eq!(desk.flow(), Flow { arrived: 4, left: 3, refused: 0, withdrawn: 1 });
+        assert!(station.withdraw(&3));
+        assert_eq!([station.depart(), station.depart(), station.depart()], [Some(4), None, None]);
+        assert_eq!(station.flow(), Flow { arrived: 4, left: 3, refused: 0, withdrawn: 1 });
     }
 
     #[test]
-    fn servers_may_be_added_and_taken_away() {
-        let mut desk = FifoServers::new(1);
-        let _ = [1, 2, 3, 4].map(|customer| desk.arrive(customer));
-        desk.set_servers(3);
-        assert_eq!([desk.start_next(), desk.start_next(), desk.start_next()], [Some(2), Some(3), None]);
-        desk.set_servers(1);
-        assert_eq!([desk.depart(), desk.depart()], [None, None]);
-        assert_eq!((desk.depart(), desk.depart()), (Some(4), None));
-        assert_eq!(desk.flow().inside(), 0);
+    fn servers_can_be_added_and_removed() {
+        let mut station = FifoServers::new(1);
+        let _ = [1, 2, 3, 4].map(|customer| station.arrive(customer));
+        station.set_servers(3);
+        assert_eq!([station.start_next(), station.start_next(), station.start_next()], [Some(2), Some(3), None]);
+        station.set_servers(1);
+        assert_eq!([station.depart(), station.depart()], [None, None]);
+        assert_eq!((station.depart(), station.depart()), (Some(4), None));
+        assert_eq!(station.flow().inside(), 0);
     }
 
     #[test]
     #[should_panic(expected = "only the served depart")]
-    fn nobody_departs_from_an_empty_station() {
+    fn depart_panics_on_empty_station() {
         FifoServers::<u32>::new(1).depart();
     }
 }

@@ -1,28 +1,28 @@
-//! Conservation: whoever arrives is inside, or has gone in one of three ways.
+//! Conservation counters: every arrival is either still in the station, completed, rejected or withdrawn.
 
 use serde::{Deserialize, Serialize};
 
-/// How many customers came to a station and how they went. Unit: customers since the run began.
+/// The arrival and departure counts of a station since the start of the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Flow {
-    /// All who came, the refused too.
+    /// All arrivals, including rejected ones.
     pub arrived: u64,
-    /// Those who went on after what they came for.
+    /// Customers that left normally.
     pub left: u64,
-    /// Those who were not let in.
+    /// Customers that were rejected on arrival.
     pub refused: u64,
-    /// Those who gave up while they waited.
+    /// Customers that abandoned the queue.
     pub withdrawn: u64,
 }
 
 impl Flow {
-    /// The customers who must be inside now.
+    /// Returns the number of customers in the station, according to the counts.
     ///
     /// # Panics
-    /// If more have gone than came.
+    /// If there are more departures than arrivals.
     #[must_use]
     pub fn inside(&self) -> u64 {
-        let gone = self.left + self.refused + self.withdrawn;
-        self.arrived.checked_sub(gone).expect("nobody goes who has not arrived")
+        let departed = self.left + self.refused + self.withdrawn;
+        self.arrived.checked_sub(departed).expect("departures never exceed arrivals")
     }
 }

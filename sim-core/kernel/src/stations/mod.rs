@@ -1,8 +1,8 @@
 //! Queueing stations: pure state machines that are independent of the calendar and of their caller.
 //!
-//! A journey hands in who arrives, and the time where it matters; it gets back what happened, and schedules what
-//! follows. Each station counts its customers, so that at the end of a run none is lost: see [`Flow`]. Each is checked
-//! against queueing theory in `tests/integration/theory/`.
+//! An event handler reports an arrival or a departure, receives the outcome, and schedules any follow-up events.
+//! Stations count their customers for conservation checks; see [`Flow`]. They are tested against queueing theory in
+//! `tests/integration/theory/`.
 //!
 //! ```
 //! use sim_kernel::stations::{Arrival, FifoServers};

@@ -1,11 +1,11 @@
-//! Servers that all customers inside share equally: the cores of a busy machine, a link.
+//! Processor sharing: servers that are divided equally among all customers, such as CPU cores or a network link.
 //!
-//! Nobody waits: with n customers on c servers each is served at speed min(1, c/n). One clock of *virtual time*, the
-//! service that each of them has received, advances at that speed; a customer departs when it has advanced by the
-//! customer's demand. So an arrival or a departure costs O(log n), whatever it changes for the others.
+//! There is no queue. With n customers on c servers, each is served at speed min(1, c/n). A *virtual time* clock
+//! advances at that speed, and a customer departs once the clock has advanced by its demand. Arrivals and departures
+//! therefore take O(log n).
 //!
-//! Time stays in whole numbers: virtual time counts in 2^-32 ns, rounded down at each change, and a departure is
-//! at the first nanosecond by which it is due.
+//! All arithmetic uses integers. Virtual time is in units of 2^-32 ns and is rounded down at each update. Departure
+//! times are rounded up to a nanosecond.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -13,31 +13,31 @@ use std::collections::BinaryHeap;
 use super::Flow;
 use crate::time::{SimDuration, SimTime};
 
-/// Virtual time has this many binary digits below the nanosecond.
+/// The number of fractional bits in virtual time.
 const FRACTION_BITS: u32 = 32;
 
-/// When the next customer departs, if nobody comes before.
+/// The next departure, assuming no earlier arrival.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Departure {
-    /// The time to schedule.
+    /// The departure time.
     pub at: SimTime,
-    /// To be handed to [`ProcessorSharing::depart`]: after the next arrival or departure it is stale.
+    /// The token to pass to [`ProcessorSharing::depart`]. Any arrival or departure invalidates it.
     pub generation: u32,
 }
 
-/// `servers` servers shared equally by all customers inside.
+/// Servers that are shared equally by all customers in the station.
 #[derive(Clone, Debug)]
 pub struct ProcessorSharing<T> {
     servers: u64,
     inside: BinaryHeap<Reverse<Job<T>>>,
-    /// The service that each customer inside has received since the clock stood at 0, in 2^-32 ns.
+    /// The cumulative service per customer since the station was last empty, in units of 2^-32 ns.
     virtual_time: u128,
     changed: SimTime,
     generation: u32,
     flow: Flow,
 }
 
-/// Ordered by the virtual time of its departure, then by arrival: the customer itself takes no part in the order.
+/// A customer in service, ordered by virtual departure time and then by arrival.
 #[derive(Clone, Copy, Debug)]
 struct Job<T> {
     due: u128,
@@ -46,10 +46,10 @@ struct Job<T> {
 }
 
 impl<T: Copy> ProcessorSharing<T> {
-    /// An empty station with `servers` servers.
+    /// Creates an empty station with `servers` servers.
     ///
     /// # Panics
-    /// If there is no server.
+    /// If `servers` is 0.
     #[must_use]
     pub fn new(servers: u32) -> Self {
         assert!(servers > 0, "work is shared by at least one server");
@@ -63,11 +63,11 @@ impl<T: Copy> ProcessorSharing<T> {
         }
     }
 
-    /// A customer comes with a demand: the time that its service would take alone. The departure that was
-    /// scheduled before is stale now; schedule the next one.
+    /// Adds a customer whose service would take `demand` on a dedicated server. This invalidates the scheduled
+    /// departure, so the caller must schedule the next one.
     ///
     /// # Panics
-    /// If `now` lies before the last arrival or departure.
+    /// If `now` is before the last arrival or departure.
     pub fn arrive(&mut self, now: SimTime, customer: T, demand: SimDuration) {
         self.advance(now);
         let due = self.virtual_time + (u128::from(demand.as_nanos()) << FRACTION_BITS);
@@ -76,28 +76,28 @@ impl<T: Copy> ProcessorSharing<T> {
         self.generation = self.generation.wrapping_add(1);
     }
 
-    /// When the next customer departs, if nobody comes before; none if the station is empty.
+    /// Returns the next departure, assuming no earlier arrival, or `None` if the station is empty.
     #[must_use]
     pub fn next_departure(&self) -> Option<Departure> {
         let Reverse(first) = self.inside.peek()?;
-        let owed = first.due.saturating_sub(self.virtual_time);
+        let remaining = first.due.saturating_sub(self.virtual_time);
         let (customers, speed) = self.pace();
-        let nanos = (owed * u128::from(customers)).div_ceil(u128::from(speed) << FRACTION_BITS);
+        let nanos = (remaining * u128::from(customers)).div_ceil(u128::from(speed) << FRACTION_BITS);
         let wait = SimDuration::from_nanos(nanos.try_into().expect("a service ends within 584 years"));
         Some(Departure { at: self.changed + wait, generation: self.generation })
     }
 
-    /// The customer who departs now; none if the departure of that generation is stale.
+    /// Removes and returns the departing customer, or returns `None` if `generation` is stale.
     ///
     /// # Panics
-    /// If `now` lies before that departure.
+    /// If `now` is before the departure time.
     pub fn depart(&mut self, now: SimTime, generation: u32) -> Option<T> {
         if generation != self.generation {
             return None;
         }
         self.advance(now);
         let Reverse(first) = self.inside.pop()?;
-        assert!(first.due <= self.virtual_time, "nobody departs before the service is done");
+        assert!(first.due <= self.virtual_time, "a customer departs only after its service");
         self.flow.left += 1;
         self.generation = self.generation.wrapping_add(1);
         if self.inside.is_empty() {
@@ -106,37 +106,37 @@ impl<T: Copy> ProcessorSharing<T> {
         Some(first.customer)
     }
 
-    /// How many are here.
+    /// Returns the number of customers in service.
     #[inline]
     #[must_use]
     pub fn inside(&self) -> usize {
         self.inside.len()
     }
 
-    /// Who came and how they went.
+    /// Returns the arrival and departure counts.
     #[must_use]
     pub fn flow(&self) -> Flow {
         self.flow
     }
 
     fn advance(&mut self, now: SimTime) {
-        let passed = u128::from((now - self.changed).as_nanos()) << FRACTION_BITS;
+        let elapsed = u128::from((now - self.changed).as_nanos()) << FRACTION_BITS;
         self.changed = now;
         if self.inside.is_empty() {
             return;
         }
         let (customers, speed) = self.pace();
-        self.virtual_time += quotient(passed * u128::from(speed), customers);
+        self.virtual_time += quotient(elapsed * u128::from(speed), customers);
     }
 
-    /// Virtual time takes `customers` nanoseconds to advance by `speed`.
+    /// Returns the service speed as (denominator, numerator).
     fn pace(&self) -> (u64, u64) {
         let customers = self.inside.len() as u64;
         if customers <= self.servers { (1, 1) } else { (customers, self.servers) }
     }
 }
 
-/// As `a / b`. Nearly always both fit into 64 bits, where division is several times faster.
+/// Returns `a / b`, using the much faster 64-bit division when `a` fits, as it nearly always does.
 fn quotient(a: u128, b: u64) -> u128 {
     match u64::try_from(a) {
         Ok(a) => u128::from(a / b),
@@ -172,7 +172,7 @@ mod tests {
         SimTime::ZERO + SimDuration::from_secs(seconds)
     }
 
-    /// Runs the station empty; returns who departed when, in seconds.
+    /// Serves all customers and returns each with its departure time in seconds.
     fn run_empty(station: &mut ProcessorSharing<char>) -> Vec<(char, f64)> {
         let mut departed = Vec::new();
         while let Some(next) = station.next_departure() {
@@ -183,17 +183,17 @@ mod tests {
     }
 
     #[test]
-    fn two_share_one_server() {
+    fn two_customers_share_one_server() {
         let mut station = ProcessorSharing::new(1);
         station.arrive(at(0), 'a', SimDuration::from_secs(3));
         station.arrive(at(1), 'b', SimDuration::from_secs(1));
-        // From 1 to 3 both are half served: b is done, a has 1 s left.
+        // From 1 s to 3 s both run at half speed. Then b is done and a has 1 s left.
         assert_eq!(run_empty(&mut station), [('b', 3.0), ('a', 4.0)]);
         assert_eq!(station.flow(), Flow { arrived: 2, left: 2, ..Flow::default() });
     }
 
     #[test]
-    fn a_server_each_means_full_speed() {
+    fn customers_with_a_server_each_run_at_full_speed() {
         let mut station = ProcessorSharing::new(2);
         station.arrive(at(0), 'a', SimDuration::from_secs(2));
         station.arrive(at(0), 'b', SimDuration::from_secs(2));
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn three_on_two_servers_run_at_two_thirds() {
+    fn three_customers_on_two_servers_run_at_two_thirds_speed() {
         let mut station = ProcessorSharing::new(2);
         for customer in ['a', 'b', 'c'] {
             station.arrive(at(0), customer, SimDuration::from_secs(2));

@@ -1,20 +1,20 @@
-//! A rate limit with a burst, as client-go, the EC2 API and most other throttles have it.
+//! A token bucket rate limiter, as used by client-go and the EC2 API.
 //!
-//! Arithmetic is in whole numbers, so that a bucket is exact after any number of steps: a token counts as many
-//! fractions as the period has nanoseconds, and each nanosecond brings as many as there are tokens in a period.
+//! Integer arithmetic keeps the bucket exact after any number of steps. One token is worth as many units as the period
+//! has nanoseconds, and each nanosecond adds as many units as there are tokens per period.
 
 use crate::time::{SimDuration, SimTime};
 
 /// A bucket that fills at a rate, and holds at most `burst` tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TokenBucket {
-    /// Fractions that each nanosecond brings.
+    /// Units added per nanosecond.
     rate: u64,
-    /// Fractions in a token: the nanoseconds of the period in which `rate` tokens come.
+    /// Units per token, which equals the period in nanoseconds.
     token: u64,
-    /// The most that it holds, in fractions.
+    /// The capacity, in units.
     full: i128,
-    /// Below zero, when tokens were reserved that are still to come.
+    /// The current level, in units. Negative if future tokens have been reserved.
     level: i128,
     updated: SimTime,
     taken: u64,
@@ -22,22 +22,31 @@ pub struct TokenBucket {
 }
 
 impl TokenBucket {
-    /// A full bucket that gets `tokens` in each `period`, evenly, and holds at most `burst`.
+    /// Creates a full bucket that refills evenly with `tokens` per `period` and holds at most `burst` tokens.
     ///
     /// # Panics
     /// If `tokens`, `period` or `burst` is zero.
     #[must_use]
     pub fn new(tokens: u64, period: SimDuration, burst: u64) -> Self {
         assert!(tokens > 0 && period > SimDuration::ZERO && burst > 0, "a bucket has a rate and holds a token");
-        let token = period.as_nanos();
-        let full = i128::from(burst) * i128::from(token);
-        Self { rate: tokens, token, full, level: full, updated: SimTime::ZERO, taken: 0, refused: 0 }
+        let units_per_token = period.as_nanos();
+        let capacity = i128::from(burst) * i128::from(units_per_token);
+        Self {
+            rate: tokens,
+            token: units_per_token,
+            full: capacity,
+            level: capacity,
+            updated: SimTime::ZERO,
+            taken: 0,
+            refused: 0,
+        }
     }
 
-    /// A full bucket that gets `rate` tokens a second, to a millionth, and holds at most `burst`.
+    /// Creates a full bucket that refills at `rate` tokens per second, rounded to 10^-6, and holds at most `burst`
+    /// tokens.
     ///
     /// # Panics
-    /// If `rate` rounds to nothing, or `burst` is zero.
+    /// If `rate` rounds to zero, or `burst` is zero.
     #[must_use]
     pub fn per_second(rate: f64, burst: u64) -> Self {
         Self::new((rate * 1e6).round() as u64, SimDuration::from_secs(1_000_000), burst)
@@ -46,52 +55,52 @@ impl TokenBucket {
     /// Takes one token.
     ///
     /// # Errors
-    /// When there is none: the time at which there will be one, if nobody else takes it.
+    /// If the bucket is empty, returns the time at which a token will be available.
     ///
     /// # Panics
-    /// If `now` lies before the last call's.
+    /// If `now` is earlier than in the previous call.
     #[inline]
     pub fn take(&mut self, now: SimTime) -> Result<(), SimTime> {
         self.take_many(now, 1)
     }
 
-    /// Takes `tokens` together, or none.
+    /// Takes `tokens` tokens, either all or none.
     ///
     /// # Errors
-    /// When there are fewer: the time at which there will be enough, if nobody else takes any; [`SimTime::MAX`] if
-    /// the bucket never holds so many.
+    /// If there are too few tokens, returns the time at which there will be enough, assuming no other caller takes any.
+    /// Returns [`SimTime::MAX`] if `tokens` exceeds the burst.
     ///
     /// # Panics
-    /// If `now` lies before the last call's.
+    /// If `now` is earlier than in the previous call.
     pub fn take_many(&mut self, now: SimTime, tokens: u64) -> Result<(), SimTime> {
         self.fill(now);
-        let price = self.price(tokens);
-        if price <= self.level {
-            self.level -= price;
+        let units = self.price(tokens);
+        if units <= self.level {
+            self.level -= units;
             self.taken += tokens;
             return Ok(());
         }
         self.refused += 1;
-        Err(if price > self.full { SimTime::MAX } else { self.time_of(price) })
+        Err(if units > self.full { SimTime::MAX } else { self.time_of(units) })
     }
 
-    /// Takes one token even if it is still to come, and says when: the turn of a caller who waits in line.
+    /// Reserves one token, even a future one, and returns the time at which it is available.
     ///
     /// # Panics
-    /// If `now` lies before the last call's.
+    /// If `now` is earlier than in the previous call.
     pub fn reserve(&mut self, now: SimTime) -> SimTime {
         self.fill(now);
-        let price = self.price(1);
-        let turn = if price <= self.level { now } else { self.time_of(price) };
-        self.level -= price;
+        let units = self.price(1);
+        let available_at = if units <= self.level { now } else { self.time_of(units) };
+        self.level -= units;
         self.taken += 1;
-        turn
+        available_at
     }
 
-    /// The whole tokens that are there at `now`.
+    /// Returns the number of whole tokens available at `now`.
     ///
     /// # Panics
-    /// If `now` lies before the last call's.
+    /// If `now` is earlier than in the previous call.
     #[must_use]
     pub fn tokens(&self, now: SimTime) -> u64 {
         let mut bucket = *self;
@@ -99,13 +108,13 @@ impl TokenBucket {
         (bucket.level.max(0) / i128::from(self.token)) as u64
     }
 
-    /// How many tokens were taken or reserved.
+    /// Returns the number of tokens taken or reserved.
     #[must_use]
     pub fn taken(&self) -> u64 {
         self.taken
     }
 
-    /// How many times nothing was given.
+    /// Returns the number of rejected calls.
     #[must_use]
     pub fn refused(&self) -> u64 {
         self.refused
@@ -122,10 +131,10 @@ impl TokenBucket {
         i128::from(tokens) * i128::from(self.token)
     }
 
-    /// When the level reaches `price`, to the nanosecond above.
-    fn time_of(&self, price: i128) -> SimTime {
-        let lacking = (price - self.level).unsigned_abs();
-        let nanos = lacking.div_ceil(u128::from(self.rate));
+    /// Returns the time at which the level reaches `units`, rounded up to a nanosecond.
+    fn time_of(&self, units: i128) -> SimTime {
+        let deficit = (units - self.level).unsigned_abs();
+        let nanos = deficit.div_ceil(u128::from(self.rate));
         let wait = SimDuration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));
         if SimTime::MAX - self.updated < wait { SimTime::MAX } else { self.updated + wait }
     }
@@ -140,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_is_served_and_then_the_rate() {
+    fn bucket_allows_burst_then_limits_rate() {
         let mut bucket = TokenBucket::new(5, SimDuration::from_secs(1), 3);
         assert_eq!([0, 0, 0].map(|ms| bucket.take(at_ms(ms))), [Ok(()); 3]);
         assert_eq!(bucket.take(at_ms(50)), Err(at_ms(200)));
@@ -149,15 +158,15 @@ mod tests {
     }
 
     #[test]
-    fn reservations_wait_in_line() {
+    fn reservations_are_served_in_order() {
         let mut bucket = TokenBucket::per_second(10.0, 1);
         assert_eq!([0, 0, 0].map(|ms| bucket.reserve(at_ms(ms))), [at_ms(0), at_ms(100), at_ms(200)]);
         assert_eq!(bucket.take(at_ms(250)), Err(at_ms(300)));
     }
 
     #[test]
-    fn a_third_of_a_second_is_exact_for_ever() {
-        // Room for a second token, or the fraction by which a turn is rounded up would run over.
+    fn fractional_interval_does_not_drift() {
+        // With a burst of 1, the units gained by rounding up the wait would overflow the bucket.
         let mut bucket = TokenBucket::new(3, SimDuration::from_secs(1), 2);
         let mut now = SimTime::ZERO;
         assert_eq!(bucket.take(now), Ok(()));
@@ -165,12 +174,12 @@ mod tests {
             assert_eq!(bucket.take(now), Ok(()));
             now = bucket.take(now).expect_err("it held one");
         }
-        // 1,000 s, and at most the nanosecond by which a turn is rounded up.
+        // 1,000 s, plus at most 1 ns from rounding up the wait.
         assert!((now - at_ms(1_000_000)).as_nanos() <= 1, "{now}");
     }
 
     #[test]
-    fn what_it_never_holds_never_comes() {
+    fn request_above_burst_never_succeeds() {
         let mut bucket = TokenBucket::per_second(1e-6, 2);
         assert_eq!(bucket.take_many(SimTime::ZERO, 3), Err(SimTime::MAX));
         assert_eq!(bucket.take_many(SimTime::ZERO, 2), Ok(()));

@@ -1,28 +1,28 @@
-//! How often something happened.
+//! An event counter.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A count of events. Unit: events since it was made.
+/// A count of events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Counter(u64);
 
 impl Counter {
-    /// Counts one more.
+    /// Adds 1.
     #[inline]
     pub fn increment(&mut self) {
         self.add(1);
     }
 
-    /// Counts `n` more.
+    /// Adds `n`.
     #[inline]
     pub fn add(&mut self, n: u64) {
         self.0 += n;
     }
 
-    /// The count so far.
+    /// Returns the count.
     #[inline]
     #[must_use]
     pub const fn get(self) -> u64 {

@@ -1,7 +1,7 @@
-//! Times by size, to two significant digits: buckets that grow with the value.
+//! A log-linear histogram of durations, accurate to two significant digits.
 //!
-//! Up to 2 us a bucket is 8 ns wide; from there on each doubling of the value is cut into 128 buckets, so that a bucket
-//! is at most 0.8 % wide from 1 us to 19 h. Counts are whole numbers: merging is exact, in any order.
+//! Buckets are 8 ns wide up to 2 us. Above that, each doubling is split into 128 buckets, so a bucket is at most 0.8 %
+//! wide from 1 us to 19 h. Counts are integers, so merging is exact and independent of order.
 
 use std::error::Error;
 use std::fmt;
@@ -10,26 +10,26 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::SimDuration;
 
-/// Nanoseconds are counted in eights.
+/// The resolution is 2^3 ns.
 const UNIT_BITS: u32 = 3;
 
-/// Each doubling is cut into 2^7 buckets.
+/// Each doubling is split into 2^7 buckets.
 const CUT_BITS: u32 = 7;
 
 /// Doublings above the linear part: the last bucket ends at 2^46 ns, 19.5 h.
 const DOUBLINGS: usize = 35;
 
-/// All buckets: two doublings' worth of linear ones, and the rest.
+/// The total number of buckets. The linear range takes as many as two doublings.
 const BUCKETS: usize = (DOUBLINGS + 2) << CUT_BITS;
 
 /// A histogram of durations, with two significant digits between 1 us and 19 h.
 ///
-/// Values above that range are counted in its last bucket. Count, mean, least and largest are exact. Memory: at most
-/// 38 KB, and only as much as the largest value needs.
+/// Larger values are counted in the last bucket. The count, mean, minimum and maximum are exact. Memory grows with the
+/// largest value, up to 38 KB.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Sparse", into = "Sparse")]
 pub struct Histogram {
-    /// Length: up to the end of the largest value's doubling, so that equal contents are equal vectors.
+    /// Ends with the doubling that holds the maximum, so that equal histograms have equal vectors.
     counts: Vec<u64>,
     count: u64,
     sum_ns: u128,
@@ -37,25 +37,25 @@ pub struct Histogram {
     max: SimDuration,
 }
 
-/// One bucket that is not empty.
+/// A non-empty histogram bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bucket {
-    /// The least value that falls into it.
+    /// The inclusive lower bound.
     pub low: SimDuration,
-    /// The least value that lies above it.
+    /// The exclusive upper bound.
     pub high: SimDuration,
-    /// How many values fell into it.
+    /// The number of values in the bucket.
     pub count: u64,
 }
 
 impl Histogram {
-    /// Takes one value.
+    /// Records one value.
     #[inline]
     pub fn record(&mut self, value: SimDuration) {
         self.record_many(value, 1);
     }
 
-    /// Takes the same value `n` times.
+    /// Records the same value `n` times.
     #[inline]
     pub fn record_many(&mut self, value: SimDuration, n: u64) {
         if n == 0 {
@@ -86,8 +86,8 @@ impl Histogram {
         if other.counts.len() > self.counts.len() {
             self.counts.resize(other.counts.len(), 0);
         }
-        for (mine, theirs) in self.counts.iter_mut().zip(&other.counts) {
-            *mine += theirs;
+        for (count, other_count) in self.counts.iter_mut().zip(&other.counts) {
+            *count += other_count;
         }
         self.min = if self.count == 0 { other.min } else { self.min.min(other.min) };
         self.max = self.max.max(other.max);
@@ -95,42 +95,41 @@ impl Histogram {
         self.sum_ns += other.sum_ns;
     }
 
-    /// Forgets all values, and keeps the memory for the next ones.
+    /// Removes all values but keeps the allocation.
     pub fn clear(&mut self) {
         let mut counts = std::mem::take(&mut self.counts);
         counts.clear();
         *self = Histogram { counts, ..Histogram::default() };
     }
 
-    /// How many values were taken.
+    /// Returns the number of recorded values.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// The mean, to the nanosecond; none without a value.
+    /// Returns the mean, rounded down to a nanosecond, or `None` if the histogram is empty.
     #[must_use]
     pub fn mean(&self) -> Option<SimDuration> {
         let mean = self.sum_ns.checked_div(u128::from(self.count))?;
         Some(SimDuration::from_nanos(mean.try_into().expect("a mean is at most the largest value")))
     }
 
-    /// The least value, exactly.
+    /// Returns the exact minimum.
     #[must_use]
     pub fn min(&self) -> Option<SimDuration> {
         (self.count > 0).then_some(self.min)
     }
 
-    /// The largest value, exactly.
+    /// Returns the exact maximum.
     #[must_use]
     pub fn max(&self) -> Option<SimDuration> {
         (self.count > 0).then_some(self.max)
     }
 
-    /// The value that a share `q` of all values lies at or below (nearest rank), to two significant digits: the middle
-    /// of its bucket. None without a value.
+    /// Returns the nearest-rank `q`-quantile as the midpoint of its bucket, or `None` if the histogram is empty.
     ///
-    /// Range: `q` from 0, the least value, to 1, the largest; both are exact.
+    /// `q` ranges from 0 to 1. The result is clamped to the recorded range, and 1 gives the exact maximum.
     #[must_use]
     pub fn quantile(&self, q: f64) -> Option<SimDuration> {
         let rank = ((q * self.count as f64).ceil() as u64).clamp(1, self.count.max(1));
@@ -138,7 +137,7 @@ impl Histogram {
             return self.max();
         }
         let mut below = 0;
-        let first = index_of(self.min.as_nanos()); // all buckets before that of the least value are empty
+        let first = index_of(self.min.as_nanos()); // all buckets below the minimum are empty
         let index = first
             + self.counts.iter().skip(first).position(|&count| {
                 below += count;
@@ -147,8 +146,8 @@ impl Histogram {
         Some(middle_of(index).clamp(self.min, self.max))
     }
 
-    /// What [`Histogram::quantile`] gives for these values, which are in ascending order. For a few values this is much
-    /// quicker than filling a histogram.
+    /// Returns the same result as [`Histogram::quantile`] for values in ascending order. For a few values, this is much
+    /// faster than filling a histogram.
     #[must_use]
     pub fn quantile_of_sorted(values: &[SimDuration], q: f64) -> Option<SimDuration> {
         let (min, max) = (*values.first()?, *values.last()?);
@@ -159,7 +158,7 @@ impl Histogram {
         Some(middle_of(index_of(values[rank - 1].as_nanos())).clamp(min, max))
     }
 
-    /// The share of values at or below `limit`, to the width of its bucket; none without a value.
+    /// Returns the fraction of values at or below `limit`, to bucket precision, or `None` if the histogram is empty.
     #[must_use]
     pub fn share_at_most(&self, limit: SimDuration) -> Option<f64> {
         let end = index_of(limit.as_nanos()) + 1;
@@ -167,7 +166,7 @@ impl Histogram {
         (self.count > 0).then(|| within as f64 / self.count as f64)
     }
 
-    /// The buckets that are not empty, from the least value upwards.
+    /// Iterates over the non-empty buckets in ascending order.
     pub fn buckets(&self) -> impl Iterator<Item = Bucket> + '_ {
         let filled = self.counts.iter().enumerate().filter(|&(_, &count)| count > 0);
         filled.map(|(index, &count)| Bucket {
@@ -178,7 +177,7 @@ impl Histogram {
     }
 }
 
-/// The bucket of a value.
+/// Returns the index of the bucket that holds a value.
 #[inline]
 fn index_of(nanos: u64) -> usize {
     let units = nanos >> UNIT_BITS;
@@ -192,19 +191,19 @@ fn middle_of(index: usize) -> SimDuration {
     SimDuration::from_nanos(low_of(index).midpoint(low_of(index + 1) - 1))
 }
 
-/// The least value of a bucket, in nanoseconds.
+/// Returns the lower bound of a bucket, in nanoseconds.
 fn low_of(index: usize) -> u64 {
     let doubling = (index >> CUT_BITS).saturating_sub(1);
     ((index - (doubling << CUT_BITS)) as u64) << doubling << UNIT_BITS
 }
 
-/// A histogram as it is stored: only the buckets that are not empty, each as its least value and its count.
+/// The serialized form of a histogram, which lists the non-empty buckets as (lower bound, count).
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Sparse {
     min_ns: SimDuration,
     max_ns: SimDuration,
-    /// The sum of all values is kept in two numbers, since not every reader takes 128 bits.
+    /// The sum is split into two fields, because not every parser supports 128-bit integers.
     sum_s: u64,
     sum_rest_ns: u64,
     buckets: Vec<(u64, u64)>,
@@ -225,7 +224,7 @@ impl From<Histogram> for Sparse {
     }
 }
 
-/// Why a stored histogram cannot be read.
+/// An error from deserializing a histogram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HistogramError {
     /// No bucket begins at this number of nanoseconds.
@@ -275,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_quantiles_of_sorted_values_are_those_of_their_histogram() {
+    fn quantile_of_sorted_matches_histogram() {
         let values: Vec<SimDuration> = (1..40).map(|step: u64| SimDuration::from_nanos(step.pow(5))).collect();
         for count in 0..values.len() {
             let mut histogram = Histogram::default();
@@ -294,13 +293,13 @@ mod tests {
         histogram
     }
 
-    /// Every power of three and its neighbours, up to 10 h.
+    /// Returns the powers of three and nearby values, up to 10 h.
     fn scale() -> impl Iterator<Item = u64> {
         (0..28).map(|n| 3_u64.pow(n)).flat_map(|x| [x - 1, x, x + 1, x * 2]).filter(|&x| x < 36_000_000_000_000)
     }
 
     #[test]
-    fn each_value_falls_into_a_bucket_that_holds_it() {
+    fn bucket_bounds_contain_each_value() {
         for value in scale() {
             let index = index_of(value);
             assert!(low_of(index) <= value && value < low_of(index + 1), "{value}");
@@ -317,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_right_to_two_digits() {
+    fn quantiles_are_accurate_to_two_digits() {
         let histogram = of((1..=1_000).map(|ms| ms * 1_000_000));
         for (q, ms) in [(0.5, 500.0), (0.95, 950.0), (0.99, 990.0), (0.001, 1.0)] {
             let found = histogram.quantile(q).expect("values").as_secs_f64() * 1e3;
@@ -325,12 +324,12 @@ mod tests {
         }
         assert_eq!(histogram.quantile(1.0), Some(SimDuration::from_millis(1_000)));
         assert_eq!(histogram.mean(), Some(SimDuration::from_nanos(500_500_000)));
-        let share = histogram.share_at_most(SimDuration::from_millis(250)).expect("values");
-        assert!((share - 0.25).abs() < 0.002, "{share}");
+        let fraction = histogram.share_at_most(SimDuration::from_millis(250)).expect("values");
+        assert!((fraction - 0.25).abs() < 0.002, "{fraction}");
     }
 
     #[test]
-    fn nothing_has_no_quantile() {
+    fn empty_histogram_has_no_quantile() {
         let empty = Histogram::default();
         assert_eq!((empty.quantile(0.5), empty.mean(), empty.max()), (None, None, None));
     }
@@ -340,15 +339,15 @@ mod tests {
         let (low, high) = (of(0..500), of(scale()));
         let mut merged = low.clone();
         merged.merge(&high);
-        let mut other_way = high.clone();
-        other_way.merge(&low);
-        other_way.merge(&Histogram::default());
-        assert_eq!(merged, other_way);
+        let mut reversed = high.clone();
+        reversed.merge(&low);
+        reversed.merge(&Histogram::default());
+        assert_eq!(merged, reversed);
         assert_eq!(merged, of((0..500).chain(scale())));
     }
 
     #[test]
-    fn what_is_too_long_lands_in_the_last_bucket() {
+    fn out_of_range_value_goes_to_last_bucket() {
         let histogram = of([u64::MAX, 1_000]);
         assert_eq!(histogram.max(), Some(SimDuration::MAX));
         assert_eq!(histogram.counts.len(), BUCKETS);
@@ -356,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn the_stored_form_reads_back_and_noise_does_not() {
+    fn sparse_form_round_trips_and_rejects_invalid_buckets() {
         let histogram = of(scale());
         assert_eq!(Histogram::try_from(Sparse::from(histogram.clone())), Ok(histogram));
         let stored = |buckets| Sparse {

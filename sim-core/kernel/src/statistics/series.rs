@@ -1,4 +1,4 @@
-//! What happened when: counts and sums in windows that are fixed before the run, so that runs can be laid side by side.
+//! Time series of counts and sums. The windows are fixed before the run, so that runs can be compared and merged.
 
 use std::error::Error;
 use std::fmt;
@@ -7,26 +7,26 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::{SimDuration, SimTime};
 
-/// No series has more windows: enough for a plot, and few enough to keep one for every measure.
+/// The maximum number of windows in a series: enough for a chart, and few enough to keep a series per metric.
 pub const WINDOWS_MAX: u64 = 600;
 
-/// Equal windows that cover a stretch of time. The last may reach beyond its end.
+/// Windows of equal length that cover a time range. The last one may extend beyond the range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Windows {
-    /// Where the first begins.
+    /// The start of the first window.
     pub start: SimTime,
-    /// How long each is.
+    /// The length of each window.
     pub length: SimDuration,
-    /// How many there are: 1 to 600.
+    /// The number of windows, from 1 to 600.
     pub count: u32,
 }
 
 impl Windows {
-    /// The windows from `start` to `end`. Should more than 600 be needed, they are lengthened to the least
-    /// multiple of `length` that needs fewer.
+    /// Creates windows that cover `start` to `end`. If more than 600 would be needed, their length becomes the smallest
+    /// multiple of `length` that stays within that limit.
     ///
     /// # Panics
-    /// If `end` does not lie after `start`, or `length` is zero.
+    /// If `end` is not after `start`, or `length` is zero.
     #[must_use]
     pub fn new(start: SimTime, end: SimTime, length: SimDuration) -> Self {
         assert!(end > start && length > SimDuration::ZERO, "windows cover a stretch of time");
@@ -37,19 +37,19 @@ impl Windows {
         Self { start, length: SimDuration::from_nanos(length), count }
     }
 
-    /// Where the last ends.
+    /// Returns the end of the last window.
     #[must_use]
     pub fn end(&self) -> SimTime {
         self.start_of(self.count)
     }
 
-    /// Where window `index` begins.
+    /// Returns the start of window `index`.
     #[must_use]
     pub fn start_of(&self, index: u32) -> SimTime {
         self.start + self.length * u64::from(index)
     }
 
-    /// The window that holds `at`; none before the first and after the last.
+    /// Returns the index of the window that contains `at`, or `None` if no window does.
     #[inline]
     #[must_use]
     pub fn index_of(&self, at: SimTime) -> Option<usize> {
@@ -61,7 +61,7 @@ impl Windows {
     }
 }
 
-/// How much of something there was in each window: how many values, and their sum.
+/// The count and sum of the values recorded in each window.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "StoredSeries")]
 pub struct WindowedSeries {
@@ -72,14 +72,14 @@ pub struct WindowedSeries {
 }
 
 impl WindowedSeries {
-    /// An empty series.
+    /// Creates an empty series.
     #[must_use]
     pub fn new(windows: Windows) -> Self {
         let len = windows.count as usize;
         Self { windows, counts: vec![0; len], sums: vec![0.0; len], outside: 0 }
     }
 
-    /// Takes a value at a time. One before the first window, or after the last, is only counted as outside.
+    /// Records `value` at time `at`. A value outside all windows only increments [`WindowedSeries::outside`].
     #[inline]
     pub fn record(&mut self, at: SimTime, value: f64) {
         match self.windows.index_of(at) {
@@ -94,44 +94,44 @@ impl WindowedSeries {
     /// Adds another run's series.
     ///
     /// # Panics
-    /// If its windows are others.
+    /// If the two series have different windows.
     pub fn merge(&mut self, other: &Self) {
         assert_eq!(self.windows, other.windows, "only series over the same windows add up");
-        for (mine, theirs) in self.counts.iter_mut().zip(&other.counts) {
-            *mine += theirs;
+        for (total, addend) in self.counts.iter_mut().zip(&other.counts) {
+            *total += addend;
         }
-        for (mine, theirs) in self.sums.iter_mut().zip(&other.sums) {
-            *mine += theirs;
+        for (total, addend) in self.sums.iter_mut().zip(&other.sums) {
+            *total += addend;
         }
         self.outside += other.outside;
     }
 
-    /// The windows.
+    /// Returns the windows.
     #[must_use]
     pub fn windows(&self) -> Windows {
         self.windows
     }
 
-    /// How many values fell into each window.
+    /// Returns the number of values in each window.
     #[must_use]
     pub fn counts(&self) -> &[u64] {
         &self.counts
     }
 
-    /// The sum of the values in each window.
+    /// Returns the sum of the values in each window.
     #[must_use]
     pub fn sums(&self) -> &[f64] {
         &self.sums
     }
 
-    /// How many values fell into no window.
+    /// Returns the number of values outside all windows.
     #[must_use]
     pub fn outside(&self) -> u64 {
         self.outside
     }
 }
 
-/// A series as it is stored, before anything about it is known to hold.
+/// A deserialized series before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct StoredSeries {
@@ -149,12 +149,12 @@ struct StoredWindows {
     count: u32,
 }
 
-/// Why a stored series cannot be read.
+/// An error from deserializing a series.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SeriesError {
-    /// There is no window, there are more than 600, they have no length, or they end after the end of time.
+    /// The window count is not between 1 and 600, the length is zero, or the windows end after [`SimTime::MAX`].
     NoSuchWindows,
-    /// There is not one count and one sum for each window.
+    /// The number of counts or sums differs from the number of windows.
     LengthsDiffer,
 }
 
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_told_apart_by_window() {
+    fn values_are_grouped_by_window() {
         let mut series = WindowedSeries::new(Windows::new(at(60), at(85), SimDuration::from_secs(10)));
         for (second, value) in [(59, 9.0), (60, 1.0), (69, 2.0), (70, 4.0), (89, 8.0), (90, 9.0)] {
             series.record(at(second), value);
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn there_are_never_more_than_600() {
+    fn window_count_is_capped_at_600() {
         let hour = Windows::new(at(0), at(3_600), SimDuration::from_secs(1));
         assert_eq!((hour.count, hour.length), (600, SimDuration::from_secs(6)));
         let odd = Windows::new(at(0), at(601), SimDuration::from_secs(1));
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_series_must_hold_together() {
+    fn inconsistent_stored_series_is_rejected() {
         let stored = |count, length, values| StoredSeries {
             windows: StoredWindows { start: at(0), length, count },
             counts: vec![0; values],

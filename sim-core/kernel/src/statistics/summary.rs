@@ -1,26 +1,26 @@
-//! Moments of a sample: Welford's way, which loses no digits when the spread is small against the mean.
+//! Sample moments by Welford's algorithm, which stays accurate when the variance is small relative to the mean.
 
 use serde::{Deserialize, Serialize};
 
-/// Count, mean, variance, least and largest of the values seen. Unit: that of the values.
+/// The count, mean, variance, minimum and maximum of a sample.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Summary {
     count: u64,
     mean: f64,
-    /// Sum of squared distances from the mean.
+    /// The sum of squared deviations from the mean.
     squares: f64,
     min: f64,
     max: f64,
 }
 
 impl Summary {
-    /// Takes one more value.
+    /// Records one value.
     #[inline]
     pub fn record(&mut self, value: f64) {
         self.merge(&Self { count: 1, mean: value, squares: 0.0, min: value, max: value });
     }
 
-    /// Adds the values that another summary has seen (Chan, Golub and LeVeque).
+    /// Merges another summary into this one (Chan, Golub and LeVeque).
     #[inline]
     pub fn merge(&mut self, other: &Self) {
         if other.count == 0 {
@@ -31,46 +31,46 @@ impl Summary {
             return;
         }
         let count = self.count + other.count;
-        let distance = other.mean - self.mean;
-        let share = other.count as f64 / count as f64;
-        self.squares += other.squares + distance * distance * self.count as f64 * share;
-        self.mean += distance * share;
+        let delta = other.mean - self.mean;
+        let weight = other.count as f64 / count as f64;
+        self.squares += other.squares + delta * delta * self.count as f64 * weight;
+        self.mean += delta * weight;
         self.count = count;
         self.min = self.min.min(other.min);
         self.max = self.max.max(other.max);
     }
 
-    /// How many values were seen.
+    /// Returns the number of values.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// The mean; none without a value.
+    /// Returns the mean, or `None` if there are no values.
     #[must_use]
     pub fn mean(&self) -> Option<f64> {
         (self.count > 0).then_some(self.mean)
     }
 
-    /// The unbiased variance; none with fewer than two values.
+    /// Returns the unbiased variance, or `None` with fewer than two values.
     #[must_use]
     pub fn variance(&self) -> Option<f64> {
         (self.count > 1).then(|| self.squares / (self.count - 1) as f64)
     }
 
-    /// The standard error of the mean, if the values are independent; none with fewer than two.
+    /// Returns the standard error of the mean, assuming independent values, or `None` with fewer than two values.
     #[must_use]
     pub fn standard_error(&self) -> Option<f64> {
         self.variance().map(|variance| (variance / self.count as f64).sqrt())
     }
 
-    /// The least value.
+    /// Returns the minimum.
     #[must_use]
     pub fn min(&self) -> Option<f64> {
         (self.count > 0).then_some(self.min)
     }
 
-    /// The largest value.
+    /// Returns the maximum.
     #[must_use]
     pub fn max(&self) -> Option<f64> {
         (self.count > 0).then_some(self.max)
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_of_a_sample_known_by_hand() {
+    fn moments_match_worked_example() {
         let summary: Summary = [2.0, 4.0, 4.0, 4.0, 5.0, 5.0, 7.0, 9.0].into_iter().collect();
         assert_eq!(summary.mean(), Some(5.0));
         assert!((summary.variance().expect("eight values") - 32.0 / 7.0).abs() < 1e-14);
@@ -100,13 +100,13 @@ mod tests {
     }
 
     #[test]
-    fn a_small_spread_about_a_large_mean_is_kept() {
+    fn small_variance_around_large_mean_is_accurate() {
         let summary: Summary = (0..1_000).map(|i| 1e9 + f64::from(i % 2)).collect();
         assert!((summary.variance().expect("a thousand values") - 250.0 / 999.0).abs() < 1e-6);
     }
 
     #[test]
-    fn merged_summaries_equal_one_of_all() {
+    fn merged_summaries_match_summary_of_all_values() {
         let mut left: Summary = (0..10).map(f64::from).collect();
         left.merge(&(10..30).map(f64::from).collect());
         left.merge(&Summary::default());
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_seen_has_no_moments() {
+    fn empty_summary_has_no_moments() {
         let empty = Summary::default();
         assert_eq!((empty.mean(), empty.variance(), empty.min()), (None, None, None));
     }

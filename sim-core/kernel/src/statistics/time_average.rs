@@ -1,32 +1,32 @@
-//! Averages over time of something that holds a value between its changes: a queue's length, the nodes that are Ready.
+//! Time-weighted averages of a gauge, such as a queue length or the number of Ready nodes.
 
 use serde::{Deserialize, Serialize};
 
 use crate::time::SimTime;
 
-/// A value as it changes, averaged over the time that it held. Unit: that of the value.
+/// The time-weighted average of a piecewise constant value.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimeAverage {
     start: SimTime,
     changed: SimTime,
     value: f64,
-    /// Value times seconds, from the start to the last change.
+    /// The integral of the value from the start to the last change, in value-seconds.
     area: f64,
     min: f64,
     max: f64,
 }
 
 impl TimeAverage {
-    /// Begins at `start` with `value`.
+    /// Creates an average that has `value` from `start` on.
     #[must_use]
     pub fn new(start: SimTime, value: f64) -> Self {
         Self { start, changed: start, value, area: 0.0, min: value, max: value }
     }
 
-    /// From `now` on it is `value`.
+    /// Sets the value from `now` on.
     ///
     /// # Panics
-    /// If `now` lies before the last change.
+    /// If `now` is before the last change.
     #[inline]
     pub fn set(&mut self, now: SimTime, value: f64) {
         self.area += self.value * (now - self.changed).as_secs_f64();
@@ -36,30 +36,30 @@ impl TimeAverage {
         self.max = self.max.max(value);
     }
 
-    /// From `now` on it is larger by `change`, or smaller if that is negative.
+    /// Adds `change`, which may be negative, to the value from `now` on.
     ///
     /// # Panics
-    /// If `now` lies before the last change.
+    /// If `now` is before the last change.
     #[inline]
     pub fn add(&mut self, now: SimTime, change: f64) {
         self.set(now, self.value + change);
     }
 
-    /// Forgets the past, as at the end of a warm-up: the average begins at `now`, with the value that holds.
+    /// Restarts the average at `now` with the current value, for example at the end of a warm-up.
     pub fn restart(&mut self, now: SimTime) {
         *self = Self::new(now, self.value);
     }
 
-    /// The value that holds now.
+    /// Returns the current value.
     #[must_use]
     pub fn value(&self) -> f64 {
         self.value
     }
 
-    /// The average from the start to `now`; the value itself if no time has passed.
+    /// Returns the average from the start to `now`, or the current value if no time has passed.
     ///
     /// # Panics
-    /// If `now` lies before the last change.
+    /// If `now` is before the last change.
     #[must_use]
     pub fn mean(&self, now: SimTime) -> f64 {
         let span = (now - self.start).as_secs_f64();
@@ -69,13 +69,13 @@ impl TimeAverage {
         (self.area + self.value * (now - self.changed).as_secs_f64()) / span
     }
 
-    /// The least value that was ever set, were it for no time at all.
+    /// Returns the minimum value, even if it lasted for zero time.
     #[must_use]
     pub fn min(&self) -> f64 {
         self.min
     }
 
-    /// The largest value that was ever set, were it for no time at all.
+    /// Returns the maximum value, even if it lasted for zero time.
     #[must_use]
     pub fn max(&self) -> f64 {
         self.max
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn values_weigh_as_long_as_they_hold() {
+    fn values_are_weighted_by_duration() {
         let mut queue = TimeAverage::new(at(0), 0.0);
         queue.add(at(10), 2.0);
         queue.add(at(15), -1.0);
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_forgets_the_warm_up() {
+    fn restart_discards_warm_up() {
         let mut queue = TimeAverage::new(at(0), 9.0);
         queue.set(at(10), 1.0);
         queue.restart(at(10));

@@ -1,4 +1,4 @@
-//! What a calendar promises, through its public face: order, ties, lanes, limits, clones and shuffled ties.
+//! Tests of the calendar's public API: ordering, ties, lanes, limits, clones and tie shuffling.
 
 use proptest::prelude::*;
 use sim_kernel::{Calendar, SimDuration, SimTime};
@@ -16,7 +16,7 @@ fn all<E: Copy>(calendar: &mut Calendar<E>) -> Vec<(u64, E)> {
 }
 
 #[test]
-fn events_come_in_order_of_time_then_of_scheduling() {
+fn events_are_ordered_by_time_then_scheduling_order() {
     let mut calendar = Calendar::new();
     for (nanos, event) in [(30, "c"), (10, "a1"), (20, "b"), (10, "a2"), (0, "now")] {
         calendar.schedule(at(nanos), event);
@@ -29,7 +29,7 @@ fn events_come_in_order_of_time_then_of_scheduling() {
 }
 
 #[test]
-fn what_is_scheduled_for_now_comes_behind_what_was_scheduled_for_now_before() {
+fn zero_delay_event_fires_after_pending_ties() {
     let mut calendar = Calendar::new();
     calendar.schedule(at(5), 'a');
     calendar.schedule(at(5), 'b');
@@ -39,7 +39,7 @@ fn what_is_scheduled_for_now_comes_behind_what_was_scheduled_for_now_before() {
 }
 
 #[test]
-fn lanes_fire_behind_every_other_event_of_their_instant_in_order_of_declaration() {
+fn lanes_fire_after_regular_events_in_declaration_order() {
     let mut calendar = Calendar::new();
     let (first, second) = (calendar.lane(after(10)), calendar.lane(after(10)));
     calendar.schedule_in_lane(second, "second lane");
@@ -54,7 +54,7 @@ fn lanes_fire_behind_every_other_event_of_their_instant_in_order_of_declaration(
 }
 
 #[test]
-fn events_behind_the_limit_stay() {
+fn events_after_limit_stay_pending() {
     let mut calendar = Calendar::new();
     let lane = calendar.lane(after(20));
     calendar.schedule(at(10), 'a');
@@ -69,9 +69,9 @@ fn events_behind_the_limit_stay() {
 }
 
 #[test]
-fn many_events_before_others_that_were_looked_at_too_early_come_in_order() {
-    // Looked at before they are due, 100 events stay where they lie; 40 more are then scheduled before them, from a
-    // time with the same leading digits, and one among them.
+fn events_scheduled_after_unsuccessful_pop_stay_ordered() {
+    // A pop before 100 events are due leaves them in their slot. Then 40 earlier events are scheduled from a time with
+    // the same leading digits, and one more event in the middle of the 100.
     let mut calendar = Calendar::new();
     (0..100).for_each(|event| calendar.schedule(at(0x1800 + 8 * event), event));
     assert_eq!(calendar.pop_until(at(0x1400)), None);
@@ -84,7 +84,7 @@ fn many_events_before_others_that_were_looked_at_too_early_come_in_order() {
 }
 
 #[test]
-fn the_last_instant_of_all_is_an_instant_like_others() {
+fn events_at_maximum_time_fire_in_order() {
     let mut calendar = Calendar::new();
     let lane = calendar.lane(SimDuration::MAX);
     let empty = calendar.lane(after(1));
@@ -98,7 +98,7 @@ fn the_last_instant_of_all_is_an_instant_like_others() {
 
 #[test]
 #[should_panic(expected = "nothing is scheduled for the past: 0:00:00.000 is before 0:00:00.002")]
-fn the_past_is_closed() {
+fn scheduling_in_the_past_panics() {
     let mut calendar = Calendar::new();
     calendar.schedule(at(2_000_000), ());
     calendar.pop();
@@ -107,14 +107,14 @@ fn the_past_is_closed() {
 
 #[test]
 #[should_panic(expected = "no pending event is passed over")]
-fn the_clock_does_not_pass_over_an_event() {
+fn advancing_past_pending_event_panics() {
     let mut calendar = Calendar::new();
     calendar.schedule(at(2), ());
     calendar.advance_to(at(3));
 }
 
 #[test]
-fn shuffled_ties_depend_on_the_key_and_nothing_else_moves() {
+fn shuffling_depends_on_key_and_reorders_only_ties() {
     let shuffled = |key: Option<u64>| {
         let mut calendar = Calendar::new();
         let lane = calendar.lane(after(1));
@@ -139,8 +139,8 @@ fn shuffled_ties_depend_on_the_key_and_nothing_else_moves() {
 }
 
 #[test]
-fn events_for_now_join_the_draw_of_this_instant() {
-    // Of 20 events, each schedules one more for the same instant: some newcomers overtake some of the old.
+fn zero_delay_events_are_shuffled_with_pending_ties() {
+    // Each of 20 events schedules another for the same instant. Some new events must fire before some original ones.
     let mut calendar = Calendar::new();
     calendar.shuffle_ties(7);
     (0..20).for_each(|event| calendar.schedule(at(1), event));
@@ -157,9 +157,9 @@ fn events_for_now_join_the_draw_of_this_instant() {
     assert!(first_new < last_old, "{order:?}");
 }
 
-/// One thing done to a calendar.
+/// An operation on a calendar.
 #[derive(Clone, Debug)]
-enum Deed {
+enum Operation {
     Schedule { delay: u64 },
     Burst { delay: u64, count: usize },
     Lane { lane: usize },
@@ -167,27 +167,27 @@ enum Deed {
     PopUntil { delay: u64, advance: bool },
 }
 
-fn deed() -> impl Strategy<Value = Deed> {
+fn operation() -> impl Strategy<Value = Operation> {
     // Delays of every magnitude, with many equal ones.
     let delay = || prop_oneof![0..4_u64, 0..1_000_u64, (0..50_u32).prop_map(|bit| 1 << bit), 0..1_u64 << 50];
     prop_oneof![
-        8 => delay().prop_map(|delay| Deed::Schedule { delay }),
-        1 => (delay(), 1..200_usize).prop_map(|(delay, count)| Deed::Burst { delay, count }),
-        2 => (0..3_usize).prop_map(|lane| Deed::Lane { lane }),
-        4 => (1..60_usize).prop_map(|count| Deed::Pop { count }),
-        2 => (delay(), any::<bool>()).prop_map(|(delay, advance)| Deed::PopUntil { delay, advance }),
+        8 => delay().prop_map(|delay| Operation::Schedule { delay }),
+        1 => (delay(), 1..200_usize).prop_map(|(delay, count)| Operation::Burst { delay, count }),
+        2 => (0..3_usize).prop_map(|lane| Operation::Lane { lane }),
+        4 => (1..60_usize).prop_map(|count| Operation::Pop { count }),
+        2 => (delay(), any::<bool>()).prop_map(|(delay, advance)| Operation::PopUntil { delay, advance }),
     ]
 }
 
-/// The promise in its plainest form: all pending events, and the least (time, lane, order of scheduling) is next.
+/// A reference implementation: a list of pending events, of which the smallest (time, lane, sequence number) is next.
 #[derive(Default)]
-struct Promise {
+struct Oracle {
     pending: Vec<(u64, usize, u32)>,
 }
 
-impl Promise {
+impl Oracle {
     fn pop_until(&mut self, limit: u64) -> Option<(SimTime, u32)> {
-        let next = (0..self.pending.len()).min_by_key(|&place| self.pending[place])?;
+        let next = (0..self.pending.len()).min_by_key(|&index| self.pending[index])?;
         (self.pending[next].0 <= limit)
             .then(|| self.pending.swap_remove(next))
             .map(|(time, _, event)| (at(time), event))
@@ -196,52 +196,52 @@ impl Promise {
 
 const LANE_DELAYS: [u64; 3] = [100, 0, 1 << 30];
 
-struct Pair {
+struct CheckedCalendar {
     calendar: Calendar<u32>,
     lanes: [sim_kernel::Lane; 3],
-    promise: Promise,
+    oracle: Oracle,
     scheduled: u32,
 }
 
-impl Pair {
-    fn new() -> Pair {
+impl CheckedCalendar {
+    fn new() -> CheckedCalendar {
         let mut calendar = Calendar::new();
         let lanes = LANE_DELAYS.map(|delay| calendar.lane(after(delay)));
-        Pair { calendar, lanes, promise: Promise::default(), scheduled: 0 }
+        CheckedCalendar { calendar, lanes, oracle: Oracle::default(), scheduled: 0 }
     }
 
     fn schedule(&mut self, delay: u64) {
         let time = self.calendar.now() + after(delay);
         self.calendar.schedule(time, self.scheduled);
-        self.promise.pending.push((time.as_nanos(), 0, self.scheduled));
+        self.oracle.pending.push((time.as_nanos(), 0, self.scheduled));
         self.scheduled += 1;
     }
 
     fn schedule_in_lane(&mut self, lane: usize) {
         let time = self.calendar.now() + after(LANE_DELAYS[lane]);
         self.calendar.schedule_in_lane(self.lanes[lane], self.scheduled);
-        self.promise.pending.push((time.as_nanos(), 1 + lane, self.scheduled));
+        self.oracle.pending.push((time.as_nanos(), 1 + lane, self.scheduled));
         self.scheduled += 1;
     }
 
     fn pop_until(&mut self, limit: SimTime) -> Result<bool, TestCaseError> {
         let popped = self.calendar.pop_until(limit);
-        prop_assert_eq!(popped, self.promise.pop_until(limit.as_nanos()));
-        prop_assert_eq!(self.calendar.len(), self.promise.pending.len());
+        prop_assert_eq!(popped, self.oracle.pop_until(limit.as_nanos()));
+        prop_assert_eq!(self.calendar.len(), self.oracle.pending.len());
         Ok(popped.is_some())
     }
 
-    fn act(&mut self, deed: &Deed) -> Result<(), TestCaseError> {
-        match *deed {
-            Deed::Schedule { delay } => self.schedule(delay),
-            Deed::Burst { delay, count } => (0..count).for_each(|_| self.schedule(delay)),
-            Deed::Lane { lane } => self.schedule_in_lane(lane),
-            Deed::Pop { count } => {
+    fn apply(&mut self, operation: &Operation) -> Result<(), TestCaseError> {
+        match *operation {
+            Operation::Schedule { delay } => self.schedule(delay),
+            Operation::Burst { delay, count } => (0..count).for_each(|_| self.schedule(delay)),
+            Operation::Lane { lane } => self.schedule_in_lane(lane),
+            Operation::Pop { count } => {
                 for _ in 0..count {
                     self.pop_until(SimTime::MAX)?;
                 }
             }
-            Deed::PopUntil { delay, advance } => {
+            Operation::PopUntil { delay, advance } => {
                 let limit = self.calendar.now() + after(delay);
                 while self.pop_until(limit)? {}
                 if advance {
@@ -249,7 +249,7 @@ impl Pair {
                 }
             }
         }
-        let next = self.promise.pending.iter().min().map(|&(time, ..)| at(time));
+        let next = self.oracle.pending.iter().min().map(|&(time, ..)| at(time));
         prop_assert_eq!(self.calendar.next_time(), next);
         Ok(())
     }
@@ -257,32 +257,32 @@ impl Pair {
 
 proptest! {
     #[test]
-    fn any_mix_of_deeds_keeps_the_promise(deeds in proptest::collection::vec(deed(), 1..120)) {
-        let mut pair = Pair::new();
-        for deed in &deeds {
-            pair.act(deed)?;
+    fn calendar_matches_oracle_for_any_operations(operations in proptest::collection::vec(operation(), 1..120)) {
+        let mut checked = CheckedCalendar::new();
+        for operation in &operations {
+            checked.apply(operation)?;
         }
-        while pair.pop_until(SimTime::MAX)? {}
+        while checked.pop_until(SimTime::MAX)? {}
     }
 
     #[test]
-    fn a_clone_made_at_any_point_goes_on_as_its_original(
-        past in proptest::collection::vec(deed(), 1..60),
-        future in proptest::collection::vec(deed(), 1..60),
+    fn clone_made_at_any_point_continues_like_original(
+        before_clone in proptest::collection::vec(operation(), 1..60),
+        after_clone in proptest::collection::vec(operation(), 1..60),
     ) {
-        let mut pair = Pair::new();
-        for deed in &past {
-            pair.act(deed)?;
+        let mut original = CheckedCalendar::new();
+        for operation in &before_clone {
+            original.apply(operation)?;
         }
-        let mut clone = Pair {
-            calendar: pair.calendar.clone(),
-            promise: Promise { pending: pair.promise.pending.clone() },
-            ..pair
+        let mut clone = CheckedCalendar {
+            calendar: original.calendar.clone(),
+            oracle: Oracle { pending: original.oracle.pending.clone() },
+            ..original
         };
-        for deed in &future {
-            pair.act(deed)?;
-            clone.act(deed)?;
+        for operation in &after_clone {
+            original.apply(operation)?;
+            clone.apply(operation)?;
         }
-        prop_assert_eq!(all(&mut pair.calendar), all(&mut clone.calendar));
+        prop_assert_eq!(all(&mut original.calendar), all(&mut clone.calendar));
     }
 }

@@ -1,4 +1,4 @@
-//! Keyed draws: what they depend on, what they do not, and that they are evenly spread.
+//! Tests of keyed draws: key sensitivity, independence and uniformity.
 
 use rand::distr::Distribution;
 use sim_kernel::{Draw, Purpose, RunKey};
@@ -6,11 +6,11 @@ use sim_kernel::{Draw, Purpose, RunKey};
 const FSYNC: Purpose = Purpose::new("etcd/fsync");
 const DIAL: Purpose = Purpose::new("client/dial");
 
-fn first(run: RunKey, purpose: Purpose, entity: u64, ordinal: u64) -> u64 {
-    run.draw(purpose, entity, ordinal).next_u64()
+fn first(run: RunKey, stream: Purpose, entity: u64, ordinal: u64) -> u64 {
+    run.draw(stream, entity, ordinal).next_u64()
 }
 
-/// Computed apart from this code, in another language, from the published definitions.
+/// The expected values were computed independently, in another language, from the published definitions.
 #[test]
 fn results_are_pinned() {
     let run = RunKey::new(7, 0);
@@ -46,18 +46,18 @@ fn replications_and_branches_have_distinct_keys() {
     assert_eq!(keys.len(), count);
 }
 
-/// 16 by 16 cells of (value, next value) along each part of the key: chi square with 255 degrees of freedom stays
+/// Bins consecutive values into 16 by 16 cells along each part of the key. Chi-squared with 255 degrees of freedom is
 /// below 350 with probability 0.99993.
 #[test]
 fn neighbouring_keys_are_independent() {
     let run = RunKey::new(3, 0);
-    let along: [(&str, &dyn Fn(u64) -> Draw); 4] = [
+    let key_parts: [(&str, &dyn Fn(u64) -> Draw); 4] = [
         ("ordinals", &|i| run.draw(FSYNC, 5, i)),
         ("entities", &|i| run.draw(FSYNC, i, 5)),
         ("replications", &|i| RunKey::new(3, i as u32).draw(FSYNC, 0, 0)),
         ("branches", &|i| run.branch(i as u32).draw(FSYNC, 0, 0)),
     ];
-    for (name, draw) in along {
+    for (name, draw) in key_parts {
         let mut cells = [0_u32; 256];
         let count = 100_000_u64;
         for i in 0..count {
@@ -70,7 +70,7 @@ fn neighbouring_keys_are_independent() {
 }
 
 #[test]
-fn uniform_values_are_inside_the_open_interval_and_even() {
+fn uniform_values_are_in_open_interval_with_mean_one_half() {
     let run = RunKey::new(4, 0);
     let values: Vec<f64> = (0..100_000).map(|i| run.draw(DIAL, i, 0).uniform()).collect();
     assert!(values.iter().all(|&u| u > 0.0 && u < 1.0));
@@ -80,12 +80,12 @@ fn uniform_values_are_inside_the_open_interval_and_even() {
 }
 
 #[test]
-fn choices_are_in_range_and_chances_are_kept() {
+fn below_and_chance_have_expected_ranges_and_frequencies() {
     let run = RunKey::new(5, 0);
     for n in [1, 2, 3, 1_000, u64::MAX] {
         assert!((0..1_000).all(|i| run.draw(DIAL, i, n).below(n) < n));
     }
-    // Two thirds of the words are rejected and drawn again for this one, and half of its values lie above the middle.
+    // This bound forces frequent rejections. Half of the values must still be above the midpoint.
     let n = (1 << 63) + 1;
     let above = (0..10_000).filter(|&i| run.draw(DIAL, i, 0).below(n) > n / 2).count();
     assert!((4_800..5_200).contains(&above), "{above}");
@@ -95,7 +95,7 @@ fn choices_are_in_range_and_chances_are_kept() {
 }
 
 #[test]
-fn laws_of_rand_distr_compose_with_a_draw() {
+fn draw_works_with_rand_distr() {
     let poisson = rand_distr::Poisson::new(3.0).expect("3 is a mean");
     let run = RunKey::new(6, 0);
     let total: f64 = (0..10_000).map(|i| poisson.sample(&mut run.draw(DIAL, i, 0))).sum();

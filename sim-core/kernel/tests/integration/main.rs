@@ -1,7 +1,7 @@
 //! The integration tests of `sim-kernel`. They share one binary, so that they are compiled and linked once.
 
 mod calendar;
+mod distributions;
 mod draws;
-mod draws_laws;
+mod stations;
 mod theory;
-mod theory_stations;

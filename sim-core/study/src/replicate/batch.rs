@@ -1,4 +1,5 @@
-//! Hands out replications to threads, and folds their records in order as soon as it can, so that no thread waits for another.
+//! Distributes replications to threads and aggregates their records in order, without making one thread wait for
+//! another.
 
 use super::StudyError;
 use crate::fold::Fold;
@@ -8,22 +9,22 @@ use std::ops::Range;
 
 pub(super) struct Batch<'a, R> {
     fold: &'a mut Fold<R>,
-    /// The number of replications in the fold.
+    /// The number of replications aggregated so far.
     done: &'a mut u32,
-    /// Those that no thread has taken yet.
+    /// The replications that no thread has taken yet.
     left: Range<u32>,
-    /// Those that have ended before an earlier one.
+    /// The records that completed before an earlier replication.
     waiting: BTreeMap<u32, R>,
     errors: BTreeMap<u32, StudyError>,
 }
 
 impl<'a, R: Outcome> Batch<'a, R> {
-    /// The replications from `done` up to `end`.
+    /// Creates a batch of the replications from `done` up to `end`.
     pub fn new(fold: &'a mut Fold<R>, done: &'a mut u32, end: u32) -> Self {
         Batch { fold, left: *done..end, done, waiting: BTreeMap::new(), errors: BTreeMap::new() }
     }
 
-    /// The next replication to run; none after an error.
+    /// Returns the next replication to run, or `None` after an error.
     pub fn take(&mut self) -> Option<u32> {
         if self.errors.is_empty() { self.left.next() } else { None }
     }
@@ -39,7 +40,8 @@ impl<'a, R: Outcome> Batch<'a, R> {
         }
     }
 
-    /// The error of the first replication that had one. All before it were taken, so it does not depend on the threads.
+    /// Returns the error of the lowest-numbered failed replication. All earlier replications were started, so the
+    /// result does not depend on thread timing.
     pub fn first_error(&mut self) -> Option<StudyError> {
         self.errors.pop_first().map(|(_, error)| error)
     }

@@ -1,31 +1,32 @@
-//! How often a cause occurs, with exact limits where events were counted (Garwood 1936).
+//! Incident rates, with exact Poisson confidence limits for observed counts (Garwood 1936).
 
-/// How often something happens.
+/// The yearly rate of an event.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Rate {
-    /// So many events were counted in so many years.
+    /// A rate estimated from an observed count.
     Counted {
-        /// Events.
+        /// The number of observed events.
         events: u32,
-        /// Years in which they were counted, more than 0.
+        /// The observation period in years, which must be positive.
         years: f64,
     },
-    /// So often a year, somewhere between two ends.
+    /// A given rate with an uncertainty range.
     Between {
-        /// The rate to go by.
+        /// The best estimate, in events per year.
         rate: f64,
-        /// Its ends; both equal to it where it is known.
+        /// The lower and upper bounds. Both equal `rate` if it is known exactly.
         ends: [f64; 2],
     },
 }
 
 impl Rate {
-    /// A rate that is known, a year.
+    /// Creates an exactly known rate, in events per year.
     pub fn known(rate: f64) -> Rate {
         Rate::Between { rate, ends: [rate; 2] }
     }
 
-    /// Events a year. Of some that were counted it is half an event more (Jeffreys' prior), so that none seen is not never.
+    /// Returns the events per year. Half an event is added to a count (Jeffreys prior), so that observing none does not
+    /// give a rate of zero.
     pub fn a_year(self) -> f64 {
         match self {
             Rate::Counted { events, years } => (f64::from(events) + 0.5) / years,
@@ -33,7 +34,7 @@ impl Rate {
         }
     }
 
-    /// The ends of its 95 % interval.
+    /// Returns the bounds of the rate's 95 % interval.
     pub fn ends(self) -> [f64; 2] {
         match self {
             Rate::Counted { events, years } => poisson_limits(events).map(|end| end / years),
@@ -42,11 +43,11 @@ impl Rate {
     }
 }
 
-/// The means at which so many events or more, or so many or fewer, have a chance of 2.5 %.
+/// Returns the exact 95 % confidence limits of a Poisson mean, given the observed count.
 fn poisson_limits(events: u32) -> [f64; 2] {
-    let most = 2.0 * f64::from(events) + 20.0;
+    let upper_bracket = 2.0 * f64::from(events) + 20.0;
     let bisect = |is_below: &dyn Fn(f64) -> bool| {
-        let (mut low, mut high) = (0.0, most);
+        let (mut low, mut high) = (0.0, upper_bracket);
         for _ in 0..60 {
             let middle = (low + high) / 2.0;
             if is_below(middle) { low = middle } else { high = middle }
@@ -58,24 +59,24 @@ fn poisson_limits(events: u32) -> [f64; 2] {
     [low, bisect(&|mean| at_most(n, mean) > 0.025)]
 }
 
-/// The chance of at most `x` events where `mean` are expected.
+/// Returns the probability of at most `x` events for a Poisson distribution with the given mean.
 fn at_most(x: i64, mean: f64) -> f64 {
-    let largest = mean as i64;
-    let (mut inside, mut outside) = (0.0, 0.0);
-    let mut add = |k: i64, term: f64| if k <= x { inside += term } else { outside += term };
-    add(largest, 1.0);
+    let mode = mean as i64;
+    let (mut lower_tail, mut upper_tail) = (0.0, 0.0);
+    let mut add = |k: i64, term: f64| if k <= x { lower_tail += term } else { upper_tail += term };
+    add(mode, 1.0);
     let mut term = 1.0;
-    for k in (1..=largest).rev() {
+    for k in (1..=mode).rev() {
         term *= k as f64 / mean;
         add(k - 1, term);
     }
     term = 1.0;
-    for k in largest.. {
+    for k in mode.. {
         term *= mean / (k + 1) as f64;
         add(k + 1, term);
         if term < 1e-18 {
             break;
         }
     }
-    inside / (inside + outside)
+    lower_tail / (lower_tail + upper_tail)
 }

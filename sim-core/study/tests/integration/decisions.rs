@@ -1,10 +1,10 @@
-//! When runs decide an objective, and when they leave it open.
+//! Tests of the conditions for conclusive and inconclusive verdicts.
 
 use sim_study::{
     Better, Bound, Case, CaseFindings, Decision, Estimate, Findings, Judged, Look, Looks, Objective, RunRow, Unit,
 };
 
-/// What runs with these values tell; `unfinished` of them, the first ones, did not end their wait.
+/// Returns findings for runs with the given values, of which the first `unfinished` are censored.
 fn findings(unit: Unit, values: &[Option<f64>], unfinished: u32) -> Findings {
     let row = |(replication, value): (u32, &Option<f64>)| {
         let unfinished = if replication < unfinished { vec![0] } else { vec![] };
@@ -37,36 +37,36 @@ fn objective(bound: Bound, threshold: f64, share_of_runs: Option<f64>) -> Object
 }
 
 #[test]
-fn screening_rejects_a_far_miss_and_seldom_a_mean_at_the_threshold() {
+fn screening_rejects_wide_miss_and_rarely_a_mean_at_threshold() {
     let rejects = |values: &[f64]| {
         let found = findings(Unit::Seconds, &values.iter().copied().map(Some).collect::<Vec<_>>(), 0);
         sim_study::misses_by_far(&objective(Bound::AtMost, 600.0, None), &found, 0.0125)
     };
     assert!(rejects(&[1_860.0; 4]) && !rejects(&[1_860.0; 3]) && !rejects(&[650.0; 10]));
-    // Every sequence of ten runs that take 5 or 30 minutes, 10 on average.
+    // Enumerates all sequences of ten runs that take 5 or 30 minutes, with a mean of 10.
     let runs = |late: u32| (0..10).map(|run| if late >> run & 1 == 1 { 1_800.0 } else { 300.0 }).collect::<Vec<_>>();
-    let chance = |runs: Vec<f64>| runs.iter().map(|time| if *time > 600.0 { 0.2 } else { 0.8 }).product::<f64>();
-    let wrong: f64 = (0..1 << 10).map(runs).filter(|runs| rejects(runs)).map(chance).sum();
+    let probability = |runs: Vec<f64>| runs.iter().map(|time| if *time > 600.0 { 0.2 } else { 0.8 }).product::<f64>();
+    let wrong: f64 = (0..1 << 10).map(runs).filter(|runs| rejects(runs)).map(probability).sum();
     assert!(wrong > 0.0 && wrong <= 0.0125, "{wrong}");
 }
 
-/// The last of some looks, and one with others after it.
-fn looks(runs: u32, of: u32) -> [Look; 2] {
-    [true, false].map(|is_last| Look { runs, of, is_last })
+/// Returns a final analysis and an interim one.
+fn looks(runs: u32, analyses: u32) -> [Look; 2] {
+    [true, false].map(|is_last| Look { runs, of: analyses, is_last })
 }
 
-/// What is said at the last of `of` looks, and at one before.
-fn judged(objective: &Objective, findings: &Findings, of: u32) -> [Judged; 2] {
-    looks(findings.replications, of).map(|look| Decision::at(look, objective, findings).outcome)
+/// Returns the verdicts at a final and an interim analysis, out of `analyses` in total.
+fn judged(objective: &Objective, findings: &Findings, analyses: u32) -> [Judged; 2] {
+    looks(findings.replications, analyses).map(|look| Decision::at(look, objective, findings).outcome)
 }
 
-/// Runs whose values lie around a mean.
+/// Returns values that alternate above and below `mean`.
 fn around(mean: f64, spread: f64, runs: u32) -> Vec<Option<f64>> {
     (0..runs).map(|run| Some(mean + if run % 2 == 0 { spread } else { -spread })).collect()
 }
 
 #[test]
-fn looks_double_up_to_the_limit() {
+fn analysis_run_counts_double_up_to_limit() {
     let runs = |looks: Looks| looks.iter().map(|look| look.runs).collect::<Vec<_>>();
     assert_eq!(runs(Looks::up_to(144, 18)), [18, 36, 72, 144]);
     assert_eq!(runs(Looks::up_to(90, 18)), [18, 36, 72, 90]);
@@ -76,7 +76,7 @@ fn looks_double_up_to_the_limit() {
 }
 
 #[test]
-fn the_whole_interval_has_to_lie_on_one_side() {
+fn verdict_requires_interval_to_exclude_threshold() {
     let findings = findings(Unit::Seconds, &around(100.0, 10.0, 18), 0);
     for (bound, threshold, outcome) in [
         (Bound::AtMost, 110.0, Judged::Met),
@@ -93,21 +93,21 @@ fn the_whole_interval_has_to_lie_on_one_side() {
 }
 
 #[test]
-fn more_looks_need_a_clearer_case() {
+fn more_interim_analyses_require_stronger_evidence() {
     let findings = findings(Unit::Seconds, &around(100.0, 10.0, 18), 0);
     let objective = objective(Bound::AtMost, 106.0, None);
-    assert_eq!([1, 6].map(|of| judged(&objective, &findings, of)[0]), [Judged::Met, Judged::Open]);
+    assert_eq!([1, 6].map(|analyses| judged(&objective, &findings, analyses)[0]), [Judged::Met, Judged::Open]);
 }
 
 #[test]
-fn equal_runs_decide_only_after_many_or_at_the_end() {
+fn identical_runs_are_conclusive_only_after_72_or_at_final_analysis() {
     let none = objective(Bound::AtMost, 0.0, None);
     let judged = |runs| judged(&none, &findings(Unit::Count, &vec![Some(0.0); runs], 0), 4);
     assert_eq!((judged(36), judged(72)), ([Judged::Met, Judged::Open], [Judged::Met; 2]));
 }
 
 #[test]
-fn one_exception_is_enough_where_none_is_allowed() {
+fn single_violation_misses_zero_tolerance_objective() {
     let mut values = vec![Some(0.0); 18];
     values[7] = Some(1.0);
     assert_eq!(
@@ -123,7 +123,7 @@ fn one_exception_is_enough_where_none_is_allowed() {
 }
 
 #[test]
-fn a_few_runs_decide_where_they_agree() {
+fn few_runs_are_conclusive_if_they_agree() {
     let all = objective(Bound::AtLeast, 0.999, None);
     let judged = |values: &[f64]| {
         let values: Vec<_> = values.iter().copied().map(Some).collect();
@@ -133,9 +133,9 @@ fn a_few_runs_decide_where_they_agree() {
     assert_eq!((judged(&[0.999_9]), judged(&[0.99, 0.999_9])), (Judged::Met, Judged::Open));
 }
 
-/// Such a run counts with the time until its end, which is too short: it can show that a mean is too long, not that it is not.
+/// A censored value is an underestimate, so it can show that the mean is too long but not that it is short enough.
 #[test]
-fn a_wait_that_was_not_over_meets_nothing() {
+fn censored_runs_cannot_meet_upper_bound() {
     let judged = |mean, unfinished, threshold| {
         let findings = findings(Unit::Seconds, &around(mean, 10.0, 18), unfinished);
         judged(&objective(Bound::AtMost, threshold, None), &findings, 1)[0]
@@ -145,22 +145,22 @@ fn a_wait_that_was_not_over_meets_nothing() {
 }
 
 #[test]
-fn what_no_run_measured_is_unknown() {
+fn verdict_is_unknown_without_values() {
     let never = findings(Unit::Seconds, &[None; 18], 0);
     assert_eq!(judged(&objective(Bound::AtMost, 1.0, None), &never, 1), [Judged::Unknown; 2]);
     let other = Objective { measure: "other".to_owned(), ..objective(Bound::AtMost, 1.0, None) };
     assert_eq!(judged(&other, &never, 1), [Judged::Unknown; 2]);
 }
 
-/// With six looks 53 good runs show 90 %, 107 show 95 % and 546 show 99 %.
+/// With six analyses, showing 90 %, 95 % and 99 % takes 53, 107 and 546 good runs.
 #[test]
-fn a_share_of_runs_needs_as_many_as_it_excludes() {
-    for (share, runs) in [(0.90, 53), (0.95, 107), (0.99, 546)] {
-        let objective = objective(Bound::AtMost, 10.0, Some(share));
+fn higher_fraction_of_runs_needs_more_runs() {
+    for (fraction, runs) in [(0.90, 53), (0.95, 107), (0.99, 546)] {
+        let objective = objective(Bound::AtMost, 10.0, Some(fraction));
         let good = |runs: usize| judged(&objective, &findings(Unit::Seconds, &vec![Some(5.0); runs], 0), 6)[0];
-        assert_eq!((good(runs - 1), good(runs)), (Judged::Open, Judged::Met), "{share}");
-        let one_never = findings(Unit::Seconds, &vec![Some(5.0); runs], 1);
-        assert_eq!(judged(&objective, &one_never, 6)[0], Judged::Open, "a run that never recovered is a bad one");
+        assert_eq!((good(runs - 1), good(runs)), (Judged::Open, Judged::Met), "{fraction}");
+        let one_censored = findings(Unit::Seconds, &vec![Some(5.0); runs], 1);
+        assert_eq!(judged(&objective, &one_censored, 6)[0], Judged::Open, "a run that never recovered is a bad one");
     }
     let half_bad: Vec<_> = (0..18).map(|run| Some(f64::from(run))).collect();
     let objective = objective(Bound::AtMost, 8.0, Some(0.95));
@@ -168,7 +168,7 @@ fn a_share_of_runs_needs_as_many_as_it_excludes() {
 }
 
 #[test]
-fn what_was_decided_stays_so() {
+fn conclusive_verdict_is_final() {
     let runs = [around(100.0, 10.0, 18), around(104.0, 10.0, 36), around(100.0, 5.0, 72)];
     let decide = |values: &Vec<Option<f64>>| {
         let look = Look { runs: values.len() as u32, of: 4, is_last: false };

@@ -1,5 +1,5 @@
-//! Replications of a toy whose answers are known: a coin that shows heads one time in four, a normal quantity with
-//! mean 10 and standard deviation 2, and a series of which some windows are empty.
+//! Tests of replication with a toy model whose results are known: a coin that shows heads one time in four, a normal
+//! quantity with mean 10 and standard deviation 2, and a series with some empty windows.
 
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime, Stuck};
 use sim_study::{
@@ -17,21 +17,21 @@ struct Toy {
     key: RunKey,
     now: SimTime,
     stuck: Option<SimTime>,
-    lies: bool,
+    is_inconsistent: bool,
 }
 
-/// What can go wrong in the toy.
+/// The failures to inject into the toy model.
 #[derive(Default)]
 struct Plan {
-    /// Replications whose coin shows heads stand still in the middle.
+    /// Whether replications that show heads get stuck halfway.
     heads_are_stuck: bool,
-    /// The records of heads contradict themselves.
-    heads_lie: bool,
+    /// Whether replications that show heads produce inconsistent records.
+    heads_are_inconsistent: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 struct Record {
-    lies: bool,
+    is_inconsistent: bool,
     measures: Vec<Measure>,
     series: Vec<Series>,
     case: Case,
@@ -48,7 +48,7 @@ impl Outcome for Record {
         &self.case
     }
     fn contradiction(&self) -> Option<String> {
-        self.lies.then(|| "heads is tails".to_owned())
+        self.is_inconsistent.then(|| "heads is tails".to_owned())
     }
 }
 
@@ -61,7 +61,7 @@ impl Toy {
         self.key.draw(COIN, 0, 0).chance(0.25)
     }
 
-    fn measure(&self, name: &str, value: Option<f64>) -> Measure {
+    fn metric(&self, name: &str, value: Option<f64>) -> Measure {
         let definition = format!("The toy's {name}.");
         Measure { name: name.to_owned(), unit: Unit::Count, better: Better::Neither, value, definition }
     }
@@ -82,8 +82,8 @@ impl Subject for Toy {
 
     fn start(plan: &Plan, seed: u64, replication: u32) -> Self {
         let key = RunKey::new(seed, replication);
-        let mut toy = Toy { key, now: SimTime::ZERO, stuck: None, lies: false };
-        toy.lies = plan.heads_lie && toy.heads();
+        let mut toy = Toy { key, now: SimTime::ZERO, stuck: None, is_inconsistent: false };
+        toy.is_inconsistent = plan.heads_are_inconsistent && toy.heads();
         toy.stuck = (plan.heads_are_stuck && toy.heads()).then(|| seconds(15));
         toy
     }
@@ -111,11 +111,11 @@ impl Subject for Toy {
         let heads = self.heads();
         let (label, probability) = if heads { ("heads", 0.25) } else { ("tails", 0.75) };
         Record {
-            lies: self.lies,
+            is_inconsistent: self.is_inconsistent,
             measures: vec![
-                self.measure("quantity", Some(quantity)),
-                self.measure("heads only", heads.then_some(1.0)),
-                self.measure("never", None),
+                self.metric("quantity", Some(quantity)),
+                self.metric("heads only", heads.then_some(1.0)),
+                self.metric("never", None),
             ],
             series: vec![self.series()],
             case: Case { label: label.to_owned(), probability },
@@ -136,7 +136,7 @@ fn json(findings: &Findings) -> String {
 }
 
 #[test]
-fn the_result_is_the_same_for_any_number_of_threads() {
+fn result_is_independent_of_thread_count() {
     let one = study(3, 53, 1);
     for threads in [2, 3, 8, 0] {
         let many = study(3, 53, threads);
@@ -151,27 +151,27 @@ fn another_seed_gives_another_result() {
 }
 
 #[test]
-fn more_replications_begin_with_the_same_ones() {
+fn adding_replications_does_not_change_earlier_ones() {
     let (few, many) = (study(5, 10, 2).findings, study(5, 20, 2).findings);
     let values = |findings: &Findings| findings.runs.iter().take(10).map(|run| run.values.clone()).collect::<Vec<_>>();
     assert_eq!(values(&few), values(&many));
 }
 
-/// 2000 studies of 6 replications each: the share of their intervals that hold the true mean is 95 % with a standard
-/// error of 0.5 %; with the normal quantile in place of Student's it would be 89 %.
+/// Over 2,000 studies of 6 replications each, the coverage is 95 % with a standard error of 0.5 %. With the normal
+/// quantile instead of Student's, it would be 89 %.
 #[test]
-fn the_interval_holds_the_true_mean_in_95_of_100_studies() {
-    let held = (0..2_000).filter(|&seed| {
+fn interval_has_95_percent_coverage() {
+    let covered = (0..2_000).filter(|&seed| {
         let quantity = &study(seed, 6, 1).findings.total[0];
         let (mean, half_width) = (quantity.mean.expect("six values"), quantity.half_width.expect("six values"));
         (mean - 10.0).abs() <= half_width
     });
-    let share = held.count() as f64 / 2_000.0;
-    assert!((share - 0.95).abs() < 0.02, "{share}");
+    let coverage = covered.count() as f64 / 2_000.0;
+    assert!((coverage - 0.95).abs() < 0.02, "{coverage}");
 }
 
 #[test]
-fn cases_come_most_probable_first_and_add_up_to_the_total() {
+fn cases_are_sorted_by_probability_and_sum_to_total() {
     let Study { findings, records } = study(1, 400, 2);
     let labels: Vec<&str> = findings.cases.iter().map(|found| found.case.label.as_str()).collect();
     assert_eq!(labels, ["tails", "heads"]);
@@ -181,14 +181,14 @@ fn cases_come_most_probable_first_and_add_up_to_the_total() {
     let kept: Vec<&str> = records.iter().map(|record| record.case.label.as_str()).collect();
     assert_eq!(kept, labels, "one record for each case, in their order");
     for (found, record) in findings.cases.iter().zip(&records) {
-        let place = findings.cases.iter().position(|other| other == found).expect("it is one of them");
-        let first = findings.runs.iter().find(|run| run.case == place).expect("a case was drawn");
+        let index = findings.cases.iter().position(|other| other == found).expect("it is one of them");
+        let first = findings.runs.iter().find(|run| run.case == index).expect("a case was drawn");
         assert_eq!(record.measures[0].value, first.values[0], "the first replication that drew the case");
     }
 }
 
 #[test]
-fn a_measure_counts_only_the_runs_that_gave_it_a_value() {
+fn estimate_counts_only_runs_with_a_value() {
     let findings = study(1, 40, 2).findings;
     let [quantity, heads_only, never] = &findings.total[..] else { panic!("three measures") };
     assert_eq!(quantity.n, 40);
@@ -197,7 +197,7 @@ fn a_measure_counts_only_the_runs_that_gave_it_a_value() {
 }
 
 #[test]
-fn a_band_covers_each_window_by_the_runs_that_have_it() {
+fn band_uses_only_runs_with_a_value_in_each_window() {
     let band = study(1, 40, 2).findings.bands.remove(0);
     let (low, mean, high) = (band.low[0], band.mean[0], band.high[0]);
     assert!(low < mean && mean < high, "{low:?} {mean:?} {high:?}");
@@ -213,15 +213,15 @@ fn first_heads() -> u32 {
 }
 
 #[test]
-fn a_record_that_contradicts_itself_ends_the_study() {
-    let plan = Plan { heads_lie: true, ..Plan::default() };
+fn inconsistent_record_fails_study() {
+    let plan = Plan { heads_are_inconsistent: true, ..Plan::default() };
     let error = study_of(&plan, 1, 100, 2).expect_err("some coin shows heads");
     let what = "heads is tails".to_owned();
     assert_eq!(error, StudyError::Contradiction { replication: first_heads(), what });
 }
 
 #[test]
-fn a_run_that_stands_still_is_named() {
+fn stuck_error_names_first_stuck_replication() {
     let plan = Plan { heads_are_stuck: true, ..Plan::default() };
     let replication = first_heads();
     for threads in [1, 2, 8] {
@@ -231,9 +231,9 @@ fn a_run_that_stands_still_is_named() {
 }
 
 #[test]
-fn a_raised_flag_ends_the_study() {
+fn stop_flag_interrupts_study() {
     let (plan, stop, runs) = (Plan::default(), AtomicBool::new(false), AtomicU32::new(0));
-    let progress = |done: u32, _of: u32| {
+    let progress = |done: u32, _total: u32| {
         runs.fetch_add(1, Ordering::Relaxed);
         stop.store(done >= 3, Ordering::Relaxed);
     };
@@ -244,17 +244,17 @@ fn a_raised_flag_ends_the_study() {
 
 #[test]
 fn progress_counts_every_replication_once() {
-    let told = Mutex::new(Vec::new());
-    let progress = |done, of| told.lock().expect("not poisoned").push((done, of));
+    let calls = Mutex::new(Vec::new());
+    let progress = |done, total| calls.lock().expect("not poisoned").push((done, total));
     let replications = Replications { count: 20, threads: 2 };
     replicate::<Toy>(&Plan::default(), 1, replications, &progress, &AtomicBool::new(false)).expect("no failure");
-    let mut told = told.into_inner().expect("not poisoned");
-    told.sort_unstable();
-    assert_eq!(told, (1..=20).map(|done| (done, 20)).collect::<Vec<_>>());
+    let mut calls = calls.into_inner().expect("not poisoned");
+    calls.sort_unstable();
+    assert_eq!(calls, (1..=20).map(|done| (done, 20)).collect::<Vec<_>>());
 }
 
 #[test]
-fn no_replications_tell_nothing() {
+fn zero_replications_give_empty_findings() {
     let Study { findings, records } = study(1, 0, 2);
     assert_eq!((findings.replications, findings.total.len(), records.len()), (0, 0, 0));
 }

@@ -1,5 +1,5 @@
-//! Verdicts and intervals over many studies of two models whose true answers are known: the mean wait in an M/M/1 queue at half
-//! load, and the availability of a component that fails and is repaired. Both begin in their steady state.
+//! Coverage tests of verdicts and intervals on two models with known results: the mean wait in an M/M/1 queue at half
+//! load, and the availability of a repairable component. Both start in steady state.
 
 use sim_kernel::{Draw, Purpose, RunKey, SimTime, Stuck};
 use sim_study::{
@@ -11,15 +11,16 @@ use std::sync::atomic::AtomicBool;
 const BEGIN: Purpose = Purpose::new("known/begin");
 const STEP: Purpose = Purpose::new("known/step");
 
-/// Customers whose waits are averaged in one run, and failures that one run sees on average.
+/// The number of customers per run.
 const CUSTOMERS: u64 = 400;
+/// The mean number of failures per run.
 const FAILURES: f64 = 10.0;
 
 #[derive(Clone, Copy)]
 enum Known {
-    /// Served in one second on average, one customer each two seconds: they wait for one second on average.
+    /// An M/M/1 queue with a mean service time of 1 s and a mean interarrival time of 2 s. The mean wait is 1 s.
     Queue,
-    /// Up for 99 hours on average, down for one.
+    /// A component with a mean uptime of 99 hours and a mean repair time of 1 hour.
     Component,
 }
 
@@ -37,7 +38,7 @@ fn exponential(draw: &mut Draw, mean: f64) -> f64 {
     -mean * libm::log(1.0 - draw.uniform())
 }
 
-/// Lindley's recursion: who comes next waits for what is left of the work that was there.
+/// Returns the mean wait of one run, by Lindley's recursion.
 fn wait(key: RunKey) -> f64 {
     let mut begin = key.draw(BEGIN, 0, 0);
     let mut wait = if begin.chance(0.5) { exponential(&mut begin, 2.0) } else { 0.0 };
@@ -53,14 +54,14 @@ fn wait(key: RunKey) -> f64 {
 fn availability(key: RunKey) -> f64 {
     let mut draw = key.draw(STEP, 0, 0);
     let mut up = draw.chance(0.99);
-    let (length, mut now, mut lived) = (100.0 * FAILURES, 0.0, 0.0);
+    let (length, mut now, mut uptime) = (100.0 * FAILURES, 0.0, 0.0);
     while now < length {
-        let stays = exponential(&mut draw, if up { 99.0 } else { 1.0 }).min(length - now);
-        now += stays;
-        lived += if up { stays } else { 0.0 };
+        let duration = exponential(&mut draw, if up { 99.0 } else { 1.0 }).min(length - now);
+        now += duration;
+        uptime += if up { duration } else { 0.0 };
         up = !up;
     }
-    lived / length
+    uptime / length
 }
 
 #[derive(Clone)]
@@ -85,8 +86,8 @@ impl Subject for Run {
     type Change = ();
     type Record = Record;
 
-    fn start(known: &Known, seed: u64, replication: u32) -> Self {
-        Run(*known, RunKey::new(seed, replication))
+    fn start(model: &Known, seed: u64, replication: u32) -> Self {
+        Run(*model, RunKey::new(seed, replication))
     }
     fn run_until(&mut self, _: SimTime) -> Result<(), Stuck> {
         Ok(())
@@ -110,59 +111,59 @@ impl Subject for Run {
     }
 }
 
-/// What a study says at each of its looks.
-fn study(known: Known, seed: u64, threshold: f64, looks: &Looks) -> Vec<Decision> {
+/// Returns the decision at each interim analysis of one study.
+fn study(model: Known, seed: u64, threshold: f64, analyses: &Looks) -> Vec<Decision> {
     let (measure, text) = ("known".to_owned(), String::new());
     let objective = Objective { measure, bound: Bound::AtMost, threshold, text, share_of_runs: None, variant: None };
-    let mut runs = Replicated::<Run>::new(&known, seed);
-    let decide = |look: Look| {
-        let replications = Replications { count: look.runs, threads: 1 };
+    let mut runs = Replicated::<Run>::new(&model, seed);
+    let decide = |analysis: Look| {
+        let replications = Replications { count: analysis.runs, threads: 1 };
         runs.run_to(replications, &|_, _| {}, &AtomicBool::new(false)).expect("nothing stops it");
-        Decision::at(look, &objective, &runs.findings())
+        Decision::at(analysis, &objective, &runs.findings())
     };
-    looks.iter().map(decide).collect()
+    analyses.iter().map(decide).collect()
 }
 
-/// The share of 500 studies whose interval holds the truth: as it is, and if all intervals were a fifth narrower.
+/// Returns the coverage over 500 studies, for the actual intervals and for intervals that are 20 % narrower.
 ///
-/// The threshold lies at the truth, so that every decision is wrong: the hardest case there is. A study ends with the first
-/// interval that leaves the threshold out, which is then the one that does not hold the truth.
-fn coverage(known: Known, looks: &Looks) -> [f64; 2] {
-    let truth = known.truth();
-    let mut held = [0, 0];
+/// The threshold equals the true value, which is the worst case: every conclusive verdict is wrong, and occurs exactly
+/// when the interval misses the true value.
+fn coverage(model: Known, analyses: &Looks) -> [f64; 2] {
+    let truth = model.truth();
+    let mut covered = [0, 0];
     for seed in 0..500 {
-        let decisions = study(known, seed, truth, looks);
-        let holds = |decision: &Decision, width: f64| {
+        let decisions = study(model, seed, truth, analyses);
+        let covers = |decision: &Decision, width: f64| {
             let (value, [low, high]) = (decision.value.expect("a mean"), decision.interval.expect("many runs"));
             let [low, high] = [low, high].map(|end| value + width * (end - value));
             low < truth && truth < high
         };
-        assert!(decisions.iter().all(|decision| holds(decision, 1.0) == (decision.outcome == Judged::Open)));
-        for (held, width) in held.iter_mut().zip([1.0, 0.8]) {
-            *held += u32::from(decisions.iter().all(|decision| holds(decision, width)));
+        assert!(decisions.iter().all(|decision| covers(decision, 1.0) == (decision.outcome == Judged::Open)));
+        for (covered, width) in covered.iter_mut().zip([1.0, 0.8]) {
+            *covered += u32::from(decisions.iter().all(|decision| covers(decision, width)));
         }
     }
-    held.map(|held| f64::from(held) / 500.0)
+    covered.map(|covered| f64::from(covered) / 500.0)
 }
 
-fn check(known: Known, looks: &Looks) {
-    let [as_it_is, narrower] = coverage(known, looks);
+fn check(model: Known, analyses: &Looks) {
+    let [actual, narrower] = coverage(model, analyses);
     let is_right = |coverage| (0.93..=0.97).contains(&coverage);
-    assert!(is_right(as_it_is) && !is_right(narrower), "{as_it_is} {narrower}");
+    assert!(is_right(actual) && !is_right(narrower), "{actual} {narrower}");
 }
 
 #[test]
-fn intervals_hold_the_truth_in_95_of_100_studies() {
+fn single_analysis_has_95_percent_coverage() {
     check(Known::Queue, &Looks::once(36));
     check(Known::Component, &Looks::once(36));
 }
 
 #[test]
-fn they_hold_the_wait_in_a_queue_where_runs_go_on_until_it_is_decided() {
+fn sequential_intervals_cover_queue_wait() {
     check(Known::Queue, &Looks::up_to(144, 18));
 }
 
 #[test]
-fn they_hold_the_availability_of_a_component_where_runs_go_on_until_it_is_decided() {
+fn sequential_intervals_cover_component_availability() {
     check(Known::Component, &Looks::up_to(144, 18));
 }

@@ -1,4 +1,4 @@
-//! The downtime of a year against closed forms, and the coverage of its interval on a quorum of two of three with repair.
+//! Tests of yearly downtime against closed forms, and of its interval's coverage for a repairable 2-of-3 quorum.
 
 use sim_kernel::{Draw, Purpose, RunKey};
 use sim_study::years::{
@@ -12,25 +12,27 @@ const FAILS: f64 = 1.0 / 600.0;
 const IS_REPAIRED: f64 = 1.0 / 60.0;
 const INCIDENTS: u32 = 400;
 
-/// Minutes without a quorum from the first failure until all members live again.
+/// Returns the minutes without a quorum from the first failure until all members are healthy again.
 fn cost(draw: &mut Draw) -> f64 {
-    let (mut dead, mut lost) = (1, 0.0);
-    while dead > 0 {
-        let [failure, repair] = [f64::from(3 - dead) * FAILS, f64::from(dead) * IS_REPAIRED];
-        let took = -libm::log(1.0 - draw.uniform()) / (failure + repair);
-        lost += if dead >= 2 { took } else { 0.0 };
-        dead = if draw.uniform() * (failure + repair) < failure { dead + 1 } else { dead - 1 };
+    let (mut failed, mut downtime) = (1, 0.0);
+    while failed > 0 {
+        let [failure, repair] = [f64::from(3 - failed) * FAILS, f64::from(failed) * IS_REPAIRED];
+        let duration = -libm::log(1.0 - draw.uniform()) / (failure + repair);
+        downtime += if failed >= 2 { duration } else { 0.0 };
+        failed = if draw.uniform() * (failure + repair) < failure { failed + 1 } else { failed - 1 };
     }
-    lost
+    downtime
 }
 
-/// The share of so many studies of the downtime of a year that hold the truth, with intervals that are so wide.
+/// Returns the fraction of studies whose interval, scaled by `width`, covers the true yearly downtime.
 fn held(studies: u64, width: f64) -> f64 {
-    let lives = IS_REPAIRED / (FAILS + IS_REPAIRED);
-    let fails = 1.0 - lives;
-    let truth = (3.0 * lives * fails * fails + fails * fails * fails) * MINUTES_OF_A_YEAR;
-    let rate = Rate::known(3.0 * FAILS * lives * lives * lives * MINUTES_OF_A_YEAR);
-    let holds = |study: &u64| {
+    let availability = IS_REPAIRED / (FAILS + IS_REPAIRED);
+    let unavailability = 1.0 - availability;
+    let truth = (3.0 * availability * unavailability * unavailability
+        + unavailability * unavailability * unavailability)
+        * MINUTES_OF_A_YEAR;
+    let rate = Rate::known(3.0 * FAILS * availability * availability * availability * MINUTES_OF_A_YEAR);
+    let covers = |study: &u64| {
         let key = RunKey::new(*study, 0);
         let minutes: Vec<f64> =
             (0..INCIDENTS).map(|incident| cost(&mut key.draw(INCIDENT, u64::from(incident), 0))).collect();
@@ -38,15 +40,15 @@ fn held(studies: u64, width: f64) -> f64 {
         let [low, high] = found.interval.map(|end| found.value + (end - found.value) * width);
         low <= truth && truth <= high
     };
-    (0..studies).filter(holds).count() as f64 / studies as f64
+    (0..studies).filter(covers).count() as f64 / studies as f64
 }
 
 #[test]
-fn the_interval_of_a_quorums_downtime_holds_the_closed_form() {
+fn quorum_downtime_interval_covers_closed_form() {
     for studies in [10_000, 200] {
-        let [share, narrower] = [1.0, 0.8].map(|width| held(studies, width));
-        println!("held in {share} of {studies} studies; a fifth narrower in {narrower}");
-        assert!((0.93..=0.97).contains(&share) && narrower < 0.93);
+        let [actual, narrower] = [1.0, 0.8].map(|width| held(studies, width));
+        println!("held in {actual} of {studies} studies; a fifth narrower in {narrower}");
+        assert!((0.93..=0.97).contains(&actual) && narrower < 0.93);
     }
 }
 
@@ -55,12 +57,12 @@ fn cause(rate: Rate, minutes: &[f64]) -> Cause {
 }
 
 #[track_caller]
-fn is_near(found: f64, wanted: f64, by: f64) {
-    assert!((found - wanted).abs() < by, "{found} instead of {wanted}");
+fn is_near(found: f64, expected: f64, tolerance: f64) {
+    assert!((found - expected).abs() < tolerance, "{found} instead of {expected}");
 }
 
 #[test]
-fn the_limits_of_a_count_are_those_of_the_tables() {
+fn poisson_limits_match_published_tables() {
     for (events, low, high) in
         [(0, 0.0, 3.68888), (1, 0.02532, 5.57164), (4, 1.08987, 10.24159), (8, 3.45383, 15.76319)]
     {
@@ -73,10 +75,12 @@ fn the_limits_of_a_count_are_those_of_the_tables() {
 const FOUR_IN_36: Rate = Rate::Counted { events: 4, years: 36.0 };
 
 #[test]
-fn a_year_is_the_sum_of_its_incidents() {
-    for (rate, none, kept) in [(Rate::known(0.12), 0.886_920, 0.999_737), (FOUR_IN_36, 0.884_003, 0.999_507)] {
-        is_near(chance_to_keep(&[cause(rate, &[100.0])], 0.0), none, 1e-6);
-        is_near(chance_to_keep(&[cause(rate, &[100.0])], 263.0), kept, 1e-6);
+fn yearly_downtime_is_sum_of_incidents() {
+    for (rate, p_zero, p_within_budget) in
+        [(Rate::known(0.12), 0.886_920, 0.999_737), (FOUR_IN_36, 0.884_003, 0.999_507)]
+    {
+        is_near(chance_to_keep(&[cause(rate, &[100.0])], 0.0), p_zero, 1e-6);
+        is_near(chance_to_keep(&[cause(rate, &[100.0])], 263.0), p_within_budget, 1e-6);
     }
     let both = [cause(FOUR_IN_36, &[10.0, 60.0]), cause(Rate::known(2.0), &[10.0, 60.0])];
     is_near(chance_to_keep(&both, 60.0), 0.472_609, 1e-6);
@@ -88,8 +92,8 @@ fn the_grid_fits_seconds_as_well_as_months() {
     for minutes in [0.01, 100.0, 50_000.0] {
         is_near(chance_to_keep(&[cause(Rate::known(0.12), &[minutes])], 2.63 * minutes), 0.999_737, 1e-6);
     }
-    for often in [Rate::known(2_000.0), Rate::Counted { events: 10_000, years: 5.0 }] {
-        is_near(lost_in(&[cause(often, &[1.0])], 0.5), 2_000.0, 5.0);
+    for high_rate in [Rate::known(2_000.0), Rate::Counted { events: 10_000, years: 5.0 }] {
+        is_near(lost_in(&[cause(high_rate, &[1.0])], 0.5), 2_000.0, 5.0);
     }
     assert_eq!(chance_to_keep(&[cause(Rate::known(50.0), &[0.0])], 0.0), 1.0);
     assert_eq!(lost_in(&[], 0.95), 0.0);
@@ -102,7 +106,7 @@ fn overlapping_failures_agree_with_closed_forms() {
         let (rate, minutes) = overlaps(down, members, rate, minutes);
         cause(Rate::known(rate), &[minutes])
     };
-    // k of n, each down for a share u of the time. The first order is off by less than n times u.
+    // A k-of-n system whose members have unavailability u. The first-order error is less than n times u.
     for (k, n, u, exact) in [(1, 2, 0.01, 1e-4), (2, 3, 0.01, 2.98e-4), (4, 6, 0.005, 2.472e-6)] {
         let down = at_once(n - k + 1, n, u * MINUTES_OF_A_YEAR / 60.0, 60.0).minutes() / MINUTES_OF_A_YEAR;
         is_near(down / exact, 1.0, f64::from(n) * u);
@@ -119,7 +123,7 @@ fn overlapping_failures_agree_with_closed_forms() {
 }
 
 #[test]
-fn intervals_reach_as_far_as_rates_and_costs_are_unsure() {
+fn intervals_reflect_uncertainty_of_rates_and_costs() {
     let within = minutes_within(&[cause(FOUR_IN_36, &[100.0])]);
     is_near(within.value, 12.5, 1e-9);
     is_near(within.interval[0], 100.0 * 1.08987 / 36.0, 1e-3);

@@ -1,7 +1,7 @@
-//! Whether timeouts and overload are so far from a sample that a run would not meet them.
+//! Checks that a sample is far enough from timeouts and overload that skipping hides neither.
 //!
-//! Waits have tails that fall off exponentially, so a multiple of the longest in a sample bounds them. Service times can have
-//! heavy tails, which come from their distributions instead.
+//! Waiting times have exponential tails, so a multiple of the longest sampled wait bounds them. Service times can have
+//! heavy tails, so their bound comes from their distribution.
 
 use std::collections::BTreeMap;
 
@@ -15,25 +15,25 @@ use crate::ids::NodeId;
 use crate::layout::Connections;
 use crate::traffic::Traffic;
 
-/// The chance of a service time beyond the tail that must fit into timeouts and queues.
+/// Timeouts and queues must accommodate all service times except a tail of this probability.
 const REMOTE: f64 = 1e-8;
 /// The highest utilization of workers, CPU limits and nodes. Above it, latency varies too slowly for a sample.
 const UTILIZATION_MAX: f64 = 0.75;
-/// A timeout holds the tail and this many times the longest latency of the sample.
+/// A timeout must cover the tail service time plus this multiple of the longest sampled latency.
 const LATENCY_FACTOR: f64 = 3.0;
-/// Workers and queue hold this many times the most requests of the sample, and `SPARE_PLACES` more.
+/// Workers and queue must hold this multiple of the sampled peak, plus `SPARE_PLACES`.
 const PEAK_FACTOR: f64 = 4.0;
 const SPARE_PLACES: f64 = 32.0;
-/// The most by which another random assignment of connections is assumed to multiply the load of a pod.
+/// The assumed maximum factor by which reassigning connections can increase the load of a pod.
 const IMBALANCE_MAX: f64 = 2.5;
-/// A longer wait is a backlog. Probes and health checks time out after a second at the earliest.
+/// A longer wait counts as a backlog. Probes and health checks have timeouts of at least a second.
 const WAIT_MAX: SimDuration = SimDuration::from_millis(250);
 
-/// Remote durations in seconds, by Service.
+/// Extreme tail durations in seconds, by Service.
 pub struct Tails {
-    /// The longest that one request takes at the Service or at any that it calls.
+    /// The longest service time of the Service or of any Service that it calls.
     time: Vec<f64>,
-    /// Its own CPU time.
+    /// The longest CPU time of the Service itself.
     cpu: Vec<f64>,
 }
 
@@ -67,7 +67,7 @@ impl Traffic {
         tails
     }
 
-    /// The most cores that a pod's requests can use.
+    /// Returns the maximum number of cores that a pod's requests can use.
     fn cores_of(&self, server: &Server) -> f64 {
         let limits = [
             server.quota.map(|quota| quota.cores()),
@@ -110,7 +110,8 @@ impl Traffic {
         by_node.into_iter().all(|(node, used)| self.cores_on(node).is_none_or(|size| used <= UTILIZATION_MAX * size))
     }
 
-    /// Whether a pod's workers and queue hold several times its peak, and all that arrives while a remote request stalls it.
+    /// Returns whether a pod can hold several times its sampled peak, plus the arrivals while an extremely slow request
+    /// stalls it.
     fn has_spare_places(&self, pod: &SampledPod, seconds: f64, imbalance: f64, tails: &Tails) -> bool {
         let server = &self.servers[pod.server];
         let (service, workers) = (server.service.index(), f64::from(server.workers.count));
@@ -121,8 +122,8 @@ impl Traffic {
         busy <= UTILIZATION_MAX * workers && needed <= workers + f64::from(self.handlers[service].queue)
     }
 
-    /// By Service: the factor by which the load of a pod can grow when connections are replaced. That is five standard
-    /// deviations of its number of connections, if the sample has seen only a few.
+    /// Returns, by Service, the factor by which a pod's load can grow when connections are replaced. It allows for five
+    /// standard deviations of the pod's connection count, which matters if the sample has few connections.
     fn imbalances(&self, sample: &Sample, counts: &[Counts]) -> Vec<f64> {
         let mut pods = vec![0.0_f64; self.services.len()];
         sample.pods.iter().for_each(|pod| pods[self.servers[pod.server].service.index()] += 1.0);

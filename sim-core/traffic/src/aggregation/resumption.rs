@@ -1,4 +1,4 @@
-//! Continues the requests that were paused, as if they had just been sent.
+//! Resumes paused requests as if they had just been sent.
 
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -10,8 +10,8 @@ use crate::traffic::Traffic;
 
 const AGE: Purpose = Purpose::new("traffic/aggregate/connection-age");
 
-/// Moves the times of the steady state by the length of a pause. Earlier times stay, so that whatever is left from before
-/// the last change ages as it would have: an idle connection, or one whose peer has been silent since.
+/// A time shift by the length of a pause. Times before `from` are not shifted, so that state from before the last
+/// change, such as an idle or dead connection, keeps ageing.
 #[derive(Clone, Copy, Debug)]
 pub struct Shift {
     pub from: SimTime,
@@ -19,7 +19,7 @@ pub struct Shift {
 }
 
 impl Shift {
-    /// [`SimTime::MAX`] stays.
+    /// Returns the shifted time. [`SimTime::MAX`] is unchanged.
     pub fn of(self, time: SimTime) -> SimTime {
         if time < self.from { time } else { SimTime::from_nanos(time.as_nanos().saturating_add(self.by.as_nanos())) }
     }
@@ -33,7 +33,7 @@ impl Traffic {
     pub(super) fn resume(&mut self, now: SimTime, mut skip: Skip) {
         skip.count_requests(self, now);
         let shift = Shift { from: self.aggregator.changed, by: now - skip.since };
-        let open: Vec<TryId> = self.tries.iter().filter(|(_, one)| one.is_open()).map(|(id, _)| id).collect();
+        let open: Vec<TryId> = self.tries.iter().filter(|(_, this)| this.is_open()).map(|(id, _)| id).collect();
         open.into_iter().for_each(|id| self.move_to_window(id, skip.since, shift));
         self.tries.shift(shift);
         self.steps.shift(shift);
@@ -48,8 +48,8 @@ impl Traffic {
         (0..self.arrivals.len()).for_each(|source| self.age_connections(now, source, shift));
     }
 
-    /// Gives the connections of each client of a source a random age, if they would have been replaced during the pause. At the
-    /// start of a run all clients connect at once, and that wave spreads out only as they replace their connections.
+    /// Randomizes the connection ages of a source's clients if the connections would have been replaced during the
+    /// pause. All clients connect at the start of a run, and only replacements spread that wave out.
     fn age_connections(&mut self, now: SimTime, source: usize, shift: Shift) {
         let (sender, clients) = (&self.senders[source], self.layout.sources[source].clients);
         let limit = sender.age_limit;
@@ -58,16 +58,16 @@ impl Traffic {
         }
         let mut draw = self.run.draw(AGE, source as u64, now.as_nanos());
         for pool in &mut self.pools[sender.first_pool as usize..][..clients as usize] {
-            let older = draw.part_of(limit);
+            let extra_age = draw.part_of(limit);
             for kept in pool.iter_mut().filter(|kept| kept.opened >= shift.from && now - kept.opened < limit) {
-                let age = (now - kept.opened + older).as_nanos() % limit.as_nanos();
+                let age = (now - kept.opened + extra_age).as_nanos() % limit.as_nanos();
                 kept.opened = (now - SimDuration::from_nanos(age)).min(kept.idle_since);
             }
         }
     }
 
-    /// Counts an open request in the window of its new time. One that is stalled changes places with a request of that window
-    /// that was counted as failed, because many seconds' worth of them would otherwise make one window look worse than it was.
+    /// Moves an open request to the window of its shifted send time. A stalled request swaps windows with one that was
+    /// counted as failed, because many seconds of stalled requests would otherwise inflate the failures of one window.
     fn move_to_window(&mut self, id: TryId, paused_at: SimTime, shift: Shift) {
         let request = &mut self.tries[id].request;
         let (sent, later) = (request.sent, shift.of(request.sent));

@@ -1,7 +1,7 @@
-//! Whether any request could fail on its route, however rarely it takes that route.
+//! Checks whether any route could fail a request, however rarely it is taken.
 //!
-//! This follows every choice that routing has, from the sources through all calls: addresses, targets, endpoints, the lists
-//! of callers, and idle connections. Where it is in doubt, a request could fail.
+//! The search follows every routing choice from the sources through all calls: addresses, targets, endpoints,
+//! client-side host lists and idle connections. In case of doubt, it assumes that a request could fail.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -16,13 +16,13 @@ use crate::traffic::Traffic;
 
 const MANY_CONNECTIONS: f64 = 30.0;
 
-/// A search of all routes. Its methods return `None` at the first on which a request could fail.
+/// A search of all routes. Its methods return `None` at the first route that could fail a request.
 struct Search<'a> {
     traffic: &'a Traffic,
     now: SimTime,
     /// By server: whether a route leads to it.
     is_reached: Vec<bool>,
-    /// The reached servers whose calls are still to follow.
+    /// The reached servers whose calls have not been visited yet.
     callers: Vec<ServerId>,
 }
 
@@ -35,13 +35,13 @@ impl Traffic {
         Search { traffic: self, now, is_reached: vec![false; self.servers.len()], callers: Vec::new() }.run().is_some()
     }
 
-    /// Whether a node has a pod, or can be a target itself.
+    /// Returns whether a node has a pod or can be a target itself.
     pub(super) fn carries_requests(&self, node: NodeId) -> bool {
         self.layout.groups.iter().any(|group| group.target_type != TargetType::Ip)
             || self.servers.iter().any(|server| server.node == node && server.process != Process::Gone)
     }
 
-    /// When a client next replaces a multiplexed connection whose peer is silent.
+    /// Returns the next time at which a client replaces a multiplexed connection to an unresponsive peer.
     pub(super) fn next_dead_connection(&self, now: SimTime) -> SimTime {
         let mut next = SimTime::MAX;
         for (flow, sender) in self.senders.iter().enumerate() {
@@ -57,8 +57,8 @@ impl Traffic {
         next
     }
 
-    /// Whether a few connections that are replaced now and then decide which pods get the requests of a flow. With a faulty
-    /// pod, one sample would then have all failures or none.
+    /// Returns whether a flow's pods are determined by a few connections that are periodically replaced. With a faulty
+    /// pod, a sample would then see either only failures or none.
     pub(super) fn has_few_rotating_connections(&self, sample: SimDuration) -> bool {
         let mut pinning = self.senders.iter().enumerate().filter(|(_, sender)| self.connections_pin_load(sender));
         pinning.any(|(flow, sender)| {
@@ -67,7 +67,7 @@ impl Traffic {
         })
     }
 
-    /// The pools of a flow's clients, without those of pairs of pods.
+    /// Returns the connection pools of a flow's clients, excluding the per-peer pools of client-side balancing.
     fn pools_of(&self, flow: usize) -> Vec<&Pool> {
         match self.flows[flow].caller {
             Caller::Source(source) => {
@@ -82,7 +82,7 @@ impl Traffic {
         }
     }
 
-    /// Whether the server or an NLB can close an idle connection that the client would still use.
+    /// Returns whether the server or an NLB can close an idle connection that the client would still use.
     fn closes_idle_connections(&self, sender: &Sender) -> bool {
         let idle = match (sender.front, sender.client.connections) {
             (Some(front), _) if sender.is_proxied() => front.idle_timeout,
@@ -129,7 +129,7 @@ impl Search<'_> {
         Some(())
     }
 
-    /// An open connection to a pod, unless its client would discard it for the reasons that all clients have.
+    /// Visits the pod of an open connection, unless the connection is closed or has been idle for too long.
     fn reuse(&mut self, kept: &Connection, route: Route, idle_limit: SimDuration) -> Option<()> {
         let is_closed = kept.opened < self.traffic.servers[route.server.index()].closed;
         if is_closed || self.now.saturating_since(kept.idle_since) >= idle_limit {
@@ -141,11 +141,11 @@ impl Search<'_> {
 
     fn client_connections(&mut self, sender: &Sender, pool: &Pool) -> Option<()> {
         let (now, idle_limit) = (self.now, idle_limit_of(sender));
-        let mut young = pool.iter().filter(|kept| now.saturating_since(kept.opened) < sender.age_limit);
-        young.try_for_each(|kept| self.reuse(kept, kept.route(), idle_limit))
+        let mut unexpired = pool.iter().filter(|kept| now.saturating_since(kept.opened) < sender.age_limit);
+        unexpired.try_for_each(|kept| self.reuse(kept, kept.route(), idle_limit))
     }
 
-    /// New connections that the kube-proxy of a node routes.
+    /// Visits all endpoints that a node's kube-proxy can choose for a new connection.
     fn through_kube_proxy(&mut self, service: ServiceId, (zone, node): (ZoneId, NodeId), route: Route) -> Option<()> {
         let traffic = self.traffic;
         let distribution = traffic.layout.services[service.index()].distribution;
@@ -156,10 +156,10 @@ impl Search<'_> {
 
     fn inside_cluster(&mut self, flow: usize) -> Option<()> {
         let (traffic, sender) = (self.traffic, &self.traffic.senders[flow]);
-        // The places of clients repeat after that many.
+        // Client locations repeat after this many clients.
         let distinct = u32::from(traffic.layout.zones).pow(2).min(traffic.layout.sources[flow].clients);
-        for place in (0..distinct).map(|client| traffic.place_of(FlowId(flow as u16), client)) {
-            self.through_kube_proxy(sender.service, place, Route::entering(place.0))?;
+        for location in (0..distinct).map(|client| traffic.place_of(FlowId(flow as u16), client)) {
+            self.through_kube_proxy(sender.service, location, Route::entering(location.0))?;
         }
         traffic.pools_of(flow).into_iter().try_for_each(|pool| self.client_connections(sender, pool))
     }
@@ -223,7 +223,7 @@ impl Search<'_> {
     }
 }
 
-/// How long a client uses an idle connection. A multiplexed one is never idle.
+/// Returns how long a client reuses an idle connection. A multiplexed connection is never idle.
 fn idle_limit_of(sender: &Sender) -> SimDuration {
     if sender.is_pooled() { sender.idle_limit } else { SimDuration::MAX }
 }

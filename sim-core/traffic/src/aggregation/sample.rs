@@ -1,4 +1,4 @@
-//! What the requests of some seconds did, and whether that can stand for the time after them.
+//! A sample of simulated traffic, and the checks that decide whether it can be extrapolated.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -9,32 +9,32 @@ use crate::components::tries::Try;
 use crate::facts::Counts;
 use crate::traffic::Traffic;
 
-/// The least number of requests in a sample: of all sources, of each watched flow, and of any source that sends.
+/// The minimum number of requests in a sample: in total, per watched flow and per active source.
 const REQUESTS_MIN: u64 = 10_000;
 const WATCHED_MIN: u64 = 2_000;
 const SOURCE_MIN: u64 = 20;
-/// Failures are frequent if this fraction of attempts fails. A sample of them has at least `FAILURES_MIN`.
+/// Failures can be sampled if at least this fraction of attempts fails. The sample then needs `FAILURES_MIN` failures.
 const FREQUENT: f64 = 0.01;
 const FAILURES_MIN: u64 = 1_000;
-/// The seconds and requests that suffice if every request fails, as there is then no latency or rate of failure to measure.
+/// The seconds and requests that suffice for a total outage, which has no latency or failure rate to measure.
 const OUTAGE_MIN: (u64, u64) = (10, 3_000);
-/// A sample with more seconds, or more entries for pods, is dropped.
+/// A sample that exceeds this many seconds, or `ENTRIES_MAX` pod entries, is rejected.
 const SECONDS_MAX: usize = 3_600;
 const ENTRIES_MAX: usize = 1 << 20;
-/// A backlog this soon after a change is taken for its aftermath.
+/// A backlog within this time after a change counts as transient.
 const AFTERMATH: SimDuration = SimDuration::from_secs(60);
-/// The seconds between two examinations of a complete sample that has to wait.
+/// The seconds between evaluations of a sample that is long enough but not yet accepted.
 const EXAMINATION_PERIOD: usize = 5;
 
 #[derive(Clone, Debug)]
 pub struct Sample {
     pub start: SimTime,
-    /// When a timer that no event stands for changes what requests meet.
+    /// The time at which a client's implicit timer replaces a dead connection and so invalidates the sample.
     pub valid_until: SimTime,
     /// The first window with an open request at the start, and each flow's counts from that window on.
     first_window: usize,
     before: Vec<Counts>,
-    /// The counters of sources and of the whole traffic at the start, and the lookups at the end of the last second.
+    /// The source and failure counters at the start, and the DNS lookup counter at the end of the last second.
     arrivals_before: Vec<u64>,
     failures_before: u64,
     look_ups: u64,
@@ -49,12 +49,13 @@ pub struct SampledPod {
     pub server: usize,
     pub first: Usage,
     pub last: Usage,
-    /// Of the readings at the end of each second: the sum of its busy workers, and the most requests at or before a worker.
+    /// The sum of the busy workers, read at the end of each second.
     pub busy_sum: u64,
+    /// The maximum number of running and queued requests in those readings.
     pub peak: u64,
 }
 
-/// A pod's counters, or their growth.
+/// A pod's counters, or the difference between two readings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     pub accepted: u64,
@@ -65,7 +66,7 @@ pub struct Usage {
 
 #[derive(Clone, Debug)]
 pub struct Second {
-    /// By server, for those that did anything.
+    /// The usage of each active server, with its index.
     pub usage: Vec<(usize, Usage)>,
     pub look_ups: u64,
     /// The attempts that have failed since the start of the sample.
@@ -90,7 +91,8 @@ impl Usage {
 
 impl Sample {
     pub fn start(traffic: &Traffic, now: SimTime) -> Self {
-        let open = traffic.tries.iter().filter(|(_, one)| one.is_open()).map(|(_, one)| one.request.window as usize);
+        let open =
+            traffic.tries.iter().filter(|(_, this)| this.is_open()).map(|(_, this)| this.request.window as usize);
         let first_window = open.fold((now.as_nanos() / traffic.layout.window.as_nanos()) as usize, usize::min);
         let pods = traffic.running_servers().map(|(server, state)| {
             let usage = Usage::of(state, now);
@@ -124,12 +126,12 @@ impl Sample {
         self.seconds.push(Second { usage, look_ups, failures: traffic.aggregator.failures - self.failures_before });
     }
 
-    /// The requests that all sources have sent.
+    /// Returns the number of requests that all sources have sent during the sample.
     pub fn requests(&self, traffic: &Traffic) -> u64 {
         traffic.arrivals.iter().zip(&self.arrivals_before).map(|(arrivals, before)| arrivals.count - before).sum()
     }
 
-    /// By flow: the requests that were sent during the sample, and the outcomes of those that ended during it.
+    /// Returns, by flow, the requests sent during the sample and the outcomes of those that ended during it.
     pub fn counts(&self, traffic: &Traffic) -> Vec<Counts> {
         let totals = traffic.flows.iter().map(|flow| flow.windows.iter().skip(self.first_window).sum::<Counts>());
         totals.zip(&self.before).map(|(total, before)| total.since(before)).collect()
@@ -139,7 +141,7 @@ impl Sample {
         self.seconds.last().map_or(0, |second| second.failures)
     }
 
-    /// Whether both halves have the same number of failures, within four standard deviations and a hundredth.
+    /// Returns whether the failure counts of the two halves agree within four standard deviations plus 1 %.
     fn has_steady_failures(&self) -> bool {
         let half = self.seconds.len() / 2;
         let first = self.seconds[half - 1].failures as f64;
@@ -149,7 +151,7 @@ impl Sample {
 }
 
 impl Traffic {
-    /// The pods whose process exists on a node that can be reached.
+    /// Iterates over the pods that have a process on a reachable node.
     pub(super) fn running_servers(&self) -> impl Iterator<Item = (usize, &Server)> {
         self.servers.iter().enumerate().filter(|(_, server)| {
             !matches!(server.process, Process::Down | Process::Gone)
@@ -184,7 +186,8 @@ impl Traffic {
         }
     }
 
-    /// The state of outlier detection and of gRPC's resolver changes with failures, over minutes.
+    /// Returns whether failures may be extrapolated. Outlier detection and gRPC's resolver rule this out, because
+    /// failures change their state over minutes.
     fn can_sample_failures(&self, sample: &Sample) -> bool {
         let mut upstreams = self.senders.iter().filter_map(|sender| sender.upstream.as_deref());
         !self.aggregator.settings.simulates_failures
@@ -194,8 +197,8 @@ impl Traffic {
 
     fn examine(&self, now: SimTime, sample: &Sample, counts: &[Counts]) -> Verdict {
         let fails = sample.failures() > 0;
-        let is_older = |one: &Try| one.is_open() && one.request.sent < self.aggregator.changed;
-        if self.tries.iter().any(|(_, one)| is_older(one)) {
+        let is_older = |this: &Try| this.is_open() && this.request.sent < self.aggregator.changed;
+        if self.tries.iter().any(|(_, this)| is_older(this)) {
             return Verdict::Restart;
         }
         let is_representative = || {
@@ -214,11 +217,14 @@ impl Traffic {
         let watched = || self.aggregator.settings.watched_flows.iter().filter_map(|&flow| counts.get(flow));
         let has_failures = sources.iter().map(Counts::failed).sum::<u64>() >= FAILURES_MIN
             && watched().all(|counts| counts.failed() >= FAILURES_MIN);
-        // Requests that overlap are not independent.
+        // Overlapping requests are not independent, so the sample must be much longer than the mean latency.
         let slowest = counts.iter().filter_map(|counts| counts.latencies.mean()).max().unwrap_or_default();
         (sample.failures() == 0 || has_failures)
             && slowest <= (now - sample.start) / 50
             && watched().all(|counts| ended(counts) >= WATCHED_MIN)
-            && sources.iter().zip(&self.arrivals).all(|(counts, own)| own.rate() <= 0.0 || ended(counts) >= SOURCE_MIN)
+            && sources
+                .iter()
+                .zip(&self.arrivals)
+                .all(|(counts, arrivals)| arrivals.rate() <= 0.0 || ended(counts) >= SOURCE_MIN)
     }
 }

@@ -1,7 +1,7 @@
 //! Counts the requests of the seconds that are not simulated.
 //!
-//! Arrivals go on, and get the outcomes of the sample in proportion. For the pods, each second repeats a random second of the
-//! sample, so that their CPU use varies as autoscalers and the nodes' accounts would see it.
+//! Arrivals continue and receive the sampled outcomes in proportion. For pods, each second replays a random second of
+//! the sample, so that autoscalers and node accounting see realistic variation in CPU usage.
 
 use sim_kernel::{Purpose, RunKey, SimTime};
 
@@ -17,37 +17,40 @@ const REPEATED: Purpose = Purpose::new("traffic/aggregate/second");
 const ROUNDING: Purpose = Purpose::new("traffic/aggregate/rounding");
 const ARRIVALS: Purpose = Purpose::new("traffic/aggregate/arrivals");
 
-/// The requests in a sample for each second that it stands for.
+/// The number of sampled requests needed per skipped second.
 const REQUESTS_PER_SECOND_SKIPPED: u64 = 5;
-/// The first arrivals of a source are drawn one by one, so that an early fault meets the same requests as in a run that
-/// simulates all. Later only their number is drawn, unless the rate is too low for a normal distribution.
+/// The first arrivals of a source are drawn individually, so that an early fault affects the same requests as in a full
+/// simulation. After that, only their count is drawn, unless the rate is too low for a normal approximation.
 const DRAWN_ARRIVALS: u64 = 250_000;
 const NORMAL_RATE_MIN: f64 = 50.0;
-/// A source sends fewer requests than this in a second.
+/// An upper bound on the requests of one source per second.
 const ARRIVALS_PER_SECOND: u64 = 1 << 24;
-/// Parts of a second are in units of 2^-32.
+/// Fractions of a second are in units of 2^-32.
 const FRACTION_BITS: u32 = 32;
 
 #[derive(Clone, Debug)]
 pub struct Skip {
     pub since: SimTime,
-    /// When the sample is used up, and when it no longer holds.
+    /// The time at which a new sample is due.
     pub until: SimTime,
+    /// The time at which the sample becomes invalid.
     pub valid_until: SimTime,
-    /// The sample: by flow, and by second.
+    /// The sampled counts of each flow.
     counts: Vec<Counts>,
     seconds: Vec<Second>,
-    /// The start of the present second, which second of the sample it repeats, and what part of that the pods have had.
+    /// The time up to which requests have been counted.
     counted_until: SimTime,
+    /// The second of the sample that is being replayed.
     repeated: usize,
+    /// The fraction of that second that has been charged to the pods.
     fraction: u64,
-    /// By source: its arrivals up to `counted_until`, if each is drawn.
+    /// By source: the arrival count at `counted_until`, if arrivals are drawn individually.
     arrivals: Vec<Option<u64>>,
 }
 
 impl Skip {
     pub fn start(traffic: &Traffic, now: SimTime, mut sample: Sample) -> Self {
-        // The chance in the number of arrivals would otherwise stay in the mean that autoscalers see.
+        // Corrects for sampling noise in the arrival count, which would bias the mean CPU usage that autoscalers see.
         let expected = traffic.arrivals.iter().map(Arrivals::rate).sum::<f64>() * sample.seconds.len() as f64;
         let correction = expected / sample.requests(traffic) as f64;
         for (_, usage) in sample.seconds.iter_mut().flat_map(|second| &mut second.usage) {
@@ -73,7 +76,7 @@ impl Skip {
         self.repeated = run.draw(REPEATED, 0, now.as_nanos()).below(self.seconds.len() as u64) as usize;
     }
 
-    /// Adds the requests up to `now`, which is in the present second or at its end, to the flows.
+    /// Adds the requests up to `now` to the flows. `now` must be within the current second or at its end.
     pub fn count_requests(&mut self, traffic: &mut Traffic, now: SimTime) {
         self.charge_pods(traffic, now);
         let from = std::mem::replace(&mut self.counted_until, now);
@@ -111,22 +114,22 @@ impl Skip {
         let mean = arrivals.rate() * (now - from).as_secs_f64();
         let (deviation, gap) =
             if is_poisson { (mean.sqrt() * draw.normal(), draw.exponential()) } else { (0.0, draw.uniform()) };
-        // Numbered by the time, so that all variants that were skipping go on with the same requests.
+        // Derives request numbers from the time, so that all variants resume with the same requests.
         arrivals.count = arrivals.count.max(now.as_nanos() / SECOND.as_nanos() * ARRIVALS_PER_SECOND);
         arrivals.wait(now, gap);
         (mean + deviation + draw.uniform()) as u64
     }
 
-    /// Gives the pods their part of the present second up to `now`. The sum does not depend on the steps.
+    /// Charges the pods for the current second up to `now`. The total does not depend on how often this is called.
     fn charge_pods(&mut self, traffic: &mut Traffic, now: SimTime) {
         let fraction = ((now - self.counted_until).as_nanos() << FRACTION_BITS) / SECOND.as_nanos();
         let before = std::mem::replace(&mut self.fraction, fraction);
         if before == fraction {
             return;
         }
-        let share = |whole: u64, fraction: u64| ((u128::from(whole) * u128::from(fraction)) >> FRACTION_BITS) as u64;
+        let portion = |whole: u64, fraction: u64| ((u128::from(whole) * u128::from(fraction)) >> FRACTION_BITS) as u64;
         let add = |counter: &mut u64, whole| {
-            *counter = counter.saturating_add(share(whole, fraction) - share(whole, before));
+            *counter = counter.saturating_add(portion(whole, fraction) - portion(whole, before));
         };
         let second = &self.seconds[self.repeated];
         add(&mut traffic.look_ups, second.look_ups);
@@ -140,13 +143,14 @@ impl Skip {
     }
 }
 
-/// The arrivals of a source so far, if each of the next is drawn.
+/// Returns the arrival count of a source, or `None` if its arrivals are no longer drawn individually.
 fn count_if_drawn(arrivals: &Arrivals) -> Option<u64> {
     (arrivals.count < DRAWN_ARRIVALS || arrivals.rate() < NORMAL_RATE_MIN).then_some(arrivals.count)
 }
 
 impl Traffic {
-    /// Draws the arrivals before `end` without sending them, if requests are being skipped. Returns whether they are.
+    /// While skipping, draws the arrivals before `end` without sending them. Returns whether requests are being
+    /// skipped.
     pub(crate) fn skip_arrivals(&mut self, end: SimTime) -> bool {
         let State::Skipping(skip) = &self.aggregator.state else { return false };
         for (id, _) in (0..).map(SourceId).zip(&skip.arrivals).filter(|(_, counted)| counted.is_some()) {
@@ -158,7 +162,7 @@ impl Traffic {
         true
     }
 
-    /// Brings the counters of the pods up to the present, if requests are being skipped.
+    /// While skipping, updates the pods' counters to the current time.
     pub(crate) fn charge_skipped_requests(&mut self) {
         match std::mem::take(&mut self.aggregator.state) {
             State::Skipping(mut skip) => {

@@ -1,4 +1,4 @@
-//! How long the effects of a change last, by the layout's own timers.
+//! Settling times after a change, derived from the timers in the layout.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -9,17 +9,17 @@ use crate::layout::{Connections, TargetType};
 use crate::traffic::Traffic;
 
 const SETTLING_MIN: SimDuration = SimDuration::from_secs(5);
-/// A sample lasts at least this long, and up to the maximum if that takes in a renewal of every connection.
+/// The minimum sample length. It is extended up to `SAMPLE_MAX` if that covers a renewal of every connection.
 const SAMPLE_MIN: SimDuration = SimDuration::from_secs(60);
 const SAMPLE_MAX: SimDuration = SimDuration::from_secs(300);
-/// No run lasts longer, so neither need a wait.
+/// The cap on all waits, which is longer than any run.
 const WAIT_MAX: SimDuration = SimDuration::from_secs(365 * 86_400);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Timing {
-    /// From a change to the start of a sample.
+    /// The time from a change to the start of a sample.
     pub settling: SimDuration,
-    /// The least length of a sample.
+    /// The minimum length of a sample.
     pub sample: SimDuration,
     /// The longest time that a request can take with all its retries.
     request: SimDuration,
@@ -50,14 +50,14 @@ impl Timing {
 }
 
 impl Traffic {
-    /// The age at which the client or the server of a flow replaces a connection.
+    /// Returns the age at which the client or the server of a flow replaces a connection.
     pub(super) fn connection_age(&self, sender: &Sender) -> Option<SimDuration> {
-        let of_servers = self.members_of(sender.service).map(|member| self.handlers[member].connection_age_max);
-        let age = of_servers.fold(sender.age_limit, SimDuration::min);
+        let server_limits = self.members_of(sender.service).map(|member| self.handlers[member].connection_age_max);
+        let age = server_limits.fold(sender.age_limit, SimDuration::min);
         (age < SimDuration::MAX && self.reuses_connections(sender)).then_some(age.min(WAIT_MAX))
     }
 
-    /// The Services whose pods answer the requests to a Service.
+    /// Returns the Services whose pods serve the requests to `service`.
     pub(super) fn members_of(&self, service: ServiceId) -> impl Iterator<Item = usize> {
         (0..self.services.len()).filter(move |&member| self.services[member].listed_in.contains(&service))
     }
@@ -66,7 +66,7 @@ impl Traffic {
         sender.is_proxied() || sender.client.connections != Connections::PerRequest
     }
 
-    /// Whether the open connections of a flow decide how its load is spread over the pods.
+    /// Returns whether the open connections of a flow determine how its load is spread over the pods.
     pub(super) fn connections_pin_load(&self, sender: &Sender) -> bool {
         if let Some(front) = sender.front.filter(|_| sender.is_proxied()) {
             let group = &self.layout.groups[front.group.index()];
@@ -75,18 +75,21 @@ impl Traffic {
         self.reuses_connections(sender) && sender.upstream.as_ref().is_none_or(|upstream| upstream.balancing.is_none())
     }
 
-    /// When the last client has learned the present addresses of its load balancer, and when it has connected to them.
+    /// Returns the times by which all clients have resolved their load balancer's current addresses, and have connected
+    /// to them.
     pub(super) fn addresses_settle(&self) -> (SimTime, SimTime) {
-        let of_sources = self.layout.sources.iter().zip(&self.senders).filter_map(|(source, sender)| {
+        let source_times = self.layout.sources.iter().zip(&self.senders).filter_map(|(source, sender)| {
             let balancer = sender.front?.balancer.index();
             let lifetime = self.layout.balancers[balancer].dns_ttl.min(WAIT_MAX) + source.dns_cache.min(WAIT_MAX);
             let learned = self.balancers[balancer].last_published()? + lifetime;
             Some((learned, learned + self.connection_age(sender).unwrap_or_default()))
         });
-        of_sources.fold((SimTime::ZERO, SimTime::ZERO), |latest, one| (latest.0.max(one.0), latest.1.max(one.1)))
+        source_times
+            .fold((SimTime::ZERO, SimTime::ZERO), |latest, times| (latest.0.max(times.0), latest.1.max(times.1)))
     }
 
-    /// When clients that send less than one request a second open connections at a steady rate: after two generations.
+    /// Returns the time, two connection lifetimes after the last change, at which clients with less than one request
+    /// per second open connections at a steady rate.
     pub(super) fn pools_settle(&self) -> SimTime {
         let sources = self.layout.sources.iter().zip(&self.senders).zip(&self.aggregator.rates);
         let slow = sources.filter(|((source, _), rate)| **rate < f64::from(source.clients));
@@ -96,7 +99,7 @@ impl Traffic {
         self.aggregator.changed + lifetimes.max().unwrap_or_default() * 2
     }
 
-    /// From when on failures belong to the present state, and not to an earlier one.
+    /// Returns the time after which no failure can stem from an earlier state.
     pub(super) fn failures_settle(&self) -> SimTime {
         self.aggregator.changed.max(self.addresses_settle().0) + self.aggregator.timing.request
     }

@@ -1,4 +1,4 @@
-//! The limits of the options of balancing and proxies.
+//! Validation of the options for client-side balancing and proxies.
 
 use super::{Balancing, Discovery, OutlierDetection, Proxy, ProxyRole};
 use crate::layout::check::{ANY_TIME, Checked, SOME_TIME, check_client, within, wrong};

@@ -1,4 +1,4 @@
-//! Open-loop arrivals: a process of rate 1, stretched by the rate of the moment. Variants with other rates therefore
+//! Open-loop arrivals: a unit-rate process, scaled in time by the current rate. Variants with different rates therefore
 //! get the same requests in the same order.
 
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
@@ -9,20 +9,20 @@ use crate::layout::{Load, Source};
 
 const ARRIVAL: Purpose = Purpose::new("traffic/arrival");
 
-/// A slope of a rate curve is followed in steps of a hundredth of its length, within these bounds.
+/// The bounds on the step length for a ramp in a rate curve, which is approximated in 100 steps.
 const SLOPE_STEP: (SimDuration, SimDuration) = (SimDuration::from_millis(10), SimDuration::from_secs(1));
 
 /// The next arrival of one source.
 #[derive(Clone, Debug)]
 pub struct Arrivals {
-    /// [`SimTime::MAX`] while the rate is zero.
+    /// The time of the next arrival; [`SimTime::MAX`] while the rate is zero.
     pub next: SimTime,
-    /// Arrivals so far.
+    /// The number of arrivals so far.
     pub count: u64,
     /// The curve's rate, in requests a second.
     pub curve: f64,
     pub factor: f64,
-    /// What was left of the present gap at `since`, in mean gaps.
+    /// The remainder of the current interarrival gap at `since`, in multiples of the mean gap.
     gap: f64,
     since: SimTime,
     mean_gap_ns: f64,
@@ -34,12 +34,12 @@ impl Arrivals {
         Self { next, count: 0, curve: 0.0, factor: 1.0, gap, since, mean_gap_ns: f64::INFINITY }
     }
 
-    /// Requests a second.
+    /// Returns the current rate in requests per second.
     pub fn rate(&self) -> f64 {
         (self.curve * self.factor).min(1e7)
     }
 
-    /// Counts the arrival that is due, begins the next gap, and returns the client that sends.
+    /// Counts the due arrival, starts the next gap and returns the sending client.
     #[inline(always)]
     pub fn take(&mut self, now: SimTime, run: &RunKey, id: SourceId, source: &Source) -> u32 {
         self.count += 1;
@@ -51,14 +51,14 @@ impl Arrivals {
         client
     }
 
-    /// Begins a gap of `gap` mean gaps, above zero.
+    /// Starts a gap of `gap` times the mean gap. `gap` must be positive.
     #[inline]
     pub fn wait(&mut self, now: SimTime, gap: f64) {
         (self.gap, self.since) = (gap, now);
         self.next = SimTime::from_nanos(now.as_nanos().saturating_add((gap * self.mean_gap_ns + 0.5) as u64));
     }
 
-    /// Stretches the rest of the present gap to a new rate.
+    /// Sets a new rate and rescales the remainder of the current gap.
     pub fn set_rate(&mut self, now: SimTime, curve: f64, factor: f64) {
         let rest = self.gap - (now - self.since).as_nanos() as f64 / self.mean_gap_ns;
         let rate = curve * factor;
@@ -68,13 +68,14 @@ impl Arrivals {
     }
 }
 
-/// A curve's mean rate over its next step, and the length of that step; `None`: for ever.
+/// Returns the mean rate of a curve over its next step, and the length of that step, or `None` if the rate never
+/// changes again.
 pub fn step_of(rates: &[(SimDuration, f64)], period: Option<SimDuration>, now: SimTime) -> (f64, Option<SimDuration>) {
     let at = SimDuration::from_nanos(period.map_or(now.as_nanos(), |period| now.as_nanos() % period.as_nanos()));
-    let (past, future) = rates.split_at(rates.partition_point(|&(time, _)| time <= at));
-    let ends = future.first().map(|&(time, _)| time).into_iter().chain(period);
+    let (past, upcoming) = rates.split_at(rates.partition_point(|&(time, _)| time <= at));
+    let ends = upcoming.first().map(|&(time, _)| time).into_iter().chain(period);
     let rest = ends.min().map(|end| end - at);
-    match (past.last(), future.first(), rest) {
+    match (past.last(), upcoming.first(), rest) {
         (Some(&(start, from)), Some(&(end, to)), Some(rest)) if from != to => {
             let step = ((end - start) / 100).clamp(SLOPE_STEP.0, SLOPE_STEP.1).min(rest);
             let part = (at - start + step / 2).as_secs_f64() / (end - start).as_secs_f64();

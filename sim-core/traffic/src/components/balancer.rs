@@ -1,4 +1,4 @@
-//! A load balancer apart from its targets: its addresses in DNS, and its own capacity.
+//! The state of a load balancer other than its targets: its DNS records and its capacity.
 
 use sim_kernel::SimTime;
 
@@ -8,13 +8,13 @@ use crate::layout::{Balancer, Capacity};
 #[derive(Clone, Debug)]
 pub struct BalancerState {
     pub zones: Zones,
-    /// The zones in which AWS has noticed that the balancer's node is unreachable.
+    /// The zones in which AWS has detected that the load balancer node is unreachable.
     pub failed: Zones,
     pub controller_works: bool,
-    /// The share of health checks that fail for no fault of the target.
+    /// The fraction of health checks that fail regardless of the target's state.
     pub false_failures: f64,
     pub size: Option<Size>,
-    /// What DNS has answered since when. The first entry also holds before the run.
+    /// The history of DNS records, each with its start time. The first entry also applies before the run.
     records: Vec<(SimTime, Zones)>,
 }
 
@@ -31,12 +31,12 @@ impl BalancerState {
         }
     }
 
-    /// The addresses that a look-up at `time` returned.
+    /// Returns the addresses that a DNS lookup at `time` returned.
     pub fn addresses_at(&self, time: SimTime) -> Zones {
         self.records[self.records[1..].partition_point(|&(since, _)| since < time)].1
     }
 
-    /// Publishes addresses, and returns those that they replace.
+    /// Publishes `addresses` and returns the previous ones.
     pub fn publish(&mut self, now: SimTime, addresses: Zones) -> Zones {
         let before = self.addresses_at(SimTime::MAX);
         if before != addresses {
@@ -45,18 +45,18 @@ impl BalancerState {
         before
     }
 
-    /// When the addresses last changed, if they have.
+    /// Returns the time of the last change of addresses, if any.
     pub fn last_published(&self) -> Option<SimTime> {
         self.records[1..].last().map(|&(since, _)| since)
     }
 
-    /// Lets every cache expire.
+    /// Drops all but the current record, as if every DNS cache had expired.
     pub fn settle(&mut self) {
         self.records.drain(..self.records.len() - 1);
     }
 }
 
-/// The present capacity of a balancer that grows with its load. It never shrinks.
+/// The current capacity of a load balancer that scales up with its load. It never scales down.
 #[derive(Clone, Debug)]
 pub struct Size {
     pub can_grow: bool,
@@ -81,7 +81,7 @@ impl Size {
         }
     }
 
-    /// Takes one more request, if it has room in this second.
+    /// Admits a request if the capacity of the current second is not exhausted.
     pub fn admit(&mut self, now: SimTime) -> bool {
         if self.can_grow && now - self.grown >= self.rule.period {
             (self.per_second, self.grown) = (self.per_second.max(self.peak * self.rule.growth), now);

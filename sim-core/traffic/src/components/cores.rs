@@ -1,12 +1,12 @@
 //! The cores of a node, and each pod's share of them.
 //!
-//! A request reserves its CPU time when it gets a worker, so its end is known at once. It takes the earlier of two slots:
-//! on the node's next free core, or in its pod's own share, which stands for the preemption of others by the pod's
-//! cgroup weight. Either way the work is charged to both, so a pod that preempts delays those that come after it.
+//! A request reserves its CPU time when it gets a worker, so its end time is known immediately. It takes the earlier of
+//! two slots: one on the node's next free core, or one within its pod's guaranteed share, which models preemption by
+//! cgroup weight. The work is charged to both, so a pod that preempts others delays later requests.
 //!
-//! Slots are first come, first served, whereas the kernel shares time. Two corrections bring the delays close to those of
-//! weighted processor sharing without an event for each arrival: what a preempting request gains is added to the waits of
-//! later ones, and a wait is longer for a long request than for a short one.
+//! Slots are assigned in FIFO order, whereas Linux shares time. Two corrections approximate weighted processor sharing
+//! without an event per arrival: the time that a preempting request gains is added to later waits, and long requests
+//! wait longer than short ones.
 
 use std::collections::VecDeque;
 
@@ -14,24 +14,24 @@ use sim_kernel::{SimDuration, SimTime};
 
 use crate::aggregation::Shift;
 
-/// Assumed: a shorter wait is below the granularity of the kernel's scheduler, and delays no request.
+/// Shorter waits are assumed to be below the granularity of the Linux scheduler, and are ignored.
 const GRANULARITY: SimDuration = SimDuration::from_millis(1);
-/// Reservations reach no further than a century into the run.
+/// The cap on reservation times: a century into the run.
 const END_MAX_NS: u64 = 100 * 365 * 86_400 * 1_000_000_000;
-/// No instance has more cores.
+/// An upper bound on the cores of any instance type.
 const CORES_MAX: u64 = 4096;
 
-// The next three are a calibration against weighted processor sharing, not measurements.
-/// A request makes up for the preemptions of others by at most so many times its own wait.
+// The next three constants are calibrated against weighted processor sharing, not measured.
+/// The maximum preemption debt that a request repays, as a multiple of its own wait.
 const REPAID_MAX: f64 = 2.0;
-/// The part of what is still to make up that outlasts a request that finds a free core.
+/// The fraction of the debt that remains after a request finds a free core.
 const DEBT_KEPT: f64 = 0.9;
-/// The part of a wait that is proportional to the request's CPU time.
+/// The fraction of a wait that is proportional to the request's CPU time.
 const PROPORTIONAL: f64 = 0.7;
 /// The weight of the latest request in a pod's mean CPU time.
 const MEAN_WEIGHT: f64 = 1.0 / 64.0;
 
-/// The time in which some work runs.
+/// The time interval in which work runs.
 #[derive(Clone, Copy, Debug)]
 struct Span {
     from: SimTime,
@@ -39,24 +39,24 @@ struct Span {
 }
 
 impl Span {
-    /// `stretch` is the time that a unit of CPU time takes.
+    /// Creates a span for `cpu` of work. `stretch` is the elapsed time per unit of CPU time.
     #[inline(always)]
     fn new(from: SimTime, cpu: SimDuration, stretch: f64) -> Self {
-        let takes = (cpu.as_nanos() as f64 * stretch) as u64;
-        Self { from, until: SimTime::from_nanos(from.as_nanos().saturating_add(takes).min(END_MAX_NS)) }
+        let elapsed = (cpu.as_nanos() as f64 * stretch) as u64;
+        Self { from, until: SimTime::from_nanos(from.as_nanos().saturating_add(elapsed).min(END_MAX_NS)) }
     }
 }
 
 /// The cores that the requests on a node share, first come, first served.
 #[derive(Clone, Debug, Default)]
 pub struct Cores {
-    /// When each is free. Those beyond `count` keep their reservations, in case they come back.
+    /// The time at which each core is free. Cores beyond `count` keep their reservations in case they are added again.
     free_at: Vec<SimTime>,
     count: usize,
     milli: u64,
-    /// The last core may be a part of one, which takes so many times as long.
+    /// The slowdown factor of the last core, which may be fractional.
     last_stretch: f64,
-    /// What preempting requests have gained and others not yet lost: the sum of CPU time times delay, in ns².
+    /// The time gained by preempting requests and not yet charged to others, as the sum of CPU time times delay in ns².
     debt: f64,
 }
 
@@ -72,7 +72,7 @@ impl Cores {
         self.milli == milli.clamp(1, CORES_MAX * 1000)
     }
 
-    /// In cores.
+    /// Returns the number of cores, which may be fractional.
     pub fn size(&self) -> f64 {
         self.milli as f64 / 1000.0
     }
@@ -81,7 +81,7 @@ impl Cores {
         shift.apply(&mut self.free_at);
     }
 
-    /// The core on which some work would end first.
+    /// Returns the core on which the work would finish first, and its span there.
     #[inline(always)]
     fn earliest(&self, now: SimTime, cpu: SimDuration) -> (usize, Span) {
         let last = self.count - 1;
@@ -98,8 +98,9 @@ impl Cores {
     }
 }
 
-/// The CPU time that a pod on a quiet node may use for short requests without taking a slot. Their waits would be below the
-/// granularity, and as no other pod is involved, they can be booked ahead. A pod that uses it up takes slots for a while.
+/// A CPU budget that a pod on a lightly loaded node may use for short requests without taking a slot. Their waits would
+/// be negligible and involve no other pod, so they can be reserved in advance. Exhausting the budget suspends it for a
+/// second.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Allowance {
     per_period_ns: u32,
@@ -120,7 +121,7 @@ impl Allowance {
         shift.apply([&mut self.renewed_at]);
     }
 
-    /// What is left after some work that begins at `start`, if it covers that.
+    /// Returns the remaining allowance after work that begins at `start`, or `None` if it does not cover the work.
     #[inline(always)]
     pub fn after(mut self, start: SimTime, cpu: SimDuration) -> Option<Allowance> {
         if cpu >= GRANULARITY || self.per_period_ns == 0 {
@@ -129,12 +130,12 @@ impl Allowance {
         if start >= self.renewed_at {
             (self.left_ns, self.renewed_at) = (self.per_period_ns, start + Self::PERIOD);
         }
-        // Nothing is left only during a suspension.
+        // A remainder of zero is reserved for marking a suspension.
         self.left_ns = self.left_ns.checked_sub(cpu.as_nanos() as u32).filter(|left| *left > 0)?;
         Some(self)
     }
 
-    /// Some work that it did not cover takes a slot.
+    /// Suspends the allowance if it failed to cover a short request.
     #[inline(always)]
     pub fn miss(&mut self, now: SimTime, cpu: SimDuration) {
         if cpu < GRANULARITY && self.left_ns > 0 {
@@ -143,7 +144,7 @@ impl Allowance {
     }
 }
 
-/// Where and when some work would run.
+/// A possible placement of work on a core.
 #[derive(Clone, Copy, Debug)]
 pub struct Slot {
     core: usize,
@@ -151,24 +152,24 @@ pub struct Slot {
     share_free_at: SimTime,
     debt: f64,
     span: Span,
-    /// How much later it ends than on an idle node.
+    /// The delay compared with an idle node.
     pub wait: SimDuration,
 }
 
 /// A pod's share of its node's cores.
 #[derive(Clone, Debug, Default)]
 pub struct Share {
-    /// The time that its share takes for a unit of CPU time.
+    /// The elapsed time per unit of CPU time within the share.
     stretch: f64,
-    /// Whether it may also use cores that are free.
+    /// Whether the pod may also use idle cores.
     borrows: bool,
     /// The recent mean CPU time of its requests, in ns.
     mean_cpu: f64,
-    /// When its share has done all work so far.
+    /// The time at which the share has completed all reserved work.
     free_at: SimTime,
-    /// When the latest work that had to wait gets a core.
+    /// The start time of the latest work that had to wait.
     last_start: SimTime,
-    /// The work that is not over at once, with its CPU time. Some of it may have ended.
+    /// The longer-running work, with its CPU time. Some of it may have ended.
     running: VecDeque<(Span, SimDuration)>,
 }
 
@@ -181,7 +182,7 @@ impl Share {
         (self.stretch, self.borrows) == (1000.0 / milli.max(1) as f64, borrows)
     }
 
-    /// Its size in cores, if it cannot borrow.
+    /// Returns the share in cores, or `None` if the pod can also use idle cores.
     pub fn limit(&self) -> Option<f64> {
         (!self.borrows).then_some(1.0 / self.stretch)
     }
@@ -203,7 +204,7 @@ impl Share {
         let mut slot = Slot {
             core,
             core_free_at: on_core.until,
-            // Work on a borrowed core is not held against the pod once it is done.
+            // Completed work on a borrowed core is not charged to the pod's share.
             share_free_at: drained.min(span.until).max(self.free_at),
             // Small amounts would become subnormal numbers, which are slow.
             debt: if on_core.from > now || cores.debt < 1.0 { cores.debt } else { cores.debt * DEBT_KEPT },
@@ -216,7 +217,7 @@ impl Share {
         slot
     }
 
-    /// Gives a slot on a busy node its wait, with the two corrections.
+    /// Computes the wait of a slot on a busy node, with the two corrections described in the module documentation.
     #[inline(never)]
     fn share_time(&self, slot: &mut Slot, now: SimTime, cpu: SimDuration, on_core: Span, in_share: Span) {
         let wait_until = |end: SimTime| end.saturating_since(now + cpu).as_nanos() as f64;
@@ -228,10 +229,10 @@ impl Share {
             }
             slot.debt = (slot.debt + size * (in_turn - wait)).max(0.0);
         }
-        // Only the time behind other work depends on the size; that on a slow core already does.
-        let behind = (wait - (slot.span.until - slot.span.from).as_nanos() as f64 + size).clamp(0.0, wait);
+        // Only the queueing time is scaled by request size. The time on a fractional core already is.
+        let queueing = (wait - (slot.span.until - slot.span.from).as_nanos() as f64 + size).clamp(0.0, wait);
         let relative_size = size / self.mean_with(cpu).max(1.0);
-        let wait = wait + behind * PROPORTIONAL * (relative_size - 1.0);
+        let wait = wait + queueing * PROPORTIONAL * (relative_size - 1.0);
         slot.wait = Some(SimDuration::from_nanos((wait as u64).min(END_MAX_NS)))
             .filter(|wait| *wait >= GRANULARITY)
             .unwrap_or(SimDuration::ZERO);
@@ -257,12 +258,12 @@ impl Share {
         }
     }
 
-    /// How long new work would wait for a core.
+    /// Returns how long new work would wait for a core.
     pub fn backlog(&self, now: SimTime) -> SimDuration {
         self.last_start.saturating_since(now)
     }
 
-    /// The CPU time that is reserved after `now`.
+    /// Returns the CPU time that is reserved after `now`.
     pub fn unspent(&self, now: SimTime) -> SimDuration {
         let open = self.running.iter().filter(|(span, _)| span.until > now.max(span.from));
         let left = open.map(|(span, cpu)| {

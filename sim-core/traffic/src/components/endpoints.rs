@@ -1,6 +1,7 @@
-//! A Service's endpoints: as written, and as each node's kube-proxy knows them.
+//! A Service's endpoints, both as written and as seen by each node's kube-proxy.
 //!
-//! Nodes hold no copies. The recent versions are kept, and a node uses the newest whose delay has passed for it.
+//! Nodes do not hold copies. Recent versions are kept, and each node uses the newest one whose propagation delay has
+//! passed.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use crate::change::Endpoint;
 use crate::ids::{NodeId, ServerId, ZoneId};
 use crate::layout::Distribution;
 
-/// An endpoint. They sort by zone, then by node.
+/// An endpoint, ordered by zone and then by node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Listed {
     pub zone: ZoneId,
@@ -24,19 +25,21 @@ pub struct Endpoints {
     pub written: BTreeMap<Listed, Endpoint>,
     /// The version that every watching node has.
     settled: Arc<View>,
-    /// Later versions, with the time of their writing.
+    /// Later versions, with their write times.
     recent: VecDeque<(SimTime, Arc<View>)>,
-    /// What the nodes that get no updates knew last.
+    /// The last version seen by each node that no longer receives updates.
     pub stale: BTreeMap<NodeId, Arc<View>>,
-    /// Whether its servers are outside the cluster, so that all callers know the latest version.
+    /// Whether the servers are outside the cluster, in which case all callers see the latest version.
     is_outside: bool,
 }
 
 impl Endpoints {
-    /// Makes a version of what is written. No node lags by more than `delay_max`.
+    /// Publishes the written endpoints as a new version. No node lags by more than `delay_max`.
     pub fn publish(&mut self, now: SimTime, delay_max: SimDuration) {
-        let all = |wanted| self.written.iter().filter(|&(_, &state)| state == wanted).map(|(&one, _)| one).collect();
-        let view = View { ready: all(Endpoint::Ready), terminating: all(Endpoint::Terminating) };
+        let in_state = |expected| {
+            self.written.iter().filter(|&(_, &state)| state == expected).map(|(&listed, _)| listed).collect()
+        };
+        let view = View { ready: in_state(Endpoint::Ready), terminating: in_state(Endpoint::Terminating) };
         self.is_outside |= self.written.keys().next().is_some_and(|listed| listed.node.outside_zone().is_some());
         if self.is_outside {
             self.settled = Arc::new(view);
@@ -49,12 +52,12 @@ impl Endpoints {
         }
     }
 
-    /// The version that was published last.
+    /// Returns the latest published version.
     pub fn newest(&self) -> &Arc<View> {
         self.recent.back().map_or(&self.settled, |(_, view)| view)
     }
 
-    /// What a node knows, given whether a write of a certain time has reached it.
+    /// Returns the version that `node` sees. `has_arrived` tests whether a write at a given time has reached the node.
     pub fn view(&self, node: NodeId, has_arrived: impl Fn(SimTime) -> bool) -> &Arc<View> {
         let newest = || self.recent.iter().rev().find(|(written, _)| has_arrived(*written)).map(|(_, view)| view);
         self.stale.get(&node).filter(|_| !self.is_outside).or_else(newest).unwrap_or(&self.settled)
@@ -69,7 +72,7 @@ pub struct View {
 }
 
 impl View {
-    /// The candidates under traffic policy Cluster, as in kube-proxy's `CategorizeEndpoints`.
+    /// Returns the candidates under traffic policy Cluster, as in kube-proxy's `CategorizeEndpoints`.
     pub fn cluster(&self, distribution: Distribution, zone: ZoneId, node: NodeId) -> &[Listed] {
         let in_zone = || range(&self.ready, zone, |listed| listed.zone);
         let preferred = match distribution {
@@ -80,7 +83,7 @@ impl View {
         or(preferred, or(&self.ready, &self.terminating))
     }
 
-    /// The candidates under traffic policy Local.
+    /// Returns the candidates under traffic policy Local.
     pub fn local(&self, zone: ZoneId, node: NodeId) -> &[Listed] {
         or(self.ready_on(zone, node), range(&self.terminating, (zone, node), |listed| (listed.zone, listed.node)))
     }
@@ -98,6 +101,6 @@ fn or<'a>(first: &'a [Listed], second: &'a [Listed]) -> &'a [Listed] {
     if first.is_empty() { second } else { first }
 }
 
-fn range<K: Ord>(sorted: &[Listed], wanted: K, key: impl Fn(&Listed) -> K) -> &[Listed] {
-    &sorted[sorted.partition_point(|one| key(one) < wanted)..sorted.partition_point(|one| key(one) <= wanted)]
+fn range<K: Ord>(sorted: &[Listed], value: K, key: impl Fn(&Listed) -> K) -> &[Listed] {
+    &sorted[sorted.partition_point(|listed| key(listed) < value)..sorted.partition_point(|listed| key(listed) <= value)]
 }

@@ -7,14 +7,14 @@ use crate::facts::Cause;
 use crate::ids::{NodeId, ZoneId, Zones};
 use crate::layout::{Layout, Network};
 
-/// The zones that there can be, and the outside.
+/// The number of link endpoints: up to 15 zones, plus the outside of the VPC.
 const PLACES: usize = 16;
 
-/// A path that packets can take.
+/// The latency and packet loss of a network path.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Path {
     pub round_trip: SimDuration,
-    /// The share of round trips that lose a packet.
+    /// The fraction of round trips that lose a packet.
     pub loss: f64,
 }
 
@@ -27,7 +27,7 @@ impl Path {
 
 #[derive(Clone, Debug)]
 pub struct Fabric {
-    /// The zones that are not dark.
+    /// The zones that are up.
     pub lit: Zones,
     /// The longest round trip of a healthy network.
     pub usual_round_trip: SimDuration,
@@ -45,7 +45,7 @@ impl Fabric {
         Self { lit: (0..layout.zones).map(ZoneId).collect(), usual_round_trip, links, nodes: Vec::new() }
     }
 
-    /// The path to a zone, or why there is none.
+    /// Returns the path to a zone, or the cause of its failure.
     #[inline(always)]
     pub fn path(&self, from: ZoneId, to: ZoneId) -> Result<Path, Cause> {
         if !self.lit.contains(to) {
@@ -55,19 +55,19 @@ impl Fabric {
         if path.loss >= 1.0 { Err(Cause::Network) } else { Ok(path) }
     }
 
-    /// The round trip to a zone, if the path is healthy.
+    /// Returns the round-trip time to a zone if the path is healthy.
     #[inline(always)]
     pub fn healthy(&self, from: ZoneId, to: ZoneId) -> Option<SimDuration> {
         self.if_healthy(self.links[from.index() * PLACES + to.index()]).filter(|_| self.lit.contains(to))
     }
 
-    /// A path's round trip, unless it loses packets or takes unusually long.
+    /// Returns a path's round-trip time, unless the path loses packets or is unusually slow.
     #[inline(always)]
     pub fn if_healthy(&self, path: Path) -> Option<SimDuration> {
         (path.loss <= 0.0 && path.round_trip <= self.usual_round_trip).then_some(path.round_trip)
     }
 
-    /// The path from outside to a load balancer's address.
+    /// Returns the path from outside the VPC to a load balancer address.
     #[inline(always)]
     pub fn path_to_balancer(&self, address: ZoneId) -> Result<Path, Cause> {
         self.path(ZoneId::OUTSIDE, address).map_err(|_| Cause::BalancerUnreachable)
@@ -94,7 +94,7 @@ impl Fabric {
         }
     }
 
-    /// Stores a node's state, and returns the one before.
+    /// Stores a node's state and returns the previous state.
     pub fn set_node(&mut self, id: NodeId, node: Node) -> Option<Node> {
         self.nodes.resize(self.nodes.len().max(id.index() + 1), None);
         self.nodes[id.index()].replace(node)

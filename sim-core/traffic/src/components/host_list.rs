@@ -1,6 +1,7 @@
 //! One calling pod's list of endpoints for one call.
 //!
-//! Updates wait in the list until their lag is over, and are applied by the next attempt that needs the list.
+//! Updates are queued until their propagation delay has passed, and are applied lazily by the next attempt that needs
+//! the list.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -15,8 +16,8 @@ use super::tries::derived;
 use crate::balancing::{Balancing, Discovery, OutlierDetection};
 use crate::ids::{ServerId, ZoneId};
 
-/// The delay after `failures` resolutions in a row have failed or found nothing. Follows grpc-go's `dnsResolver.watcher`
-/// and `backoff.DefaultConfig`, without their jitter.
+/// Returns the delay after `failures` consecutive failed or empty resolutions. Follows grpc-go's `dnsResolver.watcher`
+/// and `backoff.DefaultConfig`, without jitter.
 fn resolve_backoff(failures: u8) -> SimDuration {
     SimDuration::from_secs_f64((0..failures).fold(1.0, |seconds: f64, _| (seconds * 1.6).min(120.0)))
 }
@@ -29,20 +30,21 @@ pub struct HostList {
     pub hosts: Vec<Host>,
     /// The caller's zone.
     zone: ZoneId,
-    /// A random number that sets the order of its hosts and the times of its sweeps.
+    /// A random number that determines the host order and the phase of outlier detection sweeps.
     pub salt: u64,
-    /// The newest endpoints that have reached the caller, or DNS; and whether `hosts` has yet to follow them.
+    /// The latest endpoints that have reached the caller or DNS.
     known: Arc<View>,
+    /// Whether `hosts` has yet to be updated from `known`.
     is_behind: bool,
-    /// Later versions, in the order of the times at which they arrive.
+    /// Pending versions, in order of arrival time.
     updates: VecDeque<(SimTime, Arc<View>)>,
-    /// Whether it gets no updates.
+    /// Whether the list receives no updates.
     pub is_frozen: bool,
-    /// For a list from DNS: whether it is to be resolved again, the earliest time for that, and how it went last.
+    /// Whether a DNS-based list needs to be resolved again, which happens no earlier than `next_resolution`.
     wants_resolution: bool,
     next_resolution: SimTime,
     pub resolution_failed: bool,
-    /// The resolutions in a row that have failed or found nothing.
+    /// The number of consecutive failed or empty resolutions.
     failures: u8,
 }
 
@@ -65,7 +67,7 @@ impl HostList {
         }
     }
 
-    /// A version will arrive at `due`. It overtakes those that would arrive later.
+    /// Schedules a version to arrive at `due`. It supersedes any pending versions that would arrive later.
     pub fn schedule_update(&mut self, now: SimTime, due: SimTime, view: Arc<View>) {
         self.receive(now);
         self.updates.truncate(self.updates.partition_point(|&(other, _)| other < due));
@@ -73,7 +75,7 @@ impl HostList {
         self.valid_until = self.valid_until.min(due);
     }
 
-    /// The versions that are in flight never arrive.
+    /// Stops updates and drops the versions in flight.
     pub fn freeze(&mut self, now: SimTime) {
         self.receive(now);
         self.updates.clear();
@@ -87,20 +89,20 @@ impl HostList {
         }
     }
 
-    /// A list from DNS is resolved again as soon as its minimum interval allows.
+    /// Requests a new DNS resolution as soon as the minimum interval allows.
     pub fn request_resolution(&mut self) {
         self.wants_resolution = true;
         self.valid_until = self.valid_until.min(self.next_resolution);
     }
 
-    /// The caller's process has ended, and with it its connections and what it had learnt about its hosts.
+    /// Drops all connections and per-host state after the caller's process has exited.
     pub fn restart(&mut self, peers: &mut Peers, pools: &mut [Pool]) {
         self.hosts.drain(..).for_each(|host| drop_host(host, peers, pools));
         (self.is_behind, self.next_resolution, self.failures) = (true, SimTime::ZERO, 0);
         self.request_resolution();
     }
 
-    /// Applies all that is due. `resolve` makes a query to DNS, and says whether it was answered.
+    /// Applies all due updates. `resolve` makes a DNS query and returns whether it succeeded.
     pub fn refresh(
         &mut self,
         now: SimTime,
@@ -144,15 +146,16 @@ impl HostList {
             self.hosts.push(host);
         }
         before.into_values().for_each(|host| drop_host(host, peers, pools));
-        // Real lists are in no order of zones, so the pod after a failed one is as good as any.
+        // Real lists are not ordered by zone, so the host after a failed one must be random.
         self.hosts.sort_by_key(|host| derived(self.salt, host.server.0.into()));
     }
 
-    /// All pods that the next attempts can pick; `None` if they might find none, or a change is pending.
+    /// Returns all pods that upcoming attempts can pick, or `None` if there may be none or a change is pending.
     pub fn steady_servers(&self, now: SimTime) -> Option<impl Iterator<Item = ServerId>> {
         let newest = self.updates.back().map_or(&self.known, |(_, view)| view);
         let is_pending = now < self.valid_until && self.valid_until < SimTime::MAX;
-        let servers = self.hosts.iter().map(|host| host.server).chain(newest.ready().iter().map(|one| one.server));
+        let servers =
+            self.hosts.iter().map(|host| host.server).chain(newest.ready().iter().map(|listed| listed.server));
         (!is_pending && !self.resolution_failed && !newest.ready().is_empty()).then_some(servers)
     }
 

@@ -1,7 +1,7 @@
-//! Which operation a request has, and the steps of all operations of a Service in one list.
+//! The choice of a request's operation, and a flat list of the steps of all operations of a Service.
 //!
-//! A try's position in its calls continues into that list: with `n` calls, position `n` means that it has made them all,
-//! and position `n + 1 + i` is step `i`.
+//! An attempt's position counts its calls first and then continues into that list. With `n` calls, position `n` means
+//! that it is done, and position `n + 1 + i` is step `i`.
 
 use sim_kernel::{Purpose, RunKey};
 
@@ -10,7 +10,7 @@ use crate::topology::ServiceOptions;
 
 const OPERATION: Purpose = Purpose::new("traffic/operation");
 
-/// The operation that a caller names.
+/// The operation that a caller requests, if any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Named(u8);
 
@@ -28,9 +28,9 @@ pub struct Mix(Vec<Entry>);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Entry {
-    /// The sum of the weights up to and including its own.
+    /// The cumulative weight, including this operation.
     cumulative: f64,
-    /// The position of its first step, or the final position if it has none.
+    /// The position of the operation's first step, or the final position if it has none.
     start: u16,
 }
 
@@ -47,7 +47,7 @@ impl Mix {
         Self(entries.collect())
     }
 
-    /// The index of the operation of the try with this key. It is the same however often it is asked for.
+    /// Returns the operation index for the attempt with this key. Repeated calls give the same result.
     #[inline(always)]
     pub fn of(&self, named: Named, run: &RunKey, key: u64) -> Option<usize> {
         if self.0.is_empty() { None } else { self.pick(named, run, key) }
@@ -71,11 +71,11 @@ impl Mix {
 #[derive(Clone, Copy, Debug)]
 pub struct PlacedStep {
     pub step: OperationStep,
-    /// How often earlier steps of its operation can have made the same call, which keeps the keys of calls distinct.
+    /// The maximum number of times that earlier steps of the operation make the same call. It keeps call keys distinct.
     pub earlier: u16,
-    /// The position after it.
+    /// The position after this step.
     pub next: u16,
-    /// Whether the step at that position is in the same stage.
+    /// Whether the next step is in the same stage.
     pub has_parallel_next: bool,
 }
 

@@ -1,4 +1,4 @@
-//! A calling pod's state for one pod that it calls: requests in flight, errors in a row, and ejections.
+//! A caller's state for one upstream pod: requests in flight, consecutive errors and ejections.
 
 use std::collections::BTreeSet;
 use std::ops::{Index, IndexMut};
@@ -11,11 +11,11 @@ use crate::ids::ServerId;
 
 #[derive(Clone, Debug)]
 pub struct Peer {
-    /// [`Route::NO_SERVER`] for a pool that belongs to no pair of pods.
+    /// The upstream pod, or [`Route::NO_SERVER`] if the pool is not a per-peer pool.
     pub server: ServerId,
-    /// Whether it is still in the caller's list.
+    /// Whether the pod is still in the caller's host list.
     pub is_listed: bool,
-    /// The attempts whose end is not known yet.
+    /// The number of attempts whose end time is not known yet.
     open: u32,
     /// The keys of the open attempts that are waiting for a connection.
     connecting: BTreeSet<u64>,
@@ -43,7 +43,8 @@ impl Peer {
         }
     }
 
-    /// Envoy's `rq_active`. It excludes requests that wait for a connection, so an unreachable pod can look idle.
+    /// Returns Envoy's `rq_active`. It excludes requests that wait for a connection, so an unreachable pod can look
+    /// idle.
     #[inline(always)]
     pub fn in_flight(&self, now: SimTime) -> usize {
         self.open as usize - self.connecting.len() + self.answers.iter().filter(|&&at| at > now).count()
@@ -63,20 +64,21 @@ impl Peer {
         self.open += 1;
     }
 
-    /// An attempt succeeds at `at`, which may lie ahead.
+    /// Records that an attempt succeeds at `at`, which may be in the future.
     #[inline(always)]
     pub fn succeed(&mut self, at: SimTime) {
         self.open -= 1;
         self.answers.push(at);
     }
 
-    /// An attempt has failed, or its client has disconnected.
+    /// Records that an attempt has failed or that its client has disconnected.
     pub fn close(&mut self, key: u64) {
         self.connecting.remove(&key);
         self.open -= 1;
     }
 
-    /// Errors are counted only after this, so each response that it finds is later than the last error.
+    /// Applies the responses that have arrived. This runs before each error is counted, so they are all later than the
+    /// last error.
     #[inline(always)]
     fn take_answers(&mut self, now: SimTime) {
         while let Some(index) = self.answers.iter().position(|&at| at <= now) {
@@ -85,8 +87,8 @@ impl Peer {
         }
     }
 
-    /// Counts an error, and says whether the pod is now an outlier. Follows Envoy's
-    /// `DetectorHostMonitorImpl::putHttpResponseCode`; the count starts again whether or not the pod is then ejected.
+    /// Counts an error and returns whether the pod has become an outlier. The count restarts whether or not the pod is
+    /// then ejected. Follows Envoy's `DetectorHostMonitorImpl::putHttpResponseCode`.
     pub fn count_error(&mut self, now: SimTime, is_gateway_error: bool, detection: &OutlierDetection) -> bool {
         self.take_answers(now);
         if now < self.ejected_until || !self.is_listed {
@@ -100,8 +102,8 @@ impl Peer {
         count_up(&mut self.consecutive_5xx, detection.consecutive_5xx) || by_gateway_errors
     }
 
-    /// Follows Envoy's `DetectorImpl::ejectHost`, `checkHostForUneject` and `onIntervalTimer`. The caller sweeps at
-    /// `phase` modulo the interval.
+    /// Ejects the pod until the first sweep after its ejection time. Sweeps occur at `phase` modulo the interval.
+    /// Follows Envoy's `DetectorImpl::ejectHost`, `checkHostForUneject` and `onIntervalTimer`.
     pub fn eject(&mut self, now: SimTime, detection: &OutlierDetection, phase: u64) {
         let (base, interval) = (detection.base_ejection_time.as_nanos(), detection.interval.as_nanos());
         let longest = detection.max_ejection_time.as_nanos().max(base);
@@ -110,14 +112,14 @@ impl Peer {
         if base.saturating_mul(self.ejections.into()) < longest + base {
             self.ejections = self.ejections.saturating_add(1);
         }
-        let over = now + SimDuration::from_nanos(base.saturating_mul(self.ejections.into()).clamp(1, longest.max(1)));
-        let to_sweep = (phase % interval + interval - over.as_nanos() % interval) % interval;
-        self.ejected_until = over + SimDuration::from_nanos(to_sweep);
+        let expiry = now + SimDuration::from_nanos(base.saturating_mul(self.ejections.into()).clamp(1, longest.max(1)));
+        let to_sweep = (phase % interval + interval - expiry.as_nanos() % interval) % interval;
+        self.ejected_until = expiry + SimDuration::from_nanos(to_sweep);
         (self.consecutive_5xx, self.consecutive_gateway_errors) = (0, 0);
     }
 }
 
-/// Adds one to a count, and starts it again if it has reached its limit. A limit of 0 is never reached.
+/// Increments `count`, and resets it and returns true if it reaches `limit`. A limit of 0 is never reached.
 fn count_up(count: &mut u32, limit: u32) -> bool {
     *count = count.saturating_add(1);
     let is_reached = *count == limit;
@@ -127,10 +129,10 @@ fn count_up(count: &mut u32, limit: u32) -> bool {
     is_reached
 }
 
-/// The peers, by the index of the pair's pool of connections. An index is never reused, as attempts may still hold it.
+/// The peers, by the index of their connection pool. Indices are never reused, because attempts may still hold them.
 #[derive(Clone, Debug, Default)]
 pub struct Peers {
-    /// The index of the first. The many pools of the sources come before it.
+    /// The pool index of the first peer. The pools of the sources come before it.
     first: u32,
     peers: Vec<Peer>,
 }
@@ -148,7 +150,7 @@ impl Peers {
         pool
     }
 
-    /// The peer of a pool, if it has one.
+    /// Returns the peer of a pool, if it has one.
     pub fn of_pool(&mut self, pool: u32) -> Option<&mut Peer> {
         self.peers.get_mut(pool.checked_sub(self.first)? as usize).filter(|peer| peer.server != Route::NO_SERVER)
     }

@@ -5,16 +5,16 @@ use sim_kernel::SimTime;
 use crate::aggregation::Shift;
 use crate::ids::{ServerId, TargetId, ZoneId};
 
-/// Sorting a connection in past more others than this costs more than an event.
+/// An insertion that moves past this many connections costs more than scheduling an event.
 const CROWD: usize = 32;
 
-/// The highest number of 30 bits. As many targets or servers would take hundreds of gigabytes.
+/// The largest 30-bit number. That many targets or servers would need hundreds of gigabytes.
 const NONE: u32 = (1 << 30) - 1;
 
-/// Where a connection or a try goes.
+/// The route of a connection or an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Route {
-    /// Where it enters the VPC's network: the zone of the load balancer's address, or that of a client in the cluster.
+    /// The zone in which the route enters the VPC: that of the load balancer address, or of an in-cluster client.
     pub from: ZoneId,
     /// [`Route::NO_TARGET`] if no load balancer has chosen one.
     pub target: TargetId,
@@ -23,7 +23,7 @@ pub struct Route {
 }
 
 impl Route {
-    // Not `Option`s, which would make every try and connection 8 bytes larger.
+    // Sentinels instead of `Option`s, which would add 8 bytes to every attempt and connection.
     pub const NO_TARGET: TargetId = TargetId(NONE);
     pub const NO_SERVER: ServerId = ServerId(NONE);
 
@@ -32,12 +32,12 @@ impl Route {
     }
 }
 
-/// An open connection, in three words: pools move many of them.
+/// An open connection, packed into three words because pools move connections often.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Connection {
     pub idle_since: SimTime,
     pub opened: SimTime,
-    /// From the top: 4 bits of the zone, and 30 each of the target and the server.
+    /// The packed route: 4 bits for the zone, then 30 each for the target and the server.
     route: u64,
 }
 
@@ -59,12 +59,13 @@ impl Connection {
     }
 }
 
-/// Connections in the order in which they become idle. One may be put back ahead of time: it is invisible until then.
+/// Connections, ordered by the time at which they become idle. A connection can be returned in advance, and is
+/// unavailable until that time.
 #[derive(Clone, Debug, Default)]
 pub struct Pool(Vec<Connection>);
 
 impl Pool {
-    /// Takes the most recently used idle connection. Those beyond the newest `idle_max` have been closed.
+    /// Takes the most recently used idle connection. All but the newest `idle_max` count as closed.
     #[inline(always)]
     pub fn take(&mut self, now: SimTime, idle_max: u32) -> Option<Connection> {
         let (index, &taken) = self.newest_idle(now)?;
@@ -72,17 +73,17 @@ impl Pool {
         (idle_max > 0).then_some(taken)
     }
 
-    /// The most recently used idle connection, and its index.
+    /// Returns the most recently used idle connection and its index.
     #[inline(always)]
     pub fn newest_idle(&self, now: SimTime) -> Option<(usize, &Connection)> {
         let index = self.0.iter().rposition(|connection| connection.idle_since <= now)?;
         Some((index, &self.0[index]))
     }
 
-    /// Takes that connection out.
+    /// Removes the connection at `index`, and drops older ones beyond `idle_max`.
     #[inline(always)]
     pub fn remove(&mut self, index: usize, idle_max: u32) {
-        // Few follow it, too few for a call of `memmove`.
+        // Too few elements follow to justify a call to `memmove`.
         let Some(mut moved) = self.0.pop() else { return };
         for connection in self.0[index..].iter_mut().rev() {
             std::mem::swap(connection, &mut moved);
@@ -92,14 +93,15 @@ impl Pool {
         }
     }
 
-    /// Keeps this connection alone.
+    /// Replaces the contents of the pool with one multiplexed connection.
     #[inline(always)]
     pub fn share(&mut self, connection: Connection) {
         self.0.clear();
         self.0.push(connection);
     }
 
-    /// Puts a connection back, and says whether that was cheap: few others become idle after it.
+    /// Adds a connection to the pool. Returns false if the insertion was expensive, because many others become idle
+    /// later.
     #[inline(always)]
     pub fn put(&mut self, connection: Connection) -> bool {
         self.0.push(connection);

@@ -1,7 +1,7 @@
-//! A CPU limit as Linux enforces it: so much CPU time in each period, and a pause when that is used up.
+//! A CPU limit as Linux CFS enforces it: a quota of CPU time per period, with throttling once it is exhausted.
 //!
-//! A request reserves its CPU time when it gets a worker, so its end is known at once. Real threads share the quota,
-//! and all of them pause together; with long requests or near the limit, the real p99 is therefore higher.
+//! A request reserves its CPU time when it gets a worker, so its end time is known immediately. Real threads share the
+//! quota and are throttled together, so the real p99 is higher with long requests or near the limit.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -9,23 +9,23 @@ use crate::aggregation::Shift;
 
 /// The kubelet's `cpuCFSQuotaPeriod`.
 const PERIOD_NS: u64 = 100_000_000;
-/// Reservations reach no further than this period, a century into the run.
+/// The cap on reservation periods: a century into the run.
 const PERIOD_MAX: u64 = 100 * 365 * 864_000;
 
-/// The start of each period in which a container runs, if its other threads use up the quota before the period ends.
-/// The kernel then throttles all its threads, however little they need.
+/// The initial part of each period in which a container runs before its other threads exhaust the quota. The kernel
+/// then throttles all of its threads, however little CPU they need.
 #[derive(Clone, Copy, Debug)]
 pub struct RunWindow {
     length_ns: u64,
 }
 
 impl RunWindow {
-    /// `None` if the container runs for the whole period.
+    /// Creates a window of `fraction` of the period, or returns `None` if the container is never throttled.
     pub fn new(fraction: f64) -> Option<Self> {
         (fraction < 1.0).then(|| Self { length_ns: ((fraction * PERIOD_NS as f64) as u64).max(1) })
     }
 
-    /// The first time from `at` on at which the container runs.
+    /// Returns the earliest time at or after `at` at which the container runs.
     pub fn next(self, at: SimTime) -> SimTime {
         let phase = at.as_nanos() % PERIOD_NS;
         if phase < self.length_ns { at } else { at + SimDuration::from_nanos(PERIOD_NS - phase) }
@@ -36,7 +36,7 @@ impl RunWindow {
 #[derive(Clone, Copy, Debug)]
 pub struct Quota {
     per_period_ns: u64,
-    /// The last period with a reservation, and how much of it is reserved.
+    /// The last period with a reservation, of which `used_ns` is reserved.
     period: u64,
     used_ns: u64,
     /// The start of the last period into which work has spilled.
@@ -44,9 +44,9 @@ pub struct Quota {
 }
 
 impl Quota {
-    /// An unused limit, in millicores.
+    /// Creates an unused quota for a limit in millicores.
     pub fn new(limit_milli: u64) -> Self {
-        // The kernel's least quota is 1 ms.
+        // The kernel's minimum quota is 1 ms.
         Self {
             per_period_ns: limit_milli.clamp(10, 1 << 30) * (PERIOD_NS / 1000),
             period: 0,
@@ -55,7 +55,7 @@ impl Quota {
         }
     }
 
-    /// Another limit, which has the same work still to do.
+    /// Returns a quota for a new limit that carries over the outstanding work.
     pub(crate) fn resized(self, now: SimTime, limit_milli: u64) -> Self {
         let mut resized = Self::new(limit_milli);
         if resized.per_period_ns == self.per_period_ns {
@@ -65,12 +65,12 @@ impl Quota {
         resized
     }
 
-    /// Reserves CPU time from `now` on, and returns how much later the work ends than without a limit.
+    /// Reserves CPU time from `now` on and returns the delay caused by throttling.
     #[inline]
     pub fn reserve(&mut self, now: SimTime, cpu: SimDuration) -> SimDuration {
-        let present = now.as_nanos() / PERIOD_NS;
-        if self.period < present {
-            (self.period, self.used_ns) = (present, 0);
+        let current = now.as_nanos() / PERIOD_NS;
+        if self.period < current {
+            (self.period, self.used_ns) = (current, 0);
         }
         let start = now.as_nanos().max(self.period * PERIOD_NS);
         self.used_ns += cpu.as_nanos();
@@ -85,24 +85,24 @@ impl Quota {
         SimTime::from_nanos(end) - (now + cpu)
     }
 
-    /// Reserves CPU time from `now` on, if what is left of the present period holds it.
+    /// Reserves CPU time from `now` on if it fits into the current period. Returns whether it did.
     #[inline(always)]
     pub(crate) fn reserve_without_pause(&mut self, now: SimTime, cpu: SimDuration) -> bool {
-        let present = now.as_nanos() / PERIOD_NS;
-        let used_ns = if self.period < present { 0 } else { self.used_ns } + cpu.as_nanos();
-        let fits = self.period <= present && used_ns <= self.per_period_ns;
+        let current = now.as_nanos() / PERIOD_NS;
+        let used_ns = if self.period < current { 0 } else { self.used_ns } + cpu.as_nanos();
+        let fits = self.period <= current && used_ns <= self.per_period_ns;
         if fits {
-            (self.period, self.used_ns) = (present, used_ns);
+            (self.period, self.used_ns) = (current, used_ns);
         }
         fits
     }
 
-    /// How long new work would wait for CPU time.
+    /// Returns how long new work would be throttled.
     pub(crate) fn backlog(&self, now: SimTime) -> SimDuration {
         self.resumes.saturating_since(now)
     }
 
-    /// The CPU time that is reserved in periods that have not begun.
+    /// Returns the CPU time that is reserved in future periods.
     pub(crate) fn unspent(&self, now: SimTime) -> SimDuration {
         let whole = self.period.checked_sub(now.as_nanos() / PERIOD_NS + 1);
         SimDuration::from_nanos(
@@ -110,12 +110,12 @@ impl Quota {
         )
     }
 
-    /// The limit in cores.
+    /// Returns the limit in cores.
     pub(crate) fn cores(&self) -> f64 {
         self.per_period_ns as f64 / PERIOD_NS as f64
     }
 
-    /// Moves by whole periods, which keeps their phase.
+    /// Shifts the reservations by whole periods, which preserves their phase.
     pub(crate) fn shift(&mut self, shift: Shift) {
         let periods = shift.by.as_nanos() / PERIOD_NS;
         self.period = (self.period + periods).min(PERIOD_MAX);
@@ -135,7 +135,7 @@ mod tests {
     fn work_runs_at_full_speed_until_the_quota_is_used_up() {
         let ms = SimDuration::from_millis;
         assert_eq!(Quota::new(500).reserve(SimTime::ZERO, ms(50)), ms(0));
-        // 200 ms of work at 40 ms a period: four pauses of 60 ms.
+        // 200 ms of work at 40 ms per period is throttled four times for 60 ms.
         let mut quota = Quota::new(400);
         assert_eq!(quota.reserve(SimTime::ZERO, ms(200)), ms(240));
         assert_eq!(quota.unspent(SimTime::ZERO + ms(150)), ms(120));

@@ -1,4 +1,4 @@
-//! The choice among the pods of one caller's list: locality, the panic threshold, and the algorithm.
+//! Host selection in a caller's list: locality, the panic threshold and the load balancing algorithm.
 
 use sim_kernel::{Draw, SimTime};
 
@@ -16,19 +16,19 @@ pub struct Host {
     pub zone: ZoneId,
 }
 
-/// The hosts that get requests, in Envoy's priority levels: the caller's zone, then the rest. Without locality all are
-/// in the first.
+/// The hosts that receive requests, in two Envoy priority levels: the caller's zone, and all other zones. Without
+/// locality, all hosts are in the first level.
 #[derive(Clone, Debug, Default)]
 pub struct Rotation {
     levels: [Level; 2],
-    /// The fraction of the first level.
+    /// The fraction of requests that go to the first level.
     first_share: f64,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Level {
     hosts: Vec<Host>,
-    /// The next host in round robin.
+    /// The index of the next host in round-robin order.
     turn: usize,
 }
 
@@ -40,9 +40,16 @@ pub struct Choice {
 }
 
 impl Rotation {
-    /// Follows Envoy's `LoadBalancerBase::recalculatePerPriorityState` and `recalculatePerPriorityPanic`.
-    pub fn rebuild(&mut self, hosts: &[Host], home: ZoneId, balancing: &Balancing, is_ejected: impl Fn(&Host) -> bool) {
-        let level_of = |host: &Host| usize::from(balancing.locality.is_some() && host.zone != home);
+    /// Recomputes the priority levels, following Envoy's `LoadBalancerBase::recalculatePerPriorityState` and
+    /// `recalculatePerPriorityPanic`.
+    pub fn rebuild(
+        &mut self,
+        hosts: &[Host],
+        local_zone: ZoneId,
+        balancing: &Balancing,
+        is_ejected: impl Fn(&Host) -> bool,
+    ) {
+        let level_of = |host: &Host| usize::from(balancing.locality.is_some() && host.zone != local_zone);
         let (mut all, mut healthy) = ([0.0_f64; 2], [0.0_f64; 2]);
         for host in hosts {
             all[level_of(host)] += 1.0;
@@ -66,7 +73,7 @@ impl Rotation {
         }
     }
 
-    /// Picks a host, and changes nothing.
+    /// Picks a host without changing any state.
     #[inline(always)]
     pub fn choose(&self, now: SimTime, algorithm: Algorithm, peers: &Peers, draw: impl Fn() -> Draw) -> Option<Choice> {
         if algorithm == Algorithm::RoundRobin && self.first_share >= 1.0 {
@@ -75,7 +82,7 @@ impl Rotation {
         let mut draw = draw();
         let level = usize::from(self.first_share < 1.0 && !draw.chance(self.first_share));
         let Level { hosts, turn } = &self.levels[level];
-        // Two picks from the halves of one word; their bias is below the number of hosts in 2^32.
+        // Takes two picks from the halves of one random word. The bias is below the host count divided by 2^32.
         let word = draw.next_u64();
         let [first, second] = [word >> 32, word & 0xffff_ffff].map(|half| ((half * hosts.len() as u64) >> 32) as usize);
         let index = match algorithm {
@@ -83,8 +90,8 @@ impl Rotation {
             Algorithm::Random => first,
             // Envoy's `LeastRequestLoadBalancer::unweightedHostPickNChoices`: both picks may be the same host.
             Algorithm::LeastOutstanding => {
-                let (one, other) = (hosts.get(first)?, hosts.get(second)?);
-                if peers[other.pool].in_flight(now) < peers[one.pool].in_flight(now) { second } else { first }
+                let (candidate, other) = (hosts.get(first)?, hosts.get(second)?);
+                if peers[other.pool].in_flight(now) < peers[candidate.pool].in_flight(now) { second } else { first }
             }
         };
         self.choice(level, index)

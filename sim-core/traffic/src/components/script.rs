@@ -1,7 +1,8 @@
-//! Which of a Service's calls a request makes, and which of them at the same time.
+//! The call plan of a Service: the calls that a request makes, and their concurrency.
 //!
-//! The calls are split into *stages*, which follow each other. A stage is split into *choices*, which are made at the
-//! same time. A choice is a single call, or alternatives of which one is drawn. The steps of the request's operation follow.
+//! Calls are grouped into *stages*, which run sequentially. A stage consists of *choices*, which run in parallel. A
+//! choice is either a single call or a set of alternatives, of which one is drawn. The steps of the request's operation
+//! come last.
 
 use std::ops::Range;
 
@@ -18,10 +19,10 @@ pub struct Script {
 /// One call.
 #[derive(Clone, Debug)]
 struct Line {
-    /// By source: whether its requests make the call. Empty if all do.
+    /// By source: whether its requests make the call. Empty if all sources do.
     is_for: Vec<bool>,
     weight: f64,
-    /// The first call after its choice, and after its stage.
+    /// The indices of the first calls after this call's choice and after its stage.
     choice_end: u16,
     stage_end: u16,
 }
@@ -52,12 +53,12 @@ impl Script {
         }
         lines.reverse();
         let steps = placed_steps(options);
-        // Only its steps make such a call.
+        // A call that appears in an operation step is made only through that step.
         steps.iter().for_each(|placed| lines[usize::from(placed.step.call)].weight = 0.0);
         Self { lines, steps }
     }
 
-    /// Whether every request makes every call, one after another.
+    /// Returns whether every request makes every call, sequentially.
     pub fn is_sequence(&self) -> bool {
         self.lines
             .iter()
@@ -65,31 +66,32 @@ impl Script {
             .all(|(line, next)| line.is_for.is_empty() && line.weight > 0.0 && line.stage_end == next)
     }
 
-    /// The first call from `start` on that a request of this source may make; the number of calls if there is none.
+    /// Returns the first call at or after `start` that a request from `source` may make, or the number of calls if
+    /// there is none.
     #[inline(always)]
     pub fn first_for(&self, source: SourceId, start: u16) -> u16 {
         let skipped = self.lines[usize::from(start)..].iter().take_while(|line| line.weight_for(source) == 0.0);
         start + skipped.count() as u16
     }
 
-    /// The step at a position, if that lies beyond the calls.
+    /// Returns the operation step at `position`, if the position is beyond the calls.
     #[inline(always)]
     pub fn step(&self, position: u16) -> Option<PlacedStep> {
         self.steps.get(usize::from(position).checked_sub(self.lines.len() + 1)?).copied()
     }
 
-    /// Whether requests of this source make a call at all.
+    /// Returns whether requests from `source` ever make `call`.
     pub fn is_for(&self, call: u16, source: SourceId) -> bool {
         self.lines[usize::from(call)].is_for.get(source.index()) != Some(&false)
     }
 
-    /// What is left of a call's stage, from that call on.
+    /// Returns the remainder of the stage that contains `call`, starting with that call.
     #[inline(always)]
     pub fn stage(&self, call: u16) -> Option<Range<u16>> {
         self.lines.get(usize::from(call)).map(|line| call..line.stage_end)
     }
 
-    /// Takes the first choice off a stage, and returns the call that a request of this source makes of it.
+    /// Removes the first choice from `stage` and returns the call that a request from `source` makes for it.
     #[inline(always)]
     pub fn choose(&self, stage: &mut Range<u16>, source: SourceId, uniform: impl FnOnce() -> f64) -> Option<u16> {
         let (first, end) = (stage.start, self.lines[usize::from(stage.start)].choice_end);

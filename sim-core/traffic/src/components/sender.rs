@@ -1,4 +1,4 @@
-//! The clients of one flow: their settings, retry budget and pending time-outs.
+//! The clients of one flow: their settings, retry budget and pending timeouts.
 
 use std::collections::VecDeque;
 
@@ -18,26 +18,28 @@ pub struct Sender {
     pub service: ServiceId,
     pub handler: Handler,
     pub front: Option<Front>,
-    /// For a call that its pods balance themselves, or that a proxy makes.
+    /// The state of client-side balancing or of a proxy, if the call has either.
     pub upstream: Option<Box<Upstream>>,
     /// Whether its clients are the pods of a Service, rather than those of a source.
     pub is_call: bool,
-    /// Whether its failure fails the request that made the call.
+    /// Whether a failed call fails the calling request.
     pub required: bool,
-    /// Whether it is a source whose clients send without waiting for answers.
+    /// Whether this is a source whose clients send without waiting for responses.
     pub is_open_loop: bool,
-    /// The pool of connections of a source's first client; the others follow. Those of calls belong to the pods.
+    /// The index of the connection pool of a source's first client; the others follow. For calls, the pools belong to
+    /// the pods.
     pub first_pool: u32,
-    /// The client's time-out or the balancer's idle time-out, whichever is shorter, and what the client sees then.
+    /// The shorter of the client's timeout and the load balancer's idle timeout, with the resulting symptom.
     pub timeout: (SimDuration, Symptom),
-    /// A connection is not reused once it has been idle for this long, or is this old.
+    /// The idle time and the age at which a connection is no longer reused.
     pub idle_limit: SimDuration,
     pub age_limit: SimDuration,
-    /// Tries that may time out, with their keys, in the order of their deadlines. Many have ended already.
+    /// The attempts that may time out, with their keys, ordered by deadline. Many have already ended.
     pub deadlines: VecDeque<(TryId, u64)>,
     /// Whether a wake-up is scheduled for the first deadline or earlier.
     pub is_watching: bool,
-    /// Whether its tries go in bulk: not if routing depends on the order of answers, nor in crowded pools.
+    /// Whether attempts may take the fast path. False if routing depends on the order of responses, or if pools are too
+    /// large.
     pub books_ahead: bool,
     tokens: f64,
 }
@@ -49,9 +51,9 @@ pub struct Front {
     pub group: GroupId,
     pub kind: BalancerKind,
     pub idle_timeout: SimDuration,
-    /// Whether its choice of target depends on which requests have ended.
+    /// Whether target selection depends on the number of outstanding requests.
     pub counts_outstanding: bool,
-    /// Whether its own capacity is limited.
+    /// Whether the load balancer has a limited capacity.
     pub has_limit: bool,
 }
 
@@ -118,7 +120,7 @@ impl Sender {
         }
     }
 
-    /// Whether a layer 7 balancer ends the clients' connections, and has its own to the targets.
+    /// Returns whether a layer 7 load balancer terminates the clients' connections and opens its own to the targets.
     #[inline]
     pub fn is_proxied(&self) -> bool {
         self.front.is_some_and(|front| front.kind.routes_requests())
@@ -134,13 +136,13 @@ impl Sender {
         self.front.is_some_and(|front| front.counts_outstanding)
     }
 
-    /// Whether a connection has been idle for too long, or is too old, for the client to use it.
+    /// Returns whether a connection has exceeded the client's idle or age limit.
     #[inline(always)]
     pub fn has_expired(&self, now: SimTime, kept: &Connection) -> bool {
         now - kept.idle_since >= self.idle_limit || now - kept.opened >= self.age_limit
     }
 
-    /// What the client sees when the connection to the pod is refused or reset.
+    /// Returns the symptom that the client sees when the connection to the pod is refused or reset.
     pub fn sees(&self, symptom: Symptom) -> Symptom {
         if self.is_proxied() { Symptom::Http502 } else { symptom }
     }
@@ -153,10 +155,10 @@ impl Sender {
         }
     }
 
-    /// Pays for a retry, if the budget allows it.
+    /// Takes a token from the retry budget. Returns whether the retry is allowed.
     pub fn spend(&mut self) -> bool {
-        let can_pay = self.tokens >= 1.0;
-        self.tokens -= f64::from(can_pay);
-        can_pay || self.client.budget.is_none()
+        let has_token = self.tokens >= 1.0;
+        self.tokens -= f64::from(has_token);
+        has_token || self.client.budget.is_none()
     }
 }

@@ -1,4 +1,4 @@
-//! A pod as a server: workers, one queue in order of arrival, a CPU limit and a share of its node's cores.
+//! A pod as a server: workers, a FIFO queue, a CPU limit and a share of its node's cores.
 
 use std::collections::VecDeque;
 
@@ -13,62 +13,63 @@ use crate::aggregation::Shift;
 use crate::change::{Impairment, Process};
 use crate::ids::{NodeId, PodId, ServiceId, TryId, ZoneId};
 
-/// The fields that every request needs come first, to share cache lines.
+/// The server in a pod. The fields that every request needs come first, so that they share cache lines.
 #[derive(Clone, Debug)]
 #[repr(C, align(64))]
 pub struct Server {
-    /// Whether it serves, can be reached, and has no fault.
+    /// Whether the pod is serving, reachable and free of faults.
     pub is_sound: bool,
     pub zone: ZoneId,
-    /// Counts the ends of its process, so that work from an earlier life can be told apart.
+    /// Incremented each time the process exits, to identify work that belongs to an earlier process.
     pub life: u16,
     pub in_flight: u32,
-    /// The pool of connections for its Service's first call; the others follow.
+    /// The index of the connection pool for the Service's first call; the others follow.
     pub first_pool: u32,
     pub service: ServiceId,
     pub process: Process,
-    /// Peers know that the connections opened before this time are closed.
+    /// Peers have been notified that connections opened before this time are closed.
     pub closed: SimTime,
     pub accepted: u64,
     pub cpu_reserved_ns: u64,
     pub allowance: Allowance,
     pub workers: Workers,
     pub quota: Option<Quota>,
-    /// Only on a node that has [`Cores`].
+    /// The pod's CPU share, if its node has [`Cores`].
     pub share: Option<Share>,
-    /// Tries that wait for a worker, and since when.
+    /// The attempts that wait for a worker, with their arrival times.
     pub queue: VecDeque<(SimTime, TryId)>,
-    /// Tries ahead of those, whose workers are booked: since and until when they wait. Some no longer do.
+    /// The arrival and start times of attempts ahead of `queue` that already have a worker reserved. Some may have
+    /// started.
     pub booked: VecDeque<(SimTime, SimTime)>,
-    /// When it will next look at its queue; [`SimTime::MAX`] if no wake-up is scheduled.
+    /// The time at which the queue is next served; [`SimTime::MAX`] if no wake-up is scheduled.
     pub wake: SimTime,
     pub pod: PodId,
     pub node: NodeId,
     pub impairment: Impairment,
-    /// What its own network interface adds to every path.
+    /// The latency and loss that the pod's network interface adds to every path.
     pub link: Path,
-    /// Added to each of its answers.
+    /// The delay added to each response.
     pub delay: SimDuration,
-    /// From when its process answers HTTP health checks with an error; [`SimTime::MAX`] if never.
+    /// The time from which the process fails HTTP health checks; [`SimTime::MAX`] if never.
     pub fails_checks_from: SimTime,
     pub run_window: Option<RunWindow>,
-    /// The sums of the delays by its CPU limit, and of the waits for its node's cores.
+    /// The total delays from CPU throttling and from waiting for the node's cores.
     pub limit_wait_ns: u64,
     pub node_wait_ns: u64,
 }
 
-/// A try's booked time with a worker.
+/// The reservation of a worker for an attempt.
 #[derive(Clone, Copy)]
 pub struct Job {
     pub start: SimTime,
     pub end: SimTime,
-    /// See [`Server::waiting`]; zero if it does not wait.
+    /// The estimate from [`Server::waiting`]; zero if the attempt does not wait.
     pub expected_wait: SimDuration,
 }
 
 impl Server {
-    /// Accepts a try and books its worker, if its start is known and lies before `until`, neither its wait nor its work
-    /// reaches `delay_max`, and it need not wait for CPU time.
+    /// Accepts an attempt and reserves a worker for it. Returns `None` unless it starts at a known time before `until`,
+    /// its wait and its work are both below `delay_max`, and it need not wait for CPU.
     #[inline(always)]
     pub fn book(
         &mut self,
@@ -148,11 +149,11 @@ impl Server {
         fits
     }
 
-    /// Reserves CPU time from `now` on, and returns how much later the work ends than on an idle node without a limit.
+    /// Reserves CPU time from `now` on and returns the delay compared with an idle node without a CPU limit.
     #[inline(always)]
     pub fn reserve_cpu(&mut self, nodes: &mut [Option<Cores>], now: SimTime, cpu: SimDuration) -> SimDuration {
         self.cpu_reserved_ns = self.cpu_reserved_ns.saturating_add(cpu.as_nanos());
-        let pause = self.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
+        let throttled = self.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
         let mut wait = SimDuration::ZERO;
         if let Some(left) = self.allowance.after(now, cpu) {
             self.allowance = left;
@@ -164,13 +165,13 @@ impl Server {
             share.reserve(cores, now, cpu, slot);
             wait = slot.wait;
         }
-        let longer = if pause >= wait { &mut self.limit_wait_ns } else { &mut self.node_wait_ns };
-        *longer = longer.saturating_add(pause.max(wait).as_nanos());
-        pause.max(wait)
+        let longer = if throttled >= wait { &mut self.limit_wait_ns } else { &mut self.node_wait_ns };
+        *longer = longer.saturating_add(throttled.max(wait).as_nanos());
+        throttled.max(wait)
     }
 
-    /// How much longer some work of `length` from `start` on takes, because it can begin and end only while the container runs.
-    /// `late` is its delay for other reasons.
+    /// Returns the additional delay of work that can start and end only within the container's run window. The work
+    /// starts at `start`, takes `length`, and is already delayed by `late`.
     #[inline(always)]
     pub fn wait_to_run(&mut self, start: SimTime, length: SimDuration, late: SimDuration) -> SimDuration {
         let Some(window) = self.run_window else { return SimDuration::ZERO };
@@ -188,7 +189,8 @@ impl Server {
         self.share.as_ref().map_or(SimDuration::ZERO, |share| share.backlog(now))
     }
 
-    /// How many tries wait for a worker, and what wait one more can expect: just above that of the first so far.
+    /// Returns the queue length and the expected wait of a new arrival, which is just above the wait of the queue's
+    /// head so far.
     #[inline]
     pub fn waiting(&mut self, now: SimTime) -> (usize, SimDuration) {
         while self.booked.front().is_some_and(|&(_, start)| start <= now) {
@@ -198,7 +200,7 @@ impl Server {
         (self.booked.len() + self.queue.len(), now - head.unwrap_or(now) + SimDuration::from_nanos(1))
     }
 
-    /// How long an HTTP probe would wait: as long as the head of the queue has waited, and then for CPU time.
+    /// Returns how long an HTTP probe would wait: the wait of the queue's head so far, plus the CPU backlog.
     pub fn probe(&self, now: SimTime) -> Option<SimDuration> {
         let booked = self.booked.iter().find(|&&(_, start)| start >= now).map(|booked| booked.0);
         let queued = now - booked.or(self.queue.front().map(|queued| queued.0)).unwrap_or(now);
@@ -212,7 +214,7 @@ impl Server {
         SimDuration::from_nanos(self.cpu_reserved_ns.saturating_sub(unspent))
     }
 
-    /// Sets another CPU limit. Work that has its CPU time reserved ends when it would have.
+    /// Changes the CPU limit. Work that has already reserved CPU time keeps its end time.
     pub fn limit_cpu(&mut self, now: SimTime, milli: Option<u64>) {
         let before = self.quota;
         self.quota = milli.map(|milli| before.map_or(Quota::new(milli), |before| before.resized(now, milli)));

@@ -1,4 +1,4 @@
-//! What the pods of a Service have in common.
+//! The state and settings that all pods of a Service share.
 
 use sim_kernel::{Draw, Law, RunKey, SimDuration};
 
@@ -12,48 +12,48 @@ use crate::ids::{FlowId, ServiceId};
 use crate::layout::Service;
 use crate::topology::ServiceOptions;
 
-/// No request's own work takes longer (11 days), so that no slowdown can outrun the clock.
+/// The cap on the service time of a request (11 days), so that a slowdown cannot overflow the clock.
 const WORK_MAX_NS: i64 = 10_i64.pow(15);
 
 #[derive(Clone, Debug)]
 pub struct ServiceState {
     pub endpoints: Endpoints,
     pub impairment: Impairment,
-    /// The Services that list its pods as endpoints: itself, and the shared ones that select them.
+    /// The Services that list this Service's pods as endpoints: itself, and any shared Services that select them.
     pub listed_in: Vec<ServiceId>,
 }
 
-/// How a Service's pods handle a request. Each flow has a copy, which saves every request a look-up.
+/// The request handling settings of a Service's pods. Each flow has a copy, which saves an indirection per request.
 #[derive(Clone, Debug)]
 pub struct Handler {
     pub queue: u32,
     pub bytes: u32,
-    /// [`SimDuration::MAX`] if it never closes an idle connection.
+    /// The keep-alive timeout; [`SimDuration::MAX`] if idle connections are never closed.
     pub keep_alive: SimDuration,
-    /// [`SimDuration::MAX`] if it keeps connections of any age.
+    /// The maximum connection age; [`SimDuration::MAX`] if unlimited.
     pub connection_age_max: SimDuration,
     pub drops_abandoned: bool,
-    /// The number of its calls, and the flow of the first; the others follow.
+    /// The number of calls. Their flows are numbered consecutively from `first_flow`.
     pub calls: u16,
     pub first_flow: FlowId,
-    /// Whether every request makes each of its calls exactly once, one after another.
+    /// Whether every request makes each call exactly once, sequentially.
     pub calls_each_once: bool,
-    /// Whether it has calls, and its worker waits for them.
+    /// Whether the Service makes calls and a worker blocks on them.
     pub holds_worker: bool,
     pub operations: Mix,
     cost: Cost,
-    /// By source, as far as any has a cost of its own.
+    /// The cost per source, up to the last source that overrides it.
     cost_by_source: Vec<Cost>,
-    /// By operation, if it has a cost of its own.
+    /// The cost of each operation that overrides it.
     cost_by_operation: Vec<Option<Cost>>,
-    /// A request's independent CPU time relative to the mean, unless that is exponential.
+    /// The distribution of a request's independent CPU time relative to the mean; `None` if it is exponential.
     relative_cpu: Option<Law>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 struct Cost {
     service_time: Law,
-    /// The mean of that law if it is exponential, which has a faster draw.
+    /// The mean service time if the distribution is exponential, which allows a faster draw.
     exponential_mean: Option<f64>,
     cpu_share: f64,
     independent_cpu_ns: f64,
@@ -71,10 +71,10 @@ impl Cost {
     }
 }
 
-/// What one request asks of a worker.
+/// The service time and CPU time of one request.
 #[derive(Clone, Copy)]
 pub struct Work {
-    /// Above zero.
+    /// The service time, which is always positive.
     pub time: SimDuration,
     pub cpu: SimDuration,
 }
@@ -82,12 +82,12 @@ pub struct Work {
 impl Handler {
     pub fn new(service: &Service, options: &ServiceOptions, script: &Script, first_flow: FlowId) -> Self {
         let cost = Cost::new(&service.service_time, service.cpu_share, options.independent_cpu.as_nanos() as f64);
-        let of_operation = |law: &Law| {
+        let operation_cost = |law: &Law| {
             let relative = Some(law.mean() / service.service_time.mean()).filter(|ratio| ratio.is_finite());
             Cost::new(law, cost.cpu_share, cost.independent_cpu_ns * relative.unwrap_or(1.0))
         };
         let laws = options.operations.iter().map(|operation| operation.service_time.as_ref());
-        let cost_by_operation = laws.map(|law| law.map(of_operation)).collect();
+        let cost_by_operation = laws.map(|law| law.map(operation_cost)).collect();
         let mut cost_by_source = Vec::new();
         for class in options.class_costs.iter().rev() {
             for source in &class.sources {
@@ -113,17 +113,18 @@ impl Handler {
         }
     }
 
-    /// A quantile of the service time and of the CPU time in seconds, for the most expensive kind of request.
+    /// Returns the `p`-quantiles of the service time and the CPU time, in seconds, for the most expensive kind of
+    /// request.
     pub fn work_quantile(&self, p: f64) -> (f64, f64) {
         let costs = self.cost_by_source.iter().chain(self.cost_by_operation.iter().flatten()).chain([&self.cost]);
         let independent = 1e-9 * self.relative_cpu.as_ref().unwrap_or(&Law::exponential(1.0)).quantile(p);
         costs.fold((0.0, 0.0), |(time, cpu), cost| {
-            let own = cost.service_time.quantile(p);
-            (own.max(time), (own * cost.cpu_share + independent * cost.independent_cpu_ns).max(cpu))
+            let service_time = cost.service_time.quantile(p);
+            (service_time.max(time), (service_time * cost.cpu_share + independent * cost.independent_cpu_ns).max(cpu))
         })
     }
 
-    /// Whether both treat a request alike. Calls never do, as each caller has flows of its own.
+    /// Returns whether both handle requests identically. Handlers with calls never do, because each has its own flows.
     pub fn can_stand_in_for(&self, other: &Self) -> bool {
         (self.calls, other.calls) == (0, 0)
             && (self.queue, self.bytes, self.keep_alive) == (other.queue, other.bytes, other.keep_alive)
@@ -133,35 +134,35 @@ impl Handler {
             && (&self.cost, &self.cost_by_source) == (&other.cost, &other.cost_by_source)
     }
 
-    /// A request's own work, given the impairments of its pod and of the Service.
+    /// Draws the work of a request, given the impairments of its pod and its Service.
     #[inline(always)]
     pub fn draw_work(
         &self,
         request: &Request,
         (run, key): (&RunKey, u64),
-        [own, shared]: [Impairment; 2],
+        [pod, shared]: [Impairment; 2],
         draw: &mut Draw,
     ) -> Work {
         let operation = self.operations.of(request.operation, run, key);
-        let of_operation = operation.and_then(|operation| self.cost_by_operation[operation].as_ref());
-        let cost = of_operation.or(self.cost_by_source.get(request.source.index())).unwrap_or(&self.cost);
+        let operation_cost = operation.and_then(|operation| self.cost_by_operation[operation].as_ref());
+        let cost = operation_cost.or(self.cost_by_source.get(request.source.index())).unwrap_or(&self.cost);
         let seconds = match cost.exponential_mean {
             Some(mean) => mean * exponential(draw.next_u64()),
             None => {
-                // On a copy, so that the other case can keep the draw in registers.
+                // Samples with a copy, so that the exponential case can keep the draw in registers.
                 let mut copy = *draw;
                 let seconds = cost.service_time.sample(&mut copy);
                 *draw = copy;
                 seconds
             }
         };
-        let nanos = seconds * (1e9 * own.slowdown * shared.slowdown);
-        let duration = |nanos: f64, least| SimDuration::from_nanos((nanos as i64).clamp(least, WORK_MAX_NS) as u64);
+        let nanos = seconds * (1e9 * pod.slowdown * shared.slowdown);
+        let duration = |nanos: f64, min| SimDuration::from_nanos((nanos as i64).clamp(min, WORK_MAX_NS) as u64);
         let mut cpu_nanos = nanos * cost.cpu_share;
         if cost.independent_cpu_ns > 0.0 {
             let relative;
             (relative, *draw) = self.draw_relative_cpu(*draw);
-            cpu_nanos += cost.independent_cpu_ns * own.slowdown * shared.slowdown * relative;
+            cpu_nanos += cost.independent_cpu_ns * pod.slowdown * shared.slowdown * relative;
         }
         Work { time: duration(nanos, 1), cpu: duration(cpu_nanos, 0) }
     }

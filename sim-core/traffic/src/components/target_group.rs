@@ -1,4 +1,4 @@
-//! A target group: which targets are registered, which are healthy, and which one is next.
+//! A target group: registration, target health and target selection.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::facts::GroupHealth;
 use crate::ids::{GroupId, NodeId, ServerId, TargetId, ZoneId, Zones};
 use crate::layout::{Algorithm, HealthCheck, TargetGroup};
 
-/// What a target stands for.
+/// The pod or node behind a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Backend {
     Pod(ServerId),
@@ -29,20 +29,20 @@ pub struct TargetState {
     pub group: GroupId,
     pub backend: Backend,
     pub zone: ZoneId,
-    /// What the ELB API reports.
+    /// The health state that the ELB API reports.
     pub health: Health,
-    /// Whether the balancer's nodes treat it as healthy; they lag behind the API.
+    /// Whether the load balancer nodes treat the target as healthy. They lag behind the API.
     pub in_rotation: bool,
-    /// The zones whose balancer nodes have found that they cannot reach it.
+    /// The zones whose load balancer nodes have detected that they cannot reach the target.
     pub hidden_from: Zones,
-    /// The end of its slow start.
+    /// The end of the target's slow start period.
     pub warm: SimTime,
-    /// The balancer has cut the connections opened before this time.
+    /// The load balancer has reset the connections opened before this time.
     pub cut: SimTime,
-    /// A layer 7 balancer's idle connections to it.
+    /// The idle connections of a layer 7 load balancer to the target.
     pub pool: Pool,
     pub outstanding: u32,
-    /// Consecutive checks that contradict `health`, and those that contradict `hidden_from`.
+    /// The numbers of consecutive checks that contradict `health` and `hidden_from`.
     streak: u32,
     reach_streak: u32,
 }
@@ -65,7 +65,7 @@ impl TargetState {
         }
     }
 
-    /// Takes the result of a check, and says whether the target's health has changed.
+    /// Records the result of a health check. Returns whether the target's health changed.
     pub fn checked(&mut self, check: &HealthCheck, passed: bool) -> bool {
         let (threshold, next) = match (self.health, passed) {
             (Health::Initial, true) => (1, Health::Healthy),
@@ -84,7 +84,7 @@ impl TargetState {
         has_changed
     }
 
-    /// Takes the zones from which a check did not arrive, and says whether `hidden_from` has changed.
+    /// Records the zones from which a check did not reach the target. Returns whether `hidden_from` changed.
     pub fn missed_from(&mut self, check: &HealthCheck, zones: Zones) -> bool {
         self.reach_streak = if zones == self.hidden_from { 0 } else { self.reach_streak + 1 };
         let threshold = if zones == Zones::default() { check.healthy_threshold } else { check.unhealthy_threshold };
@@ -100,12 +100,12 @@ impl TargetState {
 pub struct GroupState {
     /// The targets according to the ELB API.
     pub registered: BTreeMap<Backend, TargetId>,
-    /// The targets that the balancer's nodes know, healthy or not.
+    /// The targets that have propagated to the load balancer nodes, whether healthy or not.
     pub known: Vec<TargetId>,
     pub health: GroupHealth,
     /// The zones whose balancer nodes have a healthy target.
     pub served: Zones,
-    /// For the balancer's node in each zone: its candidates, and whose turn it is.
+    /// The candidates and the round-robin position of the load balancer node in each zone.
     rotations: Vec<(Vec<TargetId>, usize)>,
 }
 
@@ -115,7 +115,7 @@ impl GroupState {
         Self { registered, known, health: GroupHealth::Empty, served, rotations: vec![(Vec::new(), 0); zones.into()] }
     }
 
-    /// Works out the candidates of each of the balancer's nodes. A zonal shift does not apply while failing open.
+    /// Recomputes the candidates of each load balancer node. A zonal shift does not apply while failing open.
     pub fn rebuild(&mut self, targets: &[TargetState], cross_zone: bool, fails_open: bool, shift: Option<ZoneId>) {
         let known = self.known.iter().map(|&id| (id, &targets[id.index()]));
         for (zone, (candidates, _)) in (0..).map(ZoneId).zip(&mut self.rotations) {
@@ -137,12 +137,12 @@ impl GroupState {
         };
     }
 
-    /// The targets among which the balancer's node in `zone` chooses.
+    /// Returns the candidate targets of the load balancer node in `zone`.
     pub fn candidates(&self, zone: ZoneId) -> &[TargetId] {
         &self.rotations[zone.index()].0
     }
 
-    /// The choice of the balancer's node in `zone`, and its place in the rotation.
+    /// Returns the position and ID of the target that the load balancer node in `zone` chooses.
     #[inline(always)]
     pub fn choose(
         &self,
@@ -188,7 +188,7 @@ impl GroupState {
         Some((turn, *candidates.get(turn)?))
     }
 
-    /// The node in `zone` goes on from this place of its rotation.
+    /// Sets the round-robin position of the load balancer node in `zone`.
     #[inline(always)]
     pub fn take_turn(&mut self, zone: ZoneId, turn: usize) {
         self.rotations[zone.index()].1 = turn;

@@ -1,4 +1,4 @@
-//! The table of tries in flight. A try keeps its slot until both its client and its pod are done with it.
+//! The table of attempts in flight. An attempt keeps its slot until both its client and its pod are done with it.
 
 use std::ops::{Index, IndexMut};
 
@@ -10,73 +10,75 @@ use crate::aggregation::Shift;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{FlowId, ServiceId, SourceId, TryId, ZoneId};
 
-/// A request, as all of its tries know it.
+/// The data that all attempts of a request share.
 #[derive(Clone, Copy, Debug)]
 pub struct Request {
-    /// When its first try is sent.
+    /// The send time of the first attempt.
     pub sent: SimTime,
-    /// The window of that time.
+    /// The index of the window that contains `sent`.
     pub window: u32,
     /// The number of the source's client, or the calling pod's [`ServerId`](crate::ids::ServerId).
     pub client: u32,
-    /// The index of that client's pool of connections.
+    /// The index of the client's connection pool.
     pub pool: u32,
-    /// For a call: the try that made it.
+    /// The attempt that made this call, if the request is a call.
     pub parent: TryId,
     pub flow: FlowId,
-    /// The source of the request, or of the one that led to this call.
+    /// The source that the request, or its chain of calls, originates from.
     pub source: SourceId,
-    /// Tries before this one.
+    /// The number of earlier attempts.
     pub attempt: u8,
     pub operation: Named,
 }
 
 impl Request {
-    /// A call that its try `parent` sends now. The client, pool and flow are still to be set.
+    /// Returns a call that the attempt `parent` sends at `now`. The caller must still set the client, pool and flow.
     #[inline(always)]
     pub fn call(self, now: SimTime, parent: TryId) -> Request {
         Request { sent: now, window: 0, parent, attempt: 0, operation: Named::NONE, ..self }
     }
 }
 
-/// A try as its client sees it.
+/// The state of an attempt from the client's point of view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// It will be sent after a back-off or a user's pause.
+    /// The attempt will be sent after a backoff or a user's think time.
     Unsent,
     Waiting,
-    /// Its failure is scheduled.
+    /// The attempt's failure is scheduled.
     Failing,
     Ended,
 }
 
-/// Two cache lines.
+/// One attempt of a request. It fills exactly two cache lines.
 #[derive(Clone, Copy, Debug)]
 #[repr(align(64))]
 pub struct Try {
-    /// Keys its random draws, and orders its steps among others of the same instant.
+    /// The key for the attempt's random draws. It also orders simultaneous steps.
     pub key: u64,
     pub request: Request,
     pub phase: Phase,
     pub deadline: SimTime,
-    /// Its time on the network, there and back.
+    /// The total network time, in both directions.
     pub travel: SimDuration,
     pub route: Route,
-    /// When the client's connection was opened, and when a layer 7 balancer's connection to the target was.
+    /// The opening times of the client's connection and of a layer 7 load balancer's connection to the target.
     pub opened: SimTime,
     pub opened_behind: SimTime,
-    /// Whether a pod holds it, and in which of that pod's lives.
+    /// Whether a pod holds the attempt. `life` is then the generation of the pod's process.
     pub is_held: bool,
     pub life: u16,
-    /// That pod's first pool of connections.
+    /// The index of that pod's first connection pool.
     pub first_pool: u32,
-    /// The next of its Service's calls; how many of the present stage are pending; the latest end among the others.
+    /// The position of the next call to make.
     pub next_call: u16,
+    /// The number of pending calls in the current stage.
     pub pending: u16,
+    /// The latest end time of the completed calls.
     pub calls_end: SimTime,
-    /// The error with which the pod will answer.
+    /// The error that the pod will respond with.
     pub error: Option<Failure>,
-    /// While it is failing: how. Before that: what has delayed it most, and by how many microseconds.
+    /// The failure, once it is scheduled. Before that, the cause of the longest delay, whose length is `blamed_us`.
     pub failure: Failure,
     pub blamed_us: u32,
 }
@@ -84,7 +86,7 @@ pub struct Try {
 const _: () = assert!(size_of::<Try>() == 128);
 
 impl Try {
-    /// Whether its request was sent, and has neither been answered nor failed.
+    /// Returns whether the request has been sent and has neither succeeded nor failed.
     pub fn is_open(&self) -> bool {
         match self.phase {
             Phase::Unsent => self.request.attempt > 0,
@@ -130,7 +132,7 @@ impl Tries {
         id
     }
 
-    /// The client is done with a try.
+    /// Ends an attempt on the client side, and frees its slot unless a pod still holds it.
     #[inline(always)]
     pub fn end(&mut self, id: TryId) {
         self[id].phase = Phase::Ended;
@@ -139,7 +141,7 @@ impl Tries {
         }
     }
 
-    /// The pod is done with a try.
+    /// Releases an attempt on the pod side, and frees its slot if the client is done too.
     #[inline(always)]
     pub fn let_go(&mut self, id: TryId) {
         self[id].is_held = false;
@@ -148,7 +150,7 @@ impl Tries {
         }
     }
 
-    /// Whether the try with this key still has the slot, and its client still waits.
+    /// Returns whether the slot still holds the attempt with this key and its client is still waiting.
     #[inline(always)]
     pub fn is_waiting(&self, id: TryId, key: u64) -> bool {
         self[id].key == key && self[id].phase == Phase::Waiting
@@ -160,7 +162,7 @@ impl Tries {
         }
     }
 
-    /// All slots, the free ones too: those have ended.
+    /// Iterates over all slots, including free ones, whose attempts have ended.
     pub fn iter(&self) -> impl Iterator<Item = (TryId, &Try)> {
         (0..).map(TryId).zip(&self.slots)
     }
@@ -182,13 +184,13 @@ impl IndexMut<TryId> for Tries {
     }
 }
 
-/// The key of call `number` of those that a try makes at once.
+/// Returns the key of an attempt's call, where `number` distinguishes calls in the same flow.
 #[inline(always)]
 pub fn key_of_call(key: u64, flow: FlowId, number: u16) -> u64 {
     derived(key, (u64::from(flow.0) + 1) << 16 | u64::from(number))
 }
 
-/// The key of descendant `number` of a key, by SplitMix64.
+/// Derives child key `number` from `key` with SplitMix64.
 #[inline(always)]
 pub fn derived(key: u64, number: u64) -> u64 {
     let mut word = key.wrapping_add((number + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15));

@@ -1,4 +1,4 @@
-//! The state of a call that its pods balance themselves, or that a proxy makes.
+//! The state of a call that uses client-side balancing or a proxy.
 
 use std::collections::BTreeMap;
 
@@ -21,17 +21,17 @@ pub struct Upstream {
     /// Whether the choice of a pod depends on how earlier attempts have ended.
     pub tracks_peers: bool,
     pub look_ups: LookUps,
-    /// By [`ServerId`]: the lists of the calling pods that exist.
+    /// The host list of each existing calling pod, by [`ServerId`].
     pub lists: Vec<Option<Box<HostList>>>,
-    /// By the key of a retry: what went before it.
+    /// The earlier attempts of each retry, by the retry's key.
     pub histories: BTreeMap<u64, History>,
     pub ejections: u64,
 }
 
-/// When the caller looks up the Service's name.
+/// The occasions on which the caller resolves the Service's DNS name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LookUps {
-    /// It connects to addresses that it knows.
+    /// The caller connects to known addresses.
     Never,
     /// An application behind a sidecar opens a connection about as often as its sidecar does.
     ForEachConnection,
@@ -39,7 +39,7 @@ pub enum LookUps {
 }
 
 impl LookUps {
-    /// Whether a first attempt makes one.
+    /// Returns whether a first attempt makes a DNS lookup.
     #[inline(always)]
     pub fn is_made(self, opens_connection: bool) -> bool {
         self == Self::ForEachRequest || self == Self::ForEachConnection && opens_connection
@@ -51,7 +51,8 @@ impl LookUps {
 pub struct History {
     pub round_began: SimTime,
     pub earlier_rounds: u8,
-    /// The earlier attempts of this round, the pods that they picked, and how and when the last one failed.
+    /// The number of earlier attempts in this round. `tried` has their pods, and `failure` the last failure and its
+    /// time.
     pub earlier_tries: u8,
     pub tried: Vec<ServerId>,
     pub failure: Option<(Failure, SimTime)>,
@@ -64,7 +65,7 @@ impl History {
 }
 
 impl Upstream {
-    /// `None` for an ordinary call to a ClusterIP.
+    /// Creates the state for a call, or returns `None` for a plain call to a ClusterIP.
     pub fn new(options: &CallOptions) -> Option<Box<Self>> {
         let (balancing, proxy) = (options.balancing.clone(), options.proxy.clone());
         let role = proxy.as_ref().map(|proxy| proxy.role);
@@ -90,7 +91,7 @@ impl Upstream {
         })
     }
 
-    /// The client of the application behind a sidecar.
+    /// Returns the client settings of the application behind a sidecar.
     pub fn application(&self) -> Option<Client> {
         match self.proxy.as_ref()?.role {
             ProxyRole::Sidecar(application) => Some(application),
@@ -98,10 +99,10 @@ impl Upstream {
         }
     }
 
-    /// The longest time that a round can take.
+    /// Returns the maximum duration of a round.
     pub fn round_timeout(&self) -> Option<SimDuration> {
-        let of_application = self.application().map(|application| application.timeout);
-        self.proxy.as_ref()?.timeout.into_iter().chain(of_application).min()
+        let application_timeout = self.application().map(|application| application.timeout);
+        self.proxy.as_ref()?.timeout.into_iter().chain(application_timeout).min()
     }
 
     pub fn detects_outliers(&self) -> bool {

@@ -1,4 +1,4 @@
-//! A pod's workers. One whose end is known needs no event: it counts as free once that time has come.
+//! A pod's workers. A worker with a known end time needs no event: it counts as free from that time on.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -7,15 +7,15 @@ use sim_kernel::SimTime;
 
 use crate::aggregation::Shift;
 
-/// So many of the earliest ends are kept in order, without a branch that the processor could mispredict.
+/// The number of earliest end times that are kept in a sorted array, which is updated without branches.
 const NEAR: usize = 4;
 
 #[derive(Clone, Debug)]
 pub struct Workers {
     pub count: u32,
-    /// Those that are free, and in neither list.
+    /// The number of free workers that are in neither `near` nor `far`.
     idle: u32,
-    /// The earliest known ends, filled up with [`SimTime::MAX`]; and the later ones.
+    /// The earliest known end times, padded with [`SimTime::MAX`]. Later ones are in `far`.
     near: [SimTime; NEAR],
     far: BinaryHeap<Reverse<SimTime>>,
 }
@@ -25,7 +25,7 @@ impl Workers {
         Self { count, idle: count, near: [SimTime::MAX; NEAR], far: BinaryHeap::new() }
     }
 
-    /// When a worker is free, from `now` on; [`SimTime::MAX`] if all are busy and no end is known.
+    /// Returns the earliest time from `now` on at which a worker is free, or [`SimTime::MAX`] if that is unknown.
     #[inline(always)]
     pub fn next_free(&self, now: SimTime) -> SimTime {
         if self.idle > 0 { now } else { self.near[0].max(now) }
@@ -41,7 +41,7 @@ impl Workers {
         is_free
     }
 
-    /// Takes the worker of [`Workers::next_free`].
+    /// Takes the worker that is free at [`Workers::next_free`].
     #[inline(always)]
     pub fn take_next(&mut self, now: SimTime) {
         if self.idle > 0 && self.near[0] > now {
@@ -49,7 +49,7 @@ impl Workers {
             return;
         }
         self.pop();
-        // After a peak, the lists shrink again.
+        // Moves a finished worker to `idle`, so that the lists shrink after a peak.
         if self.count as usize > NEAR && self.near[NEAR - 1] != SimTime::MAX && self.near[0] <= now {
             self.pop();
             self.idle += 1;
@@ -70,12 +70,12 @@ impl Workers {
         }
     }
 
-    /// The first known end; [`SimTime::MAX`] if there is none.
+    /// Returns the earliest known end time, or [`SimTime::MAX`] if there is none.
     pub fn first_end(&self) -> SimTime {
         self.near[0]
     }
 
-    /// How many work at `now`, or wait for their calls.
+    /// Returns the number of workers that are working or blocked on calls at `now`.
     pub fn busy(&self, now: SimTime) -> u64 {
         let ends = self.near.iter().chain(self.far.iter().map(|Reverse(end)| end));
         u64::from(self.count - self.idle) - ends.filter(|end| **end < now).count() as u64

@@ -1,13 +1,13 @@
-//! The bulk way: a first try to which nothing unusual happens is worked out in one go.
+//! The fast path, which computes an uneventful first attempt in a single step.
 //!
 //! ```text
-//! clear way? -> a worker, now or at a known time? -> each call likewise? -> answered in time? -> booked
-//!     no                      no                              no                   no
-//!   `send`                `reach_pod`                    `call_ended`           `reply`
+//! healthy route? -> worker free at a known time? -> each call likewise? -> response in time? -> recorded
+//!       no                      no                          no                    no
+//!     `send`               `reach_pod`                `call_ended`             `reply`
 //! ```
 //!
-//! At its first "no" a try goes on step by step. So no rule of failure is stated here: where this module is in doubt
-//! it says no. `tests/traffic/exactness.rs` compares all counts with it switched off.
+//! At the first "no", the attempt falls back to the event-by-event handlers. This module therefore contains no failure
+//! logic, and falls back in any case of doubt. `tests/traffic/exactness.rs` checks that disabling it changes no count.
 
 mod clear_way;
 mod upstream_way;
@@ -25,7 +25,8 @@ use crate::traffic::Traffic;
 use clear_way::ClearWay;
 
 impl Traffic {
-    /// Sends the first try of a request or a call. If that settles it, returns when its answer arrives.
+    /// Sends the first attempt of a request or call. Returns the arrival time of the response if the fast path
+    /// completes it.
     #[inline(always)]
     pub(super) fn send_first<const IS_CALL: bool>(
         &mut self,
@@ -56,7 +57,7 @@ impl Traffic {
         if !sender.books_ahead {
             return self.go_on_at_client(now, key, request);
         }
-        // Drawn first, so that the processor works on it while it waits for the connections.
+        // Drawn first, so that the computation overlaps with loading the connection pools from memory.
         let mut draw = self.run.draw(WORK, key, 0);
         let work = sender.handler.draw_work(&request, (&self.run, key), [Impairment::NONE; 2], &mut draw);
         let Some((way, deadline)) = self.take_way::<IS_CALL, IS_UPSTREAM>(now, key, &mut request) else {
@@ -116,7 +117,7 @@ impl Traffic {
         Some(due)
     }
 
-    /// A clear way for a try, and its deadline.
+    /// Routes an attempt on the fast path and returns the route and the deadline.
     #[inline(always)]
     fn take_way<const IS_CALL: bool, const IS_UPSTREAM: bool>(
         &mut self,
@@ -131,7 +132,8 @@ impl Traffic {
         self.take_clear_way::<IS_CALL>(now, key, *request).map(|way| (way, deadline))
     }
 
-    /// Makes a try's next call, and if that is its last one and is settled at once, books the try's answer too.
+    /// Makes an attempt's next call. If that is the last call and completes on the fast path, also records the
+    /// attempt's response.
     #[inline(always)]
     pub(super) fn call_in_bulk(&mut self, now: SimTime, id: TryId) {
         let this = &mut self.tries[id];
@@ -155,7 +157,8 @@ impl Traffic {
         }
     }
 
-    /// A try's last call ends at `end`. Books its answer, and those of the callers that wait for nothing else.
+    /// Records the response of an attempt whose last call ends at `end`, and those of its ancestors that wait for
+    /// nothing else.
     #[inline(always)]
     fn book_answers(&mut self, mut end: SimTime, mut id: TryId) {
         while let Some(due) = self.book_answer(end, id) {
@@ -182,8 +185,8 @@ impl Traffic {
         self.last_call_ended(end, id);
     }
 
-    /// Books the answer to a call or an open-loop request if it is certain and in time, and returns when it arrives.
-    /// The try's slot is free afterwards, and unchanged until the next try is added.
+    /// Records the response to a call or an open-loop request if it is certain to arrive in time, and returns its
+    /// arrival time. The attempt's slot is freed, but stays readable until the next attempt is added.
     #[inline(always)]
     fn book_answer(&mut self, end: SimTime, id: TryId) -> Option<SimTime> {
         let this = &self.tries[id];
@@ -207,7 +210,7 @@ impl Traffic {
         Some(due)
     }
 
-    /// Puts a try that has reached its pod into the table.
+    /// Adds an attempt that has reached its pod to the table.
     #[inline(always)]
     fn enter<const IS_UPSTREAM: bool>(
         &mut self,
@@ -228,7 +231,7 @@ impl Traffic {
         id
     }
 
-    /// Whether a try that is sent now ends by its own time-out, rather than when the proxy's client leaves.
+    /// Returns whether an attempt sent at `now` is limited by its own timeout, and not by that of the proxy's client.
     #[inline(always)]
     fn has_own_deadline(&self, now: SimTime, id: TryId) -> bool {
         self.tries[id].deadline == now + self.senders[self.tries[id].request.flow.index()].timeout.0

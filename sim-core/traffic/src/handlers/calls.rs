@@ -14,7 +14,7 @@ const ALTERNATIVE: Purpose = Purpose::new("traffic/alternative");
 const FAN_OUT: Purpose = Purpose::new("traffic/fan-out");
 
 impl Traffic {
-    /// Makes the calls of a try's next stage, or replies if it has none left.
+    /// Makes the calls of an attempt's next stage, or replies if no stage is left.
     #[inline(never)]
     pub(super) fn call(&mut self, now: SimTime, id: TryId) {
         if self.halted(&self.tries[id]).is_some() {
@@ -27,7 +27,8 @@ impl Traffic {
         let (service, source) = (self.servers[route.server.index()].service.index(), request.source);
         let done = self.handlers[service].calls;
         let mut next = if next_call > done { next_call } else { self.scripts[service].first_for(source, next_call) };
-        // One more is pending until all are sent, so that a call that is settled at once does not end the stage.
+        // Holds one extra pending count until all calls are sent, so that a call that completes immediately does not
+        // end the stage.
         self.tries[id].pending = 1;
         let mut made = 0;
         while made == 0
@@ -45,7 +46,8 @@ impl Traffic {
         }
         if next == done {
             let operations = &self.handlers[service].operations;
-            next = operations.of(request.operation, &self.run, key).map_or(done, |own| operations.start(own));
+            next =
+                operations.of(request.operation, &self.run, key).map_or(done, |operation| operations.start(operation));
         }
         if made == 0 && next > done {
             next = self.take_steps(now, id, service, next);
@@ -54,7 +56,7 @@ impl Traffic {
         self.call_ended(now, id, None);
     }
 
-    /// Takes the steps from a position on until a stage has made a call, and returns the position after that stage.
+    /// Runs operation steps from `position` until a stage has made a call, and returns the position after that stage.
     #[inline(never)]
     fn take_steps(&mut self, now: SimTime, id: TryId, service: usize, mut position: u16) -> u16 {
         let (source, mut made) = (self.tries[id].request.source, 0);
@@ -70,8 +72,8 @@ impl Traffic {
         position
     }
 
-    /// Sends one of a Service's calls as often as its fan-out says, and returns how often that is. The try may have
-    /// sent it `earlier` times.
+    /// Sends a call as many times as its fan-out requires, and returns that number. The attempt may already have sent
+    /// the same call `earlier` times.
     #[inline(always)]
     fn fan_out(&mut self, now: SimTime, id: TryId, service: usize, step: OperationStep, earlier: u16) -> u16 {
         let Try { key, route, request, first_pool, .. } = self.tries[id];
@@ -85,14 +87,14 @@ impl Traffic {
         let operation = Named::new(operation);
         let request = Request { client: route.server.0, pool, flow, operation, ..request.call(now, id) };
         for number in earlier..earlier + count {
-            if let Some(answered) = self.send_first::<true>(now, key_of_call(key, flow, number), request) {
-                self.call_ended(answered, id, None);
+            if let Some(response_at) = self.send_first::<true>(now, key_of_call(key, flow, number), request) {
+                self.call_ended(response_at, id, None);
             }
         }
         count
     }
 
-    /// One of a try's calls ends at `at`, which may lie ahead if it succeeds.
+    /// Handles the end of one of an attempt's calls. For a successful call, `at` may be in the future.
     #[inline(always)]
     pub(super) fn call_ended(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
         let this = &mut self.tries[id];
@@ -102,7 +104,7 @@ impl Traffic {
         if this.pending > 0 {
             return;
         }
-        // The pod must run to read the responses.
+        // A throttled pod reads the responses only once it runs again.
         let server = &mut self.servers[this.route.server.index()];
         let wait = server.wait_to_run(this.calls_end, SimDuration::ZERO, SimDuration::ZERO);
         let (end, service) = (this.calls_end + wait, server.service);

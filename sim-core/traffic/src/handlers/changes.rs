@@ -1,4 +1,4 @@
-//! What each change in the cluster does to the traffic.
+//! Applies cluster changes to the traffic simulation.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::ids::{GroupId, NodeId, PodId, ServerId, ServiceId, ZoneId};
 use crate::layout::TargetType;
 use crate::traffic::Traffic;
 
-/// Longer delays of links and look-ups count as this long, so that their sums cannot outrun the clock.
+/// The cap on link and DNS delays, so that their sum cannot overflow the clock.
 const DELAY_MAX: SimDuration = SimDuration::from_secs(365 * 86_400);
 
 impl Traffic {
@@ -48,17 +48,19 @@ impl Traffic {
                 self.needs_review |=
                     std::mem::replace(&mut self.services[service.index()].impairment, impairment) != impairment;
             }
-            Change::Zone { zone, dark } => self.change_network(now, zone, |this| this.fabric.lit.set(zone, !dark)),
-            Change::Link { from, to, delay, loss } => self.change_network(now, to, |this| {
+            Change::Zone { zone, dark } => {
+                self.change_network(now, zone, |traffic| traffic.fabric.lit.set(zone, !dark))
+            }
+            Change::Link { from, to, delay, loss } => self.change_network(now, to, |traffic| {
                 let ends = (from.unwrap_or(ZoneId::OUTSIDE), to);
-                this.fabric.set_link(&this.layout.network, ends, delay.min(DELAY_MAX), loss);
+                traffic.fabric.set_link(&traffic.layout.network, ends, delay.min(DELAY_MAX), loss);
             }),
             Change::ZonalShift(zone) => {
                 self.shift = zone;
                 (0..self.groups.len() as u16).for_each(|group| self.rebuild(now, GroupId(group)));
             }
             Change::Dns { loss, time } => (self.dns_loss, self.dns_time) = (loss, time.min(DELAY_MAX)),
-            Change::DnsErrors(share) => self.dns_errors = share,
+            Change::DnsErrors(fraction) => self.dns_errors = fraction,
             Change::CanGrow(balancer, can) => {
                 self.balancers[balancer.index()].size.iter_mut().for_each(|size| size.can_grow = can);
             }
@@ -67,7 +69,7 @@ impl Traffic {
                     self.enqueue_groups(|group| group.balancer == balancer);
                 }
             }
-            Change::ChecksFail(balancer, share) => self.balancers[balancer.index()].false_failures = share,
+            Change::ChecksFail(balancer, fraction) => self.balancers[balancer.index()].false_failures = fraction,
             Change::Rate(source, factor) => {
                 self.follow_rate(now, source, self.arrivals[source.index()].curve * factor);
                 let arrivals = &mut self.arrivals[source.index()];
@@ -148,12 +150,12 @@ impl Traffic {
             return;
         }
         // The peers of a pod on a dead node get neither FIN nor RST.
-        let silence = self.fabric.path_to_node(zone, node).err();
-        if silence.is_none() && !matches!(process, Process::Serving | Process::Frozen) {
+        let unreachable_cause = self.fabric.path_to_node(zone, node).err();
+        if unreachable_cause.is_none() && !matches!(process, Process::Serving | Process::Frozen) {
             self.servers[id.index()].closed = now;
         }
         if matches!(process, Process::Down | Process::Gone) && before != Process::Down {
-            if silence.is_none() {
+            if unreachable_cause.is_none() {
                 self.reset(now, Cause::PodKilled, |traffic, this| {
                     this.route.server == id && traffic.path_of(this.route).is_ok()
                 });
@@ -161,7 +163,7 @@ impl Traffic {
             self.pools[first_pool as usize..][..self.layout.services[service.index()].calls.len()]
                 .fill(Pool::default());
             for (_, queued) in self.servers[id.index()].exit(now) {
-                self.stall(now, queued, Segment::Response, silence.unwrap_or(Cause::PodKilled));
+                self.stall(now, queued, Segment::Response, unreachable_cause.unwrap_or(Cause::PodKilled));
                 self.tries.let_go(queued);
             }
         }
@@ -179,8 +181,8 @@ impl Traffic {
         let Some(&server) = self.pods.get(&pod) else { return };
         let Server { service, zone, node, .. } = self.servers[server.index()];
         let listed = Listed { zone, node, server };
-        for place in 0..self.services[service.index()].listed_in.len() {
-            let service = self.services[service.index()].listed_in[place];
+        for index in 0..self.services[service.index()].listed_in.len() {
+            let service = self.services[service.index()].listed_in[index];
             let written = &mut self.services[service.index()].endpoints.written;
             let before =
                 if endpoint == Endpoint::Absent { written.remove(&listed) } else { written.insert(listed, endpoint) };

@@ -1,7 +1,7 @@
-//! Reusing connections: those of clients, and those of a layer 7 balancer to its targets.
+//! Connection reuse by clients, and by a layer 7 load balancer towards its targets.
 //!
-//! A connection that the other side has closed is discarded without harm. One that it is just closing, or has
-//! forgotten without a word, costs a try.
+//! A connection that the peer has already closed is discarded harmlessly. One that the peer is just closing, or has
+//! silently dropped, fails the attempt.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -17,7 +17,7 @@ use crate::layout::{BalancerKind, Connections};
 use crate::traffic::Traffic;
 
 impl Traffic {
-    /// A connection that the client believes to be open.
+    /// Takes a connection that the client believes to be open.
     #[inline(always)]
     pub(super) fn take_client_connection(&mut self, now: SimTime, id: TryId) -> Option<Connection> {
         let kept = match self.sender_of(id).client.connections {
@@ -34,7 +34,8 @@ impl Traffic {
         Some(kept)
     }
 
-    /// A multiplexed connection stays in the pool, with the time at which its peer was last heard. It is never idle.
+    /// Returns the client's multiplexed connection. It stays in the pool, where `idle_since` is the last time that its
+    /// peer responded.
     #[inline(never)]
     fn share_connection(&mut self, now: SimTime, id: TryId, dead_after: SimDuration) -> Option<Connection> {
         let stored = self.client_pool(id).take(now, 1)?;
@@ -51,7 +52,7 @@ impl Traffic {
         Some(kept)
     }
 
-    /// Whether packets vanish between a client and the other end of its connection.
+    /// Returns whether packets are dropped between a client and the other end of its connection.
     #[inline(always)]
     pub(crate) fn is_silent(&self, sender: &Sender, route: Route) -> bool {
         (sender.front.is_some() && self.fabric.path_to_balancer(route.from).is_err())
@@ -66,7 +67,7 @@ impl Traffic {
         }
         match sender.front {
             Some(front) if front.kind.routes_requests() => now - kept.idle_since < front.idle_timeout,
-            // An NLB tells the client nothing until the client sends.
+            // An NLB does not notify the client of an idle timeout until the client sends data.
             Some(front) if front.kind == BalancerKind::Network => self.pod_keeps(now, kept),
             Some(front) => self.balancer_and_pod_keep(now, front, kept),
             None => {
@@ -95,7 +96,8 @@ impl Traffic {
         self.targets.get(kept.route().target.index()).is_some_and(|target| kept.opened < target.cut)
     }
 
-    /// An idle connection of a layer 7 balancer to a try's target. The balancer's nodes share them.
+    /// Takes an idle connection from a layer 7 load balancer to the attempt's target. All load balancer nodes share one
+    /// pool.
     #[inline(always)]
     pub(super) fn take_target_connection(&mut self, now: SimTime, id: TryId, front: Front) -> Option<Connection> {
         loop {
@@ -112,7 +114,7 @@ impl Traffic {
         }
     }
 
-    /// Sends a try on an open connection to a pod.
+    /// Sends an attempt on an open connection to a pod.
     #[inline(always)]
     pub(super) fn reuse(&mut self, now: SimTime, id: TryId, kept: Connection) -> Result<(), Miss> {
         self.tries[id].route = kept.route();
@@ -139,7 +141,7 @@ impl Traffic {
         self.round_trip(now, id, path).map_err(|cause| Miss::Lost(segment, cause))
     }
 
-    /// The client has opened a connection along a try's route so far.
+    /// Records that the client has opened a connection along the attempt's route so far.
     pub(super) fn client_connected(&mut self, now: SimTime, id: TryId) {
         self.tries[id].opened = now;
         self.counts(id).connections += 1;

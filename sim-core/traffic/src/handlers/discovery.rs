@@ -1,4 +1,4 @@
-//! How the calling pods that balance their own calls learn of endpoints.
+//! Endpoint discovery for pods that use client-side load balancing.
 
 use std::sync::Arc;
 
@@ -13,18 +13,20 @@ const SALT: Purpose = Purpose::new("traffic/list-order");
 const LAG: Purpose = Purpose::new("traffic/list-lag");
 const RESOLUTION: Purpose = Purpose::new("traffic/list-resolution");
 
-/// A longer lag counts as this long, so that it cannot outrun the clock.
+/// The cap on propagation delays, so that they cannot overflow the clock.
 const LAG_MAX: SimDuration = SimDuration::from_secs(365 * 86_400);
 
 impl Traffic {
-    /// Stops or resumes the updates of a pod's watched lists of endpoints, as when its control plane is down or out of
-    /// reach. A list that is resumed catches up after its lag. Unknown pods are ignored.
+    /// Stops or resumes updates to a pod's watched endpoint lists, for example while its control plane is unreachable.
+    /// A resumed list catches up after its propagation delay. Unknown pods are ignored.
     pub fn freeze_endpoints(&mut self, now: SimTime, pod: PodId, frozen: bool) {
         self.stop_aggregating(now);
         let Some(&caller) = self.pods.get(&pod) else { return };
         for flow in self.flows_of(caller) {
             let sender = &mut self.senders[flow];
-            let Some(upstream) = sender.upstream.as_deref_mut().filter(|one| !one.resolves_by_dns()) else { continue };
+            let Some(upstream) = sender.upstream.as_deref_mut().filter(|upstream| !upstream.resolves_by_dns()) else {
+                continue;
+            };
             let Upstream { balancing: Some(balancing), lists, .. } = upstream else { continue };
             let Some(Some(list)) = lists.get_mut(caller.index()) else { continue };
             if frozen {
@@ -36,17 +38,19 @@ impl Traffic {
         }
     }
 
-    /// The flows of a pod's calls.
+    /// Returns the flow indices of a pod's calls.
     fn flows_of(&self, caller: ServerId) -> std::ops::Range<usize> {
         let handler = &self.handlers[self.servers[caller.index()].service.index()];
         handler.first_flow.index()..handler.first_flow.index() + usize::from(handler.calls)
     }
 
-    /// A new pod starts from the present endpoints.
+    /// Creates the host lists of a new pod from the current endpoints.
     pub(super) fn add_lists(&mut self, caller: ServerId) {
         for flow in self.flows_of(caller) {
             let sender = &mut self.senders[flow];
-            let Some(upstream) = sender.upstream.as_deref_mut().filter(|one| one.balancing.is_some()) else { continue };
+            let Some(upstream) = sender.upstream.as_deref_mut().filter(|upstream| upstream.balancing.is_some()) else {
+                continue;
+            };
             let salt = self.run.draw(SALT, caller.0.into(), flow as u64).next_u64();
             let newest = Arc::clone(self.services[sender.service.index()].endpoints.newest());
             upstream.lists.resize(caller.index(), None);
@@ -54,7 +58,7 @@ impl Traffic {
         }
     }
 
-    /// A pod's process has ended, temporarily or permanently.
+    /// Resets a pod's host lists after its process has exited, and removes them if the pod is gone.
     pub(super) fn restart_lists(&mut self, caller: ServerId, is_gone: bool) {
         for flow in self.flows_of(caller) {
             let Some(upstream) = self.senders[flow].upstream.as_deref_mut() else { continue };
@@ -66,7 +70,7 @@ impl Traffic {
         }
     }
 
-    /// Sends a Service's newest endpoints to its callers' lists; without their lag if the cluster `is_settled`.
+    /// Sends a Service's latest endpoints to the host lists of its callers, without delay if `is_settled`.
     pub(crate) fn announce_endpoints(&mut self, now: SimTime, service: ServiceId, is_settled: bool) {
         let newest = self.services[service.index()].endpoints.newest();
         let callers = self.senders.iter_mut().filter(|sender| sender.service == service);
@@ -98,7 +102,8 @@ impl Traffic {
     }
 }
 
-/// The writes of one second share a lag, or a burst of them would arrive with the least of many draws.
+/// Draws the propagation delay of a write. Writes in the same second share one delay, because a burst would otherwise
+/// arrive with the minimum of many draws.
 fn lag(run: RunKey, law: &Law, list: &HostList, written: SimTime) -> SimDuration {
     law.duration(&mut run.draw(LAG, list.salt, written.as_nanos() / 1_000_000_000)).min(LAG_MAX)
 }

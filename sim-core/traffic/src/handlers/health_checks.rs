@@ -1,12 +1,12 @@
 //! A load balancer's health checks.
 //!
 //! ```text
-//! check -> (answer | refusal | time-out) -> threshold -> healthy: in rotation
+//! check -> (success | refusal | timeout) -> threshold -> healthy: in rotation
 //!                                                     \-> unhealthy -> ejected -> an NLB resets its connections
 //! ```
 //!
-//! One check, from the target's own zone, stands for those of all the balancer's nodes; a node that a partition
-//! separates from the target drops it by the same thresholds. Checks put no load on pods.
+//! One check from the target's own zone represents the checks of all load balancer nodes. A node that is partitioned
+//! from the target drops it by the same thresholds. Checks put no load on pods.
 
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -24,8 +24,8 @@ const PHASE: Purpose = Purpose::new("traffic/health-check-phase");
 const EJECTION: Purpose = Purpose::new("traffic/ejection");
 
 impl Traffic {
-    /// From `from` on, a pod answers the HTTP health checks of load balancers with an error and keeps serving, until its
-    /// process ends. Checks that have been made already stay as they were.
+    /// Makes a pod fail the HTTP health checks of load balancers from `from` until its process exits, while it keeps
+    /// serving requests. Earlier checks are not affected.
     pub fn fail_health_checks(&mut self, pod: PodId, from: SimTime) {
         if let Some(server) = self.pods.get(&pod) {
             self.servers[server.index()].fails_checks_from = from;
@@ -46,8 +46,8 @@ impl Traffic {
         self.controls.schedule(now + check.interval, Control::Check(id));
     }
 
-    /// A pod that fails its checks on purpose can leave the rotation before its deregistration takes effect
-    /// (aws/containers-roadmap, issue 470). Nothing else is held against a deregistered target.
+    /// Checks a deregistered target, for which only deliberate failures count. A pod that fails its checks on purpose
+    /// can leave the rotation before its deregistration takes effect (aws/containers-roadmap, issue 470).
     fn check_draining(&mut self, now: SimTime, id: TargetId) {
         let (check, target) = (self.group_of(id).check, &self.targets[id.index()]);
         let Backend::Pod(server) = target.backend else { return };
@@ -68,7 +68,7 @@ impl Traffic {
         self.controls.schedule(now + lag, Control::Ejected(id));
     }
 
-    /// How long a target takes to pass a check.
+    /// Performs a health check and returns its duration if the target responds successfully.
     fn ask(&self, now: SimTime, id: TargetId) -> Result<SimDuration, Unconnected> {
         let (TargetState { backend, zone, .. }, group) = (&self.targets[id.index()], self.group_of(id));
         let mut draw = self.run.draw(CHECK, id.0.into(), now.as_nanos());
@@ -76,7 +76,7 @@ impl Traffic {
             return Err(Unconnected::Dropped(Cause::Network));
         }
         if let (Backend::Node(node), TargetType::InstanceLocal) = (*backend, group.target_type) {
-            // kube-proxy itself answers on the Service's healthCheckNodePort.
+            // kube-proxy itself serves the Service's healthCheckNodePort.
             let path = self.fabric.path_to_node(*zone, node).map_err(Unconnected::Dropped)?;
             let has_endpoint = !self.view(now, group.service, node).ready_on(*zone, node).is_empty();
             return if has_endpoint { Ok(path.round_trip * 2) } else { Err(Unconnected::Refused(Cause::NoEndpoint)) };
@@ -111,7 +111,7 @@ impl Traffic {
         }
     }
 
-    /// Slow start applies only while another healthy target is past its own.
+    /// Puts a healthy target into rotation. Slow start applies only if another healthy target has finished its own.
     fn admit_to_rotation(&mut self, now: SimTime, id: TargetId) {
         self.note(now, id, TargetEvent::Healthy);
         let known = self.groups[self.targets[id.index()].group.index()].known.iter();
@@ -130,7 +130,7 @@ impl Traffic {
         }
         self.note(now, id, TargetEvent::OutOfRotation);
         self.rebuild(now, group);
-        // The connections of a deregistered target end by its deregistration delay.
+        // The connections of a deregistered target are closed by its deregistration delay instead.
         if self.balancer_of(id).kind == BalancerKind::Network
             && !is_draining
             && self.groups[group.index()].health == GroupHealth::Serving
@@ -139,7 +139,7 @@ impl Traffic {
         }
     }
 
-    /// Gives a target the health that its checks would have found long ago, and starts them at a random phase.
+    /// Sets a target to its steady-state health, and starts its checks at a random phase.
     pub(super) fn settle_health(&mut self, now: SimTime, id: TargetId, is_being_checked: bool) {
         let passed = self.ask(now, id).is_ok();
         let target = &mut self.targets[id.index()];
@@ -150,7 +150,7 @@ impl Traffic {
         }
     }
 
-    /// Applies the present state of a group's targets to routing and DNS.
+    /// Applies the current state of a group's targets to routing and DNS.
     pub(super) fn rebuild(&mut self, now: SimTime, id: GroupId) {
         self.restart_settling(now);
         let (group, state) = (&self.layout.groups[id.index()], &mut self.groups[id.index()]);

@@ -1,7 +1,7 @@
-//! How an attempt finds its pod if the caller balances its own calls, or is a proxy.
+//! Host selection for calls with client-side balancing or a proxy.
 //!
 //! ```text
-//! time left? -> the caller's list -> a pod -> a connection of that pair of pods
+//! time left? -> the caller's host list -> a pod -> a connection to that pod
 //!           \-> a connection to the ClusterIP (`service-upstream`)
 //! ```
 
@@ -55,8 +55,8 @@ impl Traffic {
         outcome
     }
 
-    /// A proxy starts an attempt's timeout only once it has a connection, as in Envoy's `UpstreamRequest::onPoolReady`
-    /// and with nginx's `proxy_read_timeout`.
+    /// Defers an attempt's timeout until the proxy has a connection, as in Envoy's `UpstreamRequest::onPoolReady` and
+    /// nginx's `proxy_read_timeout`.
     #[cold]
     fn defer_attempt_timeout(&mut self, now: SimTime, id: TryId) {
         let Try { request, deadline, .. } = self.tries[id];
@@ -97,14 +97,15 @@ impl Traffic {
         self.peers.of_pool(self.tries[id].request.pool).map(|peer| peer.server)
     }
 
-    /// An attempt ends with its round, and a route's attempt when the proxy's own client disconnects.
+    /// Caps an attempt's deadline at the end of its round and, for a gateway route, at the deadline of the proxy's
+    /// client.
     fn limit_deadline(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
         let Try { request, deadline, .. } = self.tries[id];
         let (is_route, parent) = (self.upstream(request.flow).is_route, &self.tries[request.parent]);
         let round_ends = self.round_ends(now, id);
         if round_ends <= now || is_route && parent.phase != Phase::Waiting {
             let cause = parent.failure.cause;
-            // It is not sent after all.
+            // The retry was counted but is never sent.
             self.counts(id).retries -= u64::from(request.attempt > 0);
             return Err(Miss::Fails(SimDuration::ZERO, Symptom::Timeout, cause));
         }
@@ -137,7 +138,8 @@ impl Traffic {
         Ok(kept)
     }
 
-    /// Envoy's `previous_hosts` predicate: after its last reselection it takes what it gets. `picks` numbers the draws.
+    /// Picks a host that the request has not tried, like Envoy's `previous_hosts` predicate. After the last
+    /// reselection, it accepts any host. `picks` counts the draws.
     fn pick_untried(&mut self, now: SimTime, id: TryId, picks: &mut u64) -> Option<Host> {
         let Try { key, request, .. } = self.tries[id];
         let Upstream { balancing, lists, histories, .. } =
@@ -157,9 +159,9 @@ impl Traffic {
         }
     }
 
-    /// gRPC connects to each pod in advance and picks among the connections that are ready, so a pod that it cannot
-    /// connect to costs no request. Each closed or failed connection asks for a new resolution
-    /// (grpc-go's `addrConn.resetTransportAndUnlock` and `createTransport`).
+    /// Picks a host with a working connection. gRPC connects to each pod in advance and uses only ready connections, so
+    /// an unreachable pod fails no request. Each closed or failed connection triggers a new resolution (grpc-go's
+    /// `addrConn.resetTransportAndUnlock` and `createTransport`).
     fn pick_connected(&mut self, now: SimTime, id: TryId) -> Result<(Host, Option<Connection>), Miss> {
         let Try { request, route, .. } = self.tries[id];
         let (count, is_unresolved) =
@@ -168,7 +170,7 @@ impl Traffic {
             return Err(Miss::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
         }
         let (mut cause, mut picks) = (Cause::NoEndpoint, 0);
-        // Random picks may miss the last pod that works, so all are tried in order after them.
+        // Random picks may miss the only working pod, so a second pass tries all hosts in order.
         for number in 0..2 * count {
             let host = match number.checked_sub(count) {
                 None => self.pick_untried(now, id, &mut picks),
@@ -186,7 +188,7 @@ impl Traffic {
             }
             match handshake {
                 Ok(_) => return Ok((host, None)),
-                Err(Unconnected::Refused(why) | Unconnected::Dropped(why)) => cause = why,
+                Err(Unconnected::Refused(error_cause) | Unconnected::Dropped(error_cause)) => cause = error_cause,
             }
         }
         self.tries[id].request.pool = request.pool;

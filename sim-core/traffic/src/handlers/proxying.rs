@@ -1,4 +1,4 @@
-//! How an attempt ends if the caller balances its own calls, or is a proxy.
+//! Retries and status codes for calls with client-side balancing or a proxy.
 //!
 //! ```text
 //! failure -> counted against the pod -> the proxy retries? -> the application retries? -> the proxy's status code
@@ -19,7 +19,7 @@ use crate::traffic::Traffic;
 const IDEMPOTENT: Purpose = Purpose::new("traffic/idempotent");
 
 impl Traffic {
-    /// A proxy pod forwards the request of `parent` with this attempt.
+    /// Records that a proxy pod forwards the request of `parent` with attempt `id`.
     #[inline(always)]
     pub(super) fn note_route(&mut self, parent: TryId, id: TryId) {
         if self.forwarded.len() <= parent.index() {
@@ -28,7 +28,8 @@ impl Traffic {
         self.forwarded[parent.index()] = id;
     }
 
-    /// The client of an attempt closes its connection at `at`. If it was talking to a proxy, that one closes its own.
+    /// Propagates a client's disconnect at `at` to the attempt with which a proxy forwards its request, if there is
+    /// one.
     pub(super) fn abandon_route(&mut self, at: SimTime, parent: TryId) {
         let Some(&id) = self.forwarded.get(parent.index()) else { return };
         let Try { request, phase, deadline, .. } = self.tries[id];
@@ -39,7 +40,7 @@ impl Traffic {
         }
     }
 
-    /// The response to an attempt arrives at `at`, which may lie ahead.
+    /// Handles the response to an attempt. `at` may be in the future.
     #[inline(always)]
     pub(super) fn upstream_answered(&mut self, at: SimTime, id: TryId) {
         let Try { key, request, .. } = &self.tries[id];
@@ -64,8 +65,8 @@ impl Traffic {
         };
         self.record_pod_failure(now, id, has_disconnected);
 
-        let caller_works = self.halted(&self.tries[request.parent]).is_none();
-        if caller_works && !has_disconnected && self.proxy_retries(now, id, &history) {
+        let is_caller_running = self.halted(&self.tries[request.parent]).is_none();
+        if is_caller_running && !has_disconnected && self.proxy_retries(now, id, &history) {
             let client = self.senders[request.flow.index()].client;
             let backoff = client.pause(history.earlier_tries, self.run.draw(BACKOFF, key, 0).uniform());
             let timeout = self.upstream(request.flow).round_timeout();
@@ -74,7 +75,7 @@ impl Traffic {
             (history.earlier_tries, history.failure) = (history.earlier_tries + 1, Some((failure, now)));
             return self.retry((now + backoff.max(TICK)).min(round_ends), id, history);
         }
-        if caller_works
+        if is_caller_running
             && let Some(application) = self.upstream(request.flow).application()
             && u32::from(history.earlier_rounds) < application.retries
             && self.pay_for_retry(id)
@@ -87,7 +88,8 @@ impl Traffic {
         self.fail_call(now, id, Failure { symptom, ..failure });
     }
 
-    /// A round that runs out of time is attributed to its earlier attempts if those took longer than the last one's delay.
+    /// Returns the failure to report. A timed-out round is attributed to its earlier attempts if they took at least as
+    /// long as the last attempt's longest delay.
     fn root_failure(&self, id: TryId, history: &History) -> Failure {
         let Try { failure, blamed_us, .. } = self.tries[id];
         match history.failure {
@@ -101,7 +103,7 @@ impl Traffic {
         }
     }
 
-    /// Counts a failure against the pod that was picked. As in Envoy, a client that has disconnected is no fault of the pod.
+    /// Counts a failure against the picked pod. As in Envoy, a client disconnect does not count.
     fn record_pod_failure(&mut self, now: SimTime, id: TryId, has_disconnected: bool) {
         let Try { key, request, failure, opened, .. } = self.tries[id];
         if self.picked_pod(id).is_none() {
@@ -130,7 +132,8 @@ impl Traffic {
         }
     }
 
-    /// Follows `ngx_http_upstream_next`, and Envoy's `RetryStateImpl`. A client without a proxy retries every failure.
+    /// Returns whether to retry, following `ngx_http_upstream_next` and Envoy's `RetryStateImpl`. A client without a
+    /// proxy retries every failure.
     fn proxy_retries(&mut self, now: SimTime, id: TryId, history: &History) -> bool {
         let flow = self.tries[id].request.flow;
         let (upstream, spent) = (self.upstream(flow), now - history.round_began);
@@ -159,7 +162,7 @@ impl Traffic {
             Symptom::Http504 => retries(RetryOn::Http504),
             Symptom::NameNotResolved => false,
         };
-        // No call is made at time zero, so this says whether the attempt had a connection.
+        // No call is made at time zero, so a nonzero opening time means that the attempt had a connection.
         let was_sent = opened > SimTime::ZERO;
         let mut method = self.run.draw(IDEMPOTENT, self.tries[request.parent].key, request.flow.0.into());
         is_listed && !(was_sent && method.chance(proxy.non_idempotent))
@@ -167,7 +170,7 @@ impl Traffic {
 
     fn retry(&mut self, at: SimTime, id: TryId, history: History) {
         let Try { key, request, .. } = self.tries[id];
-        // It starts from the caller's own pool again, which belongs to no peer.
+        // The retry starts from the caller's own pool, not from that of the previous peer.
         let caller = &self.servers[request.client as usize];
         let pool = caller.first_pool + u32::from(request.flow.0 - self.handlers[caller.service.index()].first_flow.0);
         let key = derived(key, 1);
@@ -177,7 +180,7 @@ impl Traffic {
         self.steps.schedule(at, Step::Send(retry));
     }
 
-    /// What the caller, or the client of the proxy, sees of an attempt's failure.
+    /// Returns the symptom that the caller, or the proxy's client, sees for an attempt's failure.
     fn status(&self, id: TryId) -> Symptom {
         let Try { request, failure, .. } = self.tries[id];
         let upstream = self.upstream(request.flow);
@@ -195,14 +198,15 @@ impl Traffic {
         let request = self.tries[id].request;
         self.count_failed(id, failure);
         if self.upstream(request.flow).is_route && self.senders[request.flow.index()].required {
-            // The first error stands, so the proxy answers with this status instead of an application's 500.
+            // The first error wins, so the proxy responds with this status instead of an application's 500.
             self.tries[request.parent].error.get_or_insert(failure);
         }
         self.conclude(now, id, Some(failure));
     }
 }
 
-/// Through a ClusterIP, a Service without endpoints looks like any other refusal.
+/// Returns whether the host list was empty. Through a ClusterIP, a Service without endpoints looks like any other
+/// refused connection.
 fn has_no_pod(upstream: &Upstream, failure: Failure) -> bool {
     upstream.balancing.is_some() && failure.cause == Cause::NoEndpoint
 }

@@ -1,8 +1,8 @@
-//! A target's way into and out of its group.
+//! Registration and deregistration of targets by the load balancer controller.
 //!
 //! ```text
-//! endpoints or nodes change -> work queue -> reconcile -> rate limit -+-> registered -> known -> health checks
-//!                                                                     \-> deregistered -> forgotten -> cut
+//! endpoints or nodes change -> work queue -> reconcile -> rate limit -+-> registered -> propagated -> health checks
+//!                                                                     \-> deregistered -> propagated -> reset
 //! ```
 
 use std::collections::{BTreeMap, VecDeque};
@@ -43,16 +43,16 @@ impl Reconciler {
 }
 
 impl Traffic {
-    /// Queues the groups that a change concerns.
-    pub(super) fn enqueue_groups(&mut self, is_concerned: impl Fn(&TargetGroup) -> bool) {
+    /// Enqueues the target groups that match `is_affected`.
+    pub(super) fn enqueue_groups(&mut self, is_affected: impl Fn(&TargetGroup) -> bool) {
         for (id, group) in (0..).map(GroupId).zip(&self.layout.groups) {
-            if is_concerned(group) && !self.reconciler.waiting.contains(&id) {
+            if is_affected(group) && !self.reconciler.waiting.contains(&id) {
                 self.reconciler.waiting.push_back(id);
             }
         }
     }
 
-    /// Hands queued groups to free workers. A group that needs no call takes no time.
+    /// Assigns queued groups to free workers. A group that needs no API call is reconciled instantly.
     pub(crate) fn start_reconciles(&mut self, now: SimTime) {
         while self.reconciler.running.len() < self.layout.controller.workers as usize {
             let Reconciler { waiting, running, .. } = &mut self.reconciler;
@@ -106,8 +106,8 @@ impl Traffic {
             self.remove_unwanted(group, &wanted).into_iter().for_each(|id| self.deregistered(now, id));
             for id in self.add_wanted(group, wanted) {
                 self.note(now, id, TargetEvent::Registered);
-                let own = self.group_options[group.index()].registration.as_ref();
-                let delay = own.unwrap_or(&self.balancer_of(id).registration).duration(&mut self.run.draw(
+                let group_delay = self.group_options[group.index()].registration.as_ref();
+                let delay = group_delay.unwrap_or(&self.balancer_of(id).registration).duration(&mut self.run.draw(
                     REGISTRATION,
                     id.0.into(),
                     0,
@@ -118,7 +118,7 @@ impl Traffic {
         self.start_reconciles(now);
     }
 
-    /// Gives a group the targets that it should have, as if it had had them for long.
+    /// Sets a group to its desired targets immediately, in their steady state.
     pub(super) fn settle_group(&mut self, now: SimTime, group: GroupId) {
         let wanted = self.wanted(group);
         self.reconciler.running.entry(group).and_modify(|read| read.clone_from(&wanted));
@@ -133,9 +133,9 @@ impl Traffic {
 
     fn remove_unwanted(&mut self, group: GroupId, wanted: &Wanted) -> Vec<TargetId> {
         let registered = &mut self.groups[group.index()].registered;
-        let (kept, removed) =
+        let (retained, removed) =
             std::mem::take(registered).into_iter().partition(|(backend, _)| wanted.contains_key(backend));
-        *registered = kept;
+        *registered = retained;
         removed.values().for_each(|id| self.targets[id.index()].health = Health::Draining);
         removed.into_values().collect()
     }
@@ -180,7 +180,7 @@ impl Traffic {
         self.rebuild(now, group);
     }
 
-    /// `at` must lie at least [`CUT_NOTICE`] ahead.
+    /// Schedules a reset of a target's connections. `at` must be at least [`CUT_NOTICE`] in the future.
     pub(super) fn schedule_cut(&mut self, at: SimTime, id: TargetId) {
         self.cuts.insert(at);
         self.controls.schedule(at, Control::Cut(id));

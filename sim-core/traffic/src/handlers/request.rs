@@ -1,9 +1,9 @@
-//! A request as its client sees it.
+//! The life cycle of a request on the client side.
 //!
 //! ```text
-//! send -> route -> (pod) -> answer
-//!   ^        \-> failure | time-out -> give up
-//!   \------------ back-off <-/
+//! send -> route -> (pod) -> response
+//!   ^        \-> failure | timeout -> failed
+//!   \------------ backoff <-/
 //! ```
 
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -33,7 +33,7 @@ impl Traffic {
         }
         let outcome = self.route(now, id);
         self.routed(now, id, outcome);
-        // A try whose deadline has moved has a timer of its own, or gets one when the proxy's client leaves.
+        // An attempt with a changed deadline has its own timer, or gets one when the proxy's client disconnects.
         if self.tries.is_waiting(id, key) && self.tries[id].deadline == deadline {
             self.watch_deadline(flow, id);
         }
@@ -44,14 +44,14 @@ impl Traffic {
         self.count_outstanding(id, 1);
         match outcome {
             Ok(()) => self.reach_pod(now, id),
-            Err(miss) => self.missed(now, id, miss),
+            Err(error) => self.missed(now, id, error),
         }
     }
 
     #[cold]
-    pub(super) fn missed(&mut self, now: SimTime, id: TryId, miss: Miss) {
+    pub(super) fn missed(&mut self, now: SimTime, id: TryId, error: Miss) {
         let at = self.senders[self.tries[id].request.flow.index()].service;
-        match miss {
+        match error {
             Miss::Fails(after, symptom, cause) => {
                 self.blame(id, cause, after.max(TICK));
                 self.doom(now + after + self.tries[id].travel, id, Failure { symptom, cause, at });
@@ -60,7 +60,7 @@ impl Traffic {
         }
     }
 
-    /// The pod answers at `at`, which may lie ahead.
+    /// Sends the pod's response at `at`, which may be in the future.
     #[inline(always)]
     pub(super) fn reply(&mut self, at: SimTime, id: TryId) {
         let this = &self.tries[id];
@@ -80,13 +80,14 @@ impl Traffic {
         }
     }
 
-    /// The answer arrives. `at` may lie ahead, so nothing here may depend on the order of answers.
+    /// Handles the arrival of a response. `at` may be in the future, so nothing here may depend on the order of
+    /// responses.
     fn answer(&mut self, at: SimTime, id: TryId) {
         self.leave_pod(id);
         self.deliver(at, id);
     }
 
-    /// The same for an answer that has left its pod.
+    /// Delivers a response that has already left its pod to the client.
     #[inline(always)]
     pub(super) fn deliver(&mut self, at: SimTime, id: TryId) {
         let Try { phase, deadline, error, .. } = self.tries[id];
@@ -104,7 +105,7 @@ impl Traffic {
         self.conclude(at, id, None);
     }
 
-    /// A try that is waiting will fail at `at`, unless it times out first.
+    /// Schedules a waiting attempt to fail at `at`, unless it times out first.
     pub(super) fn doom(&mut self, at: SimTime, id: TryId, failure: Failure) {
         let this = &mut self.tries[id];
         if at < this.deadline {
@@ -114,7 +115,7 @@ impl Traffic {
         }
     }
 
-    /// Resets the connections of the waiting tries that `is_struck` selects.
+    /// Resets the connections of the waiting attempts that match `is_struck`.
     pub(super) fn reset(&mut self, now: SimTime, cause: Cause, is_struck: impl Fn(&Self, &Try) -> bool) {
         let struck = self.tries.iter().filter(|(_, this)| this.phase == Phase::Waiting && is_struck(self, this));
         for id in struck.map(|(id, _)| id).collect::<Vec<_>>() {
@@ -123,12 +124,13 @@ impl Traffic {
         }
     }
 
-    /// Notes a delay with a try and with those that wait for it. A time-out is attributed to the longest delay.
+    /// Records a delay for an attempt and for the attempts that wait for it. A timeout is attributed to the longest
+    /// delay.
     pub(super) fn blame(&mut self, id: TryId, cause: Cause, delay: SimDuration) {
         self.blame_service(id, self.senders[self.tries[id].request.flow.index()].service, cause, delay);
     }
 
-    /// The same for a delay at a Service that the try has called.
+    /// Records a delay that occurred in the Service `at`, which the attempt may have called.
     #[inline]
     pub(super) fn blame_service(&mut self, mut id: TryId, at: ServiceId, cause: Cause, delay: SimDuration) {
         let delay_us = u32::try_from(delay.as_nanos().div_ceil(1000)).unwrap_or(u32::MAX);
@@ -193,16 +195,16 @@ impl Traffic {
         let failure = self.tries[id].failure;
         if self.may_retry(id) {
             let uniform = self.run.draw(BACKOFF, key, 0).uniform();
-            let pause = self.senders[request.flow.index()].client.pause(request.attempt, uniform);
+            let backoff = self.senders[request.flow.index()].client.pause(request.attempt, uniform);
             self.end_try(id);
             let retry = self.tries.add(derived(key, 1), Request { attempt: request.attempt + 1, ..request });
-            return self.steps.schedule(now + pause.max(TICK), Step::Send(retry));
+            return self.steps.schedule(now + backoff.max(TICK), Step::Send(retry));
         }
         self.count_failed(id, failure);
         self.conclude(now, id, Some(failure));
     }
 
-    /// A request has failed with its last try.
+    /// Counts a request as failed after its last attempt.
     pub(super) fn count_failed(&mut self, id: TryId, failure: Failure) {
         let Request { sent, flow, .. } = self.tries[id].request;
         let loss = Loss { failure, count: 1, first: sent, last: sent };
@@ -213,18 +215,18 @@ impl Traffic {
     fn may_retry(&mut self, id: TryId) -> bool {
         let request = self.tries[id].request;
         let sender = &self.senders[request.flow.index()];
-        let caller_is_dead = sender.is_call && self.halted(&self.tries[request.parent]).is_some();
-        u32::from(request.attempt) < sender.client.retries && !caller_is_dead && self.pay_for_retry(id)
+        let is_caller_halted = sender.is_call && self.halted(&self.tries[request.parent]).is_some();
+        u32::from(request.attempt) < sender.client.retries && !is_caller_halted && self.pay_for_retry(id)
     }
 
-    /// Whether the retry budget allows another try.
+    /// Takes a token from the retry budget and returns whether the retry is allowed.
     pub(super) fn pay_for_retry(&mut self, id: TryId) -> bool {
-        let is_paid = self.senders[self.tries[id].request.flow.index()].spend();
-        self.counts(id).retries_denied += u64::from(!is_paid);
-        is_paid
+        let is_allowed = self.senders[self.tries[id].request.flow.index()].spend();
+        self.counts(id).retries_denied += u64::from(!is_allowed);
+        is_allowed
     }
 
-    /// A request has ended with this try; the user or the calling pod goes on.
+    /// Ends a request with this attempt, and lets the user or the calling pod continue.
     #[inline(always)]
     pub(super) fn conclude(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
         let Try { key, request, .. } = self.tries[id];
@@ -242,7 +244,7 @@ impl Traffic {
         self.tries.end(id);
     }
 
-    /// Changes the balancer's count of requests in flight at a try's target, if it keeps one.
+    /// Updates the load balancer's count of outstanding requests for the attempt's target, if it keeps one.
     #[inline(always)]
     pub(super) fn count_outstanding(&mut self, id: TryId, change: i32) {
         let Try { request, route, .. } = &self.tries[id];

@@ -1,4 +1,4 @@
-//! A lost packet is sent again, and meets the network and the pod as they are then.
+//! Retransmission of lost packets. Each retransmission sees the current state of the network and the pod.
 //!
 //! | lost | sent again after | until |
 //! | --- | --- | --- |
@@ -6,7 +6,8 @@
 //! | SYN | 1, 2, 4 ... s | the connect timeout, or `tcp_syn_retries` |
 //! | request, response | 0.2, 0.4, 0.8 ... s | the attempt's timeout, or `tcp_retries2` |
 //!
-//! A retransmission goes where the first packet went: conntrack and an NLB's flow table keep their choice.
+//! A retransmission takes the same route as the original packet, because conntrack and an NLB's flow table keep their
+//! choice.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -22,7 +23,7 @@ use crate::ids::{ServerId, TryId};
 use crate::timer_queue::TimerQueue;
 use crate::traffic::Traffic;
 
-/// A packet that was lost, with what is needed to continue from there.
+/// A lost packet, with the state needed to resume the attempt.
 #[derive(Clone, Copy, Debug)]
 pub enum Segment {
     /// A query to CoreDNS.
@@ -36,13 +37,13 @@ pub enum Segment {
     /// A SYN to the node port of the attempt's target. kube-proxy has not chosen a pod.
     SynToNode,
     SynToPod(ServerId),
-    /// The request to the pod in the attempt's route. The connection belongs to this `life` of its process, which closes it
-    /// as idle at `expires`.
+    /// The request to the pod in the attempt's route. The connection belongs to the process generation `life`, which
+    /// closes it as idle at `expires`.
     RequestToPod {
         life: u16,
         expires: SimTime,
     },
-    /// The pod's response, or the FIN of a process that ended before it had one.
+    /// The pod's response, or the FIN of a process that exited before responding.
     Response,
 }
 
@@ -60,7 +61,7 @@ impl Segment {
 #[derive(Clone, Copy, Debug)]
 struct Stall {
     segment: Segment,
-    /// When and why it was first lost.
+    /// The time and cause of the first loss.
     since: SimTime,
     cause: Cause,
     losses: u32,
@@ -96,7 +97,7 @@ impl Timers {
 }
 
 impl Traffic {
-    /// A segment of an attempt is lost for the first time.
+    /// Starts retransmitting a segment after its first loss.
     #[cold]
     pub(super) fn stall(&mut self, now: SimTime, id: TryId, segment: Segment, cause: Cause) {
         if self.tries[id].phase != Phase::Waiting {
@@ -155,7 +156,7 @@ impl Traffic {
         };
         let (limit, symptom) = self.retransmission_limit(id, stall.segment);
         let waited = now + delay - stall.since;
-        // The address of a pod that is gone never answers again, which saves trying.
+        // The address of a deleted pod never responds again, so its SYNs need not be simulated.
         let is_unreachable = latest == Cause::PodGone && stall.segment.is_syn();
         if waited < limit && !is_unreachable {
             self.blame(id, stall.cause, waited);
@@ -173,7 +174,7 @@ impl Traffic {
         }
     }
 
-    /// How long a segment is sent again, and what the client sees after that.
+    /// Returns how long a segment is retransmitted, and the symptom that the client sees afterwards.
     fn retransmission_limit(&self, id: TryId, segment: Segment) -> (SimDuration, Symptom) {
         let sender = &self.senders[self.tries[id].request.flow.index()];
         let proxy = sender.front.filter(|_| sender.is_proxied() && !segment.is_before_balancer());
@@ -195,7 +196,7 @@ impl Traffic {
     }
 
     fn retransmit(&mut self, now: SimTime, id: TryId, stall: Stall) {
-        // Routing may choose a target only now, so the attempt is counted again afterwards.
+        // Routing may choose a different target, so the attempt is uncounted first and counted again afterwards.
         self.count_outstanding(id, -1);
         self.set_connecting(id, false);
         let outcome = self.send_again(now, id, stall);
@@ -222,11 +223,11 @@ impl Traffic {
                 };
                 self.back_off(now, id, next, cause);
             }
-            Err(miss) => self.missed(now, id, miss),
+            Err(error) => self.missed(now, id, error),
         }
     }
 
-    /// Whether two losses are those of one packet. A layer 4 balancer forwards the client's own SYN.
+    /// Returns whether two lost segments are the same packet. A layer 4 load balancer forwards the client's own SYN.
     fn shares_timer(&self, id: TryId, before: Segment, after: Segment) -> bool {
         let is_proxied = self.senders[self.tries[id].request.flow.index()].is_proxied();
         let is_same_connection = !is_proxied || before.is_before_balancer() == after.is_before_balancer();
@@ -278,7 +279,8 @@ impl Traffic {
         if self.loses_packet(now, id, path) { Err(lost(Cause::Network)) } else { Ok(()) }
     }
 
-    /// A connection whose process has ended during the interruption is reset once packets get through again.
+    /// Fails if the pod's process exited during the interruption. The connection is reset once packets get through
+    /// again.
     fn check_life(&self, id: TryId, life: u16, segment: Segment) -> Result<(), Miss> {
         let route = self.tries[id].route;
         let server = &self.servers[route.server.index()];

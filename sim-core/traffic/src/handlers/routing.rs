@@ -1,4 +1,4 @@
-//! How a try finds its pod.
+//! Routing of an attempt to a pod.
 //!
 //! ```text
 //! ClusterIP   connection: CoreDNS -> kube-proxy -> pod
@@ -30,16 +30,16 @@ const PROXY: Purpose = Purpose::new("traffic/kube-proxy");
 const LOOK_UP: Purpose = Purpose::new("traffic/look-up");
 const LOSS: Purpose = Purpose::new("traffic/packet-loss");
 
-/// Why a try does not reach a pod now.
+/// The reason why an attempt does not reach a pod immediately.
 #[derive(Clone, Copy, Debug)]
 pub enum Miss {
-    /// It fails after this time.
+    /// The attempt fails after this delay.
     Fails(SimDuration, Symptom, Cause),
-    /// A packet is lost, and will be sent again.
+    /// A packet is lost and will be retransmitted.
     Lost(Segment, Cause),
 }
 
-/// Why a connection is not established.
+/// The reason why a connection is not established.
 #[derive(Clone, Copy, Debug)]
 pub enum Unconnected {
     Refused(Cause),
@@ -47,7 +47,7 @@ pub enum Unconnected {
 }
 
 impl Traffic {
-    /// Sets a try's route, and its time on the network.
+    /// Routes an attempt and computes its network time.
     #[inline(always)]
     pub(super) fn route(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
         if self.senders[self.tries[id].request.flow.index()].upstream.is_some() {
@@ -71,7 +71,7 @@ impl Traffic {
         self.query(id, 0)
     }
 
-    /// Asks CoreDNS, after `lost` queries without an answer.
+    /// Queries CoreDNS, after `lost` earlier queries without a response.
     pub(super) fn query(&self, id: TryId, lost: u32) -> Result<(), Miss> {
         let draw = |ordinal| self.run.draw(LOOK_UP, self.tries[id].key, 2 * u64::from(lost) + ordinal);
         if self.dns_loss > 0.0 && draw(0).chance(self.dns_loss) {
@@ -91,7 +91,7 @@ impl Traffic {
         self.connect(now, id, server.ok_or(Unconnected::Refused(Cause::NoEndpoint)))
     }
 
-    /// kube-proxy's choice for a new connection to a ClusterIP.
+    /// Returns kube-proxy's choice of pod for a new connection to a ClusterIP.
     #[inline(never)]
     pub(super) fn endpoint_for(&self, now: SimTime, key: u64, flow: FlowId, client: u32) -> Option<ServerId> {
         let (zone, node) = self.place_of(flow, client);
@@ -100,7 +100,7 @@ impl Traffic {
         any_of(self.view(now, service, node).cluster(distribution, zone, node), &mut self.run.draw(ENDPOINT, key, 0))
     }
 
-    /// The zone and node of a client in the cluster. Each client of a source is on a node of its own, without pods.
+    /// Returns the zone and node of an in-cluster client. Each client of a source has its own node, without pods.
     #[inline(always)]
     pub(crate) fn place_of(&self, flow: FlowId, client: u32) -> (ZoneId, NodeId) {
         if self.senders[flow.index()].is_call {
@@ -108,8 +108,8 @@ impl Traffic {
             return (caller.zone, caller.node);
         }
         let zones = u32::from(self.layout.zones);
-        let (home, lit) = (ZoneId((client % zones) as u8), self.fabric.lit);
-        let zone = if lit.contains(home) { home } else { lit.cycled(client / zones).unwrap_or(home) };
+        let (preferred, lit) = (ZoneId((client % zones) as u8), self.fabric.lit);
+        let zone = if lit.contains(preferred) { preferred } else { lit.cycled(client / zones).unwrap_or(preferred) };
         (zone, NodeId(u32::MAX - client))
     }
 
@@ -132,14 +132,14 @@ impl Traffic {
         self.send_to_balancer(now, id, front, kept)
     }
 
-    /// The handshake with the load balancer's address in a try's route.
+    /// Performs the TCP handshake with the load balancer address in the attempt's route.
     #[inline(always)]
     pub(super) fn connect_to_balancer(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
         let path = self.fabric.path_to_balancer(self.tries[id].route.from);
         path.and_then(|path| self.round_trip(now, id, path)).map_err(|cause| Miss::Lost(Segment::SynToBalancer, cause))
     }
 
-    /// Sends a try to that address, and on from there.
+    /// Sends an attempt to the load balancer, which forwards it.
     #[inline(always)]
     pub(super) fn send_to_balancer(
         &mut self,
@@ -157,7 +157,7 @@ impl Traffic {
         self.forward(now, id, front, kept)
     }
 
-    /// A load balancer passes a try on to a target.
+    /// Forwards an attempt from a load balancer to a target.
     #[inline(always)]
     pub(super) fn forward(
         &mut self,
@@ -180,7 +180,7 @@ impl Traffic {
         self.connect_to_target(now, id)
     }
 
-    /// Opens a connection to the target in a try's route, and sends the try on it.
+    /// Opens a connection to the target in the attempt's route and sends the attempt on it.
     pub(super) fn connect_to_target(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
         let Try { key, route, .. } = self.tries[id];
         let server = self.pod_behind(now, route.from, route.target, &mut self.run.draw(ENDPOINT, key, 0));
@@ -198,7 +198,7 @@ impl Traffic {
         Ok(())
     }
 
-    /// The pod to which a new connection to a target leads.
+    /// Returns the pod that a new connection to a target reaches.
     #[inline(never)]
     pub(super) fn pod_behind(
         &self,
@@ -224,17 +224,17 @@ impl Traffic {
         any_of(view.cluster(distribution, target.zone, node), draw).ok_or(Unconnected::Refused(Cause::NoEndpoint))
     }
 
-    /// A Service's endpoints as a node's kube-proxy knows them.
+    /// Returns a Service's endpoints as a node's kube-proxy sees them.
     pub(crate) fn view(&self, now: SimTime, service: ServiceId, node: NodeId) -> &Arc<View> {
         self.services[service.index()].endpoints.view(node, |written| {
-            // The writes of one second share a delay, or a burst of them would arrive with the least of many draws.
+            // Writes in the same second share one delay, or a burst would arrive with the minimum of many draws.
             let mut draw = self.run.draw(PROXY, node.0.into(), written.as_nanos() / 1_000_000_000);
             let age = now - written;
             age >= self.proxy_delay_max || age >= self.layout.network.proxy_delay.duration(&mut draw)
         })
     }
 
-    /// Opens a connection to a pod, and sends a try on it.
+    /// Opens a connection to a pod and sends the attempt on it.
     #[inline(never)]
     pub(super) fn connect(
         &mut self,
@@ -242,14 +242,14 @@ impl Traffic {
         id: TryId,
         server: Result<ServerId, Unconnected>,
     ) -> Result<(), Miss> {
-        let server = server.map_err(|why| self.unconnected(id, Segment::SynToNode, why))?;
+        let server = server.map_err(|error| self.unconnected(id, Segment::SynToNode, error))?;
         let (route, syn) = (Route { server, ..self.tries[id].route }, Segment::SynToPod(server));
         let handshake = self.handshake(route);
         if let Err(Unconnected::Refused(_)) = handshake {
-            // The pod's sidecar may answer in its place.
+            // Sets the route, because the pod's sidecar may respond instead of the application.
             self.tries[id].route = route;
         }
-        let path = handshake.map_err(|why| self.unconnected(id, syn, why))?;
+        let path = handshake.map_err(|error| self.unconnected(id, syn, error))?;
         self.round_trip(now, id, path).map_err(|cause| Miss::Lost(syn, cause))?;
         let this = &mut self.tries[id];
         (this.route, this.opened_behind) = (route, now);
@@ -269,9 +269,9 @@ impl Traffic {
     }
 
     #[cold]
-    fn unconnected(&self, id: TryId, syn: Segment, why: Unconnected) -> Miss {
+    fn unconnected(&self, id: TryId, syn: Segment, error: Unconnected) -> Miss {
         let sender = &self.senders[self.tries[id].request.flow.index()];
-        match why {
+        match error {
             Unconnected::Refused(cause) => {
                 Miss::Fails(self.layout.network.round_trip_in_zone, sender.sees(Symptom::Refused), cause)
             }
@@ -279,7 +279,7 @@ impl Traffic {
         }
     }
 
-    /// The path from a route's start to its pod, or why packets vanish on it.
+    /// Returns the path from a route's entry point to its pod, or the cause of its failure.
     #[inline(always)]
     pub(crate) fn path_of(&self, route: Route) -> Result<Path, Cause> {
         let server = &self.servers[route.server.index()];
@@ -295,7 +295,7 @@ impl Traffic {
         if server.link.loss >= 1.0 { Err(Cause::Network) } else { Ok(path.then(server.link)) }
     }
 
-    /// Adds a round trip to a try's time on the network, unless it loses a packet.
+    /// Adds a round trip to the attempt's network time, unless a packet is lost.
     #[inline(always)]
     pub(super) fn round_trip(&mut self, now: SimTime, id: TryId, path: Path) -> Result<(), Cause> {
         let request = &self.tries[id].request;
@@ -311,7 +311,8 @@ impl Traffic {
         Ok(())
     }
 
-    /// Each draw adds a tick to the try's time on the network, so that the next one is independent of it.
+    /// Draws whether a packet is lost. Each call adds a tick to the network time, which makes the next draw
+    /// independent.
     #[cold]
     pub(super) fn loses_packet(&mut self, now: SimTime, id: TryId, path: Path) -> bool {
         let this = &mut self.tries[id];
@@ -320,7 +321,8 @@ impl Traffic {
     }
 }
 
-/// How a balancer turns a try away. AWS does not document it for an NLB; it is assumed to drop the packets.
+/// Returns the error with which a load balancer rejects an attempt. AWS does not document this for an NLB, which is
+/// assumed to drop the packets.
 #[cold]
 fn rejection(front: Front, kept: Option<Connection>, cause: Cause) -> Miss {
     match front.kind {

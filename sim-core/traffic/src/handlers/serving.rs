@@ -1,4 +1,4 @@
-//! A request in its pod.
+//! The processing of a request in its pod.
 //!
 //! ```text
 //! (503 | queue) -> worker -> own work, when it gets CPU -> calls, stage by stage -> reply
@@ -56,7 +56,7 @@ impl Traffic {
         self.counts(id).carry(bytes, [route.from, via, zone]);
     }
 
-    /// A try has a worker.
+    /// Starts the work of an attempt that has acquired a worker.
     fn work(&mut self, now: SimTime, id: TryId) {
         let end = now + self.draw_work(now, id);
         let this = &self.tries[id];
@@ -68,35 +68,35 @@ impl Traffic {
         if makes_calls { self.steps.schedule(end, Step::Call(id)) } else { self.reply(end, id) }
     }
 
-    /// Decides how long a try's own work takes and whether it ends in an error, and charges its CPU time.
+    /// Draws an attempt's service time and whether it ends in an error, and charges its CPU time. Returns its duration.
     #[inline(always)]
     fn draw_work(&mut self, now: SimTime, id: TryId) -> SimDuration {
         let this = &mut self.tries[id];
         let server = &mut self.servers[this.route.server.index()];
-        let (own, shared) = (server.impairment, self.services[server.service.index()].impairment);
+        let (pod, shared) = (server.impairment, self.services[server.service.index()].impairment);
         let mut draw = self.run.draw(WORK, this.key, 0);
         let Work { time, cpu } = self.handlers[server.service.index()].draw_work(
             &this.request,
             (&self.run, this.key),
-            [own, shared],
+            [pod, shared],
             &mut draw,
         );
-        let errors = own.errors + shared.errors - own.errors * shared.errors;
+        let errors = pod.errors + shared.errors - pod.errors * shared.errors;
         if errors > 0.0 && draw.chance(errors) {
             this.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
         }
-        let pause = server.reserve_cpu(&mut self.cores, now, cpu);
-        let pause = pause + server.wait_to_run(now, time, pause);
+        let cpu_wait = server.reserve_cpu(&mut self.cores, now, cpu);
+        let cpu_wait = cpu_wait + server.wait_to_run(now, time, cpu_wait);
         this.travel += server.delay;
-        let own_time = time + server.delay;
-        if own_time >= self.notable_delay {
-            self.blame(id, Cause::Slow, own_time);
+        let service_time = time + server.delay;
+        if service_time >= self.notable_delay {
+            self.blame(id, Cause::Slow, service_time);
         }
-        if pause > SimDuration::ZERO {
+        if cpu_wait > SimDuration::ZERO {
             self.counts(id).throttled += 1;
-            self.blame(id, Cause::Throttled, pause);
+            self.blame(id, Cause::Throttled, cpu_wait);
         }
-        time + pause
+        time + cpu_wait
     }
 
     #[inline(always)]
@@ -132,7 +132,7 @@ impl Traffic {
     }
 
     pub(super) fn wake(&mut self, now: SimTime, id: ServerId) {
-        // A wake-up that an earlier one has overtaken does nothing; otherwise each would schedule another.
+        // Ignores a superseded wake-up, which would otherwise schedule yet another one.
         if self.servers[id.index()].wake != now {
             return;
         }
@@ -173,7 +173,7 @@ impl Traffic {
         }
     }
 
-    /// Why the pod that holds a try can no longer work on it.
+    /// Returns the reason why the pod that holds an attempt can no longer work on it, if any.
     #[inline(always)]
     pub(super) fn halted(&self, this: &Try) -> Option<Cause> {
         if this.request.sent >= self.changed {
@@ -185,7 +185,7 @@ impl Traffic {
         self.fabric.path_to_node(server.zone, server.node).err().or(killed).or(frozen)
     }
 
-    /// Why the answer to a try that a pod holds cannot reach the client.
+    /// Returns the reason why the response to an attempt cannot reach the client, if any.
     #[inline(always)]
     pub(super) fn lost(&self, this: &Try) -> Option<Cause> {
         if this.request.sent >= self.changed {
@@ -202,7 +202,7 @@ impl Traffic {
         }
     }
 
-    /// The path from a try's pod all the way to its client, or why packets vanish on it.
+    /// Returns the path from an attempt's pod back to its client, or the cause of its failure.
     pub(super) fn path_back(&self, this: &Try) -> Result<Path, Cause> {
         let sender = &self.senders[this.request.flow.index()];
         let last_leg = match sender.front {

@@ -1,6 +1,6 @@
-//! The inbound side of a sidecar proxy, which lives and exits independently of its application.
+//! The inbound side of a sidecar proxy, which starts and exits independently of its application.
 //!
-//! | sidecar | application | a request meets |
+//! | sidecar | application | result of a request |
 //! | --- | --- | --- |
 //! | running | down or closing | status 503 |
 //! | exited | any | a refused or reset connection |
@@ -20,11 +20,11 @@ pub struct Sidecar {
 }
 
 impl Traffic {
-    /// Says that a pod has a sidecar proxy, and whether that is running. Unknown pods are ignored.
+    /// Declares that a pod has a sidecar proxy and sets whether it is running. Unknown pods are ignored.
     ///
-    /// While it runs, it answers 503 for an application that is [`Process::Down`] or [`Process::Closing`]. Once it has
-    /// exited the pod counts as down, whatever [`Change::Process`] reports: connections are refused, requests in flight
-    /// are reset, and these make no further calls.
+    /// A running sidecar responds with 503 for an application that is [`Process::Down`] or [`Process::Closing`]. Once
+    /// the sidecar has exited, the pod counts as down regardless of [`Change::Process`]: connections are refused, and
+    /// requests in flight are reset and make no further calls.
     pub fn set_sidecar(&mut self, now: SimTime, pod: PodId, running: bool) {
         self.catch_up(now);
         let Some(&server) = self.pods.get(&pod) else { return };
@@ -36,7 +36,7 @@ impl Traffic {
         }
     }
 
-    /// Notes the state of a pod's application, and returns the state that requests meet.
+    /// Records the state of a pod's application and returns the effective state that requests see.
     pub(super) fn behind_sidecar(&mut self, pod: PodId, application: Process) -> Process {
         let Some(sidecar) = self.pods.get(&pod).and_then(|server| self.sidecars.get_mut(server)) else {
             return application;

@@ -1,4 +1,4 @@
-//! Where requests begin: open-loop arrivals, and users who wait for their answers.
+//! Request sources: open-loop arrivals, and closed-loop users that wait for each response.
 
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -30,12 +30,12 @@ impl Traffic {
 
     pub(super) fn follow_curve(&mut self, now: SimTime, id: SourceId) {
         let Load::Open { rates, period, .. } = &self.layout.sources[id.index()].load else { return };
-        let (rate, lasts) = step_of(rates, *period, now);
+        let (rate, duration) = step_of(rates, *period, now);
         self.follow_rate(now, id, rate * self.arrivals[id.index()].factor);
         let arrivals = &mut self.arrivals[id.index()];
         arrivals.set_rate(now, rate, arrivals.factor);
-        if let Some(lasts) = lasts {
-            self.controls.schedule(now + lasts, Control::Rate(id));
+        if let Some(duration) = duration {
+            self.controls.schedule(now + duration, Control::Rate(id));
         }
     }
 
@@ -47,7 +47,8 @@ impl Traffic {
         self.send_first::<false>(now, key, self.request_of(FlowId(id.0), client, now));
     }
 
-    /// A request of a source has ended; in a closed loop, its user sends the next one.
+    /// Schedules a closed-loop user's next request after the previous one has ended. Does nothing for an open-loop
+    /// source.
     #[inline(always)]
     pub(super) fn user_continues(&mut self, now: SimTime, key: u64, ended: Request) {
         let Load::Closed { think, pace } = &self.layout.sources[ended.flow.index()].load else { return };

@@ -1,4 +1,4 @@
-//! A pod that cannot work for a while: its process is frozen, or its node is cut off.
+//! Temporarily suspended pods, whose process is frozen or whose node is partitioned.
 //!
 //! The kernel of a frozen pod accepts requests until the queue is full, and drops further ones, which TCP retransmits.
 //! Work in flight ends at its own time or when the pod resumes, whichever is later.
@@ -14,7 +14,7 @@ use crate::facts::Cause;
 use crate::ids::{ServerId, TryId};
 use crate::traffic::Traffic;
 
-/// The steps that wait for a pod to resume, by the pod and the life of its process.
+/// The steps that wait for a pod to resume, by pod and process generation.
 #[derive(Clone, Debug, Default)]
 pub struct Suspended(BTreeMap<(ServerId, u16), Vec<Step>>);
 
@@ -39,7 +39,7 @@ impl Traffic {
         server.waiting(now).0 >= self.layout.services[server.service.index()].queue as usize
     }
 
-    /// A pod's process has been frozen, or has resumed.
+    /// Handles the freezing or resumption of a pod's process.
     pub(super) fn follow_freeze(&mut self, now: SimTime, id: ServerId) {
         let server = &self.servers[id.index()];
         if server.process == Process::Frozen {
@@ -51,13 +51,13 @@ impl Traffic {
         }
     }
 
-    /// Postpones a try's next call while its pod cannot make it. Returns whether it did.
+    /// Postpones an attempt's next call while its pod is suspended. Returns whether it did.
     #[cold]
     pub(super) fn suspend_calls(&mut self, id: TryId) -> bool {
         self.suspend(id, Step::Call(id))
     }
 
-    /// The response to a try is due, and cannot reach the client now.
+    /// Holds back or retransmits a response that is due but cannot reach the client.
     #[cold]
     pub(super) fn delay_response(&mut self, now: SimTime, id: TryId, cause: Cause) {
         let is_frozen = self.servers[self.tries[id].route.server.index()].process == Process::Frozen;
@@ -75,7 +75,7 @@ impl Traffic {
         true
     }
 
-    /// Why a process that still exists cannot go on.
+    /// Returns the reason why a process is suspended, or `None` if it is running or has exited.
     fn suspension(&self, (id, life): (ServerId, u16)) -> Option<Cause> {
         let server = &self.servers[id.index()];
         let frozen = (server.process == Process::Frozen).then_some(Cause::PodFrozen);

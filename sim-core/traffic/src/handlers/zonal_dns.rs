@@ -1,7 +1,7 @@
 //! A load balancer's addresses in DNS.
 //!
 //! ```text
-//! its node fails -> AWS notices -\
+//! its node fails -> AWS detects -\
 //! no healthy target in reach -----+-> the address leaves DNS -> each client's cache expires
 //! zonal shift -------------------/
 //! ```
@@ -18,7 +18,8 @@ const CACHE: Purpose = Purpose::new("traffic/dns-cache");
 const ADDRESS: Purpose = Purpose::new("traffic/address");
 
 impl Traffic {
-    /// Changes the network, and lets AWS notice if the balancers' nodes in `zone` fail or recover by it.
+    /// Applies a network change. If the load balancer nodes in `zone` fail or recover as a result, schedules AWS's
+    /// detection of it.
     pub(super) fn change_network(&mut self, now: SimTime, zone: ZoneId, change: impl FnOnce(&mut Self)) {
         assert!(zone.0 < self.layout.zones, "a change names one of the layout's zones");
         let had_failed = self.fabric.path_to_balancer(zone).is_err();
@@ -28,8 +29,8 @@ impl Traffic {
         }
         for (id, balancer) in (0..).map(BalancerId).zip(&self.layout.balancers) {
             let mut draw = self.run.draw(DETECTION, u64::from(id.0) << 8 | u64::from(zone.0), now.as_nanos());
-            let noticed = now + balancer.zone_detection.duration(&mut draw);
-            self.controls.schedule(noticed, Control::ZoneNoticed(id, zone, !had_failed));
+            let detected_at = now + balancer.zone_detection.duration(&mut draw);
+            self.controls.schedule(detected_at, Control::ZoneNoticed(id, zone, !had_failed));
         }
     }
 
@@ -41,7 +42,7 @@ impl Traffic {
         }
     }
 
-    /// No rule removes the last address: DNS fails open.
+    /// Publishes a load balancer's usable addresses. DNS fails open, so no rule removes the last address.
     pub(super) fn publish_addresses(&mut self, now: SimTime, id: BalancerId) {
         let balancer = &mut self.balancers[id.index()];
         let shift = self.shift.filter(|_| self.layout.balancers[id.index()].kind.can_shift());
@@ -56,7 +57,7 @@ impl Traffic {
         }
     }
 
-    /// One of the addresses in the client's cache, which it refreshes at a phase of its own.
+    /// Returns one of the addresses in the client's DNS cache. Each client refreshes its cache at a different phase.
     #[inline(never)]
     pub(super) fn resolve_balancer(
         &self,

@@ -1,4 +1,4 @@
-//! The limits of a layout.
+//! Validation of a layout.
 
 use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
@@ -16,12 +16,12 @@ const ITEMS_MAX: usize = 30_000;
 const DEPTH_MAX: usize = 64;
 const CALLS_PER_REQUEST_MAX: f64 = 100_000.0;
 
-/// The first thing that is wrong with a [`Layout`].
+/// The first validation error in a [`Layout`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LayoutError {
     /// The field, such as `services[2].workers`.
     pub field: String,
-    /// What was found, and what is allowed.
+    /// The expected and actual values, as text.
     pub problem: String,
 }
 
@@ -36,16 +36,17 @@ impl std::error::Error for LayoutError {}
 pub(crate) type Checked = Result<(), LayoutError>;
 
 impl Layout {
-    /// Checks the ranges that the fields state, and that every id refers to something.
+    /// Checks the documented range of each field, and that every ID refers to an existing item.
     ///
     /// # Errors
-    /// Also for a duration above 365 days, more than 30,000 items of a kind, a chain of calls that is a cycle or has
-    /// more than 64 services, and a request that causes more than 100,000 calls on average.
+    /// Returns the first violation. Further limits are 365 days per duration, 30,000 items of each kind, acyclic call
+    /// chains of at most 64 services, and 100,000 calls per request on average.
     pub fn check(&self) -> Checked {
         self.check_with_members(&[])
     }
 
-    /// The same with the [`members`](crate::ServiceOptions::members) of each Service.
+    /// Like [`Layout::check`], but also takes the [`members`](crate::ServiceOptions::members) of each Service into
+    /// account.
     pub(crate) fn check_with_members(&self, members: &[Vec<ServiceId>]) -> Checked {
         within("zones", self.zones, 1..=15)?;
         within("window", self.window, SimDuration::from_millis(1)..=YEAR)?;
@@ -72,7 +73,7 @@ impl Layout {
         within("members", members.len(), 0..=self.services.len())?;
         for member in members.iter().flatten() {
             exists("members", member.index(), self.services.len())?;
-            if members.get(member.index()).is_some_and(|own| !own.is_empty()) {
+            if members.get(member.index()).is_some_and(|nested| !nested.is_empty()) {
                 return wrong("members", format!("service {} has members of its own", member.0));
             }
         }
@@ -131,17 +132,19 @@ impl Layout {
         }
     }
 
-    /// Round n finds the number of calls below each service whose longest chain has n services.
+    /// Checks the depth and fan-out of the call graph. Iteration n resolves the services whose longest call chain has n
+    /// services.
     fn check_call_graph(&self, members: &[Vec<ServiceId>]) -> Checked {
         let mut calls: Vec<Option<f64>> = vec![None; self.services.len()];
         for _ in 0..DEPTH_MAX {
-            let below = |service: &Service| {
+            let downstream_calls = |service: &Service| {
                 service.calls.iter().map(|call| Some(call.fan_out * (1.0 + calls[call.to.index()]?))).sum()
             };
-            calls = self.services.iter().map(below).collect();
+            calls = self.services.iter().map(downstream_calls).collect();
             for (shared, members) in members.iter().enumerate().filter(|(_, members)| !members.is_empty()) {
-                let most = members.iter().try_fold(0.0, |most, member| Some(calls[member.index()]?.max(most)));
-                calls[shared] = most;
+                let max_calls =
+                    members.iter().try_fold(0.0, |max_calls, member| Some(calls[member.index()]?.max(max_calls)));
+                calls[shared] = max_calls;
             }
         }
         each("services", &calls, |calls| match *calls {

@@ -1,4 +1,4 @@
-//! Traffic that is counted in aggregate, against the same traffic with every request simulated.
+//! Compares aggregated traffic with the same traffic simulated in full.
 
 use sim_kernel::{Law, SimDuration};
 use sim_traffic::*;
@@ -7,7 +7,7 @@ use crate::rig::*;
 
 const PODS: u32 = 6;
 
-/// Two tiers behind an ALB, lightly loaded at 200 requests a second.
+/// Returns two tiers behind an ALB, which are lightly loaded at 200 requests per second.
 fn shop(rate: f64) -> Layout {
     let mut layout = alb();
     layout.window = secs(10);
@@ -19,7 +19,7 @@ fn shop(rate: f64) -> Layout {
     layout
 }
 
-/// The same traffic twice.
+/// The same traffic with and without aggregation.
 struct Pair {
     fast: Traffic,
     plain: Traffic,
@@ -36,7 +36,7 @@ impl Pair {
         tell(&mut self.plain, second, changes);
     }
 
-    /// The fraction of all requests and calls up to a second that were not simulated.
+    /// Returns the fraction of requests and calls up to `second` that were not simulated.
     fn skipped(&mut self, second: u64) -> f64 {
         let reader = self.fast.at(at(second));
         reader.aggregated() as f64 / reader.flows().iter().map(|flow| flow.total().sent).sum::<u64>() as f64
@@ -44,11 +44,11 @@ impl Pair {
 
     #[track_caller]
     fn assert_close(&mut self, second: u64, tolerance: f64, value: impl Fn(Reader<'_>) -> f64) {
-        let [fast, plain] = [&mut self.fast, &mut self.plain].map(|one| value(one.at(at(second))));
+        let [fast, plain] = [&mut self.fast, &mut self.plain].map(|traffic| value(traffic.at(at(second))));
         assert!(plain > 0.0 && (fast / plain - 1.0).abs() <= tolerance, "{fast} differs from {plain}");
     }
 
-    /// Every request was simulated, and some have failed.
+    /// Asserts that both runs have identical counts, which include failures.
     #[track_caller]
     fn assert_same_failures(&mut self, second: u64) {
         assert!(self.fast.at(at(second)).flows() == self.plain.at(at(second)).flows());
@@ -64,7 +64,7 @@ fn failed(reader: Reader<'_>) -> f64 {
     reader.flows()[0].total().failed() as f64
 }
 
-/// The first and the last window with a failure.
+/// Returns the first and last windows with a failure.
 fn failing_windows(traffic: &mut Traffic, second: u64) -> [Option<usize>; 2] {
     let (windows, fails) = (&traffic.at(at(second)).flows()[0].windows, |counts: &Counts| counts.failed() > 0);
     [windows.iter().position(fails), windows.iter().rposition(fails)]
@@ -86,7 +86,7 @@ fn steady_traffic_keeps_its_counts_latencies_bytes_and_cpu() {
 }
 
 #[test]
-fn many_clients_open_as_many_connections() {
+fn connection_count_is_preserved_with_many_clients() {
     let mut layout = shop(200.0);
     layout.sources[0].clients = 5000;
     let mut pair = Pair::new(layout, PODS);
@@ -106,7 +106,7 @@ fn clients_do_not_replace_their_connections_all_at_once_after_a_pause() {
 }
 
 #[test]
-fn a_sample_that_is_used_up_is_replaced() {
+fn expired_sample_is_replaced() {
     let mut traffic = start(shop(200.0), PODS).aggregating(Aggregation::default());
     let sent = total(&mut traffic, 6000).sent as f64;
     assert_within(6000.0 * (1.0 - traffic.at(at(6000)).aggregated() as f64 / (2.0 * sent)), 180.0..=200.0);
@@ -123,7 +123,7 @@ fn a_steady_hour_simulates_about_a_minute_at_any_rate() {
 }
 
 #[test]
-fn cpu_use_varies_from_second_to_second_without_a_step_at_either_end_of_a_pause() {
+fn cpu_usage_varies_while_skipping_and_has_no_jump_on_resume() {
     let mut traffic = start(shop(200.0), PODS).aggregating(Aggregation::default());
     let mut used = vec![0.0];
     for second in 0..400 {
@@ -139,7 +139,7 @@ fn cpu_use_varies_from_second_to_second_without_a_step_at_either_end_of_a_pause(
 }
 
 #[test]
-fn a_zone_outage_fails_as_many_requests_in_the_same_windows() {
+fn zone_outage_failures_match_full_simulation() {
     let mut pair = Pair::new(shop(200.0), PODS);
     let zone = |dark| [Change::Zone { zone: ZoneId(0), dark }];
     pair.tell(605, zone(true));
@@ -151,7 +151,7 @@ fn a_zone_outage_fails_as_many_requests_in_the_same_windows() {
 }
 
 #[test]
-fn a_rollout_fails_as_many_requests() {
+fn rollout_failures_match_full_simulation() {
     let mut pair = Pair::new(shop(200.0), PODS);
     for (old, second) in (0..PODS).zip((400..).step_by(20)) {
         pair.tell(second, new_pod(100 + old, 0, None));
@@ -164,7 +164,7 @@ fn a_rollout_fails_as_many_requests() {
 }
 
 #[test]
-fn a_change_without_notice_meets_requests_in_flight_and_open_connections() {
+fn sudden_change_affects_paused_requests_and_connections() {
     let mut layout = shop(200.0);
     (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(1.0), 100);
     let mut pair = Pair::new(layout, PODS);
@@ -175,8 +175,8 @@ fn a_change_without_notice_meets_requests_in_flight_and_open_connections() {
     assert_within(pair.fast.at(at(501)).look_ups() - look_ups, 0..=3);
     assert!(pair.skipped(905) > 0.8);
     pair.tell(905, (0..PODS).map(|pod| Change::Process(PodId(pod), Process::Down)));
-    let [fast, plain] = [&mut pair.fast, &mut pair.plain].map(|one| {
-        let windows = &one.at(at(906)).flows()[0].windows;
+    let [fast, plain] = [&mut pair.fast, &mut pair.plain].map(|traffic| {
+        let windows = &traffic.at(at(906)).flows()[0].windows;
         *windows[90].losses.iter().find(|loss| loss.failure.cause == Cause::PodKilled).unwrap()
     });
     assert_within(fast.count as f64 / plain.count as f64, 0.75..=1.25);
@@ -184,7 +184,7 @@ fn a_change_without_notice_meets_requests_in_flight_and_open_connections() {
 }
 
 #[test]
-fn a_ramp_into_overload_fails_as_many_requests() {
+fn overload_ramp_failures_match_full_simulation() {
     let mut layout = shop(200.0);
     (layout.services[0].workers, layout.services[0].queue) = (2, 200);
     layout.sources[0].load =
@@ -195,7 +195,7 @@ fn a_ramp_into_overload_fails_as_many_requests() {
 }
 
 #[test]
-fn a_slow_drift_is_sampled_again_and_again() {
+fn slowly_drifting_rate_is_resampled() {
     let mut layout = shop(200.0);
     layout.sources[0].load =
         Load::Open { rates: vec![(secs(0), 200.0), (secs(10_000), 300.0)], period: None, poisson: true };
@@ -215,7 +215,7 @@ fn traffic_near_saturation_is_simulated() {
     assert_eq!(pair.skipped(600), 0.0);
 }
 
-/// In each case most samples have no failure.
+/// In each case, most samples contain no failure.
 #[test]
 fn rare_failures_are_simulated() {
     let rare = |change: fn(&mut Layout), errors: f64| {

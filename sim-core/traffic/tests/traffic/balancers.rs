@@ -1,4 +1,4 @@
-//! What load balancers do, and what their clients see.
+//! Tests of load balancer behaviour as clients see it.
 
 use sim_kernel::Law;
 use sim_traffic::*;
@@ -12,7 +12,7 @@ fn dead_node(number: u32) -> Change {
 }
 
 #[test]
-fn a_pod_that_stops_too_early_loses_its_share_until_the_balancer_knows() {
+fn short_pre_stop_fails_requests_until_deregistration_propagates() {
     // The controller takes 1 s and the balancer 5 s; the pod gets 30 requests a second.
     for (pre_stop, lost) in [(0, 177..=183), (4, 57..=63), (7, 0..=0)] {
         let mut traffic = start(alb(), 4);
@@ -25,7 +25,7 @@ fn a_pod_that_stops_too_early_loses_its_share_until_the_balancer_knows() {
 }
 
 #[test]
-fn a_silent_target_costs_ten_seconds_on_new_connections_and_sixty_on_kept_ones() {
+fn unreachable_target_times_out_after_10s_on_new_and_60s_on_reused_connections() {
     let mut traffic = start(alb(), 4);
     traffic.change(at(10), dead_node(0));
     let failed = [20, 60, 69, 71].map(|second| total(&mut traffic, second).failed());
@@ -36,15 +36,15 @@ fn a_silent_target_costs_ten_seconds_on_new_connections_and_sixty_on_kept_ones()
 }
 
 #[test]
-fn without_a_healthy_target_an_alb_fails_open_and_a_classic_one_answers_503() {
-    let seen = |kind| {
+fn alb_fails_open_and_classic_returns_503_without_healthy_targets() {
+    let failures_with = |kind| {
         let mut traffic = start(behind(kind, TargetType::Ip), 3);
         traffic.change(at(1), Change::ChecksFail(BalancerId(0), 1.0));
         assert_eq!(traffic.at(at(60)).healthy_targets(GroupId(0)), 0);
         failures(&total(&mut traffic, 60))
     };
-    assert_eq!(seen(BalancerKind::Application), []);
-    assert_eq!(seen(BalancerKind::ClassicHttp), [(Symptom::Http503, Cause::NoTarget)]);
+    assert_eq!(failures_with(BalancerKind::Application), []);
+    assert_eq!(failures_with(BalancerKind::ClassicHttp), [(Symptom::Http503, Cause::NoTarget)]);
     assert_eq!(failures(&total(&mut start(alb(), 0), 5)), [(Symptom::Http503, Cause::NoTarget)]);
 }
 
@@ -61,7 +61,7 @@ fn a_readiness_gate_waits_for_the_controller_the_registration_and_one_check() {
 }
 
 #[test]
-fn the_controller_s_rate_limit_paces_many_target_groups() {
+fn controller_rate_limit_delays_many_target_groups() {
     let mut layout = alb();
     layout.controller.reconcile = Law::constant(0.0);
     layout.groups = vec![layout.groups[0].clone(); 60];
@@ -85,7 +85,7 @@ fn the_deregistration_delay_cuts_only_the_requests_that_outlast_it() {
 }
 
 #[test]
-fn clients_use_a_dark_zone_s_address_until_detection_and_ttl_have_passed() {
+fn clients_use_failed_zone_address_until_detection_and_ttl_have_passed() {
     let mut traffic = start(alb(), 6);
     traffic.change(at(10), Change::Zone { zone: ZoneId(0), dark: true });
     assert_within(last_failure(&total(&mut traffic, 200)), 100.0..=110.0);
@@ -97,7 +97,7 @@ fn clients_use_a_dark_zone_s_address_until_detection_and_ttl_have_passed() {
 }
 
 #[test]
-fn a_zonal_shift_acts_at_once_with_cross_zone_and_by_dns_without() {
+fn zonal_shift_is_immediate_with_cross_zone_and_waits_for_dns_without() {
     for (cross_zone, end) in [(true, 9.9..=10.0), (false, 60.0..=70.0)] {
         let mut layout = alb();
         layout.groups[0].cross_zone = cross_zone;
@@ -109,7 +109,7 @@ fn a_zonal_shift_acts_at_once_with_cross_zone_and_by_dns_without() {
 }
 
 #[test]
-fn each_node_of_a_balancer_drops_the_targets_beyond_a_partition() {
+fn balancer_node_drops_targets_it_is_partitioned_from() {
     let mut traffic = start(alb(), 3);
     tell(
         &mut traffic,
@@ -121,7 +121,7 @@ fn each_node_of_a_balancer_drops_the_targets_beyond_a_partition() {
 }
 
 #[test]
-fn instance_targets_hide_a_dead_node_s_pod_from_the_balancer_unless_the_policy_is_local() {
+fn instance_targets_route_to_failed_node_unless_policy_is_local() {
     for (target_type, end) in [(TargetType::Instance, 101.0..=102.0), (TargetType::InstanceLocal, 30.0..=45.0)] {
         let mut traffic = start(behind(BalancerKind::Network, target_type), 6);
         traffic.change(at(10), dead_node(0));
@@ -133,7 +133,7 @@ fn instance_targets_hide_a_dead_node_s_pod_from_the_balancer_unless_the_policy_i
 }
 
 #[test]
-fn an_nlb_resets_connections_to_unhealthy_targets_and_those_it_has_forgotten() {
+fn nlb_resets_connections_to_unhealthy_targets_and_after_idle_timeout() {
     let mut layout = behind(BalancerKind::Network, TargetType::Ip);
     layout.sources[0].client.connections = POOLED;
     let mut traffic = start(layout.clone(), 3);
@@ -145,7 +145,7 @@ fn an_nlb_resets_connections_to_unhealthy_targets_and_those_it_has_forgotten() {
 }
 
 #[test]
-fn slow_start_gives_a_new_target_about_half_its_share() {
+fn slow_start_halves_the_traffic_of_a_new_target() {
     let mut layout = alb();
     layout.groups[0].slow_start = secs(100);
     let mut traffic = start(layout, 9);

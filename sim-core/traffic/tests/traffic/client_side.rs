@@ -12,7 +12,8 @@ fn break_pods(traffic: &mut Traffic, second: u64, pods: impl IntoIterator<Item =
     tell(traffic, second, pods.into_iter().map(|pod| Change::PodImpaired(PodId(pod), FAULTY)));
 }
 
-/// Five errors in a row eject a pod for 30 s times its ejections. Sweeps are so frequent that they add no time.
+/// Returns a topology in which five consecutive errors eject a pod for 30 s times its ejection count. The sweep
+/// interval is negligible.
 fn detecting(rate: f64, change: impl FnOnce(&mut OutlierDetection)) -> Topology {
     let mut topology = nginx();
     topology.layout.sources[0].load = steady(rate, false);
@@ -24,13 +25,13 @@ fn detecting(rate: f64, change: impl FnOnce(&mut OutlierDetection)) -> Topology 
 
 #[test]
 fn least_request_picks_a_stuck_pod_only_if_both_choices_are_that_pod() {
-    for (algorithm, share) in [(Algorithm::Random, 1.0 / 3.0), (Algorithm::LeastOutstanding, 1.0 / 9.0)] {
+    for (algorithm, fraction) in [(Algorithm::Random, 1.0 / 3.0), (Algorithm::LeastOutstanding, 1.0 / 9.0)] {
         let mut topology = nginx();
         topology.layout.sources[0].load = steady(100.0, false);
         balancing(&mut topology).algorithm = algorithm;
         let mut traffic = start_hop(topology, 3);
         set_all(&mut traffic, 0, [1], Process::Frozen);
-        assert_within(accepted(&mut traffic, 50, 1) as f64 / 5000.0, share - 0.02..=share + 0.02);
+        assert_within(accepted(&mut traffic, 50, 1) as f64 / 5000.0, fraction - 0.02..=fraction + 0.02);
     }
 }
 
@@ -48,7 +49,8 @@ fn least_request_does_not_avoid_a_pod_that_it_cannot_connect_to() {
 
 #[test]
 fn each_ejection_lasts_longer_up_to_the_maximum() {
-    let detection = |one: &mut OutlierDetection| (one.interval, one.max_ejection_time) = (secs(10), secs(90));
+    let detection =
+        |settings: &mut OutlierDetection| (settings.interval, settings.max_ejection_time) = (secs(10), secs(90));
     let mut traffic = start_hop(detecting(100.0, detection), 2);
     break_pods(&mut traffic, 0, [1]);
     let mut seconds = Vec::new();
@@ -57,7 +59,7 @@ fn each_ejection_lasts_longer_up_to_the_maximum() {
             seconds.push(second);
         }
     }
-    // Each ejection starts just after a sweep, so it lasts until the one after its time is over.
+    // Each ejection starts just after a sweep, so it lasts until the first sweep after it expires.
     assert_within(seconds[1], 31..=41);
     assert_eq!(seconds.windows(2).skip(1).map(|pair| pair[1] - pair[0]).collect::<Vec<_>>(), [70, 100, 100]);
     assert_eq!(total(&mut traffic, 400).failed(), 5 * 5);
@@ -65,7 +67,7 @@ fn each_ejection_lasts_longer_up_to_the_maximum() {
 
 #[test]
 fn a_success_between_errors_prevents_an_ejection() {
-    let mut traffic = start_hop(detecting(10.0, |one| one.consecutive_5xx = 11), 1);
+    let mut traffic = start_hop(detecting(10.0, |settings| settings.consecutive_5xx = 11), 1);
     for second in 0..20 {
         let impairment = if second % 2 == 0 { FAULTY } else { Impairment::NONE };
         traffic.change(at(second), Change::PodImpaired(PodId(1), impairment));
@@ -76,15 +78,16 @@ fn a_success_between_errors_prevents_an_ejection() {
 #[test]
 fn a_limit_of_ten_percent_ejects_none_of_nine_pods_and_one_of_ten() {
     for (pods, ejections) in [(9, 0), (10, 1)] {
-        let mut traffic = start_hop(detecting(100.0, |one| one.max_ejection_percent = 10.0), pods);
+        let mut traffic = start_hop(detecting(100.0, |settings| settings.max_ejection_percent = 10.0), pods);
         break_pods(&mut traffic, 0, [1, 2]);
         assert_eq!(traffic.at(at(20)).ejections(ROUTE), ejections);
     }
 }
 
 #[test]
-fn status_500_is_no_gateway_error() {
-    let gateway_only = |one: &mut OutlierDetection| (one.consecutive_5xx, one.consecutive_gateway_errors) = (0, 5);
+fn status_500_is_not_a_gateway_error() {
+    let gateway_only =
+        |settings: &mut OutlierDetection| (settings.consecutive_5xx, settings.consecutive_gateway_errors) = (0, 5);
     let mut traffic = start_hop(detecting(100.0, gateway_only), 3);
     break_pods(&mut traffic, 0, [1]);
     assert_eq!(traffic.at(at(10)).ejections(ROUTE), 0);
@@ -104,9 +107,9 @@ fn a_frozen_pod_is_ejected_only_if_the_proxy_times_out_before_its_client() {
 }
 
 #[test]
-fn with_all_pods_ejected_there_is_no_endpoint_unless_the_proxy_panics() {
+fn ejecting_all_pods_leaves_no_endpoint_except_in_panic_mode() {
     for (threshold, reached) in [(0.0, 5), (50.0, 100)] {
-        let mut traffic = start_hop(detecting(10.0, |one| one.panic_threshold_percent = threshold), 1);
+        let mut traffic = start_hop(detecting(10.0, |settings| settings.panic_threshold_percent = threshold), 1);
         break_pods(&mut traffic, 0, [1]);
         let source = finish(&mut traffic, 10).0;
         assert_eq!(accepted(&mut traffic, 3000, 1), reached);
@@ -115,16 +118,16 @@ fn with_all_pods_ejected_there_is_no_endpoint_unless_the_proxy_panics() {
 }
 
 #[test]
-fn the_callers_zone_keeps_its_healthy_fraction_times_the_overprovisioning_factor() {
+fn local_zone_receives_healthy_fraction_times_overprovisioning_factor() {
     const LOCAL: [u32; 4] = [3, 6, 9, 12];
-    for (broken, share) in [(0, 1.0), (1, 1.0), (2, 0.7), (3, 0.35), (4, 0.0)] {
+    for (broken, fraction) in [(0, 1.0), (1, 1.0), (2, 0.7), (3, 0.35), (4, 0.0)] {
         let mut topology = detecting(1000.0, |_| ());
         balancing(&mut topology).locality = Some(1.4);
         let mut traffic = start_hop(topology, 12);
         set_all(&mut traffic, 0, LOCAL.into_iter().take(broken), Process::Down);
         let mut local = |second| LOCAL.map(|pod| accepted(&mut traffic, second, pod)).iter().sum::<u64>() as f64;
         let before = local(1);
-        assert_within((local(11) - before) / 1e4, share - 0.015..=share + 0.015);
+        assert_within((local(11) - before) / 1e4, fraction - 0.015..=fraction + 0.015);
     }
 }
 
@@ -149,18 +152,18 @@ fn grpc_finds_a_new_pod_only_when_a_connection_ages_out() {
 }
 
 #[test]
-fn grpc_passes_over_a_closed_pod_and_resolves_again_after_its_minimum_interval() {
+fn grpc_skips_closed_pod_and_resolves_again_after_minimum_interval() {
     let mut traffic = start_hop(grpc(None), 2);
     tell(&mut traffic, 40, [Change::Process(PodId(1), Process::Closing), Change::Endpoint(PodId(1), Endpoint::Absent)]);
     tell(&mut traffic, 40, new_pod(3, 1, None));
-    // The resolution at 40 s still gets the old answer.
+    // The resolution at 40 s still returns the old records.
     assert_eq!(accepted(&mut traffic, 70, 3), 0);
     assert_within(accepted(&mut traffic, 80, 3), 48..=50);
     assert_eq!(finish(&mut traffic, 80).0.failed(), 0);
 }
 
 #[test]
-fn grpc_loses_requests_to_a_silent_pod_until_it_declares_the_connection_dead() {
+fn grpc_requests_to_unreachable_pod_fail_until_connection_is_declared_dead() {
     let mut traffic = start_hop(grpc(None), 2);
     silence(&mut traffic, 10, 1);
     let route = finish(&mut traffic, 60).1;
@@ -169,16 +172,16 @@ fn grpc_loses_requests_to_a_silent_pod_until_it_declares_the_connection_dead() {
 }
 
 #[test]
-fn grpc_backs_off_while_dns_names_no_pod() {
+fn grpc_backs_off_while_dns_returns_no_pods() {
     let mut traffic = start_hop(grpc(None), 0);
     tell(&mut traffic, 40, new_pod(1, 1, None));
-    // It resolves at about 0, 1.6, 4.2, 8.3, 15, 25, 42 and 69 s, and DNS names the pod from 45 s.
+    // gRPC resolves at about 0, 1.6, 4.2, 8.3, 15, 25, 42 and 69 s, and DNS includes the pod from 45 s.
     assert_eq!(accepted(&mut traffic, 68, 1), 0);
     assert_within(accepted(&mut traffic, 80, 1), 100..=112);
 }
 
 #[test]
-fn grpc_fails_at_once_if_it_can_connect_to_no_pod() {
+fn grpc_fails_fast_if_no_pod_accepts_connections() {
     let mut traffic = start_hop(grpc(None), 2);
     set_all(&mut traffic, 0, [1, 2], Process::Down);
     assert_eq!(total(&mut traffic, 10).failed(), 100);

@@ -1,4 +1,4 @@
-//! When clients send, and what the network costs them.
+//! Tests of client arrivals, backoff, retransmission and connection pooling.
 
 use sim_traffic::*;
 
@@ -14,7 +14,7 @@ fn arrivals_follow_ramps_steps_pauses_and_repeats() {
 }
 
 #[test]
-fn back_off_doubles_up_to_its_limit() {
+fn backoff_doubles_up_to_its_limit() {
     let mut layout = cluster_ip();
     layout.sources[0].client = Client { retries: 4, backoff: secs(1), backoff_max: secs(5), jitter: 0.0, ..CLIENT };
     let mut traffic = start(layout, 0);
@@ -26,7 +26,7 @@ fn back_off_doubles_up_to_its_limit() {
 fn a_lost_packet_costs_a_retransmission() {
     let mut traffic = start(alb(), 3);
     tell(&mut traffic, 0, [0, 1, 2].map(|to| Change::Link { from: None, to: ZoneId(to), delay: ms(0), loss: 0.1 }));
-    // The handshake and the request each get through at once in nine cases of ten.
+    // The handshake and the request each succeed on the first transmission with probability 0.9.
     assert_within(total(&mut traffic, 100).latencies.share_at_most(ms(200)).unwrap(), 0.80..=0.82);
 }
 

@@ -1,4 +1,5 @@
-//! For any layout and any changes: the shortcuts and extra readings change no fact, and no request goes missing.
+//! Property tests on random layouts and changes: neither the fast path nor extra reads change a result, and every
+//! request is accounted for.
 
 mod aggregation;
 mod call_graphs;
@@ -45,7 +46,7 @@ impl Dice {
         }
     }
 
-    /// Constant times and a network that takes none make for many ties.
+    /// Returns a random layout. Constant service times and zero network latency produce many ties.
     fn layout(&mut self) -> Layout {
         use BalancerKind::*;
         let kind = self.pick(&[Application, Network, ClassicTcp, ClassicHttp]);
@@ -74,7 +75,7 @@ impl Dice {
         layout
     }
 
-    /// One short time-out or one odd fan-out keeps most requests off the bulk way.
+    /// Adjusts a layout to use the fast path, which a single short timeout or fractional fan-out would mostly disable.
     fn favour_bulk(&mut self, layout: &mut Layout) {
         let timeout = ms(self.pick(&[100, 400, 3000]));
         layout.sources.iter_mut().for_each(|source| source.client.timeout = timeout);
@@ -118,7 +119,7 @@ impl Dice {
         use Process::*;
         let number = self.0.below((PODS * SERVICES).into()) as u32;
         let (pod, service, zone) = (PodId(number), (number / PODS) as u16, node(number).zone);
-        let share = self.pick(&[0.0, 0.0, 0.3, 1.0]);
+        let fraction = self.pick(&[0.0, 0.0, 0.3, 1.0]);
         vec![match self.0.below(25) {
             0..4 => return new_pod(number, service, self.pick(&[None, Some(300)])).into(),
             4..8 => Change::Process(pod, self.pick(&[Down, Serving, Closing, Frozen, Gone])),
@@ -131,18 +132,18 @@ impl Dice {
                 Node { zone, reachable: self.flip(), watching: self.flip(), eligible: self.flip() },
             ),
             11 => Change::Zone { zone, dark: self.flip() },
-            12 => Change::Link { from: self.pick(&[None, Some(ZoneId(0))]), to: zone, delay: ms(10), loss: share },
-            13 => Change::Dns { loss: share, time: ms(1) },
-            14 => Change::PodImpaired(pod, Impairment { slowdown: 5.0, errors: share }),
+            12 => Change::Link { from: self.pick(&[None, Some(ZoneId(0))]), to: zone, delay: ms(10), loss: fraction },
+            13 => Change::Dns { loss: fraction, time: ms(1) },
+            14 => Change::PodImpaired(pod, Impairment { slowdown: 5.0, errors: fraction }),
             15 => Change::ZonalShift(self.pick(&[None, Some(zone)])),
             16 => Change::Controller { balancer: BalancerId(0), works: self.flip() },
-            17 => Change::ChecksFail(BalancerId(0), share),
-            18 => Change::Rate(SourceId(0), 3.0 * share),
-            19 => Change::PodLink { pod, delay: ms(self.pick(&[0, 10])), loss: share },
+            17 => Change::ChecksFail(BalancerId(0), fraction),
+            18 => Change::Rate(SourceId(0), 3.0 * fraction),
+            19 => Change::PodLink { pod, delay: ms(self.pick(&[0, 10])), loss: fraction },
             20 => Change::PodCpu(pod, self.pick(&[None, Some(100), Some(2000)])),
             21 => Change::PodDelay(pod, ms(self.pick(&[0, 30]))),
-            22 => Change::DnsErrors(share),
-            23 => Change::ServiceImpaired(ServiceId(service), Impairment { slowdown: 1.0 + share, errors: 0.0 }),
+            22 => Change::DnsErrors(fraction),
+            23 => Change::ServiceImpaired(ServiceId(service), Impairment { slowdown: 1.0 + fraction, errors: 0.0 }),
             _ => Change::Settled,
         }]
     }
@@ -152,7 +153,7 @@ fn facts(traffic: &mut Traffic, now: SimTime) -> impl PartialEq + std::fmt::Debu
     let moments = traffic.take_moments(now);
     let reader = traffic.at(now);
     let totals = reader.flows().iter().map(Flow::total);
-    assert_eq!(totals.map(|all| all.sent - all.answered() - all.failed()).sum::<u64>(), reader.in_flight());
+    assert_eq!(totals.map(|counts| counts.sent - counts.answered() - counts.failed()).sum::<u64>(), reader.in_flight());
     for (index, flow) in reader.flows().iter().enumerate() {
         assert!(reader.failures(index).eq(flow.total().losses.iter().map(|loss| (loss.failure, loss.count))));
     }
@@ -164,7 +165,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, max_shrink_iters: 0, ..ProptestConfig::default() })]
 
     #[test]
-    fn bulk_equals_one_by_one_however_often_it_is_read(seed: u64) {
+    fn fast_path_matches_reference_however_often_it_is_read(seed: u64) {
         let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
         let layout = dice.layout();
         let is_open_loop = layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }));
@@ -181,24 +182,24 @@ proptest! {
             }
             now = next;
             for change in dice.changes() {
-                [&mut bulk, &mut plain, &mut watched].into_iter().for_each(|one| one.change(now, change.clone()));
+                [&mut bulk, &mut plain, &mut watched].into_iter().for_each(|traffic| traffic.change(now, change.clone()));
             }
             if seed.is_multiple_of(2) {
                 let (number, borrows) = (dice.0.below((PODS * SERVICES).into()) as u32, dice.flip());
                 let allowance = dice.pick(&[0, 10, 500]);
                 let (cores, share) = (dice.pick(&[300, 1000, 2500]), dice.pick(&[100, 2000]));
-                for one in [&mut bulk, &mut plain, &mut watched] {
-                    one.set_node_cpu(now, NodeId(0), cores);
+                for traffic in [&mut bulk, &mut plain, &mut watched] {
+                    traffic.set_node_cpu(now, NodeId(0), cores);
                     let service = ServiceId((number / PODS) as u16);
                     let added = Change::PodAdded { pod: PodId(number), service, node: NodeId(0), cpu_limit_milli: None };
                     let [_, _, serves, is_ready] = new_pod(number, service.0, None);
-                    [added, serves, is_ready].into_iter().for_each(|change| one.change(now, change));
-                    one.set_cpu_share(now, PodId(number), share, borrows);
-                    one.set_cpu_allowance(now, PodId(number), allowance);
+                    [added, serves, is_ready].into_iter().for_each(|change| traffic.change(now, change));
+                    traffic.set_cpu_share(now, PodId(number), share, borrows);
+                    traffic.set_cpu_allowance(now, PodId(number), allowance);
                 }
             }
             let expected = facts(&mut plain, now);
-            prop_assert!(facts(&mut bulk, now) == expected, "bulk differs at {now}");
+            prop_assert!(facts(&mut bulk, now) == expected, "the fast path differs at {now}");
             prop_assert!(facts(&mut watched, now) == expected, "reading changed something by {now}");
         }
         if is_open_loop {
@@ -210,7 +211,7 @@ proptest! {
 }
 
 #[test]
-fn a_clone_goes_on_like_its_original_and_a_branch_does_not() {
+fn clone_matches_original_and_branch_diverges() {
     let mut layout = cluster_ip();
     layout.services[0].service_time = Law::exponential(0.01);
     let mut original = start(layout, 3);

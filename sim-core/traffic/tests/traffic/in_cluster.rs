@@ -11,7 +11,7 @@ fn two_tiers(client: Client) -> Layout {
 }
 
 #[test]
-fn kube_proxy_sends_to_a_closed_port_until_it_knows_and_for_ever_if_it_is_cut_off() {
+fn kube_proxy_routes_to_closed_port_until_it_receives_the_update() {
     for (watching, end) in [(true, 11.8..=12.0), (false, 29.5..=30.0)] {
         let mut traffic = start(two_tiers(CLIENT), 2);
         traffic.change(at(5), Change::Node(NodeId(0), Node { watching, ..node(0) }));
@@ -41,7 +41,7 @@ fn terminating_endpoints_serve_only_when_no_ready_one_is_left() {
 }
 
 #[test]
-fn a_grpc_connection_ignores_new_pods_and_stays_with_a_silent_one() {
+fn grpc_connection_ignores_new_pods_and_stays_with_unreachable_one() {
     let connections = Connections::Multiplexed { dead_after: secs(30) };
     let mut traffic = start(two_tiers(Client { connections, timeout: secs(1), ..CLIENT }), 1);
     tell(&mut traffic, 1, new_pod(2, 1, None));
@@ -68,13 +68,13 @@ fn lost_dns_queries_delay_or_fail_new_connections_only() {
 }
 
 #[test]
-fn a_time_out_names_the_service_at_which_the_request_was_stuck() {
+fn timeout_is_attributed_to_the_service_that_hangs() {
     let mut layout = two_tiers(CLIENT);
     layout.sources[0].client.timeout = secs(1);
     let mut traffic = start(layout, 1);
     traffic.change(at(5), Change::Process(PodId(1), Process::Frozen));
-    let seen: Vec<_> = total(&mut traffic, 10).losses.iter().map(|loss| loss.failure).collect();
-    assert_eq!(seen, [Failure { symptom: Symptom::Timeout, cause: Cause::PodFrozen, at: ServiceId(1) }]);
+    let failures: Vec<_> = total(&mut traffic, 10).losses.iter().map(|loss| loss.failure).collect();
+    assert_eq!(failures, [Failure { symptom: Symptom::Timeout, cause: Cause::PodFrozen, at: ServiceId(1) }]);
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn an_optional_call_that_hangs_exhausts_a_thread_pool_but_not_an_event_loop() {
 }
 
 #[test]
-fn a_look_up_that_ends_in_an_error_fails_at_once() {
+fn dns_error_fails_request_immediately() {
     let mut traffic = start(cluster_ip(), 3);
     traffic.change(at(0), Change::DnsErrors(1.0));
     let counts = total(&mut traffic, 1);
@@ -110,7 +110,7 @@ fn shared(change: impl Fn(&mut Layout)) -> Traffic {
 }
 
 #[test]
-fn shared_service_spreads_over_all_pods_and_each_serves_by_its_own_settings() {
+fn shared_service_uses_all_member_pods_with_their_own_settings() {
     let mut traffic = shared(|layout| {
         layout.services[1].service_time = sim_kernel::Law::constant(0.2);
         layout.services[1].calls.push(Call { to: ServiceId(3), fan_out: 1.0, required: true, client: CLIENT });
@@ -122,7 +122,7 @@ fn shared_service_spreads_over_all_pods_and_each_serves_by_its_own_settings() {
 }
 
 #[test]
-fn shared_service_gives_the_same_counts_in_bulk_and_one_by_one() {
+fn shared_service_has_same_counts_with_and_without_fast_path() {
     let mut bulk = shared(|layout| layout.services[0].service_time = sim_kernel::Law::constant(5.0));
     let mut single = bulk.clone().one_by_one();
     assert_eq!(total(&mut bulk, 10), total(&mut single, 10));

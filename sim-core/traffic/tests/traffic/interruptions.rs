@@ -15,7 +15,7 @@ fn partition(loss: f64) -> Change {
     Change::PodLink { pod: POD, delay: ms(0), loss }
 }
 
-/// Two lightly loaded tiers behind any entry, whose shortest timeout is 10 s.
+/// Returns two lightly loaded tiers behind a random entry point. The shortest timeout is 10 s.
 fn any_layout(draw: &mut Draw) -> Layout {
     use BalancerKind::*;
     let target_type = pick(draw, &[TargetType::Ip, TargetType::Instance, TargetType::InstanceLocal]);
@@ -36,15 +36,15 @@ fn any_layout(draw: &mut Draw) -> Layout {
     layout
 }
 
-/// The changes that begin and end an interruption.
+/// Returns the changes that begin and end a random interruption.
 fn any_interruption(draw: &mut Draw) -> [Change; 2] {
     let number = draw.below(6) as u32;
-    let (pod, zone, share) = (PodId(number), node(number).zone, pick(draw, &[0.5, 0.9, 1.0]));
+    let (pod, zone, fraction) = (PodId(number), node(number).zone, pick(draw, &[0.5, 0.9, 1.0]));
     let from = pick(draw, &[None, Some(ZoneId(0)), Some(ZoneId(1))]);
     let all = [
-        [share, 0.0].map(|loss| Change::PodLink { pod, delay: ms(0), loss }),
-        [share, 0.0].map(|loss| Change::Link { from, to: zone, delay: ms(0), loss }),
-        [share, 0.0].map(|loss| Change::Dns { loss, time: ms(0) }),
+        [fraction, 0.0].map(|loss| Change::PodLink { pod, delay: ms(0), loss }),
+        [fraction, 0.0].map(|loss| Change::Link { from, to: zone, delay: ms(0), loss }),
+        [fraction, 0.0].map(|loss| Change::Dns { loss, time: ms(0) }),
         [false, true].map(|reachable| Change::Node(NodeId(number), Node { reachable, ..node(number) })),
         [true, false].map(|dark| Change::Zone { zone, dark }),
         [Process::Frozen, Process::Serving].map(|process| Change::Process(pod, process)),
@@ -66,7 +66,7 @@ fn an_interruption_much_shorter_than_every_timeout_fails_no_request() {
     }
 }
 
-/// One client, which sends a request just before 1 s and another at 10 s, to one pod.
+/// Returns traffic in which one client sends two requests to one pod, just before 1 s and at 10 s.
 fn two_requests(mut layout: Layout, client: Client) -> Traffic {
     let second = [(ms(9999), 0.0), (ms(9999), 1000.0), (secs(10), 1000.0), (secs(10), 0.0)];
     let rates = [(ms(999), 0.0), (ms(999), 1000.0), (secs(1), 1000.0), (secs(1), 0.0)].into_iter().chain(second);
@@ -75,7 +75,7 @@ fn two_requests(mut layout: Layout, client: Client) -> Traffic {
     start(layout, 1)
 }
 
-/// The counts of the second request.
+/// Returns the counts of the second request.
 fn second_request(traffic: &mut Traffic, second: u64) -> Counts {
     traffic.at(at(second)).flows()[0].windows[9].clone()
 }
@@ -99,7 +99,7 @@ fn syns_are_retransmitted_after_1_3_and_7_seconds_and_data_from_200_ms_on() {
 }
 
 #[test]
-fn the_kernel_gives_up_before_a_client_that_waits_for_an_hour() {
+fn tcp_aborts_before_a_one_hour_client_timeout() {
     for (connections, seconds, symptom) in
         [(Connections::PerRequest, 127, Symptom::ConnectTimeout), (POOLED, 924, Symptom::Timeout)]
     {
@@ -112,7 +112,7 @@ fn the_kernel_gives_up_before_a_client_that_waits_for_an_hour() {
 }
 
 #[test]
-fn a_balancers_idle_timeout_starts_when_it_gets_the_request() {
+fn balancer_idle_timeout_starts_when_request_arrives() {
     let outside = |loss| (0..3).map(move |zone| Change::Link { from: None, to: ZoneId(zone), delay: ms(0), loss });
     let mut traffic = two_requests(alb(), Client { connections: POOLED, timeout: secs(600), ..CLIENT });
     tell(&mut traffic, 5, outside(1.0).chain([Change::Process(POD, Process::Frozen)]));
@@ -124,7 +124,7 @@ fn a_balancers_idle_timeout_starts_when_it_gets_the_request() {
 
 #[test]
 fn a_process_that_restarts_during_a_partition_resets_the_connection_afterwards() {
-    // The request is lost on its way to the pod, or is in the pod when the partition begins.
+    // The partition begins either before the request is sent or while the pod is handling it.
     for begins in [at(5), at(10) + ms(1)] {
         let mut traffic = two_requests(cluster_ip(), Client { connections: POOLED, ..CLIENT });
         traffic.change(begins, partition(1.0));
@@ -136,7 +136,7 @@ fn a_process_that_restarts_during_a_partition_resets_the_connection_afterwards()
 }
 
 #[test]
-fn a_frozen_process_answers_nothing_until_it_resumes_and_then_everything() {
+fn frozen_process_responds_to_all_requests_after_resuming() {
     // 360 requests arrive meanwhile. The queue takes 100, and the others are retransmitted.
     let mut traffic = start(cluster_ip(), 1);
     traffic.change(at(5), Change::Process(POD, Process::Frozen));

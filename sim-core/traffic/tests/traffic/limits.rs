@@ -1,19 +1,19 @@
-//! Layouts that are refused, and extreme ones that are not.
+//! Tests of layout validation and of extreme but valid layouts.
 
 use sim_kernel::{Law, SimDuration};
 use sim_traffic::*;
 
 use crate::rig::*;
 
-fn refusal(spoil: impl Fn(&mut Layout)) -> String {
+fn refusal(invalidate: impl Fn(&mut Layout)) -> String {
     let mut layout = alb();
     add_tier(&mut layout, CLIENT);
-    spoil(&mut layout);
+    invalidate(&mut layout);
     layout.check().unwrap_err().to_string()
 }
 
 #[test]
-fn a_wrong_layout_is_refused_with_its_field() {
+fn validation_error_names_the_field() {
     assert_eq!(
         refusal(|layout| layout.services[0].calls[0].fan_out = f64::NAN),
         "services[0].calls[0].fan_out: expected 0 to 1000, found NaN"
@@ -29,7 +29,7 @@ fn a_wrong_layout_is_refused_with_its_field() {
 }
 
 #[test]
-fn absurd_times_end_in_time_outs() {
+fn extreme_durations_cause_timeouts() {
     let mut layout = alb();
     (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(1e9), u32::MAX);
     let mut traffic = start(layout, 0);

@@ -1,5 +1,5 @@
-//! The traffic on its own, driven by scripted changes. Published results are compared in `sim-eks`, which has the
-//! defaults.
+//! Tests of the traffic simulation alone, driven by scripted changes. Comparisons with published results are in
+//! `sim-eks`, which has the defaults.
 
 mod aggregation;
 mod balancers;

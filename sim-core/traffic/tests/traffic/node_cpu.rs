@@ -5,7 +5,8 @@ use sim_traffic::{Change, Layout, NodeId, PodId, ServiceId, Traffic};
 
 use crate::rig::*;
 
-/// A Service with one pod for each of the rates and shares, all on node 0. A request is 10 ms of CPU time.
+/// Returns traffic with one single-pod Service for each (rate, CPU share), all on node 0. The service time is pure CPU
+/// time.
 fn on_one_node(milli: u64, service_time: Law, pods: &[(f64, u64)]) -> Traffic {
     let mut layout: Layout = cluster_ip();
     let (mut service, source) = (layout.services.remove(0), layout.sources.remove(0));
@@ -31,7 +32,7 @@ fn on_one_node(milli: u64, service_time: Law, pods: &[(f64, u64)]) -> Traffic {
 }
 
 #[test]
-fn cores_are_a_queue_with_as_many_servers() {
+fn cores_behave_as_a_multi_server_queue() {
     // M/M/2 at 70 %: the mean response time is 10 ms / (1 - 0.7²), and the network adds about 1 ms.
     let mut traffic = on_one_node(2000, Law::exponential(0.01), &[(140.0, 1)]);
     assert_within(total(&mut traffic, 600).latencies.mean().unwrap(), ms(19)..=ms(23));
@@ -45,17 +46,17 @@ fn pods_on_a_busy_core_have_the_latency_of_processor_sharing() {
 }
 
 #[test]
-fn allowance_does_not_lift_the_ceiling_for_short_requests() {
+fn allowance_does_not_let_short_requests_exceed_node_capacity() {
     let mut traffic = on_one_node(1000, Law::constant(0.0005), &[(3000.0, 500), (3000.0, 500)]);
     (0..2).for_each(|pod| traffic.set_cpu_allowance(at(0), PodId(pod), 250));
     let reader = traffic.at(at(3));
     let used = reader.pod_cpu(PodId(0)).unwrap().used + reader.pod_cpu(PodId(1)).unwrap().used;
-    // Each pod has its 25 ms once a second, and 16 requests in flight.
+    // Each pod gets its 25 ms allowance once a second, and has 16 requests in flight.
     assert_within(used, secs(3)..=secs(3) + ms(2 * (3 * 25 + 8)));
 }
 
 #[test]
-fn bulk_equals_one_by_one_with_allowances_and_waiting_workers() {
+fn fast_path_matches_reference_with_allowances_and_queueing() {
     let mut bulk = on_one_node(16_000, Law::exponential(0.0008), &[(18_000.0, 8000), (300.0, 500)]);
     bulk.set_cpu_allowance(at(0), PodId(0), 5000);
     bulk.set_cpu_allowance(at(0), PodId(1), 90);
@@ -86,10 +87,10 @@ fn cpu_used_exceeds_the_cores_by_no_more_than_the_work_in_flight() {
         let mut traffic = on_one_node(milli, Law::constant(0.01), &pods);
         let in_flight = ms(10) * 16 * count;
         for tenth in 1..100 {
-            let (passed, pods) = (ms(100) * tenth, (0..count as u32).map(PodId));
-            let reader = traffic.at(at(0) + passed);
+            let (elapsed, pods) = (ms(100) * tenth, (0..count as u32).map(PodId));
+            let reader = traffic.at(at(0) + elapsed);
             let used = pods.fold(SimDuration::ZERO, |sum, pod| sum + reader.pod_cpu(pod).unwrap().used);
-            assert!(used <= passed.scaled(milli as f64 / 1000.0) + in_flight, "seed {seed}: {used:?} in {passed:?}");
+            assert!(used <= elapsed.scaled(milli as f64 / 1000.0) + in_flight, "seed {seed}: {used:?} in {elapsed:?}");
         }
     }
 }

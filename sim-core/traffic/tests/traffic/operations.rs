@@ -1,4 +1,5 @@
-//! Operations: sequences of calls by kind of request. Every service takes 10 ms, and the network next to nothing.
+//! Tests of operations, the call sequences for each kind of request. Every service takes 10 ms, and network latency is
+//! negligible.
 
 use sim_kernel::Law;
 use sim_traffic::*;
@@ -20,7 +21,7 @@ fn operation(weight: f64, millis: f64, steps: &[OperationStep]) -> Operation {
     operation
 }
 
-/// The calls per request on each flow after the source's, and the requests' latency in ms at some quantiles.
+/// Returns the calls per request for each call flow, and the request latency in ms at the given quantiles.
 fn run<const N: usize>(topology: Topology, quantiles: [f64; N]) -> (Vec<f64>, [f64; N]) {
     let mut traffic = start_topology(topology, 2);
     let counts: Vec<Counts> = traffic.at(at(60)).flows().iter().map(Flow::total).collect();
@@ -90,7 +91,7 @@ fn steps_must_refer_to_existing_calls_and_operations() {
 }
 
 #[test]
-fn pod_whose_quota_is_used_up_early_continues_only_in_the_next_period() {
+fn throttled_pod_continues_only_in_the_next_period() {
     let latency = |throttled: u32| {
         let mut topology = chain(2);
         topology.layout.sources[0].load = steady(7.0, true);

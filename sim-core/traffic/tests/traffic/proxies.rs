@@ -7,7 +7,8 @@ use crate::rig::*;
 
 pub const ROUTE: usize = 1;
 
-/// The caller hears of endpoints after 4 s, and each request takes 10 ms in its backend.
+/// Returns a proxy hop in which endpoint updates take 4 s to reach the caller, and each request takes 10 ms in its
+/// backend.
 pub fn hop(client: Client, proxy: Option<Proxy>) -> Topology {
     let mut layout = cluster_ip();
     (layout.sources[0].load, layout.sources[0].client.timeout) = (steady(10.0, false), secs(1000));
@@ -20,7 +21,7 @@ pub fn hop(client: Client, proxy: Option<Proxy>) -> Topology {
     topology
 }
 
-/// ingress-nginx's defaults, except that a retry skips the pods that it has tried.
+/// Returns a hop with ingress-nginx's defaults, except that a retry skips the pods that were already tried.
 pub fn nginx() -> Topology {
     let mut topology = hop(NGINX_CLIENT, Some(nginx_proxy()));
     balancing(&mut topology).reselections = 5;
@@ -54,7 +55,7 @@ pub fn silence(traffic: &mut Traffic, second: u64, pod: u32) {
     traffic.change(at(second), Change::Node(NodeId(pod), Node { reachable: false, ..node(pod) }));
 }
 
-/// Stops the source at a second, and returns the counts of the source and the route once every request has ended.
+/// Stops the source at `second`, and returns the counts of the source and the route once every request has ended.
 pub fn finish(traffic: &mut Traffic, second: u64) -> (Counts, Counts) {
     traffic.change(at(second), Change::Rate(SourceId(0), 0.0));
     let reader = traffic.at(at(second + 2000));
@@ -62,14 +63,14 @@ pub fn finish(traffic: &mut Traffic, second: u64) -> (Counts, Counts) {
     (reader.flows()[0].total(), reader.flows()[ROUTE].total())
 }
 
-/// The requests that are open at the source.
+/// Returns the number of open requests at the source.
 fn open(traffic: &mut Traffic, second: u64) -> u64 {
     let counts = total(traffic, second);
     counts.sent - counts.answered() - counts.failed()
 }
 
 #[test]
-fn round_robin_gives_each_pod_its_turn_on_one_connection_without_dns() {
+fn round_robin_spreads_evenly_with_one_connection_per_pod_and_no_dns() {
     let mut traffic = start_hop(nginx(), 4);
     let (source, route) = finish(&mut traffic, 10);
     assert_eq!([1, 2, 3, 4].map(|pod| accepted(&mut traffic, 3000, pod)), [25; 4]);
@@ -78,17 +79,18 @@ fn round_robin_gives_each_pod_its_turn_on_one_connection_without_dns() {
 }
 
 #[test]
-fn a_retry_on_another_pod_hides_a_killed_backend_until_the_list_follows() {
+fn retries_hide_killed_backend_until_host_list_is_updated() {
     let mut traffic = start_hop(nginx(), 2);
     tell(&mut traffic, 10, [Change::Process(PodId(1), Process::Down), Change::Endpoint(PodId(1), Endpoint::Absent)]);
     let (source, route) = finish(&mut traffic, 20);
-    // Each retry takes the good pod's turn, so every request of those 4 s starts at the bad one.
+    // Each retry advances the rotation past the healthy pod, so every request in those 4 s goes to the failed pod
+    // first.
     assert_eq!(source.failed(), 0);
     assert_within(route.retries, 39..=40);
 }
 
 #[test]
-fn without_reselection_a_retry_can_meet_the_same_pod_again() {
+fn retry_can_pick_the_same_pod_without_reselection() {
     let failed = |reselections| {
         let mut topology = nginx();
         topology.layout.sources[0].load = steady(5000.0, true);
@@ -139,7 +141,7 @@ fn a_status_is_retried_only_if_it_is_listed() {
 }
 
 #[test]
-fn a_silent_node_costs_the_read_timeout_on_a_pooled_connection_and_the_connect_timeout_on_a_new_one() {
+fn unreachable_node_causes_read_timeout_on_pooled_and_connect_timeout_on_new_connections() {
     let mut topology = nginx();
     client(&mut topology).retries = 0;
     let mut traffic = start_hop(topology, 1);
@@ -183,7 +185,7 @@ fn a_post_is_retried_only_if_it_was_never_sent() {
 }
 
 #[test]
-fn a_request_in_a_killed_pod_is_no_reset_before_the_request() {
+fn reset_before_request_does_not_retry_requests_in_killed_pod() {
     for (condition, failed) in [(RetryOn::Reset, 0), (RetryOn::ResetBeforeRequest, 5)] {
         let mut topology = nginx();
         topology.layout.services[1].service_time = Law::constant(1.0);
@@ -195,7 +197,7 @@ fn a_request_in_a_killed_pod_is_no_reset_before_the_request() {
 }
 
 #[test]
-fn the_overall_timeout_cuts_a_try_short_and_the_retry_limit_does_not() {
+fn overall_timeout_aborts_an_attempt_but_retry_time_limit_does_not() {
     let run = |timeout, retry_within, seconds: [u64; 2]| {
         let mut topology = nginx();
         client(&mut topology).timeout = secs(10);
@@ -225,7 +227,7 @@ fn a_backoff_ends_with_the_overall_timeout() {
 }
 
 #[test]
-fn a_proxy_gives_up_when_its_client_leaves_and_the_backend_still_does_the_work() {
+fn proxy_cancels_on_client_disconnect_while_backend_keeps_working() {
     let mut topology = nginx();
     topology.layout.sources[0].client.timeout = secs(2);
     topology.layout.services[1].service_time = Law::constant(100.0);
@@ -255,13 +257,13 @@ fn a_replaced_backend_gets_requests_after_the_lag_unless_the_list_is_frozen() {
 }
 
 #[test]
-fn through_the_cluster_ip_a_proxy_keeps_its_connection_and_sees_no_endpoints_as_a_refusal() {
+fn proxy_via_cluster_ip_reuses_connection_and_returns_502_without_endpoints() {
     let mut topology = nginx();
     topology.services[0].calls[0].balancing = None;
     let mut traffic = start_hop(topology, 2);
-    let mut shares = [1, 2].map(|pod| accepted(&mut traffic, 10, pod));
-    shares.sort_unstable();
-    assert_eq!(shares, [0, 100]);
+    let mut counts = [1, 2].map(|pod| accepted(&mut traffic, 10, pod));
+    counts.sort_unstable();
+    assert_eq!(counts, [0, 100]);
     tell(&mut traffic, 10, [1, 2].map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
     set_all(&mut traffic, 15, [1, 2], Process::Down);
     assert_eq!(failures(&finish(&mut traffic, 20).0), [(Symptom::Http502, Cause::NoEndpoint)]);
@@ -285,7 +287,7 @@ fn the_retries_of_an_application_multiply_those_of_its_sidecar() {
 }
 
 #[test]
-fn the_timeout_of_an_application_covers_all_tries_of_its_sidecar() {
+fn application_timeout_covers_all_sidecar_attempts() {
     let mut traffic = start_hop(sidecar(Client { timeout: secs(7), ..CLIENT }), 1);
     set_all(&mut traffic, 0, [1], Process::Gone);
     traffic.change(at(1), Change::Rate(SourceId(0), 0.0));
@@ -306,7 +308,7 @@ fn an_application_behind_a_sidecar_still_needs_dns() {
 }
 
 #[test]
-fn an_inbound_sidecar_answers_503_for_its_application_and_refuses_once_it_has_exited() {
+fn inbound_sidecar_returns_503_while_running_and_refuses_after_exit() {
     let mut traffic = start_hop(sidecar(CLIENT), 2);
     traffic.set_sidecar(at(0), PodId(1), true);
     set_all(&mut traffic, 0, [1], Process::Down);
@@ -339,13 +341,16 @@ fn options_outside_their_limits_are_errors() {
         change(&mut topology);
         topology.check().unwrap_err().field.replace("services[0].calls[0].", "")
     };
-    assert_eq!(field(|one| proxy(one).non_idempotent = f64::NAN), "proxy.non_idempotent");
-    assert_eq!(field(|one| proxy(one).timeout = Some(secs(0))), "proxy.timeout");
-    assert_eq!(field(|one| one.layout.services[0].calls[0].fan_out = 2.0), "fan_out");
-    assert_eq!(field(|one| balancing(one).locality = Some(0.0)), "balancing.locality");
-    assert_eq!(field(|one| balancing(one).discovery = Discovery::Dns { min_interval: secs(30) }), "client.connections");
+    assert_eq!(field(|topology| proxy(topology).non_idempotent = f64::NAN), "proxy.non_idempotent");
+    assert_eq!(field(|topology| proxy(topology).timeout = Some(secs(0))), "proxy.timeout");
+    assert_eq!(field(|topology| topology.layout.services[0].calls[0].fan_out = 2.0), "fan_out");
+    assert_eq!(field(|topology| balancing(topology).locality = Some(0.0)), "balancing.locality");
     assert_eq!(
-        field(|one| balancing(one).outlier_detection = Some(OutlierDetection::new(5, secs(0), secs(30)))),
+        field(|topology| balancing(topology).discovery = Discovery::Dns { min_interval: secs(30) }),
+        "client.connections"
+    );
+    assert_eq!(
+        field(|topology| balancing(topology).outlier_detection = Some(OutlierDetection::new(5, secs(0), secs(30)))),
         "outlier_detection.interval"
     );
 }

@@ -1,6 +1,7 @@
-//! The proxy hop against a real nginx. `tests/real-software/` has the cases, the measurements and their script.
+//! Compares the proxy model with a real nginx. `tests/real-software/` has the cases, the measurements and their script.
 //!
-//! No value is fitted to them. `cargo test -p sim-traffic real_nginx -- --nocapture` prints both sides.
+//! No parameter is fitted to the measurements. `cargo test -p sim-traffic real_nginx -- --nocapture` prints the
+//! predicted and measured values.
 
 use serde::Deserialize;
 use sim_kernel::{Law, RunKey, SimDuration};
@@ -82,21 +83,21 @@ fn simulate(case: &Case) -> Figures {
 }
 
 #[test]
-fn all_figures_but_one_are_within_a_quarter_of_those_of_nginx() {
+fn all_metrics_but_one_are_within_25_percent_of_real_nginx() {
     let cases: Vec<Case> = serde_json::from_str(CASES).unwrap();
     let measured: BTreeMap<String, Figures> = serde_json::from_str(MEASURED).unwrap();
     let mut misses = Vec::new();
     for case in &cases {
         let (model, real) = (simulate(case), measured[&case.name]);
         println!("{}: predicted {model:.1?}, measured {real:?}", case.name);
-        let figures = [
+        let metrics = [
             ("failed", model.failed, real.failed),
             ("throughput", model.throughput, real.throughput),
             ("p95", model.p95_ms, real.p95_ms),
         ];
-        let missed = figures.into_iter().filter(|(_, model, real)| (model - real).abs() > 0.25 * real);
-        misses.extend(missed.map(|(figure, ..)| format!("{}: {figure}", case.name)));
+        let missed = metrics.into_iter().filter(|(_, model, real)| (model - real).abs() > 0.25 * real);
+        misses.extend(missed.map(|(metric, ..)| format!("{}: {metric}", case.name)));
     }
-    // docs/validation.md has the cause.
+    // docs/validation.md explains this deviation.
     assert_eq!(misses, ["all replaced, no retries: p95"]);
 }

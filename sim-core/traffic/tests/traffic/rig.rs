@@ -1,4 +1,4 @@
-//! Layouts with round figures, and a cluster in which pod n runs on node n in zone n modulo 3.
+//! Test fixtures: layouts with round numbers, and a cluster in which pod n runs on node n in zone n modulo 3.
 
 use sim_kernel::{Law, RunKey, SimDuration, SimTime};
 use sim_traffic::*;
@@ -29,11 +29,11 @@ pub const CLIENT: Client = Client {
     budget: None,
 };
 
-/// ingress-nginx's time-outs and tries.
+/// A client with ingress-nginx's timeouts and retries.
 pub const NGINX_CLIENT: Client =
     Client { timeout: secs(60), connections: POOLED, retries: 2, backoff: ms(0), ..CLIENT };
 
-/// `proxy_next_upstream error timeout`.
+/// Returns a proxy with `proxy_next_upstream error timeout`.
 pub fn nginx_proxy() -> Proxy {
     let mut proxy = Proxy::new(ProxyRole::Gateway, StatusCodes::NGINX);
     proxy.retry_on = vec![RetryOn::Refused, RetryOn::Reset, RetryOn::ConnectTimeout, RetryOn::Timeout];
@@ -44,7 +44,7 @@ pub fn steady(rate: f64, poisson: bool) -> Load {
     Load::Open { rates: vec![(secs(0), rate)], period: None, poisson }
 }
 
-/// 120 evenly spaced requests a second to a ClusterIP; each takes 10 ms.
+/// Returns a layout with 120 evenly spaced requests per second to a ClusterIP, each taking 10 ms.
 pub fn cluster_ip() -> Layout {
     Layout {
         zones: 3,
@@ -88,7 +88,7 @@ pub fn cluster_ip() -> Layout {
     }
 }
 
-/// The same behind a load balancer.
+/// Returns the layout of [`cluster_ip`] behind a load balancer.
 pub fn behind(kind: BalancerKind, target_type: TargetType) -> Layout {
     let mut layout = cluster_ip();
     layout.sources[0].entry = Entry::Balancer(GroupId(0));
@@ -122,7 +122,7 @@ pub fn alb() -> Layout {
     behind(BalancerKind::Application, TargetType::Ip)
 }
 
-/// Adds a copy of the last service, and lets that one call it.
+/// Appends a copy of the last service, and makes the original call the copy.
 pub fn add_tier(layout: &mut Layout, client: Client) {
     let last = layout.services.len() - 1;
     layout.services.push(layout.services[last].clone());
@@ -147,7 +147,7 @@ pub fn tell(traffic: &mut Traffic, second: u64, changes: impl IntoIterator<Item 
     changes.into_iter().for_each(|change| traffic.change(at(second), change));
 }
 
-/// A settled cluster with so many pods of each service.
+/// Returns a settled cluster with `pods` pods per service.
 pub fn start(layout: Layout, pods: u32) -> Traffic {
     start_topology(layout.into(), pods)
 }
@@ -159,7 +159,7 @@ pub fn start_topology(topology: Topology, pods: u32) -> Traffic {
     traffic
 }
 
-/// The counts of the first source up to a second.
+/// Returns the counts of the first source up to `second`.
 pub fn total(traffic: &mut Traffic, second: u64) -> Counts {
     traffic.at(at(second)).flows()[0].total()
 }
@@ -172,7 +172,7 @@ pub fn failures(counts: &Counts) -> Vec<(Symptom, Cause)> {
     counts.losses.iter().map(|loss| (loss.failure.symptom, loss.failure.cause)).collect()
 }
 
-/// When the last failed request was sent, in seconds.
+/// Returns the send time of the last failed request, in seconds.
 pub fn last_failure(counts: &Counts) -> f64 {
     counts.losses.iter().map(|loss| loss.last).max().expect("a request failed").as_secs_f64()
 }

@@ -45,7 +45,7 @@ fn a_retry_storm_outlasts_its_peak_unless_the_queue_is_short_or_retries_have_a_b
 }
 
 #[test]
-fn a_slow_link_delays_the_handshake_too_and_a_delayed_answer_does_not() {
+fn link_delay_affects_handshake_but_response_delay_does_not() {
     let mean_with = |change| {
         let mut traffic = start(cluster_ip(), 1);
         traffic.change(at(0), change);
@@ -56,7 +56,7 @@ fn a_slow_link_delays_the_handshake_too_and_a_delayed_answer_does_not() {
 }
 
 #[test]
-fn a_pod_that_loses_cpu_answers_what_the_rest_allows() {
+fn reduced_cpu_caps_throughput() {
     let mut traffic = start(cluster_ip(), 1);
     traffic.change(at(0), Change::PodCpu(PodId(0), Some(500)));
     assert_within(total(&mut traffic, 100).answered(), 4990..=5000);

@@ -1,4 +1,4 @@
-//! A component that fails and is repaired: a two-state Markov process, and what holds for other laws.
+//! Availability of a repairable component, with exponential (two-state Markov) and general distributions.
 
 use sim_kernel::statistics::TimeAverage;
 use sim_kernel::{Calendar, Law, Model, Purpose, RunKey, SimDuration, SimTime, Simulation};
@@ -8,7 +8,7 @@ use super::estimate::Estimate;
 const FAILURE: Purpose = Purpose::new("theory/failure");
 const REPAIR: Purpose = Purpose::new("theory/repair");
 
-/// Draws are keyed by the component and the count of its failures.
+/// A repairable component. Its draws are keyed by its ID and failure count.
 #[derive(Clone)]
 struct Component {
     run: RunKey,
@@ -21,38 +21,38 @@ struct Component {
 
 #[derive(Clone, Copy, Hash)]
 enum Event {
-    Fails,
+    Failed,
     Repaired,
 }
 
 impl Model for Component {
     type Event = Event;
 
-    fn handle(&mut self, now: SimTime, event: Event, future: &mut Calendar<Event>) {
+    fn handle(&mut self, now: SimTime, event: Event, calendar: &mut Calendar<Event>) {
         match event {
-            Event::Fails => {
+            Event::Failed => {
                 self.is_up.set(now, 0.0);
                 self.failures += 1;
                 let span = self.repair.duration(&mut self.run.draw(REPAIR, self.id, self.failures));
-                future.schedule_after(span, Event::Repaired);
+                calendar.schedule_after(span, Event::Repaired);
             }
             Event::Repaired => {
                 self.is_up.set(now, 1.0);
                 let span = self.uptime.duration(&mut self.run.draw(FAILURE, self.id, self.failures));
-                future.schedule_after(span, Event::Fails);
+                calendar.schedule_after(span, Event::Failed);
             }
         }
     }
 }
 
-/// A component that has just been repaired.
+/// Returns a simulation of a component that has just been repaired.
 fn component(seed: u64, id: u64, uptime: &str, repair: &str) -> Simulation<Component> {
     let mut simulation = Simulation::new(Component {
         run: RunKey::new(seed, 0),
         id,
         failures: 0,
-        uptime: uptime.parse().expect("a law"),
-        repair: repair.parse().expect("a law"),
+        uptime: uptime.parse().expect("a valid distribution"),
+        repair: repair.parse().expect("a valid distribution"),
         is_up: TimeAverage::new(SimTime::ZERO, 1.0),
     });
     simulation.future().schedule(SimTime::ZERO, Event::Repaired);
@@ -63,10 +63,11 @@ fn hours(hours: u64) -> SimDuration {
     SimDuration::from_mins(60 * hours)
 }
 
-/// Steady state: A = MTTF / (MTTF + MTTR) = 20 / 21, with one failure each 10.5 h, for any laws of those means.
+/// Steady state: A = MTTF / (MTTF + MTTR) = 20 / 21, with one failure per 10.5 h, for any distributions with those
+/// means.
 /// Warm-up 100 h, then 32 batches of 20,000 h (about 1,900 failures each).
 #[test]
-fn availability_is_the_share_of_the_uptime() {
+fn availability_is_mttf_over_mttf_plus_mttr() {
     let cases = [
         (40, "exponential(10h)", "exponential(30m)"),
         (41, "exponential(10h)", "30m"),
@@ -75,19 +76,19 @@ fn availability_is_the_share_of_the_uptime() {
     for (seed, uptime, repair) in cases {
         let mut simulation = component(seed, 0, uptime, repair);
         let mut end = SimTime::ZERO + hours(100);
-        simulation.run_until(end).expect("time goes on");
+        simulation.run_until(end).expect("the run is not stuck");
         let (mut down, mut failures) = (Vec::new(), Vec::new());
         for _ in 0..32 {
             simulation.model.is_up.restart(end);
             let before = simulation.model.failures;
             end += hours(20_000);
-            simulation.run_until(end).expect("time goes on");
+            simulation.run_until(end).expect("the run is not stuck");
             down.push(1.0 - simulation.model.is_up.mean(end));
             failures.push((simulation.model.failures - before) as f64);
         }
-        let what = format!("with uptime {uptime} and repair {repair}");
-        Estimate::of_batches(down).agrees(&format!("unavailability {what}"), 1.0 / 21.0, 0.015);
-        Estimate::of_batches(failures).agrees(&format!("failures {what}"), 20_000.0 / 10.5, 0.01);
+        let label = format!("with uptime {uptime} and repair {repair}");
+        Estimate::of_batches(down).agrees(&format!("unavailability {label}"), 1.0 / 21.0, 0.015);
+        Estimate::of_batches(failures).agrees(&format!("failures {label}"), 20_000.0 / 10.5, 0.01);
     }
 }
 
@@ -100,7 +101,7 @@ fn availability_falls_to_its_steady_state() {
     for id in 0..32 * 4_000 {
         let mut simulation = component(43, id, "exponential(10h)", "exponential(5h)");
         for (&time, up) in times.iter().zip(&mut up) {
-            simulation.run_until(time).expect("time goes on");
+            simulation.run_until(time).expect("the run is not stuck");
             up[(id / 4_000) as usize] += simulation.model.is_up.value() / 4_000.0;
         }
     }

@@ -1,4 +1,4 @@
-//! A simulated figure with its standard error, and what must hold for it to agree with theory.
+//! Batch-means estimates and their comparison with theory.
 
 use sim_kernel::statistics::Summary;
 
@@ -10,15 +10,16 @@ impl Estimate {
         Self(means.into_iter().collect())
     }
 
-    /// Fails unless `theory` lies within four standard errors, and two of them within `precision` of it (a share).
+    /// Asserts that `theory` is within four standard errors of the mean, and that two standard errors are at most the
+    /// fraction `precision` of `theory`.
     #[track_caller]
-    pub fn agrees(&self, what: &str, theory: f64, precision: f64) {
+    pub fn agrees(&self, label: &str, theory: f64, precision: f64) {
         let mean = self.0.mean().expect("there are batches");
         let error = self.0.standard_error().expect("there are several batches");
-        let told = format!("{what}: simulated {mean:.5}, standard error {error:.5}, theory {theory:.5}");
-        println!("{told}");
-        // Where nothing is random, rounding to nanoseconds remains.
-        assert!((mean - theory).abs() <= 4.0 * error + 1e-8 * theory, "{told}");
-        assert!(2.0 * error <= precision * theory, "{told}: not precise to {precision}");
+        let message = format!("{label}: simulated {mean:.5}, standard error {error:.5}, theory {theory:.5}");
+        println!("{message}");
+        // The relative term allows for nanosecond rounding in deterministic cases.
+        assert!((mean - theory).abs() <= 4.0 * error + 1e-8 * theory, "{message}");
+        assert!(2.0 * error <= precision * theory, "{message}: not precise to {precision}");
     }
 }

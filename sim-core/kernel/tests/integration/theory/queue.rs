@@ -1,4 +1,4 @@
-//! One station with one stream of customers: the whole model that the theory tests run.
+//! The model for the theory tests: one station with one arrival stream.
 
 use sim_kernel::stations::{Arrival, FifoServers, Flow, ProcessorSharing};
 use sim_kernel::statistics::{Histogram, Summary, TimeAverage};
@@ -7,8 +7,8 @@ use sim_kernel::{Calendar, Law, Model, Purpose, RunKey, SimDuration, SimTime, Si
 const INTERARRIVAL: Purpose = Purpose::new("theory/interarrival");
 const SERVICE: Purpose = Purpose::new("theory/service");
 
-/// The customer who is slipped in between the others.
-pub const INTRUDER: u64 = u64::MAX;
+/// The number of an extra customer that is inserted into the arrival stream.
+pub const EXTRA_CUSTOMER: u64 = u64::MAX;
 
 pub const WARM_UP: u64 = 20_000;
 pub const BATCHES: u64 = 32;
@@ -23,9 +23,9 @@ pub struct Customer {
 
 #[derive(Clone, Copy, Debug, Hash)]
 pub enum Event {
-    Arrives(u64),
+    Arrival(u64),
     Served(Customer),
-    /// A hint of the processor-sharing station, with its generation.
+    /// A possibly stale departure from the processor-sharing station, with its generation.
     Due(u32),
 }
 
@@ -35,12 +35,12 @@ pub enum Station {
     Shared(ProcessorSharing<Customer>),
 }
 
-/// What was seen of the customers of one batch.
+/// The statistics of one batch of customers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Batch {
     pub wait: Summary,
     pub sojourn: Summary,
-    /// Sojourn and demand, in seconds, of those who demanded less than the mean.
+    /// The total sojourn time and demand, in seconds, of customers with below-average demand.
     pub short: [f64; 2],
     pub waited: u64,
     pub refused: u64,
@@ -52,56 +52,56 @@ pub struct Queue {
     interarrival: Law,
     service: Law,
     pub station: Station,
-    /// Customers who come before the door is closed.
+    /// The number of the last customer to arrive.
     last: u64,
     pub batches: Vec<Batch>,
     pub sojourns: Histogram,
     pub inside: TimeAverage,
-    /// Everybody's sojourn, warm-up included, in nanoseconds.
+    /// The total sojourn time of all customers, including the warm-up, in nanoseconds.
     pub sojourn_ns: u128,
-    /// Who came when with which demand, and when the service was done.
-    pub book: Option<Vec<(Customer, SimTime)>>,
+    /// Each served customer with its departure time.
+    pub log: Option<Vec<(Customer, SimTime)>>,
 }
 
 impl Queue {
-    /// Customers come `rate` per second as a Poisson stream.
+    /// Creates a queue with Poisson arrivals at `rate` per second.
     pub fn new(seed: u64, rate: f64, service: &str, station: Station) -> Self {
         Self {
             run: RunKey::new(seed, 0),
             interarrival: Law::exponential(1.0 / rate),
-            service: service.parse().expect("a law"),
+            service: service.parse().expect("a valid distribution"),
             station,
             last: WARM_UP + BATCHES * BATCH,
             batches: vec![Batch::default(); BATCHES as usize],
             sojourns: Histogram::default(),
             inside: TimeAverage::new(SimTime::ZERO, 0.0),
             sojourn_ns: 0,
-            book: None,
+            log: None,
         }
     }
 
-    pub fn closing_after(mut self, customers: u64) -> Self {
+    pub fn with_last_customer(mut self, customers: u64) -> Self {
         self.last = customers;
         self
     }
 
-    pub fn with_book(mut self) -> Self {
-        self.book = Some(Vec::new());
+    pub fn with_log(mut self) -> Self {
+        self.log = Some(Vec::new());
         self
     }
 
-    /// The simulation at time zero, with the first customer on the way.
-    pub fn opened(self) -> Simulation<Self> {
+    /// Returns a simulation at time zero with the first arrival scheduled.
+    pub fn start(self) -> Simulation<Self> {
         let first = self.interarrival.duration(&mut self.run.draw(INTERARRIVAL, 0, 0));
         let mut simulation = Simulation::new(self);
-        simulation.future().schedule_after(first, Event::Arrives(0));
+        simulation.future().schedule_after(first, Event::Arrival(0));
         simulation
     }
 
-    /// The world after the last customer has gone.
-    pub fn run_empty(self) -> Self {
-        let mut simulation = self.opened();
-        simulation.run_until(SimTime::MAX).expect("time goes on");
+    /// Runs until the last customer has departed and returns the model.
+    pub fn run_to_completion(self) -> Self {
+        let mut simulation = self.start();
+        simulation.run_until(SimTime::MAX).expect("the run is not stuck");
         simulation.model
     }
 
@@ -117,11 +117,11 @@ impl Queue {
         self.batches.get_mut((after / BATCH) as usize)
     }
 
-    fn arrives(&mut self, now: SimTime, number: u64, future: &mut Calendar<Event>) {
+    fn on_arrival(&mut self, now: SimTime, number: u64, calendar: &mut Calendar<Event>) {
         if number < self.last {
             let next = number + 1;
             let delay = self.interarrival.duration(&mut self.run.draw(INTERARRIVAL, next, 0));
-            future.schedule_after(delay, Event::Arrives(next));
+            calendar.schedule_after(delay, Event::Arrival(next));
         }
         let demand = self.service.duration(&mut self.run.draw(SERVICE, number, 0));
         let customer = Customer { number, arrived: now, demand };
@@ -129,30 +129,30 @@ impl Queue {
             Station::Fifo(station) => station.arrive(customer),
             Station::Shared(station) => {
                 station.arrive(now, customer, demand);
-                schedule_departure(station, future);
+                schedule_departure(station, calendar);
                 Arrival::Started
             }
         };
         match outcome {
-            Arrival::Refused => self.refuses(number),
+            Arrival::Refused => self.record_rejection(number),
             Arrival::Queued => self.inside.add(now, 1.0),
             Arrival::Started => {
                 self.inside.add(now, 1.0);
                 if matches!(self.station, Station::Fifo(_)) {
-                    self.starts(now, customer, future);
+                    self.start_service(now, customer, calendar);
                 }
             }
         }
     }
 
-    fn refuses(&mut self, number: u64) {
+    fn record_rejection(&mut self, number: u64) {
         if let Some(batch) = self.batch(number) {
             batch.refused += 1;
         }
     }
 
-    fn starts(&mut self, now: SimTime, customer: Customer, future: &mut Calendar<Event>) {
-        future.schedule_after(customer.demand, Event::Served(customer));
+    fn start_service(&mut self, now: SimTime, customer: Customer, calendar: &mut Calendar<Event>) {
+        calendar.schedule_after(customer.demand, Event::Served(customer));
         let wait = now - customer.arrived;
         if let Some(batch) = self.batch(customer.number) {
             batch.wait.record(wait.as_secs_f64());
@@ -160,12 +160,12 @@ impl Queue {
         }
     }
 
-    fn leaves(&mut self, now: SimTime, customer: Customer) {
+    fn record_departure(&mut self, now: SimTime, customer: Customer) {
         self.inside.add(now, -1.0);
         let sojourn = now - customer.arrived;
         self.sojourn_ns += u128::from(sojourn.as_nanos());
-        if let Some(book) = &mut self.book {
-            book.push((customer, now));
+        if let Some(log) = &mut self.log {
+            log.push((customer, now));
         }
         let is_short = customer.demand.as_secs_f64() < 1.0;
         let Some(batch) = self.batch(customer.number) else { return };
@@ -178,29 +178,29 @@ impl Queue {
     }
 }
 
-fn schedule_departure(station: &ProcessorSharing<Customer>, future: &mut Calendar<Event>) {
+fn schedule_departure(station: &ProcessorSharing<Customer>, calendar: &mut Calendar<Event>) {
     if let Some(next) = station.next_departure() {
-        future.schedule(next.at, Event::Due(next.generation));
+        calendar.schedule(next.at, Event::Due(next.generation));
     }
 }
 
 impl Model for Queue {
     type Event = Event;
 
-    fn handle(&mut self, now: SimTime, event: Event, future: &mut Calendar<Event>) {
+    fn handle(&mut self, now: SimTime, event: Event, calendar: &mut Calendar<Event>) {
         match (event, &mut self.station) {
-            (Event::Arrives(number), _) => self.arrives(now, number, future),
+            (Event::Arrival(number), _) => self.on_arrival(now, number, calendar),
             (Event::Served(customer), Station::Fifo(station)) => {
                 let next = station.depart();
-                self.leaves(now, customer);
+                self.record_departure(now, customer);
                 if let Some(next) = next {
-                    self.starts(now, next, future);
+                    self.start_service(now, next, calendar);
                 }
             }
             (Event::Due(generation), Station::Shared(station)) => {
                 if let Some(customer) = station.depart(now, generation) {
-                    schedule_departure(station, future);
-                    self.leaves(now, customer);
+                    schedule_departure(station, calendar);
+                    self.record_departure(now, customer);
                 }
             }
             (event, station) => unreachable!("{station:?} schedules no {event:?}"),

@@ -1,4 +1,4 @@
-//! Routing in bulk. It looks first, and changes something only if the whole way to a sound pod is healthy.
+//! Routing on the fast path. State changes only after the whole route to the pod has been found healthy.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -14,21 +14,21 @@ use crate::ids::ZoneId;
 use crate::layout::Connections;
 use crate::traffic::Traffic;
 
-/// A try's way to its pod, on which nothing is lost, late or closed.
+/// A route to a pod without packet loss, unusual delay or closed connections.
 #[derive(Clone, Copy)]
 pub struct ClearWay {
     pub route: Route,
-    /// The zone of its target, or else that of its start.
+    /// The zone of the target, or of the entry point if there is no target.
     pub via: ZoneId,
     pub travel: SimDuration,
-    /// Whether the client has opened a connection for it.
+    /// Whether the client has opened a new connection.
     pub is_new: bool,
-    /// When the client's connection was opened, and when the one to the pod was.
+    /// The opening times of the client's connection and of the connection to the pod.
     pub opened: SimTime,
     pub opened_behind: SimTime,
 }
 
-/// What a way uses up at a load balancer: a turn in the rotation, and an idle connection to the target.
+/// The load balancer state that a route consumes: a round-robin position and an idle connection to the target.
 #[derive(Default)]
 struct Claims {
     turn: Option<usize>,
@@ -36,7 +36,7 @@ struct Claims {
 }
 
 impl Traffic {
-    /// Notes whether a pod is sound: it serves, can be reached, and has no fault.
+    /// Recomputes whether a pod is serving, reachable and free of faults.
     pub(crate) fn review(&mut self, index: usize) {
         let server = &mut self.servers[index];
         server.is_sound = server.process == Process::Serving
@@ -46,7 +46,7 @@ impl Traffic {
             && self.fabric.node(server.node).is_some_and(|node| node.reachable && node.zone == server.zone);
     }
 
-    /// Routes a try and takes its connections, or else changes nothing.
+    /// Routes an attempt and takes its connections. Returns `None` without side effects if the route is not healthy.
     #[inline(always)]
     pub(super) fn take_clear_way<const IS_CALL: bool>(
         &mut self,
@@ -124,26 +124,26 @@ impl Traffic {
             None => (self.resolve_balancer(now, key, request.flow, request.client, front.balancer), now, 2),
         };
         let outside = self.fabric.healthy(ZoneId::OUTSIDE, from).filter(|_| !front.has_limit)? * trips;
-        let (route, behind, claims) = match kept {
+        let (route, backend_conn, claims) = match kept {
             Some(connection) if !front.kind.routes_requests() => (connection.route(), kept, Claims::default()),
             _ => self.next_target(now, key, front, from)?,
         };
         let (target, server) = (&self.targets[route.target.index()], &self.servers[route.server.index()]);
-        if behind.is_some_and(|kept| kept.opened < target.cut || now - kept.idle_since >= front.idle_timeout) {
+        if backend_conn.is_some_and(|kept| kept.opened < target.cut || now - kept.idle_since >= front.idle_timeout) {
             return None;
         }
         let round_trip = match target.backend {
             Backend::Pod(_) => self.fabric.healthy(from, server.zone)?,
             Backend::Node(_) => self.through_node_port(route)?,
         };
-        let way = self.to_pod(now, sender, route, round_trip, behind)?;
+        let way = self.to_pod(now, sender, route, round_trip, backend_conn)?;
         Some((
             ClearWay { via: target.zone, travel: way.travel + outside, is_new: kept.is_none(), opened, ..way },
             claims,
         ))
     }
 
-    /// The balancer's choice, and its idle connection to that target.
+    /// Returns the route to the load balancer's next target, with an idle connection to it if there is one.
     #[inline(always)]
     fn next_target(
         &self,
@@ -167,7 +167,7 @@ impl Traffic {
         self.fabric.if_healthy(self.path_of(route).ok()?)
     }
 
-    /// The last leg, on a kept connection or on a new one, which takes one more round trip.
+    /// Computes the last hop to the pod. A new connection takes one additional round trip.
     #[inline(always)]
     pub(super) fn to_pod(
         &self,

@@ -1,4 +1,4 @@
-//! Routing in bulk for a caller that balances its own calls, or is a proxy.
+//! Routing on the fast path for calls with client-side balancing or a proxy.
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -11,8 +11,8 @@ use crate::layout::Connections;
 use crate::traffic::Traffic;
 
 impl Traffic {
-    /// Picks a pod and takes a connection to it, or else changes nothing that the step-by-step way would not. Sets the
-    /// request's pool, and returns the way with the try's deadline.
+    /// Picks a pod, takes a connection to it and sets the request's pool. Returns the route and the attempt's deadline.
+    /// If it returns `None`, it has changed only what the regular path would change too.
     #[inline(always)]
     pub(super) fn take_upstream_way(
         &mut self,
@@ -70,15 +70,16 @@ impl Traffic {
         Some((way, deadline))
     }
 
-    /// `None` if the proxy's client has left, or may do so during a wait for a worker that is booked.
+    /// Returns the attempt's deadline, or `None` if the proxy's client has disconnected or may do so during a reserved
+    /// wait for a worker.
     #[inline(always)]
     fn upstream_deadline(&self, now: SimTime, request: &Request) -> Option<SimTime> {
-        let own = now + self.senders[request.flow.index()].timeout.0;
+        let deadline = now + self.senders[request.flow.index()].timeout.0;
         if !self.upstream(request.flow).is_route {
-            return Some(own);
+            return Some(deadline);
         }
         let parent = &self.tries[request.parent];
-        let stays = parent.phase == Phase::Waiting && parent.deadline > now + self.notable_delay;
-        stays.then(|| own.min(parent.deadline + TICK))
+        let is_client_waiting = parent.phase == Phase::Waiting && parent.deadline > now + self.notable_delay;
+        is_client_waiting.then(|| deadline.min(parent.deadline + TICK))
     }
 }

@@ -1,4 +1,5 @@
-//! For any layout and any changes: aggregation hides no failure, loses no request, and does not depend on readings.
+//! Property tests on random layouts and changes: aggregation hides no failure, loses no request and does not depend on
+//! reads.
 
 use sim_kernel::{Law, Purpose, RunKey, SimTime};
 use sim_traffic::*;
@@ -10,7 +11,7 @@ const CASES: u64 = 16;
 /// The seconds between two sets of changes.
 const STEP: u64 = 200;
 
-/// The random layouts are meant to fail all the time. This leaves each only some of its faults.
+/// Returns a random topology with more generous limits, because the unmodified random layouts fail almost constantly.
 fn relaxed(dice: &mut Dice) -> Topology {
     let mut layout = dice.layout();
     for service in &mut layout.services {
@@ -38,13 +39,13 @@ fn failed_since(traffic: &mut Traffic, now: SimTime, window: u64) -> f64 {
 
 #[test]
 fn aggregation_hides_no_failure_however_often_it_is_read() {
-    let (mut sound_steps, mut failing_steps) = (0, 0);
+    let (mut healthy_steps, mut failing_steps) = (0, 0);
     for seed in 0..CASES {
         let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
         let mut fast = start_topology(relaxed(&mut dice), PODS).aggregating(Aggregation::default());
         let mut watched = fast.clone();
         for start in [0, STEP, 2 * STEP] {
-            // From the moment of a pause, a copy that never pauses again shows what the pause stands for.
+            // A copy that stops aggregating at the start of the pause provides the reference result.
             let paused = (start..start + STEP).find(|second| {
                 watched.at(at(*second) + dice.0.part_of(secs(1)));
                 fast.at(at(*second)).aggregated() < fast.at(at(second + 1)).aggregated()
@@ -53,16 +54,17 @@ fn aggregation_hides_no_failure_however_often_it_is_read() {
             if let Some(second) = paused.filter(|second| second + 40 < start + STEP) {
                 let mut plain = fast.clone();
                 (second + 1..start + STEP).for_each(|second| plain.stop_aggregating(at(second)));
-                let [found, expected] = [&mut fast, &mut plain].map(|one| failed_since(one, end, second / 10 + 1));
+                let [found, expected] =
+                    [&mut fast, &mut plain].map(|traffic| failed_since(traffic, end, second / 10 + 1));
                 assert!((found - expected).abs() <= 0.2 * expected, "{seed}: {found} failures for {expected}");
-                *(if expected == 0.0 { &mut sound_steps } else { &mut failing_steps }) += 1;
+                *(if expected == 0.0 { &mut healthy_steps } else { &mut failing_steps }) += 1;
             }
             assert!(facts(&mut fast, end) == facts(&mut watched, end), "{seed}: reading changed something");
             let errors = Change::ServiceImpaired(ServiceId(0), Impairment { slowdown: 1.0, errors: 0.3 });
             for change in dice.changes().into_iter().chain(dice.changes()).chain((seed % 4 == 0).then_some(errors)) {
-                [&mut fast, &mut watched].into_iter().for_each(|one| one.change(end, change.clone()));
+                [&mut fast, &mut watched].into_iter().for_each(|traffic| traffic.change(end, change.clone()));
             }
         }
     }
-    assert!(sound_steps >= CASES && failing_steps >= 2, "only {sound_steps} and {failing_steps} were aggregated");
+    assert!(healthy_steps >= CASES && failing_steps >= 2, "only {healthy_steps} and {failing_steps} were aggregated");
 }

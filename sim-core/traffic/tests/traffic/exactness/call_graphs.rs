@@ -1,9 +1,9 @@
-//! Random stages, alternatives, request classes and ages of connections.
+//! Random stages, alternatives, request classes and connection ages.
 
 use super::*;
 
 impl Dice {
-    /// Half of the topologies get none, so that the plain bulk way keeps its share of the cases.
+    /// Randomizes the call graph of half of the topologies. The other half keeps covering the fast path.
     pub(super) fn vary_call_graph(&mut self, topology: &mut Topology) {
         if self.flip() {
             return;

@@ -1,4 +1,4 @@
-//! The same with client-side balancing, proxies and sidecars.
+//! The exactness property with client-side balancing, proxies and sidecars.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -54,7 +54,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, max_shrink_iters: 0, ..ProptestConfig::default() })]
 
     #[test]
-    fn bulk_equals_one_by_one_behind_proxies(seed: u64) {
+    fn fast_path_matches_reference_behind_proxies(seed: u64) {
         let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
         let topology = dice.topology_with_upstreams();
         let is_open_loop = topology.layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }));
@@ -70,15 +70,15 @@ proptest! {
             now = next;
             let (kind, changes, state) = (dice.0.below(8), dice.changes(), dice.flip());
             let pod = PodId(dice.0.below((PODS * SERVICES).into()) as u32);
-            for one in [&mut bulk, &mut plain, &mut watched] {
+            for traffic in [&mut bulk, &mut plain, &mut watched] {
                 match kind {
-                    0 => one.freeze_endpoints(now, pod, state),
-                    1 => one.set_sidecar(now, pod, state),
-                    _ => changes.iter().for_each(|change| one.change(now, change.clone())),
+                    0 => traffic.freeze_endpoints(now, pod, state),
+                    1 => traffic.set_sidecar(now, pod, state),
+                    _ => changes.iter().for_each(|change| traffic.change(now, change.clone())),
                 }
             }
             let expected = facts(&mut plain, now);
-            prop_assert!(facts(&mut bulk, now) == expected, "bulk differs at {now}");
+            prop_assert!(facts(&mut bulk, now) == expected, "the fast path differs at {now}");
             prop_assert!(facts(&mut watched, now) == expected, "reading changed something by {now}");
         }
         if is_open_loop {

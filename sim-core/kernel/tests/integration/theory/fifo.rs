@@ -7,13 +7,13 @@ use super::estimate::Estimate;
 use super::queue::{BATCH, Batch, Queue, Station};
 
 fn run(seed: u64, rate: f64, service: &str, station: FifoServers<super::queue::Customer>) -> Queue {
-    let queue = Queue::new(seed, rate, service, Station::Fifo(station)).run_empty();
-    assert_eq!(queue.flow().inside(), 0, "all who came have gone");
+    let queue = Queue::new(seed, rate, service, Station::Fifo(station)).run_to_completion();
+    assert_eq!(queue.flow().inside(), 0, "all customers have departed");
     queue
 }
 
-fn mean(queue: &Queue, of: impl Fn(&Batch) -> f64) -> Estimate {
-    Estimate::of_batches(queue.batches.iter().map(of))
+fn mean(queue: &Queue, statistic: impl Fn(&Batch) -> f64) -> Estimate {
+    Estimate::of_batches(queue.batches.iter().map(statistic))
 }
 
 fn wait(batch: &Batch) -> f64 {
@@ -24,28 +24,28 @@ fn sojourn(batch: &Batch) -> f64 {
     batch.sojourn.mean().expect("a batch has customers")
 }
 
-/// Erlang's loss formula by its recursion: the share of time that all of `servers` are busy at `load` Erlangs.
+/// Returns the Erlang B blocking probability for `servers` servers at `load` Erlangs.
 fn erlang_b(servers: u32, load: f64) -> f64 {
     (1..=servers).fold(1.0, |blocked, n| load * blocked / (f64::from(n) + load * blocked))
 }
 
-/// Erlang's delay formula: the share of customers who wait for one of `servers`.
+/// Returns the Erlang C probability that a customer has to wait.
 fn erlang_c(servers: u32, load: f64) -> f64 {
     let blocked = erlang_b(servers, load);
     let c = f64::from(servers);
     blocked / (1.0 - load / c * (1.0 - blocked))
 }
 
-/// M/M/1 at rho = 0.8: W = 1 / (mu - lambda) = 5 s, Wq = rho W = 4 s, a share rho waits, and the sojourn is
-/// exponential.
+/// M/M/1 at rho = 0.8: W = 1 / (mu - lambda) = 5 s, Wq = rho W = 4 s, the waiting probability is rho, and the sojourn
+/// time is exponential.
 #[test]
 fn m_m_1() {
     let queue = run(1, 0.8, "exponential(1s)", FifoServers::new(1));
     mean(&queue, sojourn).agrees("M/M/1 sojourn", 5.0, 0.03);
     mean(&queue, wait).agrees("M/M/1 wait", 4.0, 0.035);
-    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).agrees("M/M/1 share that waits", 0.8, 0.005);
+    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).agrees("M/M/1 waiting probability", 0.8, 0.005);
 
-    // Quantiles come from one histogram of all, accurate to 1 %; their standard error is about that of the mean.
+    // Quantiles come from one histogram, accurate to 1 %. Their standard error is similar to that of the mean.
     let exponential = Law::exponential(5.0);
     for q in [0.1, 0.5, 0.9, 0.99] {
         let simulated = queue.sojourns.quantile(q).expect("customers").as_secs_f64();
@@ -53,18 +53,18 @@ fn m_m_1() {
     }
 }
 
-/// M/M/c at c = 5, rho = 0.8: a share C(c, a) waits (Erlang C), and Wq = C / (c mu - lambda).
+/// M/M/c at c = 5, rho = 0.8: the waiting probability is C(c, a) (Erlang C), and Wq = C / (c mu - lambda).
 #[test]
 fn m_m_c() {
     let queue = run(2, 4.0, "exponential(1s)", FifoServers::new(5));
     let waits = erlang_c(5, 4.0);
     assert!((waits - 0.554_113).abs() < 1e-6, "the table's value");
-    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).agrees("M/M/5 share that waits", waits, 0.015);
+    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).agrees("M/M/5 waiting probability", waits, 0.015);
     mean(&queue, wait).agrees("M/M/5 wait", waits / (5.0 - 4.0), 0.04);
 }
 
-/// M/M/c/K at c = 3, K = 7 and a load of 4: more than the servers can do. With p(n) proportional to a^n / n! up to c
-/// and then to (a / c)^(n - c), a share p(K) is refused; the mean number inside gives the sojourn by Little's law.
+/// An overloaded M/M/c/K at c = 3, K = 7 and a = 4. p(n) is proportional to a^n / n! up to c, and then grows by a / c
+/// per customer. The blocking probability is p(K), and Little's law gives the sojourn time.
 #[test]
 fn m_m_c_k() {
     let queue = run(3, 4.0, "exponential(1s)", FifoServers::bounded(3, 4));
@@ -73,25 +73,25 @@ fn m_m_c_k() {
     let total: f64 = weights.iter().sum();
     let refused = weights[7] / total;
     let inside = weights.iter().zip(0_u32..).map(|(p, n)| p * f64::from(n)).sum::<f64>() / total;
-    mean(&queue, |batch| batch.refused as f64 / BATCH as f64).agrees("M/M/3/7 share refused", refused, 0.01);
+    mean(&queue, |batch| batch.refused as f64 / BATCH as f64).agrees("M/M/3/7 blocking probability", refused, 0.01);
     mean(&queue, sojourn).agrees("M/M/3/7 sojourn", inside / (4.0 * (1.0 - refused)), 0.005);
 }
 
-/// M/G/c/c: without waiting room the share lost is Erlang's B, whatever the service law.
+/// M/G/c/c: without a queue, the blocking probability is Erlang B for any service time distribution.
 #[test]
-fn losses_do_not_depend_on_the_service_law() {
+fn blocking_probability_is_independent_of_service_distribution() {
     for (seed, service) in [(4, "exponential(1s)"), (5, "1s"), (6, "gamma(shape 0.25, scale 4s)")] {
         let queue = run(seed, 4.0, service, FifoServers::bounded(5, 0));
         let lost = erlang_b(5, 4.0);
-        let what = format!("share lost with service {service}");
-        mean(&queue, |batch| batch.refused as f64 / BATCH as f64).agrees(&what, lost, 0.015);
+        let label = format!("blocking probability with service {service}");
+        mean(&queue, |batch| batch.refused as f64 / BATCH as f64).agrees(&label, lost, 0.015);
     }
 }
 
 /// M/G/1 at rho = 0.7: Wq = lambda E[S^2] / (2 (1 - rho)) (Pollaczek and Khinchine).
 #[test]
 fn m_g_1() {
-    // A log-normal law of mean 1 and squared coefficient of variation e^(sigma^2) - 1 = 1.5.
+    // A log-normal distribution with mean 1 and squared coefficient of variation e^(sigma^2) - 1 = 1.5.
     let sigma = libm::sqrt(libm::log(2.5));
     let median = libm::exp(-0.5 * sigma * sigma);
     let lognormal = Law::lognormal(median, median * libm::exp(sigma * 1.644_853_626_951_472_2)).to_string();
@@ -110,14 +110,14 @@ fn m_g_1() {
     }
 }
 
-/// Little's law, L = lambda W, holds on every path from empty to empty, not only on average: the area under the
-/// number inside is the sum of the sojourns. So it is asserted to rounding, without any standard error.
+/// Little's law, L = lambda W, holds exactly on every sample path that starts and ends empty, because the integral of
+/// the customer count equals the sum of the sojourn times. The test therefore allows only for rounding.
 #[test]
 fn littles_law_holds_on_every_path() {
-    for (seed, room) in [(12, usize::MAX), (13, 3)] {
-        let queue = Queue::new(seed, 2.5, "exponential(1s)", Station::Fifo(FifoServers::bounded(3, room)));
-        let mut simulation = queue.closing_after(50_000).opened();
-        simulation.run_until(SimTime::MAX).expect("time goes on");
+    for (seed, capacity) in [(12, usize::MAX), (13, 3)] {
+        let queue = Queue::new(seed, 2.5, "exponential(1s)", Station::Fifo(FifoServers::bounded(3, capacity)));
+        let mut simulation = queue.with_last_customer(50_000).start();
+        simulation.run_until(SimTime::MAX).expect("the run is not stuck");
         let end = simulation.now();
         let queue = simulation.model;
         let flow = queue.flow();

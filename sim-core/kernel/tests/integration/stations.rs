@@ -1,4 +1,4 @@
-//! Stations against simple oracles, under any sequence of steps.
+//! Property tests of the stations against simple oracles.
 
 use proptest::prelude::*;
 use sim_kernel::stations::{Arrival, FifoServers, Flow, ProcessorSharing, TokenBucket};
@@ -8,28 +8,28 @@ fn at(nanos: u64) -> SimTime {
     SimTime::from_nanos(nanos)
 }
 
-/// Processor sharing by the definition: everybody's remaining demand, as a float, shrinks at the common speed.
+/// Computes departure times directly from the definition: all remaining demands shrink at the common speed.
 fn departures_by_definition(servers: u32, customers: &[(u64, u64)]) -> Vec<f64> {
     let mut departed = vec![0.0; customers.len()];
     let mut inside: Vec<(usize, f64)> = Vec::new();
-    let mut coming = customers.iter().enumerate().peekable();
+    let mut arrivals = customers.iter().enumerate().peekable();
     let mut now = 0.0;
     loop {
         let speed = (f64::from(servers) / inside.len() as f64).min(1.0);
-        let next_done = inside.iter().map(|&(_, left)| now + left / speed).fold(f64::INFINITY, f64::min);
-        let next_come = coming.peek().map_or(f64::INFINITY, |&(_, &(arrival, _))| arrival as f64);
-        let next = next_done.min(next_come);
+        let next_departure = inside.iter().map(|&(_, remaining)| now + remaining / speed).fold(f64::INFINITY, f64::min);
+        let next_arrival = arrivals.peek().map_or(f64::INFINITY, |&(_, &(arrival, _))| arrival as f64);
+        let next = next_departure.min(next_arrival);
         if next == f64::INFINITY {
             return departed;
         }
-        inside.iter_mut().for_each(|(_, left)| *left -= (next - now) * speed);
+        inside.iter_mut().for_each(|(_, remaining)| *remaining -= (next - now) * speed);
         now = next;
-        if next_come <= next_done {
-            let (i, &(_, demand)) = coming.next().expect("somebody comes");
+        if next_arrival <= next_departure {
+            let (i, &(_, demand)) = arrivals.next().expect("an arrival is pending");
             inside.push((i, demand as f64));
         } else {
-            inside.retain(|&(i, left)| {
-                let done = left < 1e-6;
+            inside.retain(|&(i, remaining)| {
+                let done = remaining < 1e-6;
                 if done {
                     departed[i] = now;
                 }
@@ -39,7 +39,7 @@ fn departures_by_definition(servers: u32, customers: &[(u64, u64)]) -> Vec<f64> 
     }
 }
 
-/// The same from the station, in nanoseconds.
+/// Computes departure times with `ProcessorSharing`, in nanoseconds.
 fn departures_by_station(servers: u32, customers: &[(u64, u64)]) -> Vec<f64> {
     let mut station = ProcessorSharing::new(servers);
     let mut departed = vec![0.0; customers.len()];
@@ -75,16 +75,16 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 500, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn sharing_follows_its_definition(servers in 1..5_u32, customers in customers()) {
+    fn processor_sharing_matches_definition(servers in 1..5_u32, customers in customers()) {
         let pairs = departures_by_station(servers, &customers).into_iter().zip(departures_by_definition(servers, &customers));
         for (station, definition) in pairs {
-            // Each departure is rounded up to the nanosecond, which delays the others by less than one, each time.
+            // Each departure is rounded up to a nanosecond, which delays each other customer by less than 1 ns.
             prop_assert!((station - definition).abs() < 1.0 + customers.len() as f64, "{} {}", station, definition);
         }
     }
 
     #[test]
-    fn a_bucket_gives_its_burst_and_its_rate_and_no_more(
+    fn token_bucket_never_exceeds_burst_and_rate(
         tokens in 1..20_u64,
         period in 1..100_u64,
         burst in 1..10_u64,
@@ -94,31 +94,31 @@ proptest! {
         let mut now = 0;
         for gap in gaps {
             now += gap;
-            if let Err(turn) = bucket.take(at(now)) {
-                // It is the first nanosecond at which there is one.
-                prop_assert_eq!(bucket.tokens(at(turn.as_nanos() - 1)), 0);
-                prop_assert!(bucket.tokens(turn) >= 1);
+            if let Err(available_at) = bucket.take(at(now)) {
+                // The returned time is the first nanosecond at which a token is available.
+                prop_assert_eq!(bucket.tokens(at(available_at.as_nanos() - 1)), 0);
+                prop_assert!(bucket.tokens(available_at) >= 1);
             }
             prop_assert!(u128::from(bucket.taken()) <= u128::from(burst) + u128::from(now) * u128::from(tokens) / u128::from(period));
         }
     }
 
     #[test]
-    fn nobody_is_lost_at_a_counter(servers in 0..4_usize, room in 0..4_usize, steps in prop::collection::vec(0..5_u8, 0..200)) {
-        let mut counter = FifoServers::bounded(servers, room);
+    fn fifo_servers_conserve_customers(servers in 0..4_usize, capacity in 0..4_usize, steps in prop::collection::vec(0..5_u8, 0..200)) {
+        let mut station = FifoServers::bounded(servers, capacity);
         let mut in_service = 0;
         for (customer, step) in steps.into_iter().enumerate() {
             match step {
-                0..=2 => in_service += usize::from(counter.arrive(customer) == Arrival::Started),
-                3 if in_service > 0 => in_service -= usize::from(counter.depart().is_none()),
+                0..=2 => in_service += usize::from(station.arrive(customer) == Arrival::Started),
+                3 if in_service > 0 => in_service -= usize::from(station.depart().is_none()),
                 _ => {
-                    let _ = counter.withdraw(&customer.saturating_sub(2));
+                    let _ = station.withdraw(&customer.saturating_sub(2));
                 }
             }
-            prop_assert_eq!(counter.busy(), in_service);
-            prop_assert!(counter.busy() <= servers && counter.waiting() <= room);
-            prop_assert!(counter.waiting() == 0 || counter.busy() == servers, "no server idles while somebody waits");
-            prop_assert_eq!(counter.flow().inside(), counter.inside() as u64);
+            prop_assert_eq!(station.busy(), in_service);
+            prop_assert!(station.busy() <= servers && station.waiting() <= capacity);
+            prop_assert!(station.waiting() == 0 || station.busy() == servers, "no server idles while a customer waits");
+            prop_assert_eq!(station.flow().inside(), station.inside() as u64);
         }
     }
 }
