@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn the_normal_quantile_inverts_the_cdf() {
+    fn normal_quantile_inverts_the_cdf() {
         for i in 1..400 {
             let x = -8.0 + 0.04 * f64::from(i);
             let p = 0.5 * libm::erfc(-x / std::f64::consts::SQRT_2);

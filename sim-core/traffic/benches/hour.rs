@@ -4,20 +4,20 @@
 //! Run it with `cargo bench -p sim-traffic`. With `-- SECONDS`, it simulates a shorter time and scales the results up.
 
 #[expect(dead_code, reason = "the tests use the rest")]
-#[path = "../tests/traffic/rig.rs"]
-mod rig;
+#[path = "../tests/traffic/fixtures.rs"]
+mod fixtures;
 
 use std::ops::Range;
 use std::time::Instant;
 
-use rig::*;
+use fixtures::*;
 use sim_kernel::{Law, RunKey};
 use sim_traffic::*;
 
 const PODS: u32 = 99;
 const PROXY_PODS: u32 = 6;
 /// The simulated seconds that each run advances before the next run continues.
-const TURN: u64 = 20;
+const SLICE_SECONDS: u64 = 20;
 
 fn main() {
     let seconds = std::env::args().find_map(|word| word.parse().ok()).unwrap_or(3600);
@@ -28,23 +28,23 @@ fn main() {
         Run::of(behind_proxy(), None),
     ];
     // Interleaves the runs, so that other load on the machine slows them equally.
-    for start in (0..seconds).step_by(TURN as usize) {
-        runs.iter_mut().for_each(|run| run.advance(start..seconds.min(start + TURN)));
+    for start in (0..seconds).step_by(SLICE_SECONDS as usize) {
+        runs.iter_mut().for_each(|run| run.advance(start..seconds.min(start + SLICE_SECONDS)));
     }
-    let memory = number_in("/proc/self/status", "VmHWM:").map(|kib| kib * 1024.0 / 1e6);
-    let [(baseline, counts), (zone_lost, _), (plain, reference_counts), (proxied, _)] =
+    let memory = read_number("/proc/self/status", "VmHWM:").map(|kib| kib * 1024.0 / 1e6);
+    let [(baseline, counts), (zone_lost, _), (reference, reference_counts), (proxied, _)] =
         runs.map(|run| run.finish(seconds));
-    assert_eq!(counts, reference_counts, "both ways give the same facts");
+    assert_eq!(counts, reference_counts, "the fast path changes no count");
     let results = [
-        ("calm, CPU s an hour", Some(baseline), 15.0),
+        ("steady state, CPU s an hour", Some(baseline), 15.0),
         ("a zone lost, CPU s an hour", Some(zone_lost), 25.0),
         ("with a proxy hop, CPU s an hour", Some(proxied), 25.0),
-        ("calm, as a share of one by one", Some(baseline / plain), 0.6),
+        ("steady state, fast path over reference", Some(baseline / reference), 0.6),
         ("peak memory of all four, MB", memory, 10.0),
     ];
     for (name, found, target) in results {
         let Some(found) = found else { continue };
-        println!("{name:32}{found:7.2}   target: at most {target}{}", if found > target { "   MISSED" } else { "" });
+        println!("{name:42}{found:7.2}   target: at most {target}{}", if found > target { "   MISSED" } else { "" });
     }
 }
 
@@ -88,7 +88,7 @@ fn behind_proxy() -> Traffic {
     route.proxy = Some(nginx_proxy());
     let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();
     let pods = (0..2 * PODS + PROXY_PODS).flat_map(|pod| new_pod(pod, (pod / PODS) as u16, None));
-    tell(&mut traffic, 0, pods.chain([Change::Settled]));
+    apply_changes(&mut traffic, 0, pods.chain([Change::Settled]));
     on_shared_cores(traffic, 2 * PODS + PROXY_PODS)
 }
 
@@ -109,14 +109,15 @@ impl Run {
     fn advance(&mut self, seconds: Range<u64>) {
         #[expect(clippy::disallowed_methods, reason = "wall time stands in where the system does not tell CPU time")]
         let began = Instant::now();
-        let clock = || number_in("/proc/self/schedstat", "").map_or(began.elapsed().as_secs_f64(), |nanos| nanos / 1e9);
+        let clock =
+            || read_number("/proc/self/schedstat", "").map_or(began.elapsed().as_secs_f64(), |nanos| nanos / 1e9);
         let before = clock();
         for second in seconds {
             match self.zone_loss.and_then(|lost| second.checked_sub(lost)) {
                 Some(0) => self.traffic.change(at(second), Change::Zone { zone: ZoneId(0), dark: true }),
                 Some(45) => {
                     let pods = (0..2 * PODS).step_by(3).map(PodId);
-                    tell(&mut self.traffic, second, pods.map(|pod| Change::Endpoint(pod, Endpoint::Absent)));
+                    apply_changes(&mut self.traffic, second, pods.map(|pod| Change::Endpoint(pod, Endpoint::Absent)));
                 }
                 _ => {}
             }
@@ -134,6 +135,6 @@ impl Run {
 }
 
 /// Returns the number that follows `label` in a file.
-fn number_in(file: &str, label: &str) -> Option<f64> {
+fn read_number(file: &str, label: &str) -> Option<f64> {
     std::fs::read_to_string(file).ok()?.split_once(label)?.1.split_whitespace().next()?.parse().ok()
 }

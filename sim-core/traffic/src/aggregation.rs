@@ -132,7 +132,7 @@ impl Traffic {
     }
 
     /// Restarts the settling period if the new `rate` of a source is outside the tolerance.
-    pub(crate) fn follow_rate(&mut self, now: SimTime, source: SourceId, rate: f64) {
+    pub(crate) fn on_rate_change(&mut self, now: SimTime, source: SourceId, rate: f64) {
         let Some(&steady) = self.aggregator.rates.get(source.index()) else { return };
         if (rate - steady).abs() > RATE_TOLERANCE * steady {
             self.restart_settling(now);
@@ -173,7 +173,7 @@ impl Traffic {
 
     fn try_to_sample(&mut self, now: SimTime) {
         let is_worthwhile = self.aggregator.rates.iter().sum::<f64>() >= RATE_MIN;
-        if !is_worthwhile || now < self.aggregator.not_before || now < self.pools_settle() {
+        if !is_worthwhile || now < self.aggregator.not_before || now < self.pools_settled_at() {
             return;
         }
         match self.has_backlog(now) {
@@ -184,7 +184,7 @@ impl Traffic {
 
     fn continue_sample(&mut self, now: SimTime, mut sample: Box<Sample>) {
         sample.add_second(self, now);
-        match self.judge(now, &sample) {
+        match self.evaluate_sample(now, &sample) {
             Verdict::Continue => self.aggregator.state = State::Sampling(sample),
             Verdict::Restart => self.aggregator.not_before = now + RESTART_DELAY,
             Verdict::Reject => self.aggregator.rejections += 1,

@@ -12,8 +12,8 @@ mod check;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Law, SimDuration};
 
-use crate::facts::Symptom;
 use crate::layout::{Algorithm, Client};
+use crate::outcomes::Symptom;
 
 /// Each calling pod keeps its own list of ready endpoints and picks a pod for each attempt, bypassing kube-proxy.
 ///

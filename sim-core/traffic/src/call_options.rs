@@ -47,13 +47,13 @@ impl ClassCost {
 
 impl Topology {
     pub(crate) fn check_call_options(&self) -> Result<(), LayoutError> {
-        (0..self.services.len()).try_for_each(|index| match self.problem_of(&self.services[index], index) {
+        (0..self.services.len()).try_for_each(|index| match self.find_invalid_option(&self.services[index], index) {
             Some((field, problem)) => Err(LayoutError { field: format!("services[{index}].{field}"), problem }),
             None => Ok(()),
         })
     }
 
-    fn problem_of(&self, options: &ServiceOptions, index: usize) -> Option<(&'static str, String)> {
+    fn find_invalid_option(&self, options: &ServiceOptions, index: usize) -> Option<(&'static str, String)> {
         let count = self.layout.sources.len();
         let call_sources = options.calls.iter().flat_map(|call| call.sources.iter().flatten());
         let mut sources = call_sources.chain(options.class_costs.iter().flat_map(|cost| &cost.sources));

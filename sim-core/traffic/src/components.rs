@@ -4,7 +4,9 @@
 //! Components are state machines that do not access the calendars. The `handlers` module drives them.
 
 pub mod arrivals;
+pub mod attempts;
 pub mod balancer;
+pub mod call_plan;
 pub mod cores;
 pub mod endpoints;
 pub mod fabric;
@@ -14,11 +16,9 @@ pub mod peer;
 pub mod pool;
 pub mod quota;
 pub mod rotation;
-pub mod script;
 pub mod sender;
 pub mod server;
 pub mod service;
 pub mod target_group;
-pub mod tries;
 pub mod upstream;
 pub mod workers;

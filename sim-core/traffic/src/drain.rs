@@ -2,8 +2,8 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
-use crate::components::tries::Phase;
-use crate::facts::{Failure, Flow, Loss, Symptom};
+use crate::components::attempts::Phase;
+use crate::outcomes::{Failure, Flow, Loss, Symptom};
 use crate::traffic::Traffic;
 
 /// A request that is still open this long after the end counts as timed out.
@@ -31,16 +31,16 @@ impl Traffic {
     }
 
     fn time_out_all(&mut self) {
-        for (_, this) in self.tries.iter().filter(|(_, this)| this.is_open()) {
-            let at = self.senders[this.request.flow.index()].service;
-            let failure = match this.phase {
-                Phase::Failing => this.failure,
-                Phase::Waiting => Failure { symptom: Symptom::Timeout, ..this.failure },
-                _ => Failure { symptom: Symptom::Timeout, at, ..this.failure },
+        for (_, attempt) in self.attempts.iter().filter(|(_, attempt)| attempt.is_open()) {
+            let at = self.senders[attempt.request.flow.index()].service;
+            let failure = match attempt.phase {
+                Phase::Failing => attempt.failure,
+                Phase::Waiting => Failure { symptom: Symptom::Timeout, ..attempt.failure },
+                _ => Failure { symptom: Symptom::Timeout, at, ..attempt.failure },
             };
-            let (request, sent) = (this.request, this.request.sent);
+            let (request, sent) = (attempt.request, attempt.request.sent);
             let counts = &mut self.flows[request.flow.index()].windows[request.window as usize];
-            counts.lose(Loss { failure, count: 1, first: sent, last: sent });
+            counts.add_loss(Loss { failure, count: 1, first: sent, last: sent });
         }
     }
 }

@@ -3,13 +3,13 @@
 //!
 //! Each event is a [`Step`] of a request or a [`Control`] event, such as a health check.
 
-mod bulk;
 mod calls;
 mod changes;
 mod connections;
 mod discovery;
+mod fast_path;
 mod health_checks;
-mod picking;
+mod host_selection;
 mod proxying;
 mod registration;
 mod request;
@@ -28,8 +28,8 @@ pub use suspension::Suspended;
 
 use sim_kernel::{SimDuration, SimTime};
 
-use crate::components::tries::Tries;
-use crate::ids::{BalancerId, FlowId, GroupId, ServerId, SourceId, TargetId, TryId, ZoneId};
+use crate::components::attempts::Attempts;
+use crate::ids::{AttemptId, BalancerId, FlowId, GroupId, ServerId, SourceId, TargetId, ZoneId};
 use crate::traffic::Traffic;
 
 /// The minimum time between a step and any step that it schedules.
@@ -37,12 +37,12 @@ pub const TICK: SimDuration = SimDuration::from_nanos(1);
 
 /// The minimum time between a load balancer's decision to reset connections and the reset. Responses can therefore be
 /// recorded this far ahead of a health check.
-pub const CUT_NOTICE: SimDuration = SimDuration::from_secs(1);
+pub const RESET_LEAD_TIME: SimDuration = SimDuration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
     /// A backoff or a user's think time has ended.
-    Send(TryId),
+    Send(AttemptId),
     /// A retransmission timer or an individual deadline may be due.
     Timers,
     /// A worker of a pod with a queue may be free.
@@ -50,11 +50,11 @@ pub enum Step {
     /// A worker is free, unless the pod's process generation has changed.
     WorkerFree(ServerId, u16),
     /// An attempt's own work or its previous stage of calls is complete.
-    Call(TryId),
+    Call(AttemptId),
     /// The pod's response reaches the client.
-    Answer(TryId),
+    Response(AttemptId),
     /// The client observes a failure.
-    Fail(TryId),
+    Fail(AttemptId),
     /// An attempt of a flow may have timed out.
     Deadline(FlowId),
 }
@@ -62,15 +62,15 @@ pub enum Step {
 impl Step {
     /// Returns the sort key among simultaneous steps. Responses and free workers come first, which matches the fast
     /// path.
-    pub fn rank(self, tries: &Tries) -> (u8, u64) {
+    pub fn rank(self, attempts: &Attempts) -> (u8, u64) {
         match self {
-            Step::Answer(id) => (0, tries[id].key),
+            Step::Response(id) => (0, attempts[id].key),
             Step::Wake(server) | Step::WorkerFree(server, _) => (1, server.0.into()),
-            Step::Fail(id) => (2, tries[id].key),
+            Step::Fail(id) => (2, attempts[id].key),
             // Before `Deadline`, which would fire a shortened deadline only for the attempt at the head of its queue.
             Step::Timers => (3, 0),
             Step::Deadline(flow) => (4, flow.0.into()),
-            Step::Send(id) | Step::Call(id) => (5, tries[id].key),
+            Step::Send(id) | Step::Call(id) => (5, attempts[id].key),
         }
     }
 }
@@ -84,7 +84,7 @@ pub enum Control {
     /// The controller's ELB API calls have passed the rate limiter.
     Reconciled(GroupId),
     /// A new target has propagated to the load balancer nodes.
-    Known(TargetId),
+    RegistrationPropagated(TargetId),
     /// A health check begins.
     Check(TargetId),
     /// A health check has passed or failed.
@@ -92,24 +92,24 @@ pub enum Control {
     /// The load balancer nodes stop using an unhealthy target.
     Ejected(TargetId),
     /// A deregistration has propagated to the load balancer nodes.
-    Forgotten(TargetId),
+    DeregistrationPropagated(TargetId),
     /// The load balancer resets a target's connections.
-    Cut(TargetId),
+    ResetConnections(TargetId),
     /// AWS detects that a load balancer node has failed (true) or recovered (false).
-    ZoneNoticed(BalancerId, ZoneId, bool),
+    ZoneHealthDetected(BalancerId, ZoneId, bool),
 }
 
 impl Traffic {
     #[inline]
     pub(crate) fn step(&mut self, now: SimTime, step: Step) {
         match step {
-            Step::Send(id) if self.is_draining && !self.tries[id].is_open() => self.tries.end(id),
+            Step::Send(id) if self.is_draining && !self.attempts[id].is_open() => self.attempts.end(id),
             Step::Send(id) => self.send(now, id),
             Step::Timers => self.run_timers(now),
             Step::Wake(server) => self.wake(now, server),
-            Step::WorkerFree(server, life) => self.worker_free(now, server, life),
-            Step::Call(id) => self.call_in_bulk(now, id),
-            Step::Answer(id) => self.answer_due(now, id),
+            Step::WorkerFree(server, generation) => self.on_worker_free(now, server, generation),
+            Step::Call(id) => self.call_on_fast_path(now, id),
+            Step::Response(id) => self.on_response_due(now, id),
             Step::Fail(id) => self.fail(now, id),
             Step::Deadline(flow) => self.deadline(now, flow),
         }
@@ -117,16 +117,18 @@ impl Traffic {
 
     pub(crate) fn control(&mut self, now: SimTime, control: Control) {
         match control {
-            Control::Rate(source) => self.follow_curve(now, source),
-            Control::Compared(group) => self.compared(now, group),
-            Control::Reconciled(group) => self.reconciled(now, group),
-            Control::Known(target) => self.known(now, target),
+            Control::Rate(source) => self.advance_rate_curve(now, source),
+            Control::Compared(group) => self.on_targets_compared(now, group),
+            Control::Reconciled(group) => self.on_reconciled(now, group),
+            Control::RegistrationPropagated(target) => self.known(now, target),
             Control::Check(target) => self.check(now, target),
             Control::Checked(target, passed) => self.checked(now, target, passed),
             Control::Ejected(target) => self.ejected(now, target),
-            Control::Forgotten(target) => self.forgotten(now, target),
-            Control::Cut(target) => self.cut(now, target),
-            Control::ZoneNoticed(balancer, zone, failed) => self.zone_noticed(now, balancer, zone, failed),
+            Control::DeregistrationPropagated(target) => self.on_deregistration_propagated(now, target),
+            Control::ResetConnections(target) => self.cut(now, target),
+            Control::ZoneHealthDetected(balancer, zone, failed) => {
+                self.on_zone_health_detected(now, balancer, zone, failed)
+            }
         }
     }
 }

@@ -57,7 +57,7 @@ id! {
 }
 id! {
     /// A slot in the table of attempts. Slots are reused, so no result may depend on this ID.
-    TryId(u32)
+    AttemptId(u32)
 }
 id! {
     /// An index into the flows: sources first, then calls.
@@ -105,12 +105,12 @@ impl Zones {
     }
 
     /// Returns the member at index `number` modulo the size of the set, or `None` if the set is empty.
-    pub fn cycled(self, number: u32) -> Option<ZoneId> {
+    pub fn nth_wrapping(self, number: u32) -> Option<ZoneId> {
         self.iter().nth(number.checked_rem(self.0.count_ones())? as usize)
     }
 
     /// Returns the members that pass `test`, or all members if none does.
-    pub fn preferring(self, test: impl Fn(ZoneId) -> bool) -> Self {
+    pub fn filter_or_all(self, test: impl Fn(ZoneId) -> bool) -> Self {
         let passed: Self = self.iter().filter(|&zone| test(zone)).collect();
         if passed.0 == 0 { self } else { passed }
     }

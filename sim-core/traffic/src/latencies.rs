@@ -4,7 +4,7 @@
 use sim_kernel::SimDuration;
 
 /// Each doubling is split into 2^5 buckets, which are therefore 1.6 to 3.1 % wide.
-const CUT_BITS: u32 = 5;
+const SUB_BUCKET_BITS: u32 = 5;
 
 /// A distribution of latencies. Count, mean, minimum and maximum are exact; quantiles are interpolated within buckets
 /// that are at most 3.1 % wide.
@@ -62,7 +62,7 @@ impl Latencies {
     }
 
     /// Adds `count` values by systematic sampling from the non-empty `sample`, with the random offset `uniform`.
-    pub(crate) fn add_like(&mut self, sample: &Self, count: u64, uniform: f64) {
+    pub(crate) fn add_scaled(&mut self, sample: &Self, count: u64, uniform: f64) {
         if count == 0 {
             return;
         }
@@ -122,13 +122,13 @@ impl Latencies {
 
     #[cold]
     fn cover(&mut self, min: SimDuration, max: SimDuration) {
-        let doubling_of = |value| bucket_of(value) >> CUT_BITS << CUT_BITS;
+        let doubling_of = |value| bucket_of(value) >> SUB_BUCKET_BITS << SUB_BUCKET_BITS;
         if self.count == 0 {
             (self.first, self.min) = (doubling_of(min), min);
         }
         (self.min, self.max) = (self.min.min(min), self.max.max(max));
         let first = doubling_of(self.min);
-        let length = doubling_of(self.max) + (1 << CUT_BITS) - first;
+        let length = doubling_of(self.max) + (1 << SUB_BUCKET_BITS) - first;
         self.counts.reserve_exact(length - self.counts.len());
         self.counts.resize(length, 0);
         self.counts.rotate_right(self.first - first);
@@ -138,13 +138,13 @@ impl Latencies {
 
 #[inline]
 fn bucket_of(value: SimDuration) -> usize {
-    let doubling = (value.as_nanos() | 1).ilog2().saturating_sub(CUT_BITS);
-    ((doubling as usize) << CUT_BITS) + (value.as_nanos() >> doubling) as usize
+    let doubling = (value.as_nanos() | 1).ilog2().saturating_sub(SUB_BUCKET_BITS);
+    ((doubling as usize) << SUB_BUCKET_BITS) + (value.as_nanos() >> doubling) as usize
 }
 
 fn low_of(bucket: usize) -> SimDuration {
-    let doubling = (bucket >> CUT_BITS).saturating_sub(1);
-    SimDuration::from_nanos(((bucket - (doubling << CUT_BITS)) as u64).saturating_mul(1 << doubling))
+    let doubling = (bucket >> SUB_BUCKET_BITS).saturating_sub(1);
+    SimDuration::from_nanos(((bucket - (doubling << SUB_BUCKET_BITS)) as u64).saturating_mul(1 << doubling))
 }
 
 #[cfg(test)]

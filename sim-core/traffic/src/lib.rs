@@ -39,13 +39,13 @@ mod change;
 mod components;
 mod drain;
 mod exponential;
-mod facts;
 mod handlers;
 mod ids;
 mod latencies;
 mod layout;
 mod node_cpu;
 mod operations;
+mod outcomes;
 mod reader;
 mod tcp;
 mod timer_queue;
@@ -58,9 +58,6 @@ pub use balancing::*;
 pub use call_options::{Alternative, ClassCost};
 pub use change::{Change, Endpoint, Impairment, Node, Process};
 pub use components::quota::Quota as CpuQuota;
-pub use facts::{
-    Caller, Cause, Counts, Failure, Flow, GroupHealth, Loss, Moment, PodLoad, Symptom, Target, TargetEvent,
-};
 pub use ids::{BalancerId, GroupId, NodeId, PodId, ServiceId, SourceId, ZoneId};
 pub use latencies::Latencies;
 pub use layout::{
@@ -69,6 +66,9 @@ pub use layout::{
 };
 pub use node_cpu::PodCpu;
 pub use operations::{Operation, OperationStep};
+pub use outcomes::{
+    Caller, Cause, Counts, Failure, Flow, GroupHealth, Loss, Moment, PodLoad, Symptom, Target, TargetEvent,
+};
 pub use reader::Reader;
 pub use tcp::Tcp;
 pub use topology::*;

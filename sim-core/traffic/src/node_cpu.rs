@@ -62,7 +62,7 @@ impl Traffic {
         self.at(now);
         if let Some(&server) = self.pods.get(&pod) {
             self.servers[server.index()].run_window = RunWindow::new(fraction);
-            self.review(server.index());
+            self.update_health_flag(server.index());
         }
     }
 

@@ -3,7 +3,7 @@
 use sim_kernel::Law;
 
 use crate::balancing::ProxyRole;
-use crate::layout::check::{Checked, exists, within, wrong};
+use crate::layout::check::{Checked, exists, invalid, within};
 use crate::topology::{ServiceOptions, Topology};
 
 /// The limit on steps and calls, because positions and call counts are stored in 16 bits.
@@ -58,7 +58,7 @@ impl Topology {
     pub(crate) fn check_operations(&self) -> Checked {
         self.services.iter().enumerate().try_for_each(|(index, options)| {
             let checked = self.check_operations_of(index, options);
-            checked.or_else(|error| wrong(&format!("services[{index}].operations.{}", error.field), error.problem))
+            checked.or_else(|error| invalid(&format!("services[{index}].operations.{}", error.field), error.problem))
         })
     }
 
@@ -84,7 +84,7 @@ impl Topology {
         within("fan_out", step.fan_out, 0.0..=1000.0)?;
         let proxy = self.services[service].calls[index].proxy.as_ref();
         if proxy.is_some_and(|proxy| matches!(proxy.role, ProxyRole::Gateway)) {
-            return wrong("call", "a route cannot be a step".into());
+            return invalid("call", "a route cannot be a step".into());
         }
         let operation_count = self.services[calls[index].to.index()].operations.len();
         step.operation.iter().try_for_each(|&operation| exists("operation", operation.into(), operation_count))

@@ -3,12 +3,12 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use crate::change::Process;
+use crate::components::attempts::Phase;
 use crate::components::server::Server;
 use crate::components::target_group::{Backend, Health};
-use crate::components::tries::Phase;
-use crate::facts::{Failure, Flow, PodLoad};
 use crate::ids::{BalancerId, GroupId, PodId, ServiceId, ZoneId};
 use crate::layout::{Connections, TargetType};
+use crate::outcomes::{Failure, Flow, PodLoad};
 use crate::traffic::Traffic;
 
 impl Traffic {
@@ -54,7 +54,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the number of DNS lookups by in-cluster clients so far: one per connection attempt.
     pub fn look_ups(self) -> u64 {
-        self.0.look_ups
+        self.0.lookups
     }
 
     /// Returns the number of outlier ejections by the callers of a flow. `flow` is an index into [`Reader::flows`].
@@ -89,7 +89,7 @@ impl<'a> Reader<'a> {
             groups.filter(|(group, _)| services.contains(&group.service) && group.target_type == TargetType::Ip);
         gates.all(|(group, state)| {
             let health = state.registered.get(&Backend::Pod(server)).map(|id| traffic.targets[id.index()].health);
-            traffic.balancers[group.balancer.index()].controller_works && health == Some(Health::Healthy)
+            traffic.balancers[group.balancer.index()].is_controller_working && health == Some(Health::Healthy)
         })
     }
 
@@ -106,18 +106,18 @@ impl<'a> Reader<'a> {
     pub fn open_connections(self, balancer: BalancerId) -> u64 {
         let (traffic, now) = (self.0, self.0.request_time());
         let per_flow = traffic.senders.iter().enumerate().filter_map(|(flow, sender)| {
-            let front = sender.front.filter(|front| front.balancer == balancer)?;
+            let frontend = sender.frontend.filter(|frontend| frontend.balancer == balancer)?;
             let pools = &traffic.pools[sender.first_pool as usize..][..traffic.layout.sources[flow].clients as usize];
             let idle = |max: u32, timeout: SimDuration| -> usize {
                 let open = pools.iter().map(|pool| pool.iter().filter(|conn| now - conn.idle_since < timeout));
                 open.map(|open| open.take(max as usize).count()).sum()
             };
-            let tries = traffic.tries.iter().filter(|(_, this)| this.request.flow.index() == flow);
-            let busy = tries.filter(|(_, this)| matches!(this.phase, Phase::Waiting | Phase::Failing));
+            let attempts = traffic.attempts.iter().filter(|(_, attempt)| attempt.request.flow.index() == flow);
+            let busy = attempts.filter(|(_, attempt)| matches!(attempt.phase, Phase::Waiting | Phase::Failing));
             Some(match sender.client.connections {
                 Connections::PerRequest => busy.count(),
                 Connections::Pooled { idle_max, idle_timeout } => {
-                    busy.count() + idle(idle_max, idle_timeout.min(front.idle_timeout))
+                    busy.count() + idle(idle_max, idle_timeout.min(frontend.idle_timeout))
                 }
                 Connections::Multiplexed { .. } => idle(1, SimDuration::MAX),
             })
@@ -127,6 +127,6 @@ impl<'a> Reader<'a> {
 
     /// Returns the number of requests and calls that have been sent and have neither succeeded nor finally failed.
     pub fn in_flight(self) -> u64 {
-        self.0.tries.iter().filter(|(_, this)| this.is_open()).count() as u64
+        self.0.attempts.iter().filter(|(_, attempt)| attempt.is_open()).count() as u64
     }
 }

@@ -13,22 +13,22 @@ use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
 use crate::aggregation::Aggregator;
 use crate::change::{Change, Impairment};
 use crate::components::arrivals::Arrivals;
+use crate::components::attempts::Attempts;
 use crate::components::balancer::BalancerState;
+use crate::components::call_plan::CallPlan;
 use crate::components::cores::Cores;
 use crate::components::endpoints::Endpoints;
 use crate::components::fabric::Fabric;
 use crate::components::peer::Peers;
 use crate::components::pool::Pool;
-use crate::components::script::Script;
 use crate::components::sender::Sender;
 use crate::components::server::Server;
 use crate::components::service::{Handler, ServiceState};
 use crate::components::target_group::{GroupState, TargetState};
-use crate::components::tries::Tries;
-use crate::facts::{Caller, Counts, Flow, Moment};
-use crate::handlers::{CUT_NOTICE, Control, Reconciler, Sidecar, Step, Suspended, TICK, Timers};
-use crate::ids::{FlowId, PodId, ServerId, ServiceId, SourceId, TryId, ZoneId};
+use crate::handlers::{Control, RESET_LEAD_TIME, Reconciler, Sidecar, Step, Suspended, TICK, Timers};
+use crate::ids::{AttemptId, FlowId, PodId, ServerId, ServiceId, SourceId, ZoneId};
 use crate::layout::{Layout, LayoutError};
+use crate::outcomes::{Caller, Counts, Flow, Moment};
 use crate::reader::Reader;
 use crate::tcp::Tcp;
 use crate::topology::{GroupOptions, Topology};
@@ -48,7 +48,7 @@ pub struct Traffic {
     pub(crate) steps: Wheel<Step>,
     pub(crate) controls: Calendar<Control>,
     /// The times of the scheduled connection resets.
-    pub(crate) cuts: BTreeSet<SimTime>,
+    pub(crate) pending_resets: BTreeSet<SimTime>,
     /// A buffer for sorting simultaneous steps.
     ties: Vec<Step>,
 
@@ -57,11 +57,11 @@ pub struct Traffic {
     /// The idle connections of each client of a source, and of each pod for each of its calls.
     pub(crate) pools: Vec<Pool>,
     pub(crate) peers: Peers,
-    pub(crate) tries: Tries,
+    pub(crate) attempts: Attempts,
     /// For each attempt that a proxy pod holds, the attempt that forwards it. Many entries are stale.
-    pub(crate) forwarded: Vec<TryId>,
+    pub(crate) forwarded: Vec<AttemptId>,
     /// An eighth of the shortest timeout. Shorter work cannot explain a timeout and is not recorded as a cause.
-    pub(crate) notable_delay: SimDuration,
+    pub(crate) significant_delay: SimDuration,
     pub(crate) tcp: Tcp,
     pub(crate) timers: Timers,
     pub(crate) suspended: Suspended,
@@ -74,21 +74,21 @@ pub struct Traffic {
     pub(crate) changed: SimTime,
     pub(crate) dns_loss: f64,
     pub(crate) dns_errors: f64,
-    pub(crate) look_ups: u64,
+    pub(crate) lookups: u64,
     pub(crate) dns_time: SimDuration,
     pub(crate) proxy_delay_max: SimDuration,
     pub(crate) services: Vec<ServiceState>,
     /// The request handling settings of each Service's own pods.
     pub(crate) handlers: Vec<Handler>,
     /// The call plan of each Service.
-    pub(crate) scripts: Vec<Script>,
+    pub(crate) call_plans: Vec<CallPlan>,
     /// The Services whose endpoints have changed at the current instant. These changes are published as one version.
     pub(crate) unpublished: BTreeSet<ServiceId>,
     pub(crate) servers: Vec<Server>,
     /// The cores of each node on which pods compete for CPU.
     pub(crate) cores: Vec<Option<Cores>>,
-    /// Whether a node or Service change may have made [`Server::is_sound`] stale.
-    pub(crate) needs_review: bool,
+    /// Whether a node or Service change may have made [`Server::is_healthy`] stale.
+    pub(crate) are_health_flags_stale: bool,
     pub(crate) pods: BTreeMap<PodId, ServerId>,
     pub(crate) sidecars: BTreeMap<ServerId, Sidecar>,
 
@@ -128,15 +128,15 @@ impl Traffic {
             is_one_by_one: false,
             steps: Wheel::new(),
             controls: Calendar::new(),
-            cuts: BTreeSet::new(),
+            pending_resets: BTreeSet::new(),
             ties: Vec::new(),
             arrivals: Vec::new(),
             senders: Vec::new(),
             pools: Vec::new(),
             peers: Peers::default(),
-            tries: Tries::default(),
+            attempts: Attempts::default(),
             forwarded: Vec::new(),
-            notable_delay: SimDuration::MAX,
+            significant_delay: SimDuration::MAX,
             tcp: topology.tcp,
             timers: Timers::new(),
             suspended: Suspended::default(),
@@ -146,16 +146,16 @@ impl Traffic {
             changed: SimTime::ZERO,
             dns_loss: 0.0,
             dns_errors: 0.0,
-            look_ups: 0,
+            lookups: 0,
             dns_time: SimDuration::ZERO,
             proxy_delay_max: SimDuration::from_secs_f64(layout.network.proxy_delay.quantile(0.9999)),
             services: Vec::new(),
             handlers: Vec::new(),
-            scripts: Vec::new(),
+            call_plans: Vec::new(),
             unpublished: BTreeSet::new(),
             servers: Vec::new(),
             cores: Vec::new(),
-            needs_review: false,
+            are_health_flags_stale: false,
             pods: BTreeMap::new(),
             sidecars: BTreeMap::new(),
             balancers: layout.balancers.iter().map(BalancerState::new).collect(),
@@ -181,7 +181,7 @@ impl Traffic {
     /// the same. Tests use this as the reference.
     #[must_use]
     pub fn one_by_one(mut self) -> Self {
-        self.senders.iter_mut().for_each(|sender| sender.books_ahead = false);
+        self.senders.iter_mut().for_each(|sender| sender.uses_fast_path = false);
         Self { is_one_by_one: true, ..self }
     }
 
@@ -220,9 +220,9 @@ impl Traffic {
     fn add_flows(&mut self, topology: &Topology) {
         let (mut handlers, mut first_flow) = (Vec::new(), self.layout.sources.len());
         for (service, options) in self.layout.services.iter().zip(&topology.services) {
-            let script = Script::new(options, self.layout.sources.len());
-            handlers.push(Handler::new(service, options, &script, FlowId(first_flow as u16)));
-            self.scripts.push(script);
+            let call_plan = CallPlan::new(options, self.layout.sources.len());
+            handlers.push(Handler::new(service, options, &call_plan, FlowId(first_flow as u16)));
+            self.call_plans.push(call_plan);
             first_flow += service.calls.len();
         }
         let mut senders = Vec::new();
@@ -241,9 +241,9 @@ impl Traffic {
                 .extend(calls.map(|(call, options)| (Caller::Service(id), Sender::of_call(call, options, &handlers))));
         }
         for (caller, sender) in senders {
-            let balancer = sender.front.map(|front| front.balancer);
+            let balancer = sender.frontend.map(|frontend| frontend.balancer);
             self.flows.push(Flow { caller, service: sender.service, balancer, windows: Vec::new() });
-            self.notable_delay = self.notable_delay.min(sender.timeout.0 / 8);
+            self.significant_delay = self.significant_delay.min(sender.timeout.0 / 8);
             self.senders.push(sender);
             self.losses.push(Counts::default());
         }
@@ -258,10 +258,10 @@ impl Traffic {
             self.services[member.index()].listed_in.push(shared);
         }
         let handler = &self.handlers[first.index()];
-        let is_uniform = members.iter().all(|member| self.handlers[member.index()].can_stand_in_for(handler));
+        let is_uniform = members.iter().all(|member| self.handlers[member.index()].is_equivalent_to(handler));
         for sender in self.senders.iter_mut().filter(|sender| sender.service == shared) {
             sender.handler = handler.clone();
-            sender.books_ahead &= is_uniform;
+            sender.uses_fast_path &= is_uniform;
         }
     }
 
@@ -283,13 +283,13 @@ impl Traffic {
             self.services[service.index()].endpoints.publish(self.now, self.proxy_delay_max);
             self.announce_endpoints(self.now, service, false);
         }
-        if std::mem::take(&mut self.needs_review) {
-            (0..self.servers.len()).for_each(|server| self.review(server));
+        if std::mem::take(&mut self.are_health_flags_stale) {
+            (0..self.servers.len()).for_each(|server| self.update_health_flag(server));
         }
         self.start_reconciles(self.now);
         while let Some((at, control)) = self.controls.pop_until(now - TICK) {
-            let first_cut = self.cuts.range(at..).next().copied().unwrap_or(SimTime::MAX);
-            self.run_requests(at, now.min(first_cut).min(at + CUT_NOTICE));
+            let first_reset = self.pending_resets.range(at..).next().copied().unwrap_or(SimTime::MAX);
+            self.run_requests(at, now.min(first_reset).min(at + RESET_LEAD_TIME));
             self.control(at, control);
         }
         self.run_requests(now, now);
@@ -325,7 +325,7 @@ impl Traffic {
         let mut ties = std::mem::take(&mut self.ties);
         ties.extend(first);
         ties.extend(std::iter::from_fn(|| self.steps.pop_until(at)).map(|(_, step)| step));
-        ties.sort_unstable_by_key(|step| step.rank(&self.tries));
+        ties.sort_unstable_by_key(|step| step.rank(&self.attempts));
         ties.drain(..).for_each(|step| self.step(at, step));
         self.ties = ties;
     }

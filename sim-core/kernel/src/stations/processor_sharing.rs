@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_departure_is_stale_after_an_arrival() {
+    fn departure_is_stale_after_an_arrival() {
         let mut station = ProcessorSharing::new(1);
         station.arrive(at(0), 'a', SimDuration::from_secs(1));
         let before = station.next_departure().expect("a is inside");

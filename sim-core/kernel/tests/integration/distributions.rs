@@ -103,7 +103,7 @@ fn rand_distr_samples_match_cdf() {
 }
 
 #[test]
-fn the_quantile_inverts_the_distribution_function() {
+fn quantile_inverts_the_distribution_function() {
     for text in DISTRIBUTIONS {
         let distribution = parse(text);
         for p in [0.001, 0.05, 0.3, 0.5, 0.9, 0.95, 0.999] {

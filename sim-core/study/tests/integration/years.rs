@@ -88,7 +88,7 @@ fn yearly_downtime_is_sum_of_incidents() {
 }
 
 #[test]
-fn the_grid_fits_seconds_as_well_as_months() {
+fn grid_fits_seconds_as_well_as_months() {
     for minutes in [0.01, 100.0, 50_000.0] {
         is_near(chance_to_keep(&[cause(Rate::known(0.12), &[minutes])], 2.63 * minutes), 0.999_737, 1e-6);
     }

@@ -10,20 +10,20 @@ use sim_kernel::{SimDuration, SimTime};
 use super::sample::{Sample, SampledPod};
 use crate::change::Process;
 use crate::components::server::Server;
-use crate::facts::Counts;
 use crate::ids::NodeId;
 use crate::layout::Connections;
+use crate::outcomes::Counts;
 use crate::traffic::Traffic;
 
 /// Timeouts and queues must accommodate all service times except a tail of this probability.
-const REMOTE: f64 = 1e-8;
+const TAIL_PROBABILITY: f64 = 1e-8;
 /// The highest utilization of workers, CPU limits and nodes. Above it, latency varies too slowly for a sample.
 const UTILIZATION_MAX: f64 = 0.75;
 /// A timeout must cover the tail service time plus this multiple of the longest sampled latency.
 const LATENCY_FACTOR: f64 = 3.0;
-/// Workers and queue must hold this multiple of the sampled peak, plus `SPARE_PLACES`.
+/// Workers and queue must hold this multiple of the sampled peak, plus `SPARE_SLOTS`.
 const PEAK_FACTOR: f64 = 4.0;
-const SPARE_PLACES: f64 = 32.0;
+const SPARE_SLOTS: f64 = 32.0;
 /// The assumed maximum factor by which reassigning connections can increase the load of a pod.
 const IMBALANCE_MAX: f64 = 2.5;
 /// A longer wait counts as a backlog. Probes and health checks have timeouts of at least a second.
@@ -43,7 +43,8 @@ impl Traffic {
     }
 
     pub(super) fn tails(&self) -> Tails {
-        let work: Vec<(f64, f64)> = self.handlers.iter().map(|handler| handler.work_quantile(1.0 - REMOTE)).collect();
+        let work: Vec<(f64, f64)> =
+            self.handlers.iter().map(|handler| handler.work_quantile(1.0 - TAIL_PROBABILITY)).collect();
         let mut tails = Tails { time: vec![0.0; work.len()], cpu: vec![0.0; work.len()] };
         for (_, server) in self.running_servers() {
             let service = server.service.index();
@@ -81,7 +82,7 @@ impl Traffic {
         Some(self.cores.get(node.index())?.as_ref()?.size())
     }
 
-    pub(super) fn timeouts_are_remote(&self, counts: &[Counts], tails: &Tails) -> bool {
+    pub(super) fn has_timeout_margin(&self, counts: &[Counts], tails: &Tails) -> bool {
         self.senders.iter().zip(counts).all(|(sender, counts)| {
             let longest = counts.latencies.quantile(1.0).unwrap_or_default().as_secs_f64();
             let tail = tails.time[sender.service.index()] + self.dns_time.as_secs_f64();
@@ -89,7 +90,7 @@ impl Traffic {
         })
     }
 
-    pub(super) fn overload_is_remote(&self, sample: &Sample, counts: &[Counts], tails: &Tails) -> bool {
+    pub(super) fn has_overload_margin(&self, sample: &Sample, counts: &[Counts], tails: &Tails) -> bool {
         let (imbalances, seconds) = (self.imbalances(sample, counts), sample.seconds.len() as f64);
         let mut by_node: BTreeMap<NodeId, f64> = BTreeMap::new();
         for pod in &sample.pods {
@@ -102,7 +103,7 @@ impl Traffic {
             *by_node.entry(server.node).or_default() += cores;
             if server.process == Process::Frozen
                 || cores > UTILIZATION_MAX * self.cores_of(server)
-                || !self.has_spare_places(pod, seconds, imbalance, tails)
+                || !self.has_spare_capacity(pod, seconds, imbalance, tails)
             {
                 return false;
             }
@@ -112,13 +113,13 @@ impl Traffic {
 
     /// Returns whether a pod can hold several times its sampled peak, plus the arrivals while an extremely slow request
     /// stalls it.
-    fn has_spare_places(&self, pod: &SampledPod, seconds: f64, imbalance: f64, tails: &Tails) -> bool {
+    fn has_spare_capacity(&self, pod: &SampledPod, seconds: f64, imbalance: f64, tails: &Tails) -> bool {
         let server = &self.servers[pod.server];
         let (service, workers) = (server.service.index(), f64::from(server.workers.count));
         let busy = imbalance * pod.busy_sum as f64 / seconds;
         let rate = imbalance * pod.last.since(pod.first).accepted as f64 / seconds;
         let stall = (tails.time[service] / (workers - busy).max(1.0)).max(tails.cpu[service] / self.cores_of(server));
-        let needed = PEAK_FACTOR * pod.peak as f64 + SPARE_PLACES + rate * stall;
+        let needed = PEAK_FACTOR * pod.peak as f64 + SPARE_SLOTS + rate * stall;
         busy <= UTILIZATION_MAX * workers && needed <= workers + f64::from(self.handlers[service].queue)
     }
 

@@ -4,8 +4,8 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::SECOND;
 use super::skip::Skip;
-use crate::facts::Loss;
-use crate::ids::TryId;
+use crate::ids::AttemptId;
+use crate::outcomes::Loss;
 use crate::traffic::Traffic;
 
 const AGE: Purpose = Purpose::new("traffic/aggregate/connection-age");
@@ -33,9 +33,10 @@ impl Traffic {
     pub(super) fn resume(&mut self, now: SimTime, mut skip: Skip) {
         skip.count_requests(self, now);
         let shift = Shift { from: self.aggregator.changed, by: now - skip.since };
-        let open: Vec<TryId> = self.tries.iter().filter(|(_, this)| this.is_open()).map(|(id, _)| id).collect();
+        let open: Vec<AttemptId> =
+            self.attempts.iter().filter(|(_, attempt)| attempt.is_open()).map(|(id, _)| id).collect();
         open.into_iter().for_each(|id| self.move_to_window(id, skip.since, shift));
-        self.tries.shift(shift);
+        self.attempts.shift(shift);
         self.steps.shift(shift);
         self.timers.shift(shift);
         self.pools.iter_mut().for_each(|pool| pool.shift(shift));
@@ -59,17 +60,17 @@ impl Traffic {
         let mut draw = self.run.draw(AGE, source as u64, now.as_nanos());
         for pool in &mut self.pools[sender.first_pool as usize..][..clients as usize] {
             let extra_age = draw.part_of(limit);
-            for kept in pool.iter_mut().filter(|kept| kept.opened >= shift.from && now - kept.opened < limit) {
-                let age = (now - kept.opened + extra_age).as_nanos() % limit.as_nanos();
-                kept.opened = (now - SimDuration::from_nanos(age)).min(kept.idle_since);
+            for conn in pool.iter_mut().filter(|conn| conn.opened >= shift.from && now - conn.opened < limit) {
+                let age = (now - conn.opened + extra_age).as_nanos() % limit.as_nanos();
+                conn.opened = (now - SimDuration::from_nanos(age)).min(conn.idle_since);
             }
         }
     }
 
     /// Moves an open request to the window of its shifted send time. A stalled request swaps windows with one that was
     /// counted as failed, because many seconds of stalled requests would otherwise inflate the failures of one window.
-    fn move_to_window(&mut self, id: TryId, paused_at: SimTime, shift: Shift) {
-        let request = &mut self.tries[id].request;
+    fn move_to_window(&mut self, id: AttemptId, paused_at: SimTime, shift: Shift) {
+        let request = &mut self.attempts[id].request;
         let (sent, later) = (request.sent, shift.of(request.sent));
         let window = (later.as_nanos() / self.layout.window.as_nanos()) as u32;
         let earlier = std::mem::replace(&mut request.window, window);
@@ -79,7 +80,9 @@ impl Traffic {
         let flow = &mut self.flows[request.flow.index()];
         let counts = flow.window_at(later, self.layout.window);
         match (paused_at - sent > SECOND).then(|| counts.take_failure()).flatten() {
-            Some(failure) => flow.windows[earlier as usize].lose(Loss { failure, count: 1, first: sent, last: sent }),
+            Some(failure) => {
+                flow.windows[earlier as usize].add_loss(Loss { failure, count: 1, first: sent, last: sent })
+            }
             None => {
                 counts.sent += 1;
                 flow.windows[earlier as usize].sent -= 1;

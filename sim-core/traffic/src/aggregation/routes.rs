@@ -7,11 +7,11 @@ use sim_kernel::{SimDuration, SimTime};
 
 use crate::change::Process;
 use crate::components::pool::{Connection, Pool, Route};
-use crate::components::sender::{Front, Sender};
+use crate::components::sender::{Frontend, Sender};
 use crate::components::target_group::Backend;
-use crate::facts::Caller;
 use crate::ids::{FlowId, NodeId, ServerId, ServiceId, TargetId, ZoneId};
 use crate::layout::{BalancerKind, Connections, Distribution, TargetType};
+use crate::outcomes::Caller;
 use crate::traffic::Traffic;
 
 const MANY_CONNECTIONS: f64 = 30.0;
@@ -31,7 +31,7 @@ fn require(condition: bool) -> Option<()> {
 }
 
 impl Traffic {
-    pub(super) fn has_only_sound_routes(&self, now: SimTime) -> bool {
+    pub(super) fn has_only_healthy_routes(&self, now: SimTime) -> bool {
         Search { traffic: self, now, is_reached: vec![false; self.servers.len()], callers: Vec::new() }.run().is_some()
     }
 
@@ -48,8 +48,8 @@ impl Traffic {
             let Connections::Multiplexed { dead_after } = sender.client.connections else { continue };
             let age = self.connection_age(sender).unwrap_or(SimDuration::MAX);
             let connections = self.pools_of(flow).into_iter().flat_map(Pool::iter);
-            for kept in connections.filter(|kept| self.is_silent(sender, kept.route())) {
-                let ends = [(kept.idle_since, dead_after), (kept.opened, age)];
+            for conn in connections.filter(|conn| self.is_blackholed(sender, conn.route())) {
+                let ends = [(conn.idle_since, dead_after), (conn.opened, age)];
                 let end = ends.map(|(from, span)| SimTime::from_nanos(from.as_nanos().saturating_add(span.as_nanos())));
                 next = next.min(Some(end[0].min(end[1])).filter(|end| *end > now).unwrap_or(SimTime::MAX));
             }
@@ -84,10 +84,10 @@ impl Traffic {
 
     /// Returns whether the server or an NLB can close an idle connection that the client would still use.
     fn closes_idle_connections(&self, sender: &Sender) -> bool {
-        let idle = match (sender.front, sender.client.connections) {
-            (Some(front), _) if sender.is_proxied() => front.idle_timeout,
-            (Some(front), Connections::Pooled { idle_timeout, .. })
-                if front.kind == BalancerKind::Network && front.idle_timeout < idle_timeout =>
+        let idle = match (sender.frontend, sender.client.connections) {
+            (Some(frontend), _) if sender.is_proxied() => frontend.idle_timeout,
+            (Some(frontend), Connections::Pooled { idle_timeout, .. })
+                if frontend.kind == BalancerKind::Network && frontend.idle_timeout < idle_timeout =>
             {
                 return true;
             }
@@ -103,13 +103,13 @@ impl Traffic {
 impl Search<'_> {
     fn run(&mut self) -> Option<()> {
         let traffic = self.traffic;
-        let has_sound_dns = traffic.dns_loss <= 0.0 && traffic.dns_errors <= 0.0;
+        let is_dns_healthy = traffic.dns_loss <= 0.0 && traffic.dns_errors <= 0.0;
         for sender in &traffic.senders {
-            require(!traffic.closes_idle_connections(sender) && (has_sound_dns || sender.front.is_some()))?;
+            require(!traffic.closes_idle_connections(sender) && (is_dns_healthy || sender.frontend.is_some()))?;
         }
         for (flow, sender) in traffic.senders.iter().enumerate().take(traffic.arrivals.len()) {
-            match sender.front {
-                Some(front) => self.through_balancer(flow, front)?,
+            match sender.frontend {
+                Some(frontend) => self.through_balancer(flow, frontend)?,
                 None => self.inside_cluster(flow)?,
             }
         }
@@ -130,19 +130,19 @@ impl Search<'_> {
     }
 
     /// Visits the pod of an open connection, unless the connection is closed or has been idle for too long.
-    fn reuse(&mut self, kept: &Connection, route: Route, idle_limit: SimDuration) -> Option<()> {
-        let is_closed = kept.opened < self.traffic.servers[route.server.index()].closed;
-        if is_closed || self.now.saturating_since(kept.idle_since) >= idle_limit {
+    fn reuse(&mut self, conn: &Connection, route: Route, idle_limit: SimDuration) -> Option<()> {
+        let is_closed = conn.opened < self.traffic.servers[route.server.index()].closed;
+        if is_closed || self.now.saturating_since(conn.idle_since) >= idle_limit {
             return Some(());
         }
-        require(self.traffic.targets.get(route.target.index()).is_none_or(|target| kept.opened >= target.cut))?;
+        require(self.traffic.targets.get(route.target.index()).is_none_or(|target| conn.opened >= target.cut))?;
         self.reach(route)
     }
 
     fn client_connections(&mut self, sender: &Sender, pool: &Pool) -> Option<()> {
         let (now, idle_limit) = (self.now, idle_limit_of(sender));
-        let mut unexpired = pool.iter().filter(|kept| now.saturating_since(kept.opened) < sender.age_limit);
-        unexpired.try_for_each(|kept| self.reuse(kept, kept.route(), idle_limit))
+        let mut unexpired = pool.iter().filter(|conn| now.saturating_since(conn.opened) < sender.age_limit);
+        unexpired.try_for_each(|conn| self.reuse(conn, conn.route(), idle_limit))
     }
 
     /// Visits all endpoints that a node's kube-proxy can choose for a new connection.
@@ -151,51 +151,51 @@ impl Search<'_> {
         let distribution = traffic.layout.services[service.index()].distribution;
         let endpoints = traffic.view(self.now, service, node).cluster(distribution, zone, node);
         require(!endpoints.is_empty())?;
-        endpoints.iter().try_for_each(|listed| self.reach(Route { server: listed.server, ..route }))
+        endpoints.iter().try_for_each(|entry| self.reach(Route { server: entry.server, ..route }))
     }
 
     fn inside_cluster(&mut self, flow: usize) -> Option<()> {
         let (traffic, sender) = (self.traffic, &self.traffic.senders[flow]);
         // Client locations repeat after this many clients.
         let distinct = u32::from(traffic.layout.zones).pow(2).min(traffic.layout.sources[flow].clients);
-        for location in (0..distinct).map(|client| traffic.place_of(FlowId(flow as u16), client)) {
+        for location in (0..distinct).map(|client| traffic.client_location(FlowId(flow as u16), client)) {
             self.through_kube_proxy(sender.service, location, Route::entering(location.0))?;
         }
         traffic.pools_of(flow).into_iter().try_for_each(|pool| self.client_connections(sender, pool))
     }
 
-    fn through_balancer(&mut self, flow: usize, front: Front) -> Option<()> {
+    fn through_balancer(&mut self, flow: usize, frontend: Frontend) -> Option<()> {
         let (traffic, sender, now) = (self.traffic, &self.traffic.senders[flow], self.now);
-        let mut addresses = traffic.balancers[front.balancer.index()].addresses_at(SimTime::MAX);
+        let mut addresses = traffic.balancers[frontend.balancer.index()].addresses_at(SimTime::MAX);
         for pool in traffic.pools_of(flow) {
-            let is_open = |kept: &&Connection| {
-                now.saturating_since(kept.idle_since) < idle_limit_of(sender)
-                    && now.saturating_since(kept.opened) < sender.age_limit
+            let is_open = |conn: &&Connection| {
+                now.saturating_since(conn.idle_since) < idle_limit_of(sender)
+                    && now.saturating_since(conn.opened) < sender.age_limit
             };
-            pool.iter().filter(is_open).for_each(|kept| addresses.set(kept.route().from, true));
+            pool.iter().filter(is_open).for_each(|conn| addresses.set(conn.route().from, true));
             if !sender.is_proxied() {
                 self.client_connections(sender, pool)?;
             }
         }
         for from in addresses.iter() {
-            let targets = traffic.groups[front.group.index()].candidates(from);
+            let targets = traffic.groups[frontend.group.index()].candidates(from);
             require(!targets.is_empty() && traffic.fabric.path_to_balancer(from).ok()?.loss <= 0.0)?;
-            targets.iter().try_for_each(|&target| self.behind_target(front, from, target))?;
+            targets.iter().try_for_each(|&target| self.visit_target(frontend, from, target))?;
         }
         Some(())
     }
 
-    fn behind_target(&mut self, front: Front, from: ZoneId, id: TargetId) -> Option<()> {
+    fn visit_target(&mut self, frontend: Frontend, from: ZoneId, id: TargetId) -> Option<()> {
         let (traffic, target) = (self.traffic, &self.traffic.targets[id.index()]);
         let route = Route { target: id, ..Route::entering(from) };
         let node = match target.backend {
             Backend::Pod(server) => return self.reach(Route { server, ..route }),
             Backend::Node(node) => node,
         };
-        for kept in target.pool.iter() {
-            self.reuse(kept, Route { server: kept.route().server, ..route }, front.idle_timeout)?;
+        for conn in target.pool.iter() {
+            self.reuse(conn, Route { server: conn.route().server, ..route }, frontend.idle_timeout)?;
         }
-        let group = &traffic.layout.groups[front.group.index()];
+        let group = &traffic.layout.groups[frontend.group.index()];
         let view = traffic.view(self.now, group.service, node);
         if group.target_type != TargetType::InstanceLocal
             || view.cluster(Distribution::Any, target.zone, node).is_empty()
@@ -203,7 +203,7 @@ impl Search<'_> {
             return self.through_kube_proxy(group.service, (target.zone, node), route);
         }
         require(!view.local(target.zone, node).is_empty())?;
-        view.local(target.zone, node).iter().try_for_each(|listed| self.reach(Route { server: listed.server, ..route }))
+        view.local(target.zone, node).iter().try_for_each(|entry| self.reach(Route { server: entry.server, ..route }))
     }
 
     fn calls_of(&mut self, caller: ServerId) -> Option<()> {

@@ -4,9 +4,9 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::Verdict;
 use crate::change::Process;
+use crate::components::attempts::Attempt;
 use crate::components::server::Server;
-use crate::components::tries::Try;
-use crate::facts::Counts;
+use crate::outcomes::Counts;
 use crate::traffic::Traffic;
 
 /// The minimum number of requests in a sample: in total, per watched flow and per active source.
@@ -22,9 +22,9 @@ const OUTAGE_MIN: (u64, u64) = (10, 3_000);
 const SECONDS_MAX: usize = 3_600;
 const ENTRIES_MAX: usize = 1 << 20;
 /// A backlog within this time after a change counts as transient.
-const AFTERMATH: SimDuration = SimDuration::from_secs(60);
+const TRANSIENT_MAX: SimDuration = SimDuration::from_secs(60);
 /// The seconds between evaluations of a sample that is long enough but not yet accepted.
-const EXAMINATION_PERIOD: usize = 5;
+const EVALUATION_PERIOD: usize = 5;
 
 #[derive(Clone, Debug)]
 pub struct Sample {
@@ -37,7 +37,7 @@ pub struct Sample {
     /// The source and failure counters at the start, and the DNS lookup counter at the end of the last second.
     arrivals_before: Vec<u64>,
     failures_before: u64,
-    look_ups: u64,
+    lookups: u64,
     pub pods: Vec<SampledPod>,
     pub seconds: Vec<Second>,
     entries: usize,
@@ -68,7 +68,7 @@ pub struct Usage {
 pub struct Second {
     /// The usage of each active server, with its index.
     pub usage: Vec<(usize, Usage)>,
-    pub look_ups: u64,
+    pub lookups: u64,
     /// The attempts that have failed since the start of the sample.
     failures: u64,
 }
@@ -91,8 +91,11 @@ impl Usage {
 
 impl Sample {
     pub fn start(traffic: &Traffic, now: SimTime) -> Self {
-        let open =
-            traffic.tries.iter().filter(|(_, this)| this.is_open()).map(|(_, this)| this.request.window as usize);
+        let open = traffic
+            .attempts
+            .iter()
+            .filter(|(_, attempt)| attempt.is_open())
+            .map(|(_, attempt)| attempt.request.window as usize);
         let first_window = open.fold((now.as_nanos() / traffic.layout.window.as_nanos()) as usize, usize::min);
         let pods = traffic.running_servers().map(|(server, state)| {
             let usage = Usage::of(state, now);
@@ -105,7 +108,7 @@ impl Sample {
             before: traffic.flows.iter().map(|flow| flow.windows.iter().skip(first_window).sum()).collect(),
             arrivals_before: traffic.arrivals.iter().map(|arrivals| arrivals.count).collect(),
             failures_before: traffic.aggregator.failures,
-            look_ups: traffic.look_ups,
+            lookups: traffic.lookups,
             pods: pods.collect(),
             seconds: Vec::new(),
             entries: 0,
@@ -122,8 +125,8 @@ impl Sample {
             pod.peak = pod.peak.max(busy + server.queue.len() as u64);
         }
         self.entries += usage.len();
-        let look_ups = traffic.look_ups - std::mem::replace(&mut self.look_ups, traffic.look_ups);
-        self.seconds.push(Second { usage, look_ups, failures: traffic.aggregator.failures - self.failures_before });
+        let lookups = traffic.lookups - std::mem::replace(&mut self.lookups, traffic.lookups);
+        self.seconds.push(Second { usage, lookups, failures: traffic.aggregator.failures - self.failures_before });
     }
 
     /// Returns the number of requests that all sources have sent during the sample.
@@ -159,13 +162,13 @@ impl Traffic {
         })
     }
 
-    pub(super) fn judge(&self, now: SimTime, sample: &Sample) -> Verdict {
+    pub(super) fn evaluate_sample(&self, now: SimTime, sample: &Sample) -> Verdict {
         let (aggregator, requests, failures) = (&self.aggregator, sample.requests(self), sample.failures());
         if failures > 0 && (!self.can_sample_failures(sample) || (failures as f64) < FREQUENT * requests as f64) {
             return Verdict::Restart;
         }
         if self.has_backlog(now) {
-            return if sample.start < aggregator.changed + AFTERMATH { Verdict::Restart } else { Verdict::Reject };
+            return if sample.start < aggregator.changed + TRANSIENT_MAX { Verdict::Restart } else { Verdict::Reject };
         }
         if sample.seconds.len() > SECONDS_MAX || sample.entries > ENTRIES_MAX {
             return Verdict::Reject;
@@ -175,13 +178,13 @@ impl Traffic {
         let may_be_outage = sample.seconds.len() as u64 >= OUTAGE_MIN.0 * growth
             && requests >= OUTAGE_MIN.1 * growth
             && failures >= requests / 2;
-        let is_due = sample.seconds.len().is_multiple_of(EXAMINATION_PERIOD) && now >= self.addresses_settle().1;
+        let is_due = sample.seconds.len().is_multiple_of(EVALUATION_PERIOD) && now >= self.addresses_settled_at().1;
         if !is_due || !(is_complete || may_be_outage) {
             return Verdict::Continue;
         }
         let counts = sample.counts(self);
         match is_complete || counts[..self.arrivals.len()].iter().all(|counts| counts.answered() == 0) {
-            true => self.examine(now, sample, &counts),
+            true => self.evaluate_complete_sample(now, sample, &counts),
             false => Verdict::Continue,
         }
     }
@@ -191,25 +194,33 @@ impl Traffic {
     fn can_sample_failures(&self, sample: &Sample) -> bool {
         let mut upstreams = self.senders.iter().filter_map(|sender| sender.upstream.as_deref());
         !self.aggregator.settings.simulates_failures
-            && sample.start >= self.failures_settle()
+            && sample.start >= self.failures_settled_at()
             && !upstreams.any(|upstream| upstream.detects_outliers() || upstream.resolves_by_dns())
     }
 
-    fn examine(&self, now: SimTime, sample: &Sample, counts: &[Counts]) -> Verdict {
+    fn evaluate_complete_sample(&self, now: SimTime, sample: &Sample, counts: &[Counts]) -> Verdict {
         let fails = sample.failures() > 0;
-        let is_older = |this: &Try| this.is_open() && this.request.sent < self.aggregator.changed;
-        if self.tries.iter().any(|(_, this)| is_older(this)) {
+        let is_older = |attempt: &Attempt| attempt.is_open() && attempt.request.sent < self.aggregator.changed;
+        if self.attempts.iter().any(|(_, attempt)| is_older(attempt)) {
             return Verdict::Restart;
         }
         let is_representative = || {
-            if fails { !self.has_few_rotating_connections(now - sample.start) } else { self.has_only_sound_routes(now) }
+            if fails {
+                !self.has_few_rotating_connections(now - sample.start)
+            } else {
+                self.has_only_healthy_routes(now)
+            }
         };
         if !self.is_large_enough(now, sample, counts) || !is_representative() {
             return Verdict::Continue;
         }
         let tails = self.tails();
-        let outcomes_hold = if fails { sample.has_steady_failures() } else { self.timeouts_are_remote(counts, &tails) };
-        if outcomes_hold && self.overload_is_remote(sample, counts, &tails) { Verdict::Accept } else { Verdict::Reject }
+        let outcomes_hold = if fails { sample.has_steady_failures() } else { self.has_timeout_margin(counts, &tails) };
+        if outcomes_hold && self.has_overload_margin(sample, counts, &tails) {
+            Verdict::Accept
+        } else {
+            Verdict::Reject
+        }
     }
 
     fn is_large_enough(&self, now: SimTime, sample: &Sample, counts: &[Counts]) -> bool {

@@ -8,9 +8,9 @@ use sim_kernel::{Purpose, RunKey, SimTime};
 use super::sample::{Sample, Second};
 use super::{SECOND, State};
 use crate::components::arrivals::Arrivals;
-use crate::facts::Counts;
 use crate::ids::SourceId;
 use crate::layout::Load;
+use crate::outcomes::Counts;
 use crate::traffic::Traffic;
 
 const REPEATED: Purpose = Purpose::new("traffic/aggregate/second");
@@ -97,7 +97,7 @@ impl Skip {
             let (sample, uniform) = (&self.counts[flow], draw.uniform());
             if count > 0 && sample.answered() + sample.failed() > 0 {
                 let window = traffic.flows[flow].window_at(from, traffic.layout.window);
-                window.add_like(sample, count, from..now, uniform, &mut traffic.losses[flow]);
+                window.add_scaled(sample, count, from..now, uniform, &mut traffic.losses[flow]);
                 traffic.aggregator.skipped += count;
             }
         }
@@ -132,7 +132,7 @@ impl Skip {
             *counter = counter.saturating_add(portion(whole, fraction) - portion(whole, before));
         };
         let second = &self.seconds[self.repeated];
-        add(&mut traffic.look_ups, second.look_ups);
+        add(&mut traffic.lookups, second.lookups);
         for (server, usage) in &second.usage {
             let server = &mut traffic.servers[*server];
             add(&mut server.accepted, usage.accepted);

@@ -68,8 +68,8 @@ impl Traffic {
 
     /// Returns whether the open connections of a flow determine how its load is spread over the pods.
     pub(super) fn connections_pin_load(&self, sender: &Sender) -> bool {
-        if let Some(front) = sender.front.filter(|_| sender.is_proxied()) {
-            let group = &self.layout.groups[front.group.index()];
+        if let Some(frontend) = sender.frontend.filter(|_| sender.is_proxied()) {
+            let group = &self.layout.groups[frontend.group.index()];
             return !group.cross_zone || group.target_type != TargetType::Ip;
         }
         self.reuses_connections(sender) && sender.upstream.as_ref().is_none_or(|upstream| upstream.balancing.is_none())
@@ -77,9 +77,9 @@ impl Traffic {
 
     /// Returns the times by which all clients have resolved their load balancer's current addresses, and have connected
     /// to them.
-    pub(super) fn addresses_settle(&self) -> (SimTime, SimTime) {
+    pub(super) fn addresses_settled_at(&self) -> (SimTime, SimTime) {
         let source_times = self.layout.sources.iter().zip(&self.senders).filter_map(|(source, sender)| {
-            let balancer = sender.front?.balancer.index();
+            let balancer = sender.frontend?.balancer.index();
             let lifetime = self.layout.balancers[balancer].dns_ttl.min(WAIT_MAX) + source.dns_cache.min(WAIT_MAX);
             let learned = self.balancers[balancer].last_published()? + lifetime;
             Some((learned, learned + self.connection_age(sender).unwrap_or_default()))
@@ -90,7 +90,7 @@ impl Traffic {
 
     /// Returns the time, two connection lifetimes after the last change, at which clients with less than one request
     /// per second open connections at a steady rate.
-    pub(super) fn pools_settle(&self) -> SimTime {
+    pub(super) fn pools_settled_at(&self) -> SimTime {
         let sources = self.layout.sources.iter().zip(&self.senders).zip(&self.aggregator.rates);
         let slow = sources.filter(|((source, _), rate)| **rate < f64::from(source.clients));
         let pooled =
@@ -100,7 +100,7 @@ impl Traffic {
     }
 
     /// Returns the time after which no failure can stem from an earlier state.
-    pub(super) fn failures_settle(&self) -> SimTime {
-        self.aggregator.changed.max(self.addresses_settle().0) + self.aggregator.timing.request
+    pub(super) fn failures_settled_at(&self) -> SimTime {
+        self.aggregator.changed.max(self.addresses_settled_at().0) + self.aggregator.timing.request
     }
 }

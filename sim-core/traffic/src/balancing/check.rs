@@ -1,7 +1,7 @@
 //! Validation of the options for client-side balancing and proxies.
 
 use super::{Balancing, Discovery, OutlierDetection, Proxy, ProxyRole};
-use crate::layout::check::{ANY_TIME, Checked, SOME_TIME, check_client, within, wrong};
+use crate::layout::check::{ANY_TIME, Checked, POSITIVE_TIME, check_client, invalid, within};
 use crate::layout::{Call, Connections};
 use crate::topology::{CallOptions, Topology};
 
@@ -11,7 +11,7 @@ impl Topology {
             for (index, call) in service.calls.iter().enumerate() {
                 let is_parallel = options.calls[index..].iter().take(2).any(|call| call.with_previous);
                 check_call(call, &options.calls[index], is_parallel).or_else(|error| {
-                    wrong(&format!("services[{number}].calls[{index}].{}", error.field), error.problem)
+                    invalid(&format!("services[{number}].calls[{index}].{}", error.field), error.problem)
                 })?;
             }
         }
@@ -28,7 +28,7 @@ fn check_balancing(call: &Call, balancing: &Balancing) -> Checked {
     if let Discovery::Dns { min_interval } = balancing.discovery {
         within("balancing.min_interval", min_interval, ANY_TIME)?;
         if !matches!(call.client.connections, Connections::Multiplexed { .. }) {
-            return wrong("client.connections", "DNS-based load balancing requires multiplexed connections".into());
+            return invalid("client.connections", "DNS-based load balancing requires multiplexed connections".into());
         }
     }
     within("balancing.reselections", balancing.reselections, 0..=1000)?;
@@ -37,7 +37,7 @@ fn check_balancing(call: &Call, balancing: &Balancing) -> Checked {
 }
 
 fn check_outlier_detection(detection: &OutlierDetection) -> Checked {
-    within("outlier_detection.interval", detection.interval, SOME_TIME)?;
+    within("outlier_detection.interval", detection.interval, POSITIVE_TIME)?;
     within("outlier_detection.base_ejection_time", detection.base_ejection_time, ANY_TIME)?;
     within("outlier_detection.max_ejection_time", detection.max_ejection_time, ANY_TIME)?;
     within("outlier_detection.max_ejection_percent", detection.max_ejection_percent, 0.0..=100.0)?;
@@ -46,11 +46,13 @@ fn check_outlier_detection(detection: &OutlierDetection) -> Checked {
 
 fn check_proxy(call: &Call, proxy: &Proxy, is_parallel: bool) -> Checked {
     within("proxy.non_idempotent", proxy.non_idempotent, 0.0..=1.0)?;
-    proxy.timeout.iter().try_for_each(|&timeout| within("proxy.timeout", timeout, SOME_TIME))?;
+    proxy.timeout.iter().try_for_each(|&timeout| within("proxy.timeout", timeout, POSITIVE_TIME))?;
     within("proxy.retry_within", proxy.retry_within.unwrap_or_default(), ANY_TIME)?;
     match &proxy.role {
         ProxyRole::Sidecar(application) => check_client(application),
-        ProxyRole::Gateway if is_parallel => wrong("proxy", "a route cannot run in parallel with another call".into()),
+        ProxyRole::Gateway if is_parallel => {
+            invalid("proxy", "a route cannot run in parallel with another call".into())
+        }
         ProxyRole::Gateway => within("fan_out", call.fan_out, 0.0..=1.0),
     }
 }

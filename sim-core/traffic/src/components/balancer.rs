@@ -10,10 +10,10 @@ pub struct BalancerState {
     pub zones: Zones,
     /// The zones in which AWS has detected that the load balancer node is unreachable.
     pub failed: Zones,
-    pub controller_works: bool,
+    pub is_controller_working: bool,
     /// The fraction of health checks that fail regardless of the target's state.
     pub false_failures: f64,
-    pub size: Option<Size>,
+    pub size: Option<BalancerCapacity>,
     /// The history of DNS records, each with its start time. The first entry also applies before the run.
     records: Vec<(SimTime, Zones)>,
 }
@@ -24,9 +24,9 @@ impl BalancerState {
         Self {
             zones,
             failed: Zones::default(),
-            controller_works: true,
+            is_controller_working: true,
             false_failures: 0.0,
-            size: balancer.capacity.map(Size::new),
+            size: balancer.capacity.map(BalancerCapacity::new),
             records: vec![(SimTime::ZERO, zones)],
         }
     }
@@ -58,24 +58,24 @@ impl BalancerState {
 
 /// The current capacity of a load balancer that scales up with its load. It never scales down.
 #[derive(Clone, Debug)]
-pub struct Size {
+pub struct BalancerCapacity {
     pub can_grow: bool,
     rule: Capacity,
     per_second: f64,
     second: u64,
-    carried: f64,
+    admitted: f64,
     peak: f64,
     grown: SimTime,
 }
 
-impl Size {
+impl BalancerCapacity {
     fn new(rule: Capacity) -> Self {
         Self {
             can_grow: true,
             rule,
             per_second: rule.initial,
             second: 0,
-            carried: 0.0,
+            admitted: 0.0,
             peak: 0.0,
             grown: SimTime::ZERO,
         }
@@ -88,11 +88,11 @@ impl Size {
         }
         let second = now.as_nanos() / 1_000_000_000;
         if second != self.second {
-            (self.second, self.carried) = (second, 0.0);
+            (self.second, self.admitted) = (second, 0.0);
         }
-        let has_room = self.carried < self.per_second;
-        self.carried += f64::from(has_room);
-        self.peak = self.peak.max(self.carried);
-        has_room
+        let has_capacity = self.admitted < self.per_second;
+        self.admitted += f64::from(has_capacity);
+        self.peak = self.peak.max(self.admitted);
+        has_capacity
     }
 }

@@ -23,9 +23,9 @@ const CORES_MAX: u64 = 4096;
 
 // The next three constants are calibrated against weighted processor sharing, not measured.
 /// The maximum preemption debt that a request repays, as a multiple of its own wait.
-const REPAID_MAX: f64 = 2.0;
+const DEBT_REPAYMENT_MAX: f64 = 2.0;
 /// The fraction of the debt that remains after a request finds a free core.
-const DEBT_KEPT: f64 = 0.9;
+const DEBT_DECAY: f64 = 0.9;
 /// The fraction of a wait that is proportional to the request's CPU time.
 const PROPORTIONAL: f64 = 0.7;
 /// The weight of the latest request in a pod's mean CPU time.
@@ -137,7 +137,7 @@ impl Allowance {
 
     /// Suspends the allowance if it failed to cover a short request.
     #[inline(always)]
-    pub fn miss(&mut self, now: SimTime, cpu: SimDuration) {
+    pub fn suspend_if_exhausted(&mut self, now: SimTime, cpu: SimDuration) {
         if cpu < GRANULARITY && self.left_ns > 0 {
             (self.left_ns, self.renewed_at) = (0, now + Self::SUSPENSION);
         }
@@ -207,7 +207,7 @@ impl Share {
             // Completed work on a borrowed core is not charged to the pod's share.
             share_free_at: drained.min(span.until).max(self.free_at),
             // Small amounts would become subnormal numbers, which are slow.
-            debt: if on_core.from > now || cores.debt < 1.0 { cores.debt } else { cores.debt * DEBT_KEPT },
+            debt: if on_core.from > now || cores.debt < 1.0 { cores.debt } else { cores.debt * DEBT_DECAY },
             span,
             wait: SimDuration::ZERO,
         };
@@ -223,11 +223,11 @@ impl Share {
         let wait_until = |end: SimTime| end.saturating_since(now + cpu).as_nanos() as f64;
         let (size, mut wait) = (cpu.as_nanos().max(1) as f64, wait_until(in_share.until));
         if self.borrows {
-            let (in_turn, queued) = (wait_until(on_core.until), (on_core.from - now).as_nanos() as f64);
-            if in_turn <= wait {
-                wait = in_turn + (slot.debt / size).min(REPAID_MAX * queued);
+            let (fifo_wait, queued) = (wait_until(on_core.until), (on_core.from - now).as_nanos() as f64);
+            if fifo_wait <= wait {
+                wait = fifo_wait + (slot.debt / size).min(DEBT_REPAYMENT_MAX * queued);
             }
-            slot.debt = (slot.debt + size * (in_turn - wait)).max(0.0);
+            slot.debt = (slot.debt + size * (fifo_wait - wait)).max(0.0);
         }
         // Only the queueing time is scaled by request size. The time on a fractional core already is.
         let queueing = (wait - (slot.span.until - slot.span.from).as_nanos() as f64 + size).clamp(0.0, wait);

@@ -14,7 +14,7 @@ use crate::layout::Distribution;
 
 /// An endpoint, ordered by zone and then by node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Listed {
+pub struct EndpointRef {
     pub zone: ZoneId,
     pub node: NodeId,
     pub server: ServerId,
@@ -22,7 +22,7 @@ pub struct Listed {
 
 #[derive(Clone, Debug, Default)]
 pub struct Endpoints {
-    pub written: BTreeMap<Listed, Endpoint>,
+    pub written: BTreeMap<EndpointRef, Endpoint>,
     /// The version that every watching node has.
     settled: Arc<View>,
     /// Later versions, with their write times.
@@ -36,11 +36,10 @@ pub struct Endpoints {
 impl Endpoints {
     /// Publishes the written endpoints as a new version. No node lags by more than `delay_max`.
     pub fn publish(&mut self, now: SimTime, delay_max: SimDuration) {
-        let in_state = |expected| {
-            self.written.iter().filter(|&(_, &state)| state == expected).map(|(&listed, _)| listed).collect()
-        };
+        let in_state =
+            |expected| self.written.iter().filter(|&(_, &state)| state == expected).map(|(&entry, _)| entry).collect();
         let view = View { ready: in_state(Endpoint::Ready), terminating: in_state(Endpoint::Terminating) };
-        self.is_outside |= self.written.keys().next().is_some_and(|listed| listed.node.outside_zone().is_some());
+        self.is_outside |= self.written.keys().next().is_some_and(|entry| entry.node.outside_zone().is_some());
         if self.is_outside {
             self.settled = Arc::new(view);
             return;
@@ -67,14 +66,14 @@ impl Endpoints {
 /// One version of the endpoints.
 #[derive(Debug, Default)]
 pub struct View {
-    ready: Vec<Listed>,
-    terminating: Vec<Listed>,
+    ready: Vec<EndpointRef>,
+    terminating: Vec<EndpointRef>,
 }
 
 impl View {
     /// Returns the candidates under traffic policy Cluster, as in kube-proxy's `CategorizeEndpoints`.
-    pub fn cluster(&self, distribution: Distribution, zone: ZoneId, node: NodeId) -> &[Listed] {
-        let in_zone = || range(&self.ready, zone, |listed| listed.zone);
+    pub fn cluster(&self, distribution: Distribution, zone: ZoneId, node: NodeId) -> &[EndpointRef] {
+        let in_zone = || range(&self.ready, zone, |entry| entry.zone);
         let preferred = match distribution {
             Distribution::Any => &[],
             Distribution::SameZone => in_zone(),
@@ -84,23 +83,23 @@ impl View {
     }
 
     /// Returns the candidates under traffic policy Local.
-    pub fn local(&self, zone: ZoneId, node: NodeId) -> &[Listed] {
-        or(self.ready_on(zone, node), range(&self.terminating, (zone, node), |listed| (listed.zone, listed.node)))
+    pub fn local(&self, zone: ZoneId, node: NodeId) -> &[EndpointRef] {
+        or(self.ready_on(zone, node), range(&self.terminating, (zone, node), |entry| (entry.zone, entry.node)))
     }
 
-    pub fn ready(&self) -> &[Listed] {
+    pub fn ready(&self) -> &[EndpointRef] {
         &self.ready
     }
 
-    pub fn ready_on(&self, zone: ZoneId, node: NodeId) -> &[Listed] {
-        range(&self.ready, (zone, node), |listed| (listed.zone, listed.node))
+    pub fn ready_on(&self, zone: ZoneId, node: NodeId) -> &[EndpointRef] {
+        range(&self.ready, (zone, node), |entry| (entry.zone, entry.node))
     }
 }
 
-fn or<'a>(first: &'a [Listed], second: &'a [Listed]) -> &'a [Listed] {
+fn or<'a>(first: &'a [EndpointRef], second: &'a [EndpointRef]) -> &'a [EndpointRef] {
     if first.is_empty() { second } else { first }
 }
 
-fn range<K: Ord>(sorted: &[Listed], value: K, key: impl Fn(&Listed) -> K) -> &[Listed] {
-    &sorted[sorted.partition_point(|listed| key(listed) < value)..sorted.partition_point(|listed| key(listed) <= value)]
+fn range<K: Ord>(sorted: &[EndpointRef], value: K, key: impl Fn(&EndpointRef) -> K) -> &[EndpointRef] {
+    &sorted[sorted.partition_point(|entry| key(entry) < value)..sorted.partition_point(|entry| key(entry) <= value)]
 }

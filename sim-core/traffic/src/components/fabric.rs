@@ -3,12 +3,12 @@
 use sim_kernel::SimDuration;
 
 use crate::change::Node;
-use crate::facts::Cause;
 use crate::ids::{NodeId, ZoneId, Zones};
 use crate::layout::{Layout, Network};
+use crate::outcomes::Cause;
 
 /// The number of link endpoints: up to 15 zones, plus the outside of the VPC.
-const PLACES: usize = 16;
+const LOCATIONS: usize = 16;
 
 /// The latency and packet loss of a network path.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -28,37 +28,37 @@ impl Path {
 #[derive(Clone, Debug)]
 pub struct Fabric {
     /// The zones that are up.
-    pub lit: Zones,
+    pub available_zones: Zones,
     /// The longest round trip of a healthy network.
     pub usual_round_trip: SimDuration,
-    links: Box<[Path; PLACES * PLACES]>,
+    links: Box<[Path; LOCATIONS * LOCATIONS]>,
     nodes: Vec<Option<Node>>,
 }
 
 impl Fabric {
     pub fn new(layout: &Layout) -> Self {
         let links = Box::new(std::array::from_fn(|index| {
-            let (from, to) = (ZoneId((index / PLACES) as u8), ZoneId((index % PLACES) as u8));
+            let (from, to) = (ZoneId((index / LOCATIONS) as u8), ZoneId((index % LOCATIONS) as u8));
             Path { round_trip: healthy_round_trip(&layout.network, from, to), loss: 0.0 }
         }));
         let usual_round_trip = layout.network.round_trip_outside.max(layout.network.round_trip_across_zones);
-        Self { lit: (0..layout.zones).map(ZoneId).collect(), usual_round_trip, links, nodes: Vec::new() }
+        Self { available_zones: (0..layout.zones).map(ZoneId).collect(), usual_round_trip, links, nodes: Vec::new() }
     }
 
     /// Returns the path to a zone, or the cause of its failure.
     #[inline(always)]
     pub fn path(&self, from: ZoneId, to: ZoneId) -> Result<Path, Cause> {
-        if !self.lit.contains(to) {
+        if !self.available_zones.contains(to) {
             return Err(Cause::ZoneDark);
         }
-        let path = self.links[from.index() * PLACES + to.index()];
+        let path = self.links[from.index() * LOCATIONS + to.index()];
         if path.loss >= 1.0 { Err(Cause::Network) } else { Ok(path) }
     }
 
     /// Returns the round-trip time to a zone if the path is healthy.
     #[inline(always)]
     pub fn healthy(&self, from: ZoneId, to: ZoneId) -> Option<SimDuration> {
-        self.if_healthy(self.links[from.index() * PLACES + to.index()]).filter(|_| self.lit.contains(to))
+        self.if_healthy(self.links[from.index() * LOCATIONS + to.index()]).filter(|_| self.available_zones.contains(to))
     }
 
     /// Returns a path's round-trip time, unless the path loses packets or is unusually slow.
@@ -82,8 +82,8 @@ impl Fabric {
 
     pub fn set_link(&mut self, network: &Network, (from, to): (ZoneId, ZoneId), delay: SimDuration, loss: f64) {
         let path = Path { round_trip: healthy_round_trip(network, from, to) + delay, loss };
-        self.links[from.index() * PLACES + to.index()] = path;
-        self.links[to.index() * PLACES + from.index()] = path;
+        self.links[from.index() * LOCATIONS + to.index()] = path;
+        self.links[to.index() * LOCATIONS + from.index()] = path;
     }
 
     #[inline(always)]

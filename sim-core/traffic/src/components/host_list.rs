@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use sim_kernel::{SimDuration, SimTime};
 
+use super::attempts::derive_key;
 use super::endpoints::View;
 use super::peer::Peers;
 use super::pool::Pool;
 use super::rotation::{Host, Rotation};
-use super::tries::derived;
 use crate::balancing::{Balancing, Discovery, OutlierDetection};
 use crate::ids::{ServerId, ZoneId};
 
@@ -35,13 +35,13 @@ pub struct HostList {
     /// The latest endpoints that have reached the caller or DNS.
     known: Arc<View>,
     /// Whether `hosts` has yet to be updated from `known`.
-    is_behind: bool,
+    is_out_of_sync: bool,
     /// Pending versions, in order of arrival time.
     updates: VecDeque<(SimTime, Arc<View>)>,
     /// Whether the list receives no updates.
     pub is_frozen: bool,
     /// Whether a DNS-based list needs to be resolved again, which happens no earlier than `next_resolution`.
-    wants_resolution: bool,
+    needs_resolution: bool,
     next_resolution: SimTime,
     pub resolution_failed: bool,
     /// The number of consecutive failed or empty resolutions.
@@ -57,10 +57,10 @@ impl HostList {
             zone,
             salt,
             known,
-            is_behind: true,
+            is_out_of_sync: true,
             updates: VecDeque::new(),
             is_frozen: false,
-            wants_resolution: true,
+            needs_resolution: true,
             next_resolution: SimTime::ZERO,
             resolution_failed: false,
             failures: 0,
@@ -85,20 +85,20 @@ impl HostList {
     fn receive(&mut self, now: SimTime) {
         let arrived = self.updates.partition_point(|&(due, _)| due <= now);
         if let Some((_, view)) = self.updates.drain(..arrived).next_back() {
-            (self.known, self.is_behind) = (view, true);
+            (self.known, self.is_out_of_sync) = (view, true);
         }
     }
 
     /// Requests a new DNS resolution as soon as the minimum interval allows.
     pub fn request_resolution(&mut self) {
-        self.wants_resolution = true;
+        self.needs_resolution = true;
         self.valid_until = self.valid_until.min(self.next_resolution);
     }
 
     /// Drops all connections and per-host state after the caller's process has exited.
     pub fn restart(&mut self, peers: &mut Peers, pools: &mut [Pool]) {
         self.hosts.drain(..).for_each(|host| drop_host(host, peers, pools));
-        (self.is_behind, self.next_resolution, self.failures) = (true, SimTime::ZERO, 0);
+        (self.is_out_of_sync, self.next_resolution, self.failures) = (true, SimTime::ZERO, 0);
         self.request_resolution();
     }
 
@@ -113,19 +113,19 @@ impl HostList {
         self.receive(now);
         let mut next_change = self.updates.front().map_or(SimTime::MAX, |&(due, _)| due);
         match balancing.discovery {
-            Discovery::Watch => self.follow_known(peers, pools),
+            Discovery::Watch => self.sync_hosts(peers, pools),
             Discovery::Dns { min_interval } => {
-                if self.wants_resolution && now >= self.next_resolution {
+                if self.needs_resolution && now >= self.next_resolution {
                     self.resolution_failed = !resolve();
                     if !self.resolution_failed {
-                        self.follow_known(peers, pools);
+                        self.sync_hosts(peers, pools);
                     }
-                    self.wants_resolution = self.resolution_failed || self.hosts.is_empty();
-                    self.failures = if self.wants_resolution { self.failures.saturating_add(1) } else { 0 };
-                    let delay = if self.wants_resolution { resolve_backoff(self.failures) } else { min_interval };
+                    self.needs_resolution = self.resolution_failed || self.hosts.is_empty();
+                    self.failures = if self.needs_resolution { self.failures.saturating_add(1) } else { 0 };
+                    let delay = if self.needs_resolution { resolve_backoff(self.failures) } else { min_interval };
                     self.next_resolution = now + delay;
                 }
-                if self.wants_resolution {
+                if self.needs_resolution {
                     next_change = next_change.min(self.next_resolution);
                 }
             }
@@ -135,27 +135,26 @@ impl HostList {
         self.valid_until = returns.fold(next_change, SimTime::min);
     }
 
-    fn follow_known(&mut self, peers: &mut Peers, pools: &mut Vec<Pool>) {
-        if !std::mem::take(&mut self.is_behind) {
+    fn sync_hosts(&mut self, peers: &mut Peers, pools: &mut Vec<Pool>) {
+        if !std::mem::take(&mut self.is_out_of_sync) {
             return;
         }
         let mut before: BTreeMap<_, _> = self.hosts.drain(..).map(|host| (host.server, host)).collect();
-        for listed in self.known.ready() {
-            let (server, zone) = (listed.server, listed.zone);
+        for entry in self.known.ready() {
+            let (server, zone) = (entry.server, entry.zone);
             let host = before.remove(&server).unwrap_or_else(|| Host { server, zone, pool: peers.add(server, pools) });
             self.hosts.push(host);
         }
         before.into_values().for_each(|host| drop_host(host, peers, pools));
         // Real lists are not ordered by zone, so the host after a failed one must be random.
-        self.hosts.sort_by_key(|host| derived(self.salt, host.server.0.into()));
+        self.hosts.sort_by_key(|host| derive_key(self.salt, host.server.0.into()));
     }
 
     /// Returns all pods that upcoming attempts can pick, or `None` if there may be none or a change is pending.
     pub fn steady_servers(&self, now: SimTime) -> Option<impl Iterator<Item = ServerId>> {
         let newest = self.updates.back().map_or(&self.known, |(_, view)| view);
         let is_pending = now < self.valid_until && self.valid_until < SimTime::MAX;
-        let servers =
-            self.hosts.iter().map(|host| host.server).chain(newest.ready().iter().map(|listed| listed.server));
+        let servers = self.hosts.iter().map(|host| host.server).chain(newest.ready().iter().map(|entry| entry.server));
         (!is_pending && !self.resolution_failed && !newest.ready().is_empty()).then_some(servers)
     }
 

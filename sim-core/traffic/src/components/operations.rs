@@ -12,10 +12,10 @@ const OPERATION: Purpose = Purpose::new("traffic/operation");
 
 /// The operation that a caller requests, if any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Named(u8);
+pub struct OperationRef(u8);
 
-impl Named {
-    pub const NONE: Named = Named(u8::MAX);
+impl OperationRef {
+    pub const NONE: OperationRef = OperationRef(u8::MAX);
 
     pub fn new(operation: Option<u8>) -> Self {
         operation.map_or(Self::NONE, Self)
@@ -24,7 +24,7 @@ impl Named {
 
 /// The operations of a Service, without their steps.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Mix(Vec<Entry>);
+pub struct OperationMix(Vec<Entry>);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Entry {
@@ -34,7 +34,7 @@ struct Entry {
     start: u16,
 }
 
-impl Mix {
+impl OperationMix {
     pub fn new(options: &ServiceOptions) -> Self {
         let done = options.calls.len() as u16;
         let (mut cumulative, mut steps) = (0.0, 0);
@@ -49,14 +49,14 @@ impl Mix {
 
     /// Returns the operation index for the attempt with this key. Repeated calls give the same result.
     #[inline(always)]
-    pub fn of(&self, named: Named, run: &RunKey, key: u64) -> Option<usize> {
-        if self.0.is_empty() { None } else { self.pick(named, run, key) }
+    pub fn of(&self, requested: OperationRef, run: &RunKey, key: u64) -> Option<usize> {
+        if self.0.is_empty() { None } else { self.pick(requested, run, key) }
     }
 
     #[inline(never)]
-    fn pick(&self, named: Named, run: &RunKey, key: u64) -> Option<usize> {
-        if usize::from(named.0) < self.0.len() {
-            return Some(named.0.into());
+    fn pick(&self, requested: OperationRef, run: &RunKey, key: u64) -> Option<usize> {
+        if usize::from(requested.0) < self.0.len() {
+            return Some(requested.0.into());
         }
         let point = run.draw(OPERATION, key, 0).uniform() * self.0.last()?.cumulative;
         Some(self.0.partition_point(|entry| entry.cumulative <= point)).filter(|index| *index < self.0.len())

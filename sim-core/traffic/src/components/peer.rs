@@ -20,7 +20,7 @@ pub struct Peer {
     /// The keys of the open attempts that are waiting for a connection.
     connecting: BTreeSet<u64>,
     /// The arrival times of the responses that are already scheduled.
-    answers: Vec<SimTime>,
+    responses: Vec<SimTime>,
     consecutive_5xx: u32,
     consecutive_gateway_errors: u32,
     /// The factor on the base ejection time, as of `ejected_until`.
@@ -35,7 +35,7 @@ impl Peer {
             is_listed: server != Route::NO_SERVER,
             open: 0,
             connecting: BTreeSet::new(),
-            answers: Vec::new(),
+            responses: Vec::new(),
             consecutive_5xx: 0,
             consecutive_gateway_errors: 0,
             ejections: 0,
@@ -47,7 +47,7 @@ impl Peer {
     /// idle.
     #[inline(always)]
     pub fn in_flight(&self, now: SimTime) -> usize {
-        self.open as usize - self.connecting.len() + self.answers.iter().filter(|&&at| at > now).count()
+        self.open as usize - self.connecting.len() + self.responses.iter().filter(|&&at| at > now).count()
     }
 
     pub fn set_connecting(&mut self, key: u64, is_connecting: bool) {
@@ -60,7 +60,7 @@ impl Peer {
 
     #[inline(always)]
     pub fn send(&mut self, now: SimTime) {
-        self.take_answers(now);
+        self.drain_responses(now);
         self.open += 1;
     }
 
@@ -68,7 +68,7 @@ impl Peer {
     #[inline(always)]
     pub fn succeed(&mut self, at: SimTime) {
         self.open -= 1;
-        self.answers.push(at);
+        self.responses.push(at);
     }
 
     /// Records that an attempt has failed or that its client has disconnected.
@@ -80,9 +80,9 @@ impl Peer {
     /// Applies the responses that have arrived. This runs before each error is counted, so they are all later than the
     /// last error.
     #[inline(always)]
-    fn take_answers(&mut self, now: SimTime) {
-        while let Some(index) = self.answers.iter().position(|&at| at <= now) {
-            self.answers.swap_remove(index);
+    fn drain_responses(&mut self, now: SimTime) {
+        while let Some(index) = self.responses.iter().position(|&at| at <= now) {
+            self.responses.swap_remove(index);
             (self.consecutive_5xx, self.consecutive_gateway_errors) = (0, 0);
         }
     }
@@ -90,7 +90,7 @@ impl Peer {
     /// Counts an error and returns whether the pod has become an outlier. The count restarts whether or not the pod is
     /// then ejected. Follows Envoy's `DetectorHostMonitorImpl::putHttpResponseCode`.
     pub fn count_error(&mut self, now: SimTime, is_gateway_error: bool, detection: &OutlierDetection) -> bool {
-        self.take_answers(now);
+        self.drain_responses(now);
         if now < self.ejected_until || !self.is_listed {
             return false;
         }

@@ -6,7 +6,7 @@ use crate::aggregation::Shift;
 use crate::ids::{ServerId, TargetId, ZoneId};
 
 /// An insertion that moves past this many connections costs more than scheduling an event.
-const CROWD: usize = 32;
+const CHEAP_INSERT_MAX: usize = 32;
 
 /// The largest 30-bit number. That many targets or servers would need hundreds of gigabytes.
 const NONE: u32 = (1 << 30) - 1;
@@ -114,7 +114,7 @@ impl Pool {
             (*last, *before) = (*before, connection);
             rest.split_off_last_mut();
         }
-        length - rest.len() < CROWD
+        length - rest.len() < CHEAP_INSERT_MAX
     }
 
     pub fn shift(&mut self, shift: Shift) {

@@ -87,7 +87,7 @@ impl Quota {
 
     /// Reserves CPU time from `now` on if it fits into the current period. Returns whether it did.
     #[inline(always)]
-    pub(crate) fn reserve_without_pause(&mut self, now: SimTime, cpu: SimDuration) -> bool {
+    pub(crate) fn reserve_unthrottled(&mut self, now: SimTime, cpu: SimDuration) -> bool {
         let current = now.as_nanos() / PERIOD_NS;
         let used_ns = if self.period < current { 0 } else { self.used_ns } + cpu.as_nanos();
         let fits = self.period <= current && used_ns <= self.per_period_ns;

@@ -29,7 +29,7 @@ pub struct Rotation {
 struct Level {
     hosts: Vec<Host>,
     /// The index of the next host in round-robin order.
-    turn: usize,
+    cursor: usize,
 }
 
 #[derive(Clone, Copy)]
@@ -69,7 +69,7 @@ impl Rotation {
             level.hosts.clear();
             let members = hosts.iter().filter(|host| level_of(host) == number);
             level.hosts.extend(members.filter(|host| panics[number] || !is_ejected(host)));
-            level.turn %= level.hosts.len().max(1);
+            level.cursor %= level.hosts.len().max(1);
         }
     }
 
@@ -77,16 +77,16 @@ impl Rotation {
     #[inline(always)]
     pub fn choose(&self, now: SimTime, algorithm: Algorithm, peers: &Peers, draw: impl Fn() -> Draw) -> Option<Choice> {
         if algorithm == Algorithm::RoundRobin && self.first_share >= 1.0 {
-            return self.choice(0, self.levels[0].turn);
+            return self.choice(0, self.levels[0].cursor);
         }
         let mut draw = draw();
         let level = usize::from(self.first_share < 1.0 && !draw.chance(self.first_share));
-        let Level { hosts, turn } = &self.levels[level];
+        let Level { hosts, cursor } = &self.levels[level];
         // Takes two picks from the halves of one random word. The bias is below the host count divided by 2^32.
         let word = draw.next_u64();
         let [first, second] = [word >> 32, word & 0xffff_ffff].map(|half| ((half * hosts.len() as u64) >> 32) as usize);
         let index = match algorithm {
-            Algorithm::RoundRobin => *turn,
+            Algorithm::RoundRobin => *cursor,
             Algorithm::Random => first,
             // Envoy's `LeastRequestLoadBalancer::unweightedHostPickNChoices`: both picks may be the same host.
             Algorithm::LeastOutstanding => {
@@ -104,8 +104,8 @@ impl Rotation {
 
     /// Advances round robin to the host after the chosen one.
     #[inline(always)]
-    pub fn take_turn(&mut self, choice: Choice) {
+    pub fn advance_cursor(&mut self, choice: Choice) {
         let level = &mut self.levels[choice.level];
-        level.turn = if choice.index + 1 < level.hosts.len() { choice.index + 1 } else { 0 };
+        level.cursor = if choice.index + 1 < level.hosts.len() { choice.index + 1 } else { 0 };
     }
 }

@@ -7,9 +7,9 @@ use sim_kernel::{SimDuration, SimTime};
 use super::pool::Connection;
 use super::service::Handler;
 use super::upstream::Upstream;
-use crate::facts::Symptom;
-use crate::ids::{BalancerId, GroupId, ServiceId, TryId};
+use crate::ids::{AttemptId, BalancerId, GroupId, ServiceId};
 use crate::layout::{Algorithm, BalancerKind, Call, Client, Connections, Entry, Layout, Load, Source};
+use crate::outcomes::Symptom;
 use crate::topology::CallOptions;
 
 #[derive(Clone, Debug)]
@@ -17,7 +17,7 @@ pub struct Sender {
     pub client: Client,
     pub service: ServiceId,
     pub handler: Handler,
-    pub front: Option<Front>,
+    pub frontend: Option<Frontend>,
     /// The state of client-side balancing or of a proxy, if the call has either.
     pub upstream: Option<Box<Upstream>>,
     /// Whether its clients are the pods of a Service, rather than those of a source.
@@ -35,18 +35,18 @@ pub struct Sender {
     pub idle_limit: SimDuration,
     pub age_limit: SimDuration,
     /// The attempts that may time out, with their keys, ordered by deadline. Many have already ended.
-    pub deadlines: VecDeque<(TryId, u64)>,
+    pub deadlines: VecDeque<(AttemptId, u64)>,
     /// Whether a wake-up is scheduled for the first deadline or earlier.
     pub is_watching: bool,
     /// Whether attempts may take the fast path. False if routing depends on the order of responses, or if pools are too
     /// large.
-    pub books_ahead: bool,
+    pub uses_fast_path: bool,
     tokens: f64,
 }
 
 /// The load balancer in front of a flow's Service.
 #[derive(Clone, Copy, Debug)]
-pub struct Front {
+pub struct Frontend {
     pub balancer: BalancerId,
     pub group: GroupId,
     pub kind: BalancerKind,
@@ -68,12 +68,12 @@ impl Sender {
     }
 
     pub fn of_source(layout: &Layout, source: &Source, handlers: &[Handler], first_pool: u32) -> Self {
-        let (service, front) = match source.entry {
+        let (service, frontend) = match source.entry {
             Entry::ClusterIp(service) => (service, None),
             Entry::Balancer(id) => {
                 let group = &layout.groups[id.index()];
                 let balancer = &layout.balancers[group.balancer.index()];
-                let front = Front {
+                let frontend = Frontend {
                     balancer: group.balancer,
                     group: id,
                     kind: balancer.kind,
@@ -81,17 +81,17 @@ impl Sender {
                     counts_outstanding: group.algorithm == Algorithm::LeastOutstanding,
                     has_limit: balancer.capacity.is_some(),
                 };
-                (group.service, Some(front))
+                (group.service, Some(frontend))
             }
         };
         let is_open_loop = matches!(source.load, Load::Open { .. });
-        Self { is_open_loop, first_pool, ..Self::new(source.client, service, front, handlers) }
+        Self { is_open_loop, first_pool, ..Self::new(source.client, service, frontend, handlers) }
     }
 
-    fn new(client: Client, service: ServiceId, front: Option<Front>, handlers: &[Handler]) -> Self {
-        let timeout = match front.filter(|front| front.idle_timeout < client.timeout) {
-            Some(front) if front.kind.routes_requests() => (front.idle_timeout, Symptom::Http504),
-            Some(front) => (front.idle_timeout, Symptom::Reset),
+    fn new(client: Client, service: ServiceId, frontend: Option<Frontend>, handlers: &[Handler]) -> Self {
+        let timeout = match frontend.filter(|frontend| frontend.idle_timeout < client.timeout) {
+            Some(frontend) if frontend.kind.routes_requests() => (frontend.idle_timeout, Symptom::Http504),
+            Some(frontend) => (frontend.idle_timeout, Symptom::Reset),
             None => (client.timeout, Symptom::Timeout),
         };
         let idle_limit = match client.connections {
@@ -104,18 +104,18 @@ impl Sender {
             client,
             service,
             handler: handlers[service.index()].clone(),
-            front,
+            frontend,
             upstream: None,
             is_call: false,
             required: true,
             is_open_loop: false,
             first_pool: 0,
             timeout,
-            idle_limit: front.map_or(idle_limit, |front| front.idle_timeout.min(idle_limit)),
+            idle_limit: frontend.map_or(idle_limit, |frontend| frontend.idle_timeout.min(idle_limit)),
             age_limit: client.connection_age_max.unwrap_or(SimDuration::MAX),
             deadlines: VecDeque::new(),
             is_watching: false,
-            books_ahead: front.is_none_or(|front| !front.counts_outstanding),
+            uses_fast_path: frontend.is_none_or(|frontend| !frontend.counts_outstanding),
             tokens,
         }
     }
@@ -123,7 +123,7 @@ impl Sender {
     /// Returns whether a layer 7 load balancer terminates the clients' connections and opens its own to the targets.
     #[inline]
     pub fn is_proxied(&self) -> bool {
-        self.front.is_some_and(|front| front.kind.routes_requests())
+        self.frontend.is_some_and(|frontend| frontend.kind.routes_requests())
     }
 
     #[inline]
@@ -133,30 +133,30 @@ impl Sender {
 
     #[inline]
     pub fn counts_outstanding(&self) -> bool {
-        self.front.is_some_and(|front| front.counts_outstanding)
+        self.frontend.is_some_and(|frontend| frontend.counts_outstanding)
     }
 
     /// Returns whether a connection has exceeded the client's idle or age limit.
     #[inline(always)]
-    pub fn has_expired(&self, now: SimTime, kept: &Connection) -> bool {
-        now - kept.idle_since >= self.idle_limit || now - kept.opened >= self.age_limit
+    pub fn has_expired(&self, now: SimTime, conn: &Connection) -> bool {
+        now - conn.idle_since >= self.idle_limit || now - conn.opened >= self.age_limit
     }
 
     /// Returns the symptom that the client sees when the connection to the pod is refused or reset.
-    pub fn sees(&self, symptom: Symptom) -> Symptom {
+    pub fn client_symptom(&self, symptom: Symptom) -> Symptom {
         if self.is_proxied() { Symptom::Http502 } else { symptom }
     }
 
     /// Credits the retry budget with one request.
     #[inline]
-    pub fn earn(&mut self) {
+    pub fn credit_retry_budget(&mut self) {
         if let Some(budget) = self.client.budget {
             self.tokens = (self.tokens + budget.per_request).min(budget.burst);
         }
     }
 
     /// Takes a token from the retry budget. Returns whether the retry is allowed.
-    pub fn spend(&mut self) -> bool {
+    pub fn try_spend_retry_budget(&mut self) -> bool {
         let has_token = self.tokens >= 1.0;
         self.tokens -= f64::from(has_token);
         has_token || self.client.budget.is_none()

@@ -11,17 +11,17 @@ use super::service::{Handler, Work};
 use super::workers::Workers;
 use crate::aggregation::Shift;
 use crate::change::{Impairment, Process};
-use crate::ids::{NodeId, PodId, ServiceId, TryId, ZoneId};
+use crate::ids::{AttemptId, NodeId, PodId, ServiceId, ZoneId};
 
 /// The server in a pod. The fields that every request needs come first, so that they share cache lines.
 #[derive(Clone, Debug)]
 #[repr(C, align(64))]
 pub struct Server {
     /// Whether the pod is serving, reachable and free of faults.
-    pub is_sound: bool,
+    pub is_healthy: bool,
     pub zone: ZoneId,
     /// Incremented each time the process exits, to identify work that belongs to an earlier process.
-    pub life: u16,
+    pub generation: u16,
     pub in_flight: u32,
     /// The index of the connection pool for the Service's first call; the others follow.
     pub first_pool: u32,
@@ -37,10 +37,10 @@ pub struct Server {
     /// The pod's CPU share, if its node has [`Cores`].
     pub share: Option<Share>,
     /// The attempts that wait for a worker, with their arrival times.
-    pub queue: VecDeque<(SimTime, TryId)>,
+    pub queue: VecDeque<(SimTime, AttemptId)>,
     /// The arrival and start times of attempts ahead of `queue` that already have a worker reserved. Some may have
     /// started.
-    pub booked: VecDeque<(SimTime, SimTime)>,
+    pub reserved: VecDeque<(SimTime, SimTime)>,
     /// The time at which the queue is next served; [`SimTime::MAX`] if no wake-up is scheduled.
     pub wake: SimTime,
     pub pod: PodId,
@@ -71,7 +71,7 @@ impl Server {
     /// Accepts an attempt and reserves a worker for it. Returns `None` unless it starts at a known time before `until`,
     /// its wait and its work are both below `delay_max`, and it need not wait for CPU.
     #[inline(always)]
-    pub fn book(
+    pub fn try_reserve_worker(
         &mut self,
         now: SimTime,
         handler: &Handler,
@@ -95,7 +95,7 @@ impl Server {
             return None;
         }
         if start > now {
-            self.booked.push_back((now, start));
+            self.reserved.push_back((now, start));
         }
         self.accepted += 1;
         self.cpu_reserved_ns = self.cpu_reserved_ns.saturating_add(work.cpu.as_nanos());
@@ -131,7 +131,7 @@ impl Server {
 
     #[inline(always)]
     fn reserve_within_limit(&mut self, start: SimTime, cpu: SimDuration) -> bool {
-        self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(start, cpu))
+        self.quota.as_mut().is_none_or(|quota| quota.reserve_unthrottled(start, cpu))
     }
 
     #[inline(never)]
@@ -141,10 +141,10 @@ impl Server {
         };
         let slot = share.find_slot(cores, now, cpu);
         let fits = slot.wait == SimDuration::ZERO
-            && self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(now, cpu));
+            && self.quota.as_mut().is_none_or(|quota| quota.reserve_unthrottled(now, cpu));
         if fits {
             share.reserve(cores, now, cpu, slot);
-            self.allowance.miss(now, cpu);
+            self.allowance.suspend_if_exhausted(now, cpu);
         }
         fits
     }
@@ -160,7 +160,7 @@ impl Server {
         } else if let Some(share) = &mut self.share
             && let Some(cores) = &mut nodes[self.node.index()]
         {
-            self.allowance.miss(now, cpu);
+            self.allowance.suspend_if_exhausted(now, cpu);
             let slot = share.find_slot(cores, now, cpu);
             share.reserve(cores, now, cpu, slot);
             wait = slot.wait;
@@ -193,17 +193,17 @@ impl Server {
     /// head so far.
     #[inline]
     pub fn waiting(&mut self, now: SimTime) -> (usize, SimDuration) {
-        while self.booked.front().is_some_and(|&(_, start)| start <= now) {
-            self.booked.pop_front();
+        while self.reserved.front().is_some_and(|&(_, start)| start <= now) {
+            self.reserved.pop_front();
         }
-        let head = self.booked.front().map(|booked| booked.0).or(self.queue.front().map(|queued| queued.0));
-        (self.booked.len() + self.queue.len(), now - head.unwrap_or(now) + SimDuration::from_nanos(1))
+        let head = self.reserved.front().map(|reserved| reserved.0).or(self.queue.front().map(|queued| queued.0));
+        (self.reserved.len() + self.queue.len(), now - head.unwrap_or(now) + SimDuration::from_nanos(1))
     }
 
     /// Returns how long an HTTP probe would wait: the wait of the queue's head so far, plus the CPU backlog.
     pub fn probe(&self, now: SimTime) -> Option<SimDuration> {
-        let booked = self.booked.iter().find(|&&(_, start)| start >= now).map(|booked| booked.0);
-        let queued = now - booked.or(self.queue.front().map(|queued| queued.0)).unwrap_or(now);
+        let reserved = self.reserved.iter().find(|&&(_, start)| start >= now).map(|reserved| reserved.0);
+        let queued = now - reserved.or(self.queue.front().map(|queued| queued.0)).unwrap_or(now);
         let throttled = self.limit_backlog(now).max(self.node_backlog(now));
         (self.process == Process::Serving).then_some(queued + throttled)
     }
@@ -222,7 +222,7 @@ impl Server {
 
     pub fn shift(&mut self, shift: Shift) {
         shift.apply(self.queue.iter_mut().map(|(since, _)| since).chain([&mut self.wake]));
-        shift.apply(self.booked.iter_mut().flat_map(|(since, start)| [since, start]));
+        shift.apply(self.reserved.iter_mut().flat_map(|(since, start)| [since, start]));
         self.workers.shift(shift);
         self.allowance.shift(shift);
         self.quota.iter_mut().for_each(|quota| quota.shift(shift));
@@ -230,8 +230,8 @@ impl Server {
     }
 
     /// Ends the process, and returns its queue.
-    pub fn exit(&mut self, now: SimTime) -> VecDeque<(SimTime, TryId)> {
-        self.life = self.life.wrapping_add(1);
+    pub fn exit(&mut self, now: SimTime) -> VecDeque<(SimTime, AttemptId)> {
+        self.generation = self.generation.wrapping_add(1);
         self.fails_checks_from = SimTime::MAX;
         self.cpu_reserved_ns = self.cpu_used(now).as_nanos();
         self.quota.iter_mut().for_each(Quota::clear);

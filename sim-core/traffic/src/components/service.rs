@@ -2,10 +2,10 @@
 
 use sim_kernel::{Draw, Law, RunKey, SimDuration};
 
+use super::attempts::Request;
+use super::call_plan::CallPlan;
 use super::endpoints::Endpoints;
-use super::operations::Mix;
-use super::script::Script;
-use super::tries::Request;
+use super::operations::OperationMix;
 use crate::change::Impairment;
 use crate::exponential::exponential;
 use crate::ids::{FlowId, ServiceId};
@@ -40,7 +40,7 @@ pub struct Handler {
     pub calls_each_once: bool,
     /// Whether the Service makes calls and a worker blocks on them.
     pub holds_worker: bool,
-    pub operations: Mix,
+    pub operations: OperationMix,
     cost: Cost,
     /// The cost per source, up to the last source that overrides it.
     cost_by_source: Vec<Cost>,
@@ -60,11 +60,11 @@ struct Cost {
 }
 
 impl Cost {
-    fn new(law: &Law, cpu_share: f64, independent_cpu_ns: f64) -> Self {
-        let is_exponential = |&mean: &f64| mean > 0.0 && mean <= 1e9 && *law == Law::exponential(mean);
+    fn new(distribution: &Law, cpu_share: f64, independent_cpu_ns: f64) -> Self {
+        let is_exponential = |&mean: &f64| mean > 0.0 && mean <= 1e9 && *distribution == Law::exponential(mean);
         Self {
-            service_time: law.clone(),
-            exponential_mean: Some(law.mean()).filter(is_exponential),
+            service_time: distribution.clone(),
+            exponential_mean: Some(distribution.mean()).filter(is_exponential),
             cpu_share,
             independent_cpu_ns,
         }
@@ -80,14 +80,14 @@ pub struct Work {
 }
 
 impl Handler {
-    pub fn new(service: &Service, options: &ServiceOptions, script: &Script, first_flow: FlowId) -> Self {
+    pub fn new(service: &Service, options: &ServiceOptions, call_plan: &CallPlan, first_flow: FlowId) -> Self {
         let cost = Cost::new(&service.service_time, service.cpu_share, options.independent_cpu.as_nanos() as f64);
-        let operation_cost = |law: &Law| {
-            let relative = Some(law.mean() / service.service_time.mean()).filter(|ratio| ratio.is_finite());
-            Cost::new(law, cost.cpu_share, cost.independent_cpu_ns * relative.unwrap_or(1.0))
+        let operation_cost = |distribution: &Law| {
+            let relative = Some(distribution.mean() / service.service_time.mean()).filter(|ratio| ratio.is_finite());
+            Cost::new(distribution, cost.cpu_share, cost.independent_cpu_ns * relative.unwrap_or(1.0))
         };
-        let laws = options.operations.iter().map(|operation| operation.service_time.as_ref());
-        let cost_by_operation = laws.map(|law| law.map(operation_cost)).collect();
+        let distributions = options.operations.iter().map(|operation| operation.service_time.as_ref());
+        let cost_by_operation = distributions.map(|distribution| distribution.map(operation_cost)).collect();
         let mut cost_by_source = Vec::new();
         for class in options.class_costs.iter().rev() {
             for source in &class.sources {
@@ -103,9 +103,9 @@ impl Handler {
             drops_abandoned: options.drops_abandoned,
             calls: service.calls.len() as u16,
             first_flow,
-            calls_each_once: script.is_sequence() && service.calls.iter().all(|call| call.fan_out == 1.0),
+            calls_each_once: call_plan.is_sequence() && service.calls.iter().all(|call| call.fan_out == 1.0),
             holds_worker: service.holds_worker && !service.calls.is_empty(),
-            operations: Mix::new(options),
+            operations: OperationMix::new(options),
             cost,
             cost_by_source,
             cost_by_operation,
@@ -125,7 +125,7 @@ impl Handler {
     }
 
     /// Returns whether both handle requests identically. Handlers with calls never do, because each has its own flows.
-    pub fn can_stand_in_for(&self, other: &Self) -> bool {
+    pub fn is_equivalent_to(&self, other: &Self) -> bool {
         (self.calls, other.calls) == (0, 0)
             && (self.queue, self.bytes, self.keep_alive) == (other.queue, other.bytes, other.keep_alive)
             && self.connection_age_max == other.connection_age_max
@@ -171,7 +171,7 @@ impl Handler {
     #[inline(never)]
     fn draw_relative_cpu(&self, mut draw: Draw) -> (f64, Draw) {
         let relative = match &self.relative_cpu {
-            Some(law) => law.sample(&mut draw),
+            Some(distribution) => distribution.sample(&mut draw),
             None => exponential(draw.next_u64()),
         };
         (relative, draw)

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use sim_kernel::{Draw, SimDuration, SimTime};
 
 use super::pool::Pool;
-use crate::facts::GroupHealth;
 use crate::ids::{GroupId, NodeId, ServerId, TargetId, ZoneId, Zones};
 use crate::layout::{Algorithm, HealthCheck, TargetGroup};
+use crate::outcomes::GroupHealth;
 
 /// The pod or node behind a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,15 +34,15 @@ pub struct TargetState {
     /// Whether the load balancer nodes treat the target as healthy. They lag behind the API.
     pub in_rotation: bool,
     /// The zones whose load balancer nodes have detected that they cannot reach the target.
-    pub hidden_from: Zones,
+    pub unreachable_from: Zones,
     /// The end of the target's slow start period.
-    pub warm: SimTime,
+    pub slow_start_end: SimTime,
     /// The load balancer has reset the connections opened before this time.
     pub cut: SimTime,
     /// The idle connections of a layer 7 load balancer to the target.
     pub pool: Pool,
     pub outstanding: u32,
-    /// The numbers of consecutive checks that contradict `health` and `hidden_from`.
+    /// The numbers of consecutive checks that contradict `health` and `unreachable_from`.
     streak: u32,
     reach_streak: u32,
 }
@@ -55,8 +55,8 @@ impl TargetState {
             zone,
             health: Health::Initial,
             in_rotation: false,
-            hidden_from: Zones::default(),
-            warm: SimTime::ZERO,
+            unreachable_from: Zones::default(),
+            slow_start_end: SimTime::ZERO,
             cut: SimTime::ZERO,
             pool: Pool::default(),
             outstanding: 0,
@@ -84,13 +84,13 @@ impl TargetState {
         has_changed
     }
 
-    /// Records the zones from which a check did not reach the target. Returns whether `hidden_from` changed.
-    pub fn missed_from(&mut self, check: &HealthCheck, zones: Zones) -> bool {
-        self.reach_streak = if zones == self.hidden_from { 0 } else { self.reach_streak + 1 };
+    /// Records the zones from which a check did not reach the target. Returns whether `unreachable_from` changed.
+    pub fn record_unreachable_zones(&mut self, check: &HealthCheck, zones: Zones) -> bool {
+        self.reach_streak = if zones == self.unreachable_from { 0 } else { self.reach_streak + 1 };
         let threshold = if zones == Zones::default() { check.healthy_threshold } else { check.unhealthy_threshold };
         let has_changed = self.reach_streak >= threshold.max(1);
         if has_changed {
-            (self.hidden_from, self.reach_streak) = (zones, 0);
+            (self.unreachable_from, self.reach_streak) = (zones, 0);
         }
         has_changed
     }
@@ -121,7 +121,9 @@ impl GroupState {
         for (zone, (candidates, _)) in (0..).map(ZoneId).zip(&mut self.rotations) {
             let in_reach = known.clone().filter(|(_, target)| cross_zone || target.zone == zone);
             let healthy = in_reach.clone().filter(|(_, target)| {
-                target.in_rotation && !target.hidden_from.contains(zone) && !(cross_zone && shift == Some(target.zone))
+                target.in_rotation
+                    && !target.unreachable_from.contains(zone)
+                    && !(cross_zone && shift == Some(target.zone))
             });
             candidates.clear();
             candidates.extend(healthy.map(|(id, _)| id));
@@ -155,8 +157,8 @@ impl GroupState {
         if group.algorithm != Algorithm::RoundRobin || group.slow_start > SimDuration::ZERO {
             return self.search(now, zone, group, targets, draw());
         }
-        let (candidates, turn) = &self.rotations[zone.index()];
-        let next = if turn + 1 < candidates.len() { turn + 1 } else { 0 };
+        let (candidates, cursor) = &self.rotations[zone.index()];
+        let next = if cursor + 1 < candidates.len() { cursor + 1 } else { 0 };
         Some((next, *candidates.get(next)?))
     }
 
@@ -169,28 +171,28 @@ impl GroupState {
         targets: &[TargetState],
         mut draw: Draw,
     ) -> Option<(usize, TargetId)> {
-        let (ref candidates, mut turn) = self.rotations[zone.index()];
+        let (ref candidates, mut cursor) = self.rotations[zone.index()];
         let count = candidates.len();
         for _ in 0..count {
-            let next = if turn + 1 < count { turn + 1 } else { 0 };
-            turn = match group.algorithm {
+            let next = if cursor + 1 < count { cursor + 1 } else { 0 };
+            cursor = match group.algorithm {
                 Algorithm::RoundRobin => next,
                 Algorithm::Random => draw.below(count as u64) as usize,
                 Algorithm::LeastOutstanding => {
                     (next..count).chain(0..next).min_by_key(|&index| targets[candidates[index].index()].outstanding)?
                 }
             };
-            let cold = targets[candidates[turn].index()].warm.saturating_since(now);
-            if cold == SimDuration::ZERO || draw.part_of(group.slow_start) >= cold {
+            let ramp_remaining = targets[candidates[cursor].index()].slow_start_end.saturating_since(now);
+            if ramp_remaining == SimDuration::ZERO || draw.part_of(group.slow_start) >= ramp_remaining {
                 break;
             }
         }
-        Some((turn, *candidates.get(turn)?))
+        Some((cursor, *candidates.get(cursor)?))
     }
 
     /// Sets the round-robin position of the load balancer node in `zone`.
     #[inline(always)]
-    pub fn take_turn(&mut self, zone: ZoneId, turn: usize) {
-        self.rotations[zone.index()].1 = turn;
+    pub fn advance_cursor(&mut self, zone: ZoneId, cursor: usize) {
+        self.rotations[zone.index()].1 = cursor;
     }
 }

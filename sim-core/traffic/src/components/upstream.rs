@@ -7,9 +7,9 @@ use sim_kernel::{SimDuration, SimTime};
 use super::host_list::HostList;
 use crate::aggregation::Shift;
 use crate::balancing::{Balancing, Discovery, Proxy, ProxyRole};
-use crate::facts::Failure;
 use crate::ids::ServerId;
 use crate::layout::{Algorithm, Client, Connections};
+use crate::outcomes::Failure;
 use crate::topology::CallOptions;
 
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ pub struct Upstream {
     pub is_route: bool,
     /// Whether the choice of a pod depends on how earlier attempts have ended.
     pub tracks_peers: bool,
-    pub look_ups: LookUps,
+    pub lookups: Lookups,
     /// The host list of each existing calling pod, by [`ServerId`].
     pub lists: Vec<Option<Box<HostList>>>,
     /// The earlier attempts of each retry, by the retry's key.
@@ -30,7 +30,7 @@ pub struct Upstream {
 
 /// The occasions on which the caller resolves the Service's DNS name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LookUps {
+pub enum Lookups {
     /// The caller connects to known addresses.
     Never,
     /// An application behind a sidecar opens a connection about as often as its sidecar does.
@@ -38,10 +38,10 @@ pub enum LookUps {
     ForEachRequest,
 }
 
-impl LookUps {
+impl Lookups {
     /// Returns whether a first attempt makes a DNS lookup.
     #[inline(always)]
-    pub fn is_made(self, opens_connection: bool) -> bool {
+    pub fn is_needed(self, opens_connection: bool) -> bool {
         self == Self::ForEachRequest || self == Self::ForEachConnection && opens_connection
     }
 }
@@ -53,14 +53,14 @@ pub struct History {
     pub earlier_rounds: u8,
     /// The number of earlier attempts in this round. `tried` has their pods, and `failure` the last failure and its
     /// time.
-    pub earlier_tries: u8,
+    pub earlier_attempts: u8,
     pub tried: Vec<ServerId>,
     pub failure: Option<(Failure, SimTime)>,
 }
 
 impl History {
     pub fn of_round(round_began: SimTime, earlier_rounds: u8) -> Self {
-        Self { round_began, earlier_rounds, earlier_tries: 0, tried: Vec::new(), failure: None }
+        Self { round_began, earlier_rounds, earlier_attempts: 0, tried: Vec::new(), failure: None }
     }
 }
 
@@ -69,10 +69,10 @@ impl Upstream {
     pub fn new(options: &CallOptions) -> Option<Box<Self>> {
         let (balancing, proxy) = (options.balancing.clone(), options.proxy.clone());
         let role = proxy.as_ref().map(|proxy| proxy.role);
-        let look_ups = match role {
-            Some(ProxyRole::Sidecar(Client { connections: Connections::PerRequest, .. })) => LookUps::ForEachRequest,
-            Some(ProxyRole::Sidecar(_)) => LookUps::ForEachConnection,
-            Some(ProxyRole::Gateway) | None => LookUps::Never,
+        let lookups = match role {
+            Some(ProxyRole::Sidecar(Client { connections: Connections::PerRequest, .. })) => Lookups::ForEachRequest,
+            Some(ProxyRole::Sidecar(_)) => Lookups::ForEachConnection,
+            Some(ProxyRole::Gateway) | None => Lookups::Never,
         };
         let tracks_peers = balancing.as_ref().is_some_and(|balancing| {
             balancing.algorithm == Algorithm::LeastOutstanding || balancing.outlier_detection.is_some()
@@ -83,7 +83,7 @@ impl Upstream {
                 proxy,
                 is_route: role == Some(ProxyRole::Gateway),
                 tracks_peers,
-                look_ups,
+                lookups,
                 lists: Vec::new(),
                 histories: BTreeMap::new(),
                 ejections: 0,

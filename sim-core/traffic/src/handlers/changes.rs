@@ -8,15 +8,15 @@ use sim_kernel::{SimDuration, SimTime};
 use super::retransmission::Segment;
 use crate::change::{Change, Endpoint, Impairment, Node, Process};
 use crate::components::balancer::BalancerState;
-use crate::components::endpoints::Listed;
+use crate::components::endpoints::EndpointRef;
 use crate::components::fabric::Path;
 use crate::components::pool::Pool;
 use crate::components::quota::Quota;
 use crate::components::server::Server;
 use crate::components::workers::Workers;
-use crate::facts::Cause;
 use crate::ids::{GroupId, NodeId, PodId, ServerId, ServiceId, ZoneId};
 use crate::layout::TargetType;
+use crate::outcomes::Cause;
 use crate::traffic::Traffic;
 
 /// The cap on link and DNS delays, so that their sum cannot overflow the clock.
@@ -45,11 +45,11 @@ impl Traffic {
                 self.change_server(pod, |server| server.link = Path { round_trip: delay.min(DELAY_MAX), loss });
             }
             Change::ServiceImpaired(service, impairment) => {
-                self.needs_review |=
+                self.are_health_flags_stale |=
                     std::mem::replace(&mut self.services[service.index()].impairment, impairment) != impairment;
             }
             Change::Zone { zone, dark } => {
-                self.change_network(now, zone, |traffic| traffic.fabric.lit.set(zone, !dark))
+                self.change_network(now, zone, |traffic| traffic.fabric.available_zones.set(zone, !dark))
             }
             Change::Link { from, to, delay, loss } => self.change_network(now, to, |traffic| {
                 let ends = (from.unwrap_or(ZoneId::OUTSIDE), to);
@@ -65,13 +65,13 @@ impl Traffic {
                 self.balancers[balancer.index()].size.iter_mut().for_each(|size| size.can_grow = can);
             }
             Change::Controller { balancer, works } => {
-                if std::mem::replace(&mut self.balancers[balancer.index()].controller_works, works) != works {
+                if std::mem::replace(&mut self.balancers[balancer.index()].is_controller_working, works) != works {
                     self.enqueue_groups(|group| group.balancer == balancer);
                 }
             }
             Change::ChecksFail(balancer, fraction) => self.balancers[balancer.index()].false_failures = fraction,
             Change::Rate(source, factor) => {
-                self.follow_rate(now, source, self.arrivals[source.index()].curve * factor);
+                self.on_rate_change(now, source, self.arrivals[source.index()].curve * factor);
                 let arrivals = &mut self.arrivals[source.index()];
                 arrivals.set_rate(now, arrivals.curve, factor);
             }
@@ -82,14 +82,14 @@ impl Traffic {
     fn change_server(&mut self, pod: PodId, change: impl FnOnce(&mut Server)) {
         if let Some(server) = self.pods.get(&pod) {
             change(&mut self.servers[server.index()]);
-            self.review(server.index());
+            self.update_health_flag(server.index());
         }
     }
 
     fn set_node(&mut self, now: SimTime, id: NodeId, node: Node) {
         assert!(node.zone.0 < self.layout.zones, "a node is in one of the layout's zones");
         let before = self.fabric.set_node(id, node);
-        self.needs_review |=
+        self.are_health_flags_stale |=
             before.is_some_and(|before| (before.reachable, before.zone) != (node.reachable, node.zone));
         if before.is_some_and(|before| before.eligible) != node.eligible {
             self.enqueue_groups(|group| group.target_type != TargetType::Ip);
@@ -117,19 +117,19 @@ impl Traffic {
             node,
             zone: self.fabric.node(node).expect("a node is announced before its pods").zone,
             process: Process::Down,
-            life: 0,
+            generation: 0,
             closed: SimTime::ZERO,
             impairment: Impairment::NONE,
             link: Path::default(),
             delay: SimDuration::ZERO,
             workers: Workers::new(settings.workers),
             queue: VecDeque::new(),
-            booked: VecDeque::new(),
+            reserved: VecDeque::new(),
             wake: SimTime::MAX,
             fails_checks_from: SimTime::MAX,
             quota: cpu_limit_milli.map(Quota::new),
             first_pool: self.pools.len() as u32,
-            is_sound: false,
+            is_healthy: false,
             accepted: 0,
             in_flight: 0,
             cpu_reserved_ns: 0,
@@ -156,15 +156,15 @@ impl Traffic {
         }
         if matches!(process, Process::Down | Process::Gone) && before != Process::Down {
             if unreachable_cause.is_none() {
-                self.reset(now, Cause::PodKilled, |traffic, this| {
-                    this.route.server == id && traffic.path_of(this.route).is_ok()
+                self.reset(now, Cause::PodKilled, |traffic, attempt| {
+                    attempt.route.server == id && traffic.path_of(attempt.route).is_ok()
                 });
             }
             self.pools[first_pool as usize..][..self.layout.services[service.index()].calls.len()]
                 .fill(Pool::default());
             for (_, queued) in self.servers[id.index()].exit(now) {
                 self.stall(now, queued, Segment::Response, unreachable_cause.unwrap_or(Cause::PodKilled));
-                self.tries.let_go(queued);
+                self.attempts.release_from_pod(queued);
             }
         }
         if matches!(process, Process::Down | Process::Gone) {
@@ -172,20 +172,20 @@ impl Traffic {
         }
         self.servers[id.index()].process = process;
         if before == Process::Frozen || process == Process::Frozen {
-            self.follow_freeze(now, id);
+            self.on_freeze_change(now, id);
         }
-        self.review(id.index());
+        self.update_health_flag(id.index());
     }
 
     fn set_endpoint(&mut self, pod: PodId, endpoint: Endpoint) {
         let Some(&server) = self.pods.get(&pod) else { return };
         let Server { service, zone, node, .. } = self.servers[server.index()];
-        let listed = Listed { zone, node, server };
+        let entry = EndpointRef { zone, node, server };
         for index in 0..self.services[service.index()].listed_in.len() {
             let service = self.services[service.index()].listed_in[index];
             let written = &mut self.services[service.index()].endpoints.written;
             let before =
-                if endpoint == Endpoint::Absent { written.remove(&listed) } else { written.insert(listed, endpoint) };
+                if endpoint == Endpoint::Absent { written.remove(&entry) } else { written.insert(entry, endpoint) };
             if before.unwrap_or(Endpoint::Absent) != endpoint {
                 self.unpublished.insert(service);
                 self.enqueue_groups(|group| group.service == service && group.target_type == TargetType::Ip);
@@ -194,12 +194,12 @@ impl Traffic {
     }
 
     fn settle(&mut self, now: SimTime) {
-        let noted = self.moments.len();
+        let recorded = self.moments.len();
         self.unpublished.clear();
         self.services.iter_mut().for_each(|service| service.endpoints.publish(now, SimDuration::ZERO));
         (0..self.services.len() as u16).for_each(|service| self.announce_endpoints(now, ServiceId(service), true));
         (0..self.groups.len() as u16).for_each(|group| self.settle_group(now, GroupId(group)));
         self.balancers.iter_mut().for_each(BalancerState::settle);
-        self.moments.truncate(noted);
+        self.moments.truncate(recorded);
     }
 }

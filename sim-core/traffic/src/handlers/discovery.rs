@@ -94,7 +94,7 @@ impl Traffic {
         }
         let mut draw = self.run.draw(RESOLUTION, list.salt, now.as_nanos());
         let resolve = || {
-            self.look_ups += 1;
+            self.lookups += 1;
             let is_answered = (0..self.layout.network.dns_attempts).any(|_| !draw.chance(self.dns_loss));
             is_answered && !draw.chance(self.dns_errors)
         };
@@ -104,6 +104,6 @@ impl Traffic {
 
 /// Draws the propagation delay of a write. Writes in the same second share one delay, because a burst would otherwise
 /// arrive with the minimum of many draws.
-fn lag(run: RunKey, law: &Law, list: &HostList, written: SimTime) -> SimDuration {
-    law.duration(&mut run.draw(LAG, list.salt, written.as_nanos() / 1_000_000_000)).min(LAG_MAX)
+fn lag(run: RunKey, distribution: &Law, list: &HostList, written: SimTime) -> SimDuration {
+    distribution.duration(&mut run.draw(LAG, list.salt, written.as_nanos() / 1_000_000_000)).min(LAG_MAX)
 }

@@ -10,13 +10,13 @@
 
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
-use super::routing::Unconnected;
-use super::{CUT_NOTICE, Control};
+use super::routing::ConnectError;
+use super::{Control, RESET_LEAD_TIME};
 use crate::components::pool::Route;
 use crate::components::target_group::{Backend, Health, TargetState};
-use crate::facts::{Cause, GroupHealth, Moment, TargetEvent};
 use crate::ids::{GroupId, PodId, TargetId};
 use crate::layout::{BalancerKind, TargetType};
+use crate::outcomes::{Cause, GroupHealth, Moment, TargetEvent};
 use crate::traffic::Traffic;
 
 const CHECK: Purpose = Purpose::new("traffic/health-check");
@@ -37,9 +37,9 @@ impl Traffic {
             return self.check_draining(now, id);
         }
         let check = self.group_of(id).check;
-        let (after, passed) = match self.ask(now, id) {
+        let (after, passed) = match self.perform_check(now, id) {
             Ok(time) if time <= check.timeout => (time, true),
-            Err(Unconnected::Refused(_)) => (SimDuration::ZERO, false),
+            Err(ConnectError::Refused(_)) => (SimDuration::ZERO, false),
             _ => (check.timeout, false),
         };
         self.controls.schedule(now + after, Control::Checked(id, passed));
@@ -57,39 +57,39 @@ impl Traffic {
         }
         // The first failed check came within an interval of `from`.
         if now >= from + check.interval * u64::from(check.unhealthy_threshold.saturating_sub(1)) {
-            return self.becomes_unhealthy(now, id);
+            return self.mark_unhealthy(now, id);
         }
         self.controls.schedule(now + check.interval, Control::Check(id));
     }
 
-    fn becomes_unhealthy(&mut self, now: SimTime, id: TargetId) {
-        self.note(now, id, TargetEvent::Unhealthy);
+    fn mark_unhealthy(&mut self, now: SimTime, id: TargetId) {
+        self.record_target_event(now, id, TargetEvent::Unhealthy);
         let lag = self.balancer_of(id).ejection.duration(&mut self.run.draw(EJECTION, id.0.into(), now.as_nanos()));
         self.controls.schedule(now + lag, Control::Ejected(id));
     }
 
     /// Performs a health check and returns its duration if the target responds successfully.
-    fn ask(&self, now: SimTime, id: TargetId) -> Result<SimDuration, Unconnected> {
+    fn perform_check(&self, now: SimTime, id: TargetId) -> Result<SimDuration, ConnectError> {
         let (TargetState { backend, zone, .. }, group) = (&self.targets[id.index()], self.group_of(id));
         let mut draw = self.run.draw(CHECK, id.0.into(), now.as_nanos());
         if draw.chance(self.balancers[group.balancer.index()].false_failures) {
-            return Err(Unconnected::Dropped(Cause::Network));
+            return Err(ConnectError::Dropped(Cause::Network));
         }
         if let (Backend::Node(node), TargetType::InstanceLocal) = (*backend, group.target_type) {
             // kube-proxy itself serves the Service's healthCheckNodePort.
-            let path = self.fabric.path_to_node(*zone, node).map_err(Unconnected::Dropped)?;
+            let path = self.fabric.path_to_node(*zone, node).map_err(ConnectError::Dropped)?;
             let has_endpoint = !self.view(now, group.service, node).ready_on(*zone, node).is_empty();
-            return if has_endpoint { Ok(path.round_trip * 2) } else { Err(Unconnected::Refused(Cause::NoEndpoint)) };
+            return if has_endpoint { Ok(path.round_trip * 2) } else { Err(ConnectError::Refused(Cause::NoEndpoint)) };
         }
-        let server = self.pod_behind(now, *zone, id, &mut draw)?;
+        let server = self.backend_pod(now, *zone, id, &mut draw)?;
         let path = self.handshake(Route { from: *zone, target: id, server })?;
         if !group.check.http {
             return Ok(path.round_trip);
         }
         if now >= self.servers[server.index()].fails_checks_from {
-            return Err(Unconnected::Refused(Cause::Application));
+            return Err(ConnectError::Refused(Cause::Application));
         }
-        let wait = self.probe(&self.servers[server.index()]).ok_or(Unconnected::Dropped(Cause::PodFrozen))?;
+        let wait = self.probe(&self.servers[server.index()]).ok_or(ConnectError::Dropped(Cause::PodFrozen))?;
         Ok(path.round_trip * 2 + wait)
     }
 
@@ -99,12 +99,12 @@ impl Traffic {
         let (group, was_new) = (target.group, target.health == Health::Initial);
         let partitioned =
             zones.iter().filter(|&from| matches!(self.fabric.path(from, target.zone), Err(Cause::Network)));
-        let reach_changed = target.missed_from(&check, partitioned.collect());
+        let reach_changed = target.record_unreachable_zones(&check, partitioned.collect());
         let health_changed = target.checked(&check, passed);
         if health_changed && passed {
             self.admit_to_rotation(now, id);
         } else if health_changed {
-            self.becomes_unhealthy(now, id);
+            self.mark_unhealthy(now, id);
         }
         if was_new || reach_changed || health_changed {
             self.rebuild(now, group);
@@ -113,13 +113,14 @@ impl Traffic {
 
     /// Puts a healthy target into rotation. Slow start applies only if another healthy target has finished its own.
     fn admit_to_rotation(&mut self, now: SimTime, id: TargetId) {
-        self.note(now, id, TargetEvent::Healthy);
+        self.record_target_event(now, id, TargetEvent::Healthy);
         let known = self.groups[self.targets[id.index()].group.index()].known.iter();
-        let has_relief =
-            known.map(|other| &self.targets[other.index()]).any(|other| other.in_rotation && other.warm <= now);
-        let warm = if has_relief { now + self.group_of(id).slow_start } else { now };
+        let has_warm_target = known
+            .map(|other| &self.targets[other.index()])
+            .any(|other| other.in_rotation && other.slow_start_end <= now);
+        let slow_start_end = if has_warm_target { now + self.group_of(id).slow_start } else { now };
         let target = &mut self.targets[id.index()];
-        (target.in_rotation, target.warm) = (true, warm);
+        (target.in_rotation, target.slow_start_end) = (true, slow_start_end);
     }
 
     pub(super) fn ejected(&mut self, now: SimTime, id: TargetId) {
@@ -128,20 +129,20 @@ impl Traffic {
         if target.health == Health::Healthy || !std::mem::take(&mut target.in_rotation) {
             return;
         }
-        self.note(now, id, TargetEvent::OutOfRotation);
+        self.record_target_event(now, id, TargetEvent::OutOfRotation);
         self.rebuild(now, group);
         // The connections of a deregistered target are closed by its deregistration delay instead.
         if self.balancer_of(id).kind == BalancerKind::Network
             && !is_draining
             && self.groups[group.index()].health == GroupHealth::Serving
         {
-            self.schedule_cut(now + CUT_NOTICE, id);
+            self.schedule_connection_reset(now + RESET_LEAD_TIME, id);
         }
     }
 
     /// Sets a target to its steady-state health, and starts its checks at a random phase.
     pub(super) fn settle_health(&mut self, now: SimTime, id: TargetId, is_being_checked: bool) {
-        let passed = self.ask(now, id).is_ok();
+        let passed = self.perform_check(now, id).is_ok();
         let target = &mut self.targets[id.index()];
         (target.health, target.in_rotation) = (if passed { Health::Healthy } else { Health::Unhealthy }, passed);
         if !is_being_checked {

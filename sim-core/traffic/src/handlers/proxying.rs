@@ -9,11 +9,11 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 use super::request::BACKOFF;
 use super::{Step, TICK};
 use crate::balancing::{Proxy, RetryOn};
+use crate::components::attempts::{Attempt, Phase, Request, derive_key};
 use crate::components::host_list::HostList;
-use crate::components::tries::{Phase, Request, Try, derived};
 use crate::components::upstream::{History, Upstream};
-use crate::facts::{Cause, Failure, Symptom};
-use crate::ids::TryId;
+use crate::ids::AttemptId;
+use crate::outcomes::{Cause, Failure, Symptom};
 use crate::traffic::Traffic;
 
 const IDEMPOTENT: Purpose = Purpose::new("traffic/idempotent");
@@ -21,18 +21,18 @@ const IDEMPOTENT: Purpose = Purpose::new("traffic/idempotent");
 impl Traffic {
     /// Records that a proxy pod forwards the request of `parent` with attempt `id`.
     #[inline(always)]
-    pub(super) fn note_route(&mut self, parent: TryId, id: TryId) {
+    pub(super) fn record_forwarding(&mut self, parent: AttemptId, id: AttemptId) {
         if self.forwarded.len() <= parent.index() {
-            self.forwarded.resize(parent.index() + 1, TryId::default());
+            self.forwarded.resize(parent.index() + 1, AttemptId::default());
         }
         self.forwarded[parent.index()] = id;
     }
 
     /// Propagates a client's disconnect at `at` to the attempt with which a proxy forwards its request, if there is
     /// one.
-    pub(super) fn abandon_route(&mut self, at: SimTime, parent: TryId) {
+    pub(super) fn abandon_route(&mut self, at: SimTime, parent: AttemptId) {
         let Some(&id) = self.forwarded.get(parent.index()) else { return };
-        let Try { request, phase, deadline, .. } = self.tries[id];
+        let Attempt { request, phase, deadline, .. } = self.attempts[id];
         let is_route = self.senders[request.flow.index()].upstream.as_ref().is_some_and(|upstream| upstream.is_route);
         if is_route && request.parent == parent && phase == Phase::Waiting && at < deadline {
             self.set_deadline(id, at + TICK, Symptom::Timeout);
@@ -42,8 +42,8 @@ impl Traffic {
 
     /// Handles the response to an attempt. `at` may be in the future.
     #[inline(always)]
-    pub(super) fn upstream_answered(&mut self, at: SimTime, id: TryId) {
-        let Try { key, request, .. } = &self.tries[id];
+    pub(super) fn on_upstream_response(&mut self, at: SimTime, id: AttemptId) {
+        let Attempt { key, request, .. } = &self.attempts[id];
         let Some(upstream) = self.senders[request.flow.index()].upstream.as_deref_mut() else { return };
         if upstream.tracks_peers {
             self.peers[request.pool].succeed(at);
@@ -53,32 +53,32 @@ impl Traffic {
         }
     }
 
-    pub(super) fn upstream_failed(&mut self, now: SimTime, id: TryId) {
-        let Try { key, request, .. } = self.tries[id];
+    pub(super) fn on_upstream_failure(&mut self, now: SimTime, id: AttemptId) {
+        let Attempt { key, request, .. } = self.attempts[id];
         let history = self.upstream_mut(request.flow).histories.remove(&key);
         let mut history = history.unwrap_or_else(|| History::of_round(request.sent, 0));
         let failure = self.root_failure(id, &history);
         let upstream = self.upstream(request.flow);
         let has_disconnected = match upstream.application() {
             Some(application) => now >= history.round_began + application.timeout,
-            None => upstream.is_route && self.tries[request.parent].phase != Phase::Waiting,
+            None => upstream.is_route && self.attempts[request.parent].phase != Phase::Waiting,
         };
         self.record_pod_failure(now, id, has_disconnected);
 
-        let is_caller_running = self.halted(&self.tries[request.parent]).is_none();
-        if is_caller_running && !has_disconnected && self.proxy_retries(now, id, &history) {
+        let is_caller_running = self.halt_cause(&self.attempts[request.parent]).is_none();
+        if is_caller_running && !has_disconnected && self.should_proxy_retry(now, id, &history) {
             let client = self.senders[request.flow.index()].client;
-            let backoff = client.pause(history.earlier_tries, self.run.draw(BACKOFF, key, 0).uniform());
+            let backoff = client.pause(history.earlier_attempts, self.run.draw(BACKOFF, key, 0).uniform());
             let timeout = self.upstream(request.flow).round_timeout();
-            let round_ends = timeout.map_or(SimTime::MAX, |timeout| history.round_began + timeout);
+            let round_deadline = timeout.map_or(SimTime::MAX, |timeout| history.round_began + timeout);
             history.tried.extend(self.picked_pod(id));
-            (history.earlier_tries, history.failure) = (history.earlier_tries + 1, Some((failure, now)));
-            return self.retry((now + backoff.max(TICK)).min(round_ends), id, history);
+            (history.earlier_attempts, history.failure) = (history.earlier_attempts + 1, Some((failure, now)));
+            return self.retry((now + backoff.max(TICK)).min(round_deadline), id, history);
         }
         if is_caller_running
             && let Some(application) = self.upstream(request.flow).application()
             && u32::from(history.earlier_rounds) < application.retries
-            && self.pay_for_retry(id)
+            && self.acquire_retry_token(id)
         {
             let backoff = application.pause(history.earlier_rounds, self.run.draw(BACKOFF, key, 0).uniform());
             let at = now + backoff.max(TICK);
@@ -90,12 +90,12 @@ impl Traffic {
 
     /// Returns the failure to report. A timed-out round is attributed to its earlier attempts if they took at least as
     /// long as the last attempt's longest delay.
-    fn root_failure(&self, id: TryId, history: &History) -> Failure {
-        let Try { failure, blamed_us, .. } = self.tries[id];
+    fn root_failure(&self, id: AttemptId, history: &History) -> Failure {
+        let Attempt { failure, longest_delay_us, .. } = self.attempts[id];
         match history.failure {
             Some((earlier, ended))
                 if failure.symptom == Symptom::Timeout
-                    && ended - history.round_began >= SimDuration::from_micros(blamed_us.into()) =>
+                    && ended - history.round_began >= SimDuration::from_micros(longest_delay_us.into()) =>
             {
                 earlier
             }
@@ -104,8 +104,8 @@ impl Traffic {
     }
 
     /// Counts a failure against the picked pod. As in Envoy, a client disconnect does not count.
-    fn record_pod_failure(&mut self, now: SimTime, id: TryId, has_disconnected: bool) {
-        let Try { key, request, failure, opened, .. } = self.tries[id];
+    fn record_pod_failure(&mut self, now: SimTime, id: AttemptId, has_disconnected: bool) {
+        let Attempt { key, request, failure, opened, .. } = self.attempts[id];
         if self.picked_pod(id).is_none() {
             return;
         }
@@ -134,22 +134,22 @@ impl Traffic {
 
     /// Returns whether to retry, following `ngx_http_upstream_next` and Envoy's `RetryStateImpl`. A client without a
     /// proxy retries every failure.
-    fn proxy_retries(&mut self, now: SimTime, id: TryId, history: &History) -> bool {
-        let flow = self.tries[id].request.flow;
+    fn should_proxy_retry(&mut self, now: SimTime, id: AttemptId, history: &History) -> bool {
+        let flow = self.attempts[id].request.flow;
         let (upstream, spent) = (self.upstream(flow), now - history.round_began);
-        let is_allowed = u32::from(history.earlier_tries) < self.senders[flow.index()].client.retries
+        let is_allowed = u32::from(history.earlier_attempts) < self.senders[flow.index()].client.retries
             && upstream.round_timeout().is_none_or(|timeout| spent < timeout)
             && upstream.proxy.as_ref().is_none_or(|proxy| {
                 proxy.retry_within.is_none_or(|limit| spent < limit) && self.is_retriable(id, upstream, proxy)
             });
-        is_allowed && (upstream.application().is_some() || self.pay_for_retry(id))
+        is_allowed && (upstream.application().is_some() || self.acquire_retry_token(id))
     }
 
-    fn is_retriable(&self, id: TryId, upstream: &Upstream, proxy: &Proxy) -> bool {
-        let Try { request, failure, opened, .. } = self.tries[id];
+    fn is_retriable(&self, id: AttemptId, upstream: &Upstream, proxy: &Proxy) -> bool {
+        let Attempt { request, failure, opened, .. } = self.attempts[id];
         let retries = |condition| proxy.retry_on.contains(&condition);
         let is_listed = match failure.symptom {
-            Symptom::Refused => retries(RetryOn::Refused) && !has_no_pod(upstream, failure),
+            Symptom::Refused => retries(RetryOn::Refused) && !is_host_list_empty(upstream, failure),
             Symptom::ConnectTimeout => retries(RetryOn::ConnectTimeout),
             Symptom::Reset => {
                 let is_unread = matches!(failure.cause, Cause::IdleClosed | Cause::PortClosed);
@@ -164,29 +164,29 @@ impl Traffic {
         };
         // No call is made at time zero, so a nonzero opening time means that the attempt had a connection.
         let was_sent = opened > SimTime::ZERO;
-        let mut method = self.run.draw(IDEMPOTENT, self.tries[request.parent].key, request.flow.0.into());
+        let mut method = self.run.draw(IDEMPOTENT, self.attempts[request.parent].key, request.flow.0.into());
         is_listed && !(was_sent && method.chance(proxy.non_idempotent))
     }
 
-    fn retry(&mut self, at: SimTime, id: TryId, history: History) {
-        let Try { key, request, .. } = self.tries[id];
+    fn retry(&mut self, at: SimTime, id: AttemptId, history: History) {
+        let Attempt { key, request, .. } = self.attempts[id];
         // The retry starts from the caller's own pool, not from that of the previous peer.
         let caller = &self.servers[request.client as usize];
         let pool = caller.first_pool + u32::from(request.flow.0 - self.handlers[caller.service.index()].first_flow.0);
-        let key = derived(key, 1);
-        self.tries.end(id);
-        let retry = self.tries.add(key, Request { attempt: request.attempt.saturating_add(1), pool, ..request });
+        let key = derive_key(key, 1);
+        self.attempts.end(id);
+        let retry = self.attempts.add(key, Request { attempt: request.attempt.saturating_add(1), pool, ..request });
         self.upstream_mut(request.flow).histories.insert(key, history);
         self.steps.schedule(at, Step::Send(retry));
     }
 
     /// Returns the symptom that the caller, or the proxy's client, sees for an attempt's failure.
-    fn status(&self, id: TryId) -> Symptom {
-        let Try { request, failure, .. } = self.tries[id];
+    fn status(&self, id: AttemptId) -> Symptom {
+        let Attempt { request, failure, .. } = self.attempts[id];
         let upstream = self.upstream(request.flow);
         let Some(Proxy { codes, .. }) = &upstream.proxy else { return failure.symptom };
         match failure.symptom {
-            Symptom::Refused if has_no_pod(upstream, failure) => codes.no_endpoint,
+            Symptom::Refused if is_host_list_empty(upstream, failure) => codes.no_endpoint,
             Symptom::Refused | Symptom::Reset => codes.reset,
             Symptom::ConnectTimeout => codes.connect_timeout,
             Symptom::Timeout => codes.timeout,
@@ -194,19 +194,19 @@ impl Traffic {
         }
     }
 
-    fn fail_call(&mut self, now: SimTime, id: TryId, failure: Failure) {
-        let request = self.tries[id].request;
+    fn fail_call(&mut self, now: SimTime, id: AttemptId, failure: Failure) {
+        let request = self.attempts[id].request;
         self.count_failed(id, failure);
         if self.upstream(request.flow).is_route && self.senders[request.flow.index()].required {
             // The first error wins, so the proxy responds with this status instead of an application's 500.
-            self.tries[request.parent].error.get_or_insert(failure);
+            self.attempts[request.parent].error.get_or_insert(failure);
         }
-        self.conclude(now, id, Some(failure));
+        self.finish_request(now, id, Some(failure));
     }
 }
 
 /// Returns whether the host list was empty. Through a ClusterIP, a Service without endpoints looks like any other
 /// refused connection.
-fn has_no_pod(upstream: &Upstream, failure: Failure) -> bool {
+fn is_host_list_empty(upstream: &Upstream, failure: Failure) -> bool {
     upstream.balancing.is_some() && failure.cause == Cause::NoEndpoint
 }

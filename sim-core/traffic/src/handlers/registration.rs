@@ -10,27 +10,27 @@ use std::collections::{BTreeMap, VecDeque};
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{Purpose, SimTime};
 
-use super::{CUT_NOTICE, Control};
+use super::{Control, RESET_LEAD_TIME};
 use crate::change::Endpoint;
 use crate::components::pool::Pool;
 use crate::components::target_group::{Backend, Health, TargetState};
-use crate::facts::{Cause, Moment, Target, TargetEvent};
 use crate::ids::{GroupId, TargetId, ZoneId};
 use crate::layout::{Balancer, Controller, TargetGroup, TargetType};
+use crate::outcomes::{Cause, Moment, Target, TargetEvent};
 use crate::traffic::Traffic;
 
 const RECONCILE: Purpose = Purpose::new("traffic/reconcile");
 const REGISTRATION: Purpose = Purpose::new("traffic/registration");
 const DEREGISTRATION: Purpose = Purpose::new("traffic/deregistration");
 
-type Wanted = BTreeMap<Backend, ZoneId>;
+type DesiredTargets = BTreeMap<Backend, ZoneId>;
 
 /// The controller's work queue.
 #[derive(Clone, Debug)]
 pub struct Reconciler {
     waiting: VecDeque<GroupId>,
     /// The reconciles in progress, each with the targets that it read at its start.
-    running: BTreeMap<GroupId, Wanted>,
+    running: BTreeMap<GroupId, DesiredTargets>,
     started: u64,
     limit: TokenBucket,
 }
@@ -58,61 +58,61 @@ impl Traffic {
             let Reconciler { waiting, running, .. } = &mut self.reconciler;
             let first = waiting.iter().position(|group| !running.contains_key(group));
             let Some(group) = first.and_then(|index| waiting.remove(index)) else { return };
-            let wanted = self.wanted(group);
-            if self.controller_works(group) && self.calls_for(group, &wanted) > 0 {
+            let desired = self.desired(group);
+            if self.is_controller_working(group) && self.calls_for(group, &desired) > 0 {
                 self.reconciler.started += 1;
                 let mut draw = self.run.draw(RECONCILE, group.0.into(), self.reconciler.started);
-                self.reconciler.running.insert(group, wanted);
+                self.reconciler.running.insert(group, desired);
                 self.controls
                     .schedule(now + self.layout.controller.reconcile.duration(&mut draw), Control::Compared(group));
             }
         }
     }
 
-    fn controller_works(&self, group: GroupId) -> bool {
-        self.balancers[self.layout.groups[group.index()].balancer.index()].controller_works
+    fn is_controller_working(&self, group: GroupId) -> bool {
+        self.balancers[self.layout.groups[group.index()].balancer.index()].is_controller_working
     }
 
-    fn wanted(&self, id: GroupId) -> Wanted {
+    fn desired(&self, id: GroupId) -> DesiredTargets {
         let group = &self.layout.groups[id.index()];
-        let mut wanted: Wanted = if group.target_type == TargetType::Ip {
+        let mut desired: DesiredTargets = if group.target_type == TargetType::Ip {
             let written = self.services[group.service.index()].endpoints.written.iter();
             let ready = written.filter(|(_, state)| matches!(state, Endpoint::Ready | Endpoint::Gated));
-            ready.map(|(listed, _)| (Backend::Pod(listed.server), listed.zone)).collect()
+            ready.map(|(entry, _)| (Backend::Pod(entry.server), entry.zone)).collect()
         } else {
             let eligible = self.fabric.nodes().filter(|(_, node)| node.eligible);
             eligible.map(|(id, node)| (Backend::Node(id), node.zone)).collect()
         };
-        wanted.retain(|_, zone| self.balancers[group.balancer.index()].zones.contains(*zone));
-        wanted
+        desired.retain(|_, zone| self.balancers[group.balancer.index()].zones.contains(*zone));
+        desired
     }
 
-    fn calls_for(&self, group: GroupId, wanted: &Wanted) -> usize {
+    fn calls_for(&self, group: GroupId, desired: &DesiredTargets) -> usize {
         let registered = &self.groups[group.index()].registered;
-        let staying = registered.keys().filter(|backend| wanted.contains_key(backend)).count();
+        let staying = registered.keys().filter(|backend| desired.contains_key(backend)).count();
         let per_call = self.layout.controller.targets_per_call as usize;
-        (registered.len() - staying).div_ceil(per_call) + (wanted.len() - staying).div_ceil(per_call)
+        (registered.len() - staying).div_ceil(per_call) + (desired.len() - staying).div_ceil(per_call)
     }
 
-    pub(super) fn compared(&mut self, now: SimTime, group: GroupId) {
+    pub(super) fn on_targets_compared(&mut self, now: SimTime, group: GroupId) {
         let calls = self.calls_for(group, &self.reconciler.running[&group]);
         let last_call = (0..calls).map(|_| self.reconciler.limit.reserve(now)).max();
         self.controls.schedule(last_call.unwrap_or(now), Control::Reconciled(group));
     }
 
-    pub(super) fn reconciled(&mut self, now: SimTime, group: GroupId) {
-        let wanted = self.reconciler.running.remove(&group).expect("a reconcile ends once");
-        if self.controller_works(group) {
-            self.remove_unwanted(group, &wanted).into_iter().for_each(|id| self.deregistered(now, id));
-            for id in self.add_wanted(group, wanted) {
-                self.note(now, id, TargetEvent::Registered);
+    pub(super) fn on_reconciled(&mut self, now: SimTime, group: GroupId) {
+        let desired = self.reconciler.running.remove(&group).expect("a reconcile ends once");
+        if self.is_controller_working(group) {
+            self.remove_undesired(group, &desired).into_iter().for_each(|id| self.on_deregistered(now, id));
+            for id in self.add_desired(group, desired) {
+                self.record_target_event(now, id, TargetEvent::Registered);
                 let group_delay = self.group_options[group.index()].registration.as_ref();
                 let delay = group_delay.unwrap_or(&self.balancer_of(id).registration).duration(&mut self.run.draw(
                     REGISTRATION,
                     id.0.into(),
                     0,
                 ));
-                self.controls.schedule(now + delay, Control::Known(id));
+                self.controls.schedule(now + delay, Control::RegistrationPropagated(id));
             }
         }
         self.start_reconciles(now);
@@ -120,10 +120,10 @@ impl Traffic {
 
     /// Sets a group to its desired targets immediately, in their steady state.
     pub(super) fn settle_group(&mut self, now: SimTime, group: GroupId) {
-        let wanted = self.wanted(group);
-        self.reconciler.running.entry(group).and_modify(|read| read.clone_from(&wanted));
-        self.remove_unwanted(group, &wanted);
-        self.add_wanted(group, wanted);
+        let desired = self.desired(group);
+        self.reconciler.running.entry(group).and_modify(|read| read.clone_from(&desired));
+        self.remove_undesired(group, &desired);
+        self.add_desired(group, desired);
         let state = &mut self.groups[group.index()];
         let registered: Vec<TargetId> = state.registered.values().copied().collect();
         let known = std::mem::replace(&mut state.known, registered.clone());
@@ -131,18 +131,18 @@ impl Traffic {
         self.rebuild(now, group);
     }
 
-    fn remove_unwanted(&mut self, group: GroupId, wanted: &Wanted) -> Vec<TargetId> {
+    fn remove_undesired(&mut self, group: GroupId, desired: &DesiredTargets) -> Vec<TargetId> {
         let registered = &mut self.groups[group.index()].registered;
         let (retained, removed) =
-            std::mem::take(registered).into_iter().partition(|(backend, _)| wanted.contains_key(backend));
+            std::mem::take(registered).into_iter().partition(|(backend, _)| desired.contains_key(backend));
         *registered = retained;
         removed.values().for_each(|id| self.targets[id.index()].health = Health::Draining);
         removed.into_values().collect()
     }
 
-    fn add_wanted(&mut self, group: GroupId, wanted: Wanted) -> Vec<TargetId> {
+    fn add_desired(&mut self, group: GroupId, desired: DesiredTargets) -> Vec<TargetId> {
         let first = self.targets.len() as u32;
-        for (backend, zone) in wanted {
+        for (backend, zone) in desired {
             self.groups[group.index()].registered.entry(backend).or_insert_with(|| {
                 self.targets.push(TargetState::new(group, backend, zone));
                 TargetId(self.targets.len() as u32 - 1)
@@ -160,46 +160,46 @@ impl Traffic {
         }
     }
 
-    fn deregistered(&mut self, now: SimTime, id: TargetId) {
-        self.note(now, id, TargetEvent::Deregistered);
+    fn on_deregistered(&mut self, now: SimTime, id: TargetId) {
+        self.record_target_event(now, id, TargetEvent::Deregistered);
         let lag = self.balancer_of(id).deregistration.duration(&mut self.run.draw(DEREGISTRATION, id.0.into(), 0));
-        self.controls.schedule(now + lag, Control::Forgotten(id));
+        self.controls.schedule(now + lag, Control::DeregistrationPropagated(id));
         if let Some(delay) = self.group_of(id).deregistration_delay {
-            self.schedule_cut(now + delay.max(lag).max(CUT_NOTICE), id);
+            self.schedule_connection_reset(now + delay.max(lag).max(RESET_LEAD_TIME), id);
         }
     }
 
-    pub(super) fn forgotten(&mut self, now: SimTime, id: TargetId) {
+    pub(super) fn on_deregistration_propagated(&mut self, now: SimTime, id: TargetId) {
         let target = &mut self.targets[id.index()];
         let group = target.group;
         target.pool = Pool::default();
         if std::mem::take(&mut target.in_rotation) {
-            self.note(now, id, TargetEvent::OutOfRotation);
+            self.record_target_event(now, id, TargetEvent::OutOfRotation);
         }
         self.groups[group.index()].known.retain(|&known| known != id);
         self.rebuild(now, group);
     }
 
-    /// Schedules a reset of a target's connections. `at` must be at least [`CUT_NOTICE`] in the future.
-    pub(super) fn schedule_cut(&mut self, at: SimTime, id: TargetId) {
-        self.cuts.insert(at);
-        self.controls.schedule(at, Control::Cut(id));
+    /// Schedules a reset of a target's connections. `at` must be at least [`RESET_LEAD_TIME`] in the future.
+    pub(super) fn schedule_connection_reset(&mut self, at: SimTime, id: TargetId) {
+        self.pending_resets.insert(at);
+        self.controls.schedule(at, Control::ResetConnections(id));
     }
 
     pub(super) fn cut(&mut self, now: SimTime, id: TargetId) {
-        self.cuts.remove(&now);
+        self.pending_resets.remove(&now);
         // A layer 7 balancer has closed its idle connections to the target by now.
-        let is_in_use = self.tries.iter().any(|(_, this)| this.route.target == id && this.is_open());
+        let is_in_use = self.attempts.iter().any(|(_, attempt)| attempt.route.target == id && attempt.is_open());
         if is_in_use || !self.balancer_of(id).kind.routes_requests() {
             self.restart_settling(now);
         }
         self.targets[id.index()].cut = now;
-        self.reset(now, Cause::ConnectionCut, |traffic, this| {
-            this.route.target == id && traffic.fabric.path_to_balancer(this.route.from).is_ok()
+        self.reset(now, Cause::ConnectionCut, |traffic, attempt| {
+            attempt.route.target == id && traffic.fabric.path_to_balancer(attempt.route.from).is_ok()
         });
     }
 
-    pub(super) fn note(&mut self, now: SimTime, id: TargetId, event: TargetEvent) {
+    pub(super) fn record_target_event(&mut self, now: SimTime, id: TargetId, event: TargetEvent) {
         let state = &self.targets[id.index()];
         let target = match state.backend {
             Backend::Pod(server) => Target::Pod(self.servers[server.index()].pod),

@@ -11,15 +11,15 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
-use super::routing::Miss;
+use super::routing::RouteError;
 use super::{Step, TICK};
 use crate::aggregation::Shift;
 use crate::change::Process;
+use crate::components::attempts::Phase;
 use crate::components::pool::Connection;
-use crate::components::sender::Front;
-use crate::components::tries::Phase;
-use crate::facts::{Cause, Failure, Symptom};
-use crate::ids::{ServerId, TryId};
+use crate::components::sender::Frontend;
+use crate::ids::{AttemptId, ServerId};
+use crate::outcomes::{Cause, Failure, Symptom};
 use crate::timer_queue::TimerQueue;
 use crate::traffic::Traffic;
 
@@ -37,10 +37,10 @@ pub enum Segment {
     /// A SYN to the node port of the attempt's target. kube-proxy has not chosen a pod.
     SynToNode,
     SynToPod(ServerId),
-    /// The request to the pod in the attempt's route. The connection belongs to the process generation `life`, which
+    /// The request to the pod in the attempt's route. The connection belongs to the process generation `generation`, which
     /// closes it as idle at `expires`.
     RequestToPod {
-        life: u16,
+        generation: u16,
         expires: SimTime,
     },
     /// The pod's response, or the FIN of a process that exited before responding.
@@ -76,7 +76,7 @@ enum Timer {
 
 /// The timers of stalled attempts, by time and by the attempt's key. An attempt may have ended before its timer.
 #[derive(Clone, Debug)]
-pub struct Timers(TimerQueue<(TryId, Timer)>);
+pub struct Timers(TimerQueue<(AttemptId, Timer)>);
 
 impl Timers {
     pub fn new() -> Self {
@@ -88,7 +88,7 @@ impl Timers {
             let Timer::Retransmit(Stall { segment, since, .. }) = timer else { return };
             shift.apply([since]);
             match segment {
-                Segment::RequestToBalancer(Some(kept)) | Segment::AtBalancer(Some(kept)) => kept.shift(shift),
+                Segment::RequestToBalancer(Some(conn)) | Segment::AtBalancer(Some(conn)) => conn.shift(shift),
                 Segment::RequestToPod { expires, .. } => shift.apply([expires]),
                 _ => {}
             }
@@ -99,11 +99,11 @@ impl Timers {
 impl Traffic {
     /// Starts retransmitting a segment after its first loss.
     #[cold]
-    pub(super) fn stall(&mut self, now: SimTime, id: TryId, segment: Segment, cause: Cause) {
-        if self.tries[id].phase != Phase::Waiting {
+    pub(super) fn stall(&mut self, now: SimTime, id: AttemptId, segment: Segment, cause: Cause) {
+        if self.attempts[id].phase != Phase::Waiting {
             return;
         }
-        let sender = &self.senders[self.tries[id].request.flow.index()];
+        let sender = &self.senders[self.attempts[id].request.flow.index()];
         if segment.is_before_balancer() && sender.client.timeout > sender.timeout.0 {
             // The balancer's idle timeout does not apply to a request that it has not seen.
             self.set_deadline(id, now + sender.client.timeout, Symptom::Timeout);
@@ -115,13 +115,13 @@ impl Traffic {
     #[cold]
     pub(super) fn run_timers(&mut self, now: SimTime) {
         while let Some((key, (id, timer))) = self.timers.0.pop_due(now) {
-            if !self.tries.is_waiting(id, key) {
+            if !self.attempts.is_waiting(id, key) {
                 continue;
             }
             match timer {
                 Timer::Retransmit(stall) => self.retransmit(now, id, stall),
                 Timer::Deadline(symptom) => {
-                    self.tries[id].failure.symptom = symptom;
+                    self.attempts[id].failure.symptom = symptom;
                     self.fail(now, id);
                 }
             }
@@ -129,8 +129,8 @@ impl Traffic {
         self.await_timers();
     }
 
-    fn set_timer(&mut self, at: SimTime, id: TryId, timer: Timer) {
-        self.timers.0.set(at, self.tries[id].key, (id, timer));
+    fn set_timer(&mut self, at: SimTime, id: AttemptId, timer: Timer) {
+        self.timers.0.set(at, self.attempts[id].key, (id, timer));
         self.await_timers();
     }
 
@@ -140,13 +140,13 @@ impl Traffic {
         }
     }
 
-    pub(super) fn set_deadline(&mut self, id: TryId, at: SimTime, symptom: Symptom) {
-        self.tries[id].deadline = at;
+    pub(super) fn set_deadline(&mut self, id: AttemptId, at: SimTime, symptom: Symptom) {
+        self.attempts[id].deadline = at;
         self.set_timer(at, id, Timer::Deadline(symptom));
     }
 
     /// Schedules the next retransmission, or else the failure. `latest` is the cause of the last loss.
-    fn back_off(&mut self, now: SimTime, id: TryId, stall: Stall, latest: Cause) {
+    fn back_off(&mut self, now: SimTime, id: AttemptId, stall: Stall, latest: Cause) {
         self.set_connecting(id, stall.segment.is_syn() || matches!(stall.segment, Segment::Query));
         let network = &self.layout.network;
         let delay = match stall.segment {
@@ -159,32 +159,32 @@ impl Traffic {
         // The address of a deleted pod never responds again, so its SYNs need not be simulated.
         let is_unreachable = latest == Cause::PodGone && stall.segment.is_syn();
         if waited < limit && !is_unreachable {
-            self.blame(id, stall.cause, waited);
-            if now + delay < self.tries[id].deadline {
+            self.record_delay(id, stall.cause, waited);
+            if now + delay < self.attempts[id].deadline {
                 self.set_timer(now + delay, id, Timer::Retransmit(stall));
             }
             return;
         }
-        self.blame(id, stall.cause, limit.max(TICK));
+        self.record_delay(id, stall.cause, limit.max(TICK));
         // When the pod's kernel stops retransmitting a response, the client is not notified.
         if !matches!(stall.segment, Segment::Response) {
-            let at = self.senders[self.tries[id].request.flow.index()].service;
-            let due = (stall.since + limit).max(now) + self.tries[id].travel;
-            self.doom(due, id, Failure { symptom, cause: stall.cause, at });
+            let at = self.senders[self.attempts[id].request.flow.index()].service;
+            let due = (stall.since + limit).max(now) + self.attempts[id].network_time;
+            self.schedule_failure(due, id, Failure { symptom, cause: stall.cause, at });
         }
     }
 
     /// Returns how long a segment is retransmitted, and the symptom that the client sees afterwards.
-    fn retransmission_limit(&self, id: TryId, segment: Segment) -> (SimDuration, Symptom) {
-        let sender = &self.senders[self.tries[id].request.flow.index()];
-        let proxy = sender.front.filter(|_| sender.is_proxied() && !segment.is_before_balancer());
+    fn retransmission_limit(&self, id: AttemptId, segment: Segment) -> (SimDuration, Symptom) {
+        let sender = &self.senders[self.attempts[id].request.flow.index()];
+        let proxy = sender.frontend.filter(|_| sender.is_proxied() && !segment.is_before_balancer());
         let network = &self.layout.network;
         match (segment, proxy) {
             (Segment::Query, _) => {
                 (network.dns_timeout.max(TICK) * u64::from(network.dns_attempts), Symptom::NameNotResolved)
             }
-            (_, Some(front)) if segment.is_syn() => {
-                let timeout = self.layout.balancers[front.balancer.index()].connect_timeout;
+            (_, Some(frontend)) if segment.is_syn() => {
+                let timeout = self.layout.balancers[frontend.balancer.index()].connect_timeout;
                 (timeout.min(self.tcp.connect_limit()), Symptom::Http504)
             }
             (_, None) if segment.is_syn() => {
@@ -195,47 +195,47 @@ impl Traffic {
         }
     }
 
-    fn retransmit(&mut self, now: SimTime, id: TryId, stall: Stall) {
+    fn retransmit(&mut self, now: SimTime, id: AttemptId, stall: Stall) {
         // Routing may choose a different target, so the attempt is uncounted first and counted again afterwards.
         self.count_outstanding(id, -1);
         self.set_connecting(id, false);
         let outcome = self.send_again(now, id, stall);
         self.count_outstanding(id, 1);
-        let is_before_balancer = matches!(outcome, Err(Miss::Lost(segment, _)) if segment.is_before_balancer());
-        let is_connecting = matches!(outcome, Err(Miss::Lost(segment, _)) if segment.is_syn());
-        let sender = &self.senders[self.tries[id].request.flow.index()];
+        let is_before_balancer = matches!(outcome, Err(RouteError::Lost(segment, _)) if segment.is_before_balancer());
+        let is_connecting = matches!(outcome, Err(RouteError::Lost(segment, _)) if segment.is_syn());
+        let sender = &self.senders[self.attempts[id].request.flow.index()];
         // A deferred timeout starts when the request reaches the load balancer, or when the proxy has connected.
         if stall.segment.is_before_balancer() && !is_before_balancer
             || sender.upstream.is_some() && stall.segment.is_syn() && !is_connecting
         {
             let (timeout, symptom) = sender.timeout;
-            if now + timeout < self.tries[id].deadline {
+            if now + timeout < self.attempts[id].deadline {
                 self.set_deadline(id, now + timeout, symptom);
             }
         }
         match outcome {
             Ok(()) if matches!(stall.segment, Segment::Response) => self.deliver(now, id),
             Ok(()) => self.reach_pod(now, id),
-            Err(Miss::Lost(segment, cause)) => {
+            Err(RouteError::Lost(segment, cause)) => {
                 let next = match self.shares_timer(id, stall.segment, segment) {
                     true => Stall { segment, losses: stall.losses + 1, ..stall },
                     false => Stall { segment, since: now, cause, losses: 1 },
                 };
                 self.back_off(now, id, next, cause);
             }
-            Err(error) => self.missed(now, id, error),
+            Err(error) => self.on_route_error(now, id, error),
         }
     }
 
     /// Returns whether two lost segments are the same packet. A layer 4 load balancer forwards the client's own SYN.
-    fn shares_timer(&self, id: TryId, before: Segment, after: Segment) -> bool {
-        let is_proxied = self.senders[self.tries[id].request.flow.index()].is_proxied();
+    fn shares_timer(&self, id: AttemptId, before: Segment, after: Segment) -> bool {
+        let is_proxied = self.senders[self.attempts[id].request.flow.index()].is_proxied();
         let is_same_connection = !is_proxied || before.is_before_balancer() == after.is_before_balancer();
         std::mem::discriminant(&before) == std::mem::discriminant(&after)
             || before.is_syn() && after.is_syn() && is_same_connection
     }
 
-    fn send_again(&mut self, now: SimTime, id: TryId, stall: Stall) -> Result<(), Miss> {
+    fn send_again(&mut self, now: SimTime, id: AttemptId, stall: Stall) -> Result<(), RouteError> {
         match stall.segment {
             Segment::Query => {
                 self.query(id, stall.losses)?;
@@ -243,25 +243,31 @@ impl Traffic {
             }
             Segment::SynToBalancer => {
                 self.connect_to_balancer(now, id)?;
-                self.send_to_balancer(now, id, self.front_of(id), None)
+                self.send_to_balancer(now, id, self.frontend_of(id), None)
             }
-            Segment::RequestToBalancer(kept) => self.send_to_balancer(now, id, self.front_of(id), kept),
-            Segment::AtBalancer(kept) => self.forward(now, id, self.front_of(id), kept),
+            Segment::RequestToBalancer(conn) => self.send_to_balancer(now, id, self.frontend_of(id), conn),
+            Segment::AtBalancer(conn) => self.forward(now, id, self.frontend_of(id), conn),
             Segment::SynToNode => self.connect_to_target(now, id),
             Segment::SynToPod(server) => self.connect(now, id, Ok(server)),
-            Segment::RequestToPod { life, expires } => self.send_request_again(now, id, life, expires),
+            Segment::RequestToPod { generation, expires } => self.send_request_again(now, id, generation, expires),
             Segment::Response => self.send_response_again(now, id),
         }
     }
 
-    fn front_of(&self, id: TryId) -> Front {
-        self.senders[self.tries[id].request.flow.index()].front.expect("the try was sent to a load balancer")
+    fn frontend_of(&self, id: AttemptId) -> Frontend {
+        self.senders[self.attempts[id].request.flow.index()].frontend.expect("the attempt was sent to a load balancer")
     }
 
-    fn send_request_again(&mut self, now: SimTime, id: TryId, life: u16, expires: SimTime) -> Result<(), Miss> {
-        let (segment, route) = (Segment::RequestToPod { life, expires }, self.tries[id].route);
-        let lost = |cause| Miss::Lost(segment, cause);
-        self.check_life(id, life, segment)?;
+    fn send_request_again(
+        &mut self,
+        now: SimTime,
+        id: AttemptId,
+        generation: u16,
+        expires: SimTime,
+    ) -> Result<(), RouteError> {
+        let (segment, route) = (Segment::RequestToPod { generation, expires }, self.attempts[id].route);
+        let lost = |cause| RouteError::Lost(segment, cause);
+        self.check_generation(id, generation, segment)?;
         let path = self.path_of(route).map_err(lost)?;
         let process = self.servers[route.server.index()].process;
         match process {
@@ -272,30 +278,30 @@ impl Traffic {
         }
     }
 
-    fn send_response_again(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let lost = |cause| Miss::Lost(Segment::Response, cause);
-        self.check_life(id, self.tries[id].life, Segment::Response)?;
-        let path = self.path_back(&self.tries[id]).map_err(lost)?;
+    fn send_response_again(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
+        let lost = |cause| RouteError::Lost(Segment::Response, cause);
+        self.check_generation(id, self.attempts[id].generation, Segment::Response)?;
+        let path = self.path_back(&self.attempts[id]).map_err(lost)?;
         if self.loses_packet(now, id, path) { Err(lost(Cause::Network)) } else { Ok(()) }
     }
 
     /// Fails if the pod's process exited during the interruption. The connection is reset once packets get through
     /// again.
-    fn check_life(&self, id: TryId, life: u16, segment: Segment) -> Result<(), Miss> {
-        let route = self.tries[id].route;
+    fn check_generation(&self, id: AttemptId, generation: u16, segment: Segment) -> Result<(), RouteError> {
+        let route = self.attempts[id].route;
         let server = &self.servers[route.server.index()];
-        if server.life == life {
+        if server.generation == generation {
             return Ok(());
         }
         Err(match self.path_of(route) {
-            Err(Cause::PodGone) if server.link.loss >= 1.0 => Miss::Lost(segment, Cause::Network),
+            Err(Cause::PodGone) if server.link.loss >= 1.0 => RouteError::Lost(segment, Cause::Network),
             Ok(_) | Err(Cause::PodGone) => self.connection_reset(id, Cause::PodKilled),
-            Err(cause) => Miss::Lost(segment, cause),
+            Err(cause) => RouteError::Lost(segment, cause),
         })
     }
 
-    fn connection_reset(&self, id: TryId, cause: Cause) -> Miss {
-        let sender = &self.senders[self.tries[id].request.flow.index()];
-        Miss::Fails(SimDuration::ZERO, sender.sees(Symptom::Reset), cause)
+    fn connection_reset(&self, id: AttemptId, cause: Cause) -> RouteError {
+        let sender = &self.senders[self.attempts[id].request.flow.index()];
+        RouteError::Fails(SimDuration::ZERO, sender.client_symptom(Symptom::Reset), cause)
     }
 }

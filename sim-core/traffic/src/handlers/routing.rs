@@ -13,26 +13,26 @@ use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
 use super::TICK;
 use super::retransmission::Segment;
 use crate::change::Process;
-use crate::components::endpoints::{Listed, View};
+use crate::components::attempts::{Attempt, derive_key};
+use crate::components::endpoints::{EndpointRef, View};
 use crate::components::fabric::Path;
 use crate::components::pool::{Connection, Route};
-use crate::components::sender::Front;
+use crate::components::sender::Frontend;
 use crate::components::target_group::Backend;
-use crate::components::tries::{Try, derived};
-use crate::facts::{Cause, Symptom};
-use crate::ids::{FlowId, NodeId, ServerId, ServiceId, TargetId, TryId, ZoneId};
+use crate::ids::{AttemptId, FlowId, NodeId, ServerId, ServiceId, TargetId, ZoneId};
 use crate::layout::{BalancerKind, Distribution, TargetType};
+use crate::outcomes::{Cause, Symptom};
 use crate::traffic::Traffic;
 
 pub const TARGET: Purpose = Purpose::new("traffic/target");
 pub const ENDPOINT: Purpose = Purpose::new("traffic/endpoint");
 const PROXY: Purpose = Purpose::new("traffic/kube-proxy");
-const LOOK_UP: Purpose = Purpose::new("traffic/look-up");
+const LOOKUP: Purpose = Purpose::new("traffic/look-up");
 const LOSS: Purpose = Purpose::new("traffic/packet-loss");
 
 /// The reason why an attempt does not reach a pod immediately.
 #[derive(Clone, Copy, Debug)]
-pub enum Miss {
+pub enum RouteError {
     /// The attempt fails after this delay.
     Fails(SimDuration, Symptom, Cause),
     /// A packet is lost and will be retransmitted.
@@ -41,7 +41,7 @@ pub enum Miss {
 
 /// The reason why a connection is not established.
 #[derive(Clone, Copy, Debug)]
-pub enum Unconnected {
+pub enum ConnectError {
     Refused(Cause),
     Dropped(Cause),
 }
@@ -49,67 +49,74 @@ pub enum Unconnected {
 impl Traffic {
     /// Routes an attempt and computes its network time.
     #[inline(always)]
-    pub(super) fn route(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        if self.senders[self.tries[id].request.flow.index()].upstream.is_some() {
+    pub(super) fn route(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
+        if self.senders[self.attempts[id].request.flow.index()].upstream.is_some() {
             return self.route_upstream(now, id);
         }
-        let kept = self.take_client_connection(now, id);
-        match (self.senders[self.tries[id].request.flow.index()].front, kept) {
-            (Some(front), _) => self.through_balancer(now, id, front, kept),
-            (None, Some(kept)) => self.reuse(now, id, kept),
+        let conn = self.take_client_connection(now, id);
+        match (self.senders[self.attempts[id].request.flow.index()].frontend, conn) {
+            (Some(frontend), _) => self.through_balancer(now, id, frontend, conn),
+            (None, Some(conn)) => self.reuse(now, id, conn),
             (None, None) => {
-                self.look_up(id)?;
+                self.lookup(id)?;
                 self.connect_to_cluster_ip(now, id)
             }
         }
     }
 
     #[inline(never)]
-    pub(super) fn look_up(&mut self, id: TryId) -> Result<(), Miss> {
-        self.look_ups += 1;
-        self.tries[id].travel += self.dns_time;
+    pub(super) fn lookup(&mut self, id: AttemptId) -> Result<(), RouteError> {
+        self.lookups += 1;
+        self.attempts[id].network_time += self.dns_time;
         self.query(id, 0)
     }
 
     /// Queries CoreDNS, after `lost` earlier queries without a response.
-    pub(super) fn query(&self, id: TryId, lost: u32) -> Result<(), Miss> {
-        let draw = |ordinal| self.run.draw(LOOK_UP, self.tries[id].key, 2 * u64::from(lost) + ordinal);
+    pub(super) fn query(&self, id: AttemptId, lost: u32) -> Result<(), RouteError> {
+        let draw = |ordinal| self.run.draw(LOOKUP, self.attempts[id].key, 2 * u64::from(lost) + ordinal);
         if self.dns_loss > 0.0 && draw(0).chance(self.dns_loss) {
-            return Err(Miss::Lost(Segment::Query, Cause::Dns));
+            return Err(RouteError::Lost(Segment::Query, Cause::Dns));
         }
         if self.dns_errors > 0.0 && draw(1).chance(self.dns_errors) {
-            return Err(Miss::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
+            return Err(RouteError::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
         }
         Ok(())
     }
 
     #[inline(never)]
-    pub(super) fn connect_to_cluster_ip(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let Try { key, request, .. } = self.tries[id];
+    pub(super) fn connect_to_cluster_ip(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
+        let Attempt { key, request, .. } = self.attempts[id];
         let server = self.endpoint_for(now, key, request.flow, request.client);
-        self.tries[id].route.from = self.place_of(request.flow, request.client).0;
-        self.connect(now, id, server.ok_or(Unconnected::Refused(Cause::NoEndpoint)))
+        self.attempts[id].route.from = self.client_location(request.flow, request.client).0;
+        self.connect(now, id, server.ok_or(ConnectError::Refused(Cause::NoEndpoint)))
     }
 
     /// Returns kube-proxy's choice of pod for a new connection to a ClusterIP.
     #[inline(never)]
     pub(super) fn endpoint_for(&self, now: SimTime, key: u64, flow: FlowId, client: u32) -> Option<ServerId> {
-        let (zone, node) = self.place_of(flow, client);
+        let (zone, node) = self.client_location(flow, client);
         let service = self.senders[flow.index()].service;
         let distribution = self.layout.services[service.index()].distribution;
-        any_of(self.view(now, service, node).cluster(distribution, zone, node), &mut self.run.draw(ENDPOINT, key, 0))
+        pick_random(
+            self.view(now, service, node).cluster(distribution, zone, node),
+            &mut self.run.draw(ENDPOINT, key, 0),
+        )
     }
 
     /// Returns the zone and node of an in-cluster client. Each client of a source has its own node, without pods.
     #[inline(always)]
-    pub(crate) fn place_of(&self, flow: FlowId, client: u32) -> (ZoneId, NodeId) {
+    pub(crate) fn client_location(&self, flow: FlowId, client: u32) -> (ZoneId, NodeId) {
         if self.senders[flow.index()].is_call {
             let caller = &self.servers[client as usize];
             return (caller.zone, caller.node);
         }
         let zones = u32::from(self.layout.zones);
-        let (preferred, lit) = (ZoneId((client % zones) as u8), self.fabric.lit);
-        let zone = if lit.contains(preferred) { preferred } else { lit.cycled(client / zones).unwrap_or(preferred) };
+        let (preferred, available_zones) = (ZoneId((client % zones) as u8), self.fabric.available_zones);
+        let zone = if available_zones.contains(preferred) {
+            preferred
+        } else {
+            available_zones.nth_wrapping(client / zones).unwrap_or(preferred)
+        };
         (zone, NodeId(u32::MAX - client))
     }
 
@@ -117,26 +124,27 @@ impl Traffic {
     fn through_balancer(
         &mut self,
         now: SimTime,
-        id: TryId,
-        front: Front,
-        kept: Option<Connection>,
-    ) -> Result<(), Miss> {
-        let Try { key, request, .. } = &self.tries[id];
-        self.tries[id].route.from = kept.map_or_else(
-            || self.resolve_balancer(now, *key, request.flow, request.client, front.balancer),
-            |kept| kept.route().from,
+        id: AttemptId,
+        frontend: Frontend,
+        conn: Option<Connection>,
+    ) -> Result<(), RouteError> {
+        let Attempt { key, request, .. } = &self.attempts[id];
+        self.attempts[id].route.from = conn.map_or_else(
+            || self.resolve_balancer(now, *key, request.flow, request.client, frontend.balancer),
+            |conn| conn.route().from,
         );
-        if kept.is_none() {
+        if conn.is_none() {
             self.connect_to_balancer(now, id)?;
         }
-        self.send_to_balancer(now, id, front, kept)
+        self.send_to_balancer(now, id, frontend, conn)
     }
 
     /// Performs the TCP handshake with the load balancer address in the attempt's route.
     #[inline(always)]
-    pub(super) fn connect_to_balancer(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let path = self.fabric.path_to_balancer(self.tries[id].route.from);
-        path.and_then(|path| self.round_trip(now, id, path)).map_err(|cause| Miss::Lost(Segment::SynToBalancer, cause))
+    pub(super) fn connect_to_balancer(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
+        let path = self.fabric.path_to_balancer(self.attempts[id].route.from);
+        path.and_then(|path| self.round_trip(now, id, path))
+            .map_err(|cause| RouteError::Lost(Segment::SynToBalancer, cause))
     }
 
     /// Sends an attempt to the load balancer, which forwards it.
@@ -144,17 +152,17 @@ impl Traffic {
     pub(super) fn send_to_balancer(
         &mut self,
         now: SimTime,
-        id: TryId,
-        front: Front,
-        kept: Option<Connection>,
-    ) -> Result<(), Miss> {
-        let path = self.fabric.path_to_balancer(self.tries[id].route.from);
+        id: AttemptId,
+        frontend: Frontend,
+        conn: Option<Connection>,
+    ) -> Result<(), RouteError> {
+        let path = self.fabric.path_to_balancer(self.attempts[id].route.from);
         path.and_then(|path| self.round_trip(now, id, path))
-            .map_err(|cause| Miss::Lost(Segment::RequestToBalancer(kept), cause))?;
-        if front.kind.routes_requests() && kept.is_none() {
-            self.client_connected(now, id);
+            .map_err(|cause| RouteError::Lost(Segment::RequestToBalancer(conn), cause))?;
+        if frontend.kind.routes_requests() && conn.is_none() {
+            self.on_client_connected(now, id);
         }
-        self.forward(now, id, front, kept)
+        self.forward(now, id, frontend, conn)
     }
 
     /// Forwards an attempt from a load balancer to a target.
@@ -162,66 +170,67 @@ impl Traffic {
     pub(super) fn forward(
         &mut self,
         now: SimTime,
-        id: TryId,
-        front: Front,
-        kept: Option<Connection>,
-    ) -> Result<(), Miss> {
-        let is_proxy = front.kind.routes_requests();
-        if self.balancers[front.balancer.index()].size.as_mut().is_some_and(|size| !size.admit(now)) {
-            return Err(rejection(front, kept, Cause::BalancerOverloaded));
+        id: AttemptId,
+        frontend: Frontend,
+        conn: Option<Connection>,
+    ) -> Result<(), RouteError> {
+        let is_proxy = frontend.kind.routes_requests();
+        if self.balancers[frontend.balancer.index()].size.as_mut().is_some_and(|size| !size.admit(now)) {
+            return Err(rejection(frontend, conn, Cause::BalancerOverloaded));
         }
-        if let Some(kept) = kept.filter(|_| !is_proxy) {
-            return self.reuse(now, id, kept);
+        if let Some(conn) = conn.filter(|_| !is_proxy) {
+            return self.reuse(now, id, conn);
         }
-        self.choose_target(now, id, front)?;
-        if is_proxy && let Some(kept) = self.take_target_connection(now, id, front) {
-            return self.reuse(now, id, kept);
+        self.choose_target(now, id, frontend)?;
+        if is_proxy && let Some(conn) = self.take_target_connection(now, id, frontend) {
+            return self.reuse(now, id, conn);
         }
         self.connect_to_target(now, id)
     }
 
     /// Opens a connection to the target in the attempt's route and sends the attempt on it.
-    pub(super) fn connect_to_target(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let Try { key, route, .. } = self.tries[id];
-        let server = self.pod_behind(now, route.from, route.target, &mut self.run.draw(ENDPOINT, key, 0));
+    pub(super) fn connect_to_target(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
+        let Attempt { key, route, .. } = self.attempts[id];
+        let server = self.backend_pod(now, route.from, route.target, &mut self.run.draw(ENDPOINT, key, 0));
         self.connect(now, id, server)
     }
 
     #[inline(always)]
-    fn choose_target(&mut self, now: SimTime, id: TryId, front: Front) -> Result<(), Miss> {
-        let (this, group) = (&self.tries[id], front.group.index());
-        let draw = || self.run.draw(TARGET, this.key, 0);
-        let chosen = self.groups[group].choose(now, this.route.from, &self.layout.groups[group], &self.targets, draw);
-        let (turn, target) = chosen.ok_or_else(|| rejection(front, None, Cause::NoTarget))?;
-        self.groups[group].take_turn(this.route.from, turn);
-        self.tries[id].route.target = target;
+    fn choose_target(&mut self, now: SimTime, id: AttemptId, frontend: Frontend) -> Result<(), RouteError> {
+        let (attempt, group) = (&self.attempts[id], frontend.group.index());
+        let draw = || self.run.draw(TARGET, attempt.key, 0);
+        let chosen =
+            self.groups[group].choose(now, attempt.route.from, &self.layout.groups[group], &self.targets, draw);
+        let (cursor, target) = chosen.ok_or_else(|| rejection(frontend, None, Cause::NoTarget))?;
+        self.groups[group].advance_cursor(attempt.route.from, cursor);
+        self.attempts[id].route.target = target;
         Ok(())
     }
 
     /// Returns the pod that a new connection to a target reaches.
     #[inline(never)]
-    pub(super) fn pod_behind(
+    pub(super) fn backend_pod(
         &self,
         now: SimTime,
         from: ZoneId,
         id: TargetId,
         draw: &mut Draw,
-    ) -> Result<ServerId, Unconnected> {
+    ) -> Result<ServerId, ConnectError> {
         let target = &self.targets[id.index()];
         let node = match target.backend {
             Backend::Pod(server) => return Ok(server),
             Backend::Node(node) => node,
         };
-        self.fabric.path_to_node(from, node).map_err(Unconnected::Dropped)?;
+        self.fabric.path_to_node(from, node).map_err(ConnectError::Dropped)?;
         let group = &self.layout.groups[target.group.index()];
         let view = self.view(now, group.service, node);
         if group.target_type == TargetType::InstanceLocal
             && !view.cluster(Distribution::Any, target.zone, node).is_empty()
         {
-            return any_of(view.local(target.zone, node), draw).ok_or(Unconnected::Dropped(Cause::NoEndpoint));
+            return pick_random(view.local(target.zone, node), draw).ok_or(ConnectError::Dropped(Cause::NoEndpoint));
         }
         let distribution = self.layout.services[group.service.index()].distribution;
-        any_of(view.cluster(distribution, target.zone, node), draw).ok_or(Unconnected::Refused(Cause::NoEndpoint))
+        pick_random(view.cluster(distribution, target.zone, node), draw).ok_or(ConnectError::Refused(Cause::NoEndpoint))
     }
 
     /// Returns a Service's endpoints as a node's kube-proxy sees them.
@@ -239,43 +248,46 @@ impl Traffic {
     pub(super) fn connect(
         &mut self,
         now: SimTime,
-        id: TryId,
-        server: Result<ServerId, Unconnected>,
-    ) -> Result<(), Miss> {
-        let server = server.map_err(|error| self.unconnected(id, Segment::SynToNode, error))?;
-        let (route, syn) = (Route { server, ..self.tries[id].route }, Segment::SynToPod(server));
+        id: AttemptId,
+        server: Result<ServerId, ConnectError>,
+    ) -> Result<(), RouteError> {
+        let server = server.map_err(|error| self.to_route_error(id, Segment::SynToNode, error))?;
+        let (route, syn) = (Route { server, ..self.attempts[id].route }, Segment::SynToPod(server));
         let handshake = self.handshake(route);
-        if let Err(Unconnected::Refused(_)) = handshake {
+        if let Err(ConnectError::Refused(_)) = handshake {
             // Sets the route, because the pod's sidecar may respond instead of the application.
-            self.tries[id].route = route;
+            self.attempts[id].route = route;
         }
-        let path = handshake.map_err(|error| self.unconnected(id, syn, error))?;
-        self.round_trip(now, id, path).map_err(|cause| Miss::Lost(syn, cause))?;
-        let this = &mut self.tries[id];
-        (this.route, this.opened_behind) = (route, now);
-        if !self.senders[this.request.flow.index()].is_proxied() {
-            self.client_connected(now, id);
+        let path = handshake.map_err(|error| self.to_route_error(id, syn, error))?;
+        self.round_trip(now, id, path).map_err(|cause| RouteError::Lost(syn, cause))?;
+        let attempt = &mut self.attempts[id];
+        (attempt.route, attempt.backend_opened) = (route, now);
+        if !self.senders[attempt.request.flow.index()].is_proxied() {
+            self.on_client_connected(now, id);
         }
-        let request = Segment::RequestToPod { life: self.servers[server.index()].life, expires: SimTime::MAX };
-        self.round_trip(now, id, path).map_err(|cause| Miss::Lost(request, cause))
+        let request =
+            Segment::RequestToPod { generation: self.servers[server.index()].generation, expires: SimTime::MAX };
+        self.round_trip(now, id, path).map_err(|cause| RouteError::Lost(request, cause))
     }
 
-    pub(super) fn handshake(&self, route: Route) -> Result<Path, Unconnected> {
-        let path = self.path_of(route).map_err(Unconnected::Dropped)?;
+    pub(super) fn handshake(&self, route: Route) -> Result<Path, ConnectError> {
+        let path = self.path_of(route).map_err(ConnectError::Dropped)?;
         match self.servers[route.server.index()].process {
             Process::Serving | Process::Frozen => Ok(path),
-            _ => Err(Unconnected::Refused(Cause::PortClosed)),
+            _ => Err(ConnectError::Refused(Cause::PortClosed)),
         }
     }
 
     #[cold]
-    fn unconnected(&self, id: TryId, syn: Segment, error: Unconnected) -> Miss {
-        let sender = &self.senders[self.tries[id].request.flow.index()];
+    fn to_route_error(&self, id: AttemptId, syn: Segment, error: ConnectError) -> RouteError {
+        let sender = &self.senders[self.attempts[id].request.flow.index()];
         match error {
-            Unconnected::Refused(cause) => {
-                Miss::Fails(self.layout.network.round_trip_in_zone, sender.sees(Symptom::Refused), cause)
-            }
-            Unconnected::Dropped(cause) => Miss::Lost(syn, cause),
+            ConnectError::Refused(cause) => RouteError::Fails(
+                self.layout.network.round_trip_in_zone,
+                sender.client_symptom(Symptom::Refused),
+                cause,
+            ),
+            ConnectError::Dropped(cause) => RouteError::Lost(syn, cause),
         }
     }
 
@@ -297,16 +309,16 @@ impl Traffic {
 
     /// Adds a round trip to the attempt's network time, unless a packet is lost.
     #[inline(always)]
-    pub(super) fn round_trip(&mut self, now: SimTime, id: TryId, path: Path) -> Result<(), Cause> {
-        let request = &self.tries[id].request;
+    pub(super) fn round_trip(&mut self, now: SimTime, id: AttemptId, path: Path) -> Result<(), Cause> {
+        let request = &self.attempts[id].request;
         let is_call = self.senders[request.flow.index()].is_call;
         let path = if is_call { path.then(self.servers[request.client as usize].link) } else { path };
         if path.loss > 0.0 && self.loses_packet(now, id, path) {
             return Err(Cause::Network);
         }
-        self.tries[id].travel += path.round_trip;
+        self.attempts[id].network_time += path.round_trip;
         if path.round_trip > self.fabric.usual_round_trip {
-            self.blame(id, Cause::Network, path.round_trip);
+            self.record_delay(id, Cause::Network, path.round_trip);
         }
         Ok(())
     }
@@ -314,26 +326,26 @@ impl Traffic {
     /// Draws whether a packet is lost. Each call adds a tick to the network time, which makes the next draw
     /// independent.
     #[cold]
-    pub(super) fn loses_packet(&mut self, now: SimTime, id: TryId, path: Path) -> bool {
-        let this = &mut self.tries[id];
-        this.travel += TICK;
-        self.run.draw(LOSS, derived(this.key, this.travel.as_nanos()), now.as_nanos()).chance(path.loss)
+    pub(super) fn loses_packet(&mut self, now: SimTime, id: AttemptId, path: Path) -> bool {
+        let attempt = &mut self.attempts[id];
+        attempt.network_time += TICK;
+        self.run.draw(LOSS, derive_key(attempt.key, attempt.network_time.as_nanos()), now.as_nanos()).chance(path.loss)
     }
 }
 
 /// Returns the error with which a load balancer rejects an attempt. AWS does not document this for an NLB, which is
 /// assumed to drop the packets.
 #[cold]
-fn rejection(front: Front, kept: Option<Connection>, cause: Cause) -> Miss {
-    match front.kind {
+fn rejection(frontend: Frontend, conn: Option<Connection>, cause: Cause) -> RouteError {
+    match frontend.kind {
         BalancerKind::Application | BalancerKind::ClassicHttp => {
-            Miss::Fails(SimDuration::ZERO, Symptom::Http503, cause)
+            RouteError::Fails(SimDuration::ZERO, Symptom::Http503, cause)
         }
-        BalancerKind::ClassicTcp => Miss::Fails(SimDuration::ZERO, Symptom::Reset, cause),
-        BalancerKind::Network => Miss::Lost(Segment::AtBalancer(kept), cause),
+        BalancerKind::ClassicTcp => RouteError::Fails(SimDuration::ZERO, Symptom::Reset, cause),
+        BalancerKind::Network => RouteError::Lost(Segment::AtBalancer(conn), cause),
     }
 }
 
-fn any_of(candidates: &[Listed], draw: &mut Draw) -> Option<ServerId> {
+fn pick_random(candidates: &[EndpointRef], draw: &mut Draw) -> Option<ServerId> {
     (!candidates.is_empty()).then(|| candidates[draw.below(candidates.len() as u64) as usize].server)
 }

@@ -8,25 +8,25 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::Step;
 use crate::change::Process;
+use crate::components::attempts::{Attempt, Phase};
 use crate::components::fabric::Path;
 use crate::components::service::Work;
-use crate::components::tries::{Phase, Try};
-use crate::facts::{Cause, Failure, Symptom};
-use crate::ids::{ServerId, TryId};
+use crate::ids::{AttemptId, ServerId};
+use crate::outcomes::{Cause, Failure, Symptom};
 use crate::traffic::Traffic;
 
 pub const WORK: Purpose = Purpose::new("traffic/work");
 
 impl Traffic {
     #[inline(always)]
-    pub(super) fn reach_pod(&mut self, now: SimTime, id: TryId) {
-        let this = &mut self.tries[id];
-        let server_id = this.route.server;
+    pub(super) fn reach_pod(&mut self, now: SimTime, id: AttemptId) {
+        let attempt = &mut self.attempts[id];
+        let server_id = attempt.route.server;
         let server = &mut self.servers[server_id.index()];
         if server.process == Process::Frozen {
             return self.reach_frozen_pod(now, id);
         }
-        (this.is_held, this.life, this.first_pool) = (true, server.life, server.first_pool);
+        (attempt.is_held, attempt.generation, attempt.first_pool) = (true, server.generation, server.first_pool);
         server.in_flight += 1;
         if server.queue.is_empty() && server.workers.take(now) {
             self.count_accepted(id);
@@ -39,79 +39,79 @@ impl Traffic {
                 self.wake_at_first_end(server_id);
             }
             self.count_accepted(id);
-            self.blame(id, Cause::Queueing, expected_wait);
+            self.record_delay(id, Cause::Queueing, expected_wait);
         } else {
-            this.error = Some(Failure { symptom: Symptom::Http503, cause: Cause::QueueFull, at: server.service });
+            attempt.error = Some(Failure { symptom: Symptom::Http503, cause: Cause::QueueFull, at: server.service });
             self.reply(now, id);
         }
     }
 
     #[inline(always)]
-    pub(super) fn count_accepted(&mut self, id: TryId) {
-        let route = self.tries[id].route;
+    pub(super) fn count_accepted(&mut self, id: AttemptId) {
+        let route = self.attempts[id].route;
         let server = &mut self.servers[route.server.index()];
         server.accepted += 1;
         let (bytes, zone) = (self.layout.services[server.service.index()].bytes, server.zone);
         let via = self.targets.get(route.target.index()).map_or(route.from, |target| target.zone);
-        self.counts(id).carry(bytes, [route.from, via, zone]);
+        self.counts(id).add_bytes(bytes, [route.from, via, zone]);
     }
 
     /// Starts the work of an attempt that has acquired a worker.
-    fn work(&mut self, now: SimTime, id: TryId) {
+    fn work(&mut self, now: SimTime, id: AttemptId) {
         let end = now + self.draw_work(now, id);
-        let this = &self.tries[id];
-        let service = &self.layout.services[self.servers[this.route.server.index()].service.index()];
-        let makes_calls = !service.calls.is_empty() && this.error.is_none();
+        let attempt = &self.attempts[id];
+        let service = &self.layout.services[self.servers[attempt.route.server.index()].service.index()];
+        let makes_calls = !service.calls.is_empty() && attempt.error.is_none();
         if !(makes_calls && service.holds_worker) {
-            self.release_worker(end, this.route.server);
+            self.release_worker(end, attempt.route.server);
         }
         if makes_calls { self.steps.schedule(end, Step::Call(id)) } else { self.reply(end, id) }
     }
 
     /// Draws an attempt's service time and whether it ends in an error, and charges its CPU time. Returns its duration.
     #[inline(always)]
-    fn draw_work(&mut self, now: SimTime, id: TryId) -> SimDuration {
-        let this = &mut self.tries[id];
-        let server = &mut self.servers[this.route.server.index()];
+    fn draw_work(&mut self, now: SimTime, id: AttemptId) -> SimDuration {
+        let attempt = &mut self.attempts[id];
+        let server = &mut self.servers[attempt.route.server.index()];
         let (pod, shared) = (server.impairment, self.services[server.service.index()].impairment);
-        let mut draw = self.run.draw(WORK, this.key, 0);
+        let mut draw = self.run.draw(WORK, attempt.key, 0);
         let Work { time, cpu } = self.handlers[server.service.index()].draw_work(
-            &this.request,
-            (&self.run, this.key),
+            &attempt.request,
+            (&self.run, attempt.key),
             [pod, shared],
             &mut draw,
         );
         let errors = pod.errors + shared.errors - pod.errors * shared.errors;
         if errors > 0.0 && draw.chance(errors) {
-            this.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
+            attempt.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
         }
         let cpu_wait = server.reserve_cpu(&mut self.cores, now, cpu);
         let cpu_wait = cpu_wait + server.wait_to_run(now, time, cpu_wait);
-        this.travel += server.delay;
+        attempt.network_time += server.delay;
         let service_time = time + server.delay;
-        if service_time >= self.notable_delay {
-            self.blame(id, Cause::Slow, service_time);
+        if service_time >= self.significant_delay {
+            self.record_delay(id, Cause::Slow, service_time);
         }
         if cpu_wait > SimDuration::ZERO {
             self.counts(id).throttled += 1;
-            self.blame(id, Cause::Throttled, cpu_wait);
+            self.record_delay(id, Cause::Throttled, cpu_wait);
         }
         time + cpu_wait
     }
 
     #[inline(always)]
-    pub(super) fn leave_pod(&mut self, id: TryId) {
-        let this = &self.tries[id];
-        let server = &mut self.servers[this.route.server.index()];
-        server.in_flight -= u32::from(server.life == this.life);
-        self.tries.let_go(id);
+    pub(super) fn leave_pod(&mut self, id: AttemptId) {
+        let attempt = &self.attempts[id];
+        let server = &mut self.servers[attempt.route.server.index()];
+        server.in_flight -= u32::from(server.generation == attempt.generation);
+        self.attempts.release_from_pod(id);
     }
 
     #[inline(always)]
     pub(super) fn release_worker(&mut self, at: SimTime, id: ServerId) {
         let server = &mut self.servers[id.index()];
         if self.is_one_by_one {
-            return self.steps.schedule(at, Step::WorkerFree(id, server.life));
+            return self.steps.schedule(at, Step::WorkerFree(id, server.generation));
         }
         server.workers.release_at(at);
         if !server.queue.is_empty() {
@@ -144,8 +144,8 @@ impl Traffic {
         }
     }
 
-    pub(super) fn worker_free(&mut self, now: SimTime, id: ServerId, life: u16) {
-        if self.servers[id.index()].life == life {
+    pub(super) fn on_worker_free(&mut self, now: SimTime, id: ServerId, generation: u16) {
+        if self.servers[id.index()].generation == generation {
             self.servers[id.index()].workers.release();
             self.serve_queue(now, id);
         }
@@ -160,14 +160,14 @@ impl Traffic {
             && self.servers[server.index()].workers.take(now)
         {
             self.servers[server.index()].queue.pop_front();
-            if drops_abandoned && self.tries[id].phase != Phase::Waiting {
+            if drops_abandoned && self.attempts[id].phase != Phase::Waiting {
                 self.servers[server.index()].workers.release();
                 self.leave_pod(id);
                 continue;
             }
             self.counts(id).wait(now - since);
-            if now - since >= self.notable_delay {
-                self.blame(id, Cause::Queueing, now - since);
+            if now - since >= self.significant_delay {
+                self.record_delay(id, Cause::Queueing, now - since);
             }
             self.work(now, id);
         }
@@ -175,42 +175,42 @@ impl Traffic {
 
     /// Returns the reason why the pod that holds an attempt can no longer work on it, if any.
     #[inline(always)]
-    pub(super) fn halted(&self, this: &Try) -> Option<Cause> {
-        if this.request.sent >= self.changed {
+    pub(super) fn halt_cause(&self, attempt: &Attempt) -> Option<Cause> {
+        if attempt.request.sent >= self.changed {
             return None;
         }
-        let server = &self.servers[this.route.server.index()];
-        let killed = (server.life != this.life).then_some(Cause::PodKilled);
+        let server = &self.servers[attempt.route.server.index()];
+        let killed = (server.generation != attempt.generation).then_some(Cause::PodKilled);
         let frozen = (server.process == Process::Frozen).then_some(Cause::PodFrozen);
         self.fabric.path_to_node(server.zone, server.node).err().or(killed).or(frozen)
     }
 
     /// Returns the reason why the response to an attempt cannot reach the client, if any.
     #[inline(always)]
-    pub(super) fn lost(&self, this: &Try) -> Option<Cause> {
-        if this.request.sent >= self.changed {
+    pub(super) fn lost(&self, attempt: &Attempt) -> Option<Cause> {
+        if attempt.request.sent >= self.changed {
             return None;
         }
-        self.lost_by_change(this)
+        self.response_loss_after_change(attempt)
     }
 
     #[cold]
-    fn lost_by_change(&self, this: &Try) -> Option<Cause> {
-        match self.path_back(this) {
+    fn response_loss_after_change(&self, attempt: &Attempt) -> Option<Cause> {
+        match self.path_back(attempt) {
             Err(Cause::BalancerUnreachable) => Some(Cause::BalancerUnreachable),
-            path => self.halted(this).or(path.err()),
+            path => self.halt_cause(attempt).or(path.err()),
         }
     }
 
     /// Returns the path from an attempt's pod back to its client, or the cause of its failure.
-    pub(super) fn path_back(&self, this: &Try) -> Result<Path, Cause> {
-        let sender = &self.senders[this.request.flow.index()];
-        let last_leg = match sender.front {
-            Some(_) => self.fabric.path_to_balancer(this.route.from)?,
-            None if sender.is_call => self.servers[this.request.client as usize].link,
+    pub(super) fn path_back(&self, attempt: &Attempt) -> Result<Path, Cause> {
+        let sender = &self.senders[attempt.request.flow.index()];
+        let last_leg = match sender.frontend {
+            Some(_) => self.fabric.path_to_balancer(attempt.route.from)?,
+            None if sender.is_call => self.servers[attempt.request.client as usize].link,
             None => Path::default(),
         };
-        let path = self.path_of(this.route)?;
+        let path = self.path_of(attempt.route)?;
         if last_leg.loss >= 1.0 { Err(Cause::Network) } else { Ok(path.then(last_leg)) }
     }
 }

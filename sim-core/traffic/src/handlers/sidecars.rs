@@ -8,8 +8,8 @@
 use sim_kernel::SimTime;
 
 use crate::change::{Change, Process};
-use crate::facts::{Cause, Symptom};
-use crate::ids::{PodId, TryId};
+use crate::ids::{AttemptId, PodId};
+use crate::outcomes::{Cause, Symptom};
 use crate::traffic::Traffic;
 
 #[derive(Clone, Copy, Debug)]
@@ -46,14 +46,15 @@ impl Traffic {
     }
 
     /// Turns a connection that the application has refused or reset into its sidecar's 503.
-    pub(super) fn answer_for_application(&mut self, id: TryId) {
-        let this = &mut self.tries[id];
-        let is_connection_error = matches!(this.failure.symptom, Symptom::Refused | Symptom::Reset | Symptom::Http502)
-            && matches!(this.failure.cause, Cause::PortClosed | Cause::PodKilled)
-            && this.error != Some(this.failure);
+    pub(super) fn convert_to_sidecar_503(&mut self, id: AttemptId) {
+        let attempt = &mut self.attempts[id];
+        let is_connection_error =
+            matches!(attempt.failure.symptom, Symptom::Refused | Symptom::Reset | Symptom::Http502)
+                && matches!(attempt.failure.cause, Cause::PortClosed | Cause::PodKilled)
+                && attempt.error != Some(attempt.failure);
         let has_sidecar = |sidecar: &Sidecar| sidecar.is_running && sidecar.application != Process::Gone;
-        if is_connection_error && self.sidecars.get(&this.route.server).is_some_and(has_sidecar) {
-            this.failure.symptom = Symptom::Http503;
+        if is_connection_error && self.sidecars.get(&attempt.route.server).is_some_and(has_sidecar) {
+            attempt.failure.symptom = Symptom::Http503;
         }
     }
 }

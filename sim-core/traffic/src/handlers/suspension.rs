@@ -10,8 +10,8 @@ use sim_kernel::{SimDuration, SimTime};
 use super::Step;
 use super::retransmission::Segment;
 use crate::change::Process;
-use crate::facts::Cause;
-use crate::ids::{ServerId, TryId};
+use crate::ids::{AttemptId, ServerId};
+use crate::outcomes::Cause;
 use crate::traffic::Traffic;
 
 /// The steps that wait for a pod to resume, by pod and process generation.
@@ -20,18 +20,19 @@ pub struct Suspended(BTreeMap<(ServerId, u16), Vec<Step>>);
 
 impl Traffic {
     #[cold]
-    pub(super) fn reach_frozen_pod(&mut self, now: SimTime, id: TryId) {
-        let server_id = self.tries[id].route.server;
+    pub(super) fn reach_frozen_pod(&mut self, now: SimTime, id: AttemptId) {
+        let server_id = self.attempts[id].route.server;
         if self.is_queue_full(now, server_id) {
-            let segment = Segment::RequestToPod { life: self.servers[server_id.index()].life, expires: SimTime::MAX };
+            let segment =
+                Segment::RequestToPod { generation: self.servers[server_id.index()].generation, expires: SimTime::MAX };
             return self.stall(now, id, segment, Cause::PodFrozen);
         }
-        let (this, server) = (&mut self.tries[id], &mut self.servers[server_id.index()]);
-        (this.is_held, this.life, this.first_pool) = (true, server.life, server.first_pool);
+        let (attempt, server) = (&mut self.attempts[id], &mut self.servers[server_id.index()]);
+        (attempt.is_held, attempt.generation, attempt.first_pool) = (true, server.generation, server.first_pool);
         server.in_flight += 1;
         server.queue.push_back((now, id));
         self.count_accepted(id);
-        self.blame(id, Cause::PodFrozen, SimDuration::MAX);
+        self.record_delay(id, Cause::PodFrozen, SimDuration::MAX);
     }
 
     pub(super) fn is_queue_full(&mut self, now: SimTime, id: ServerId) -> bool {
@@ -40,11 +41,11 @@ impl Traffic {
     }
 
     /// Handles the freezing or resumption of a pod's process.
-    pub(super) fn follow_freeze(&mut self, now: SimTime, id: ServerId) {
+    pub(super) fn on_freeze_change(&mut self, now: SimTime, id: ServerId) {
         let server = &self.servers[id.index()];
         if server.process == Process::Frozen {
             for (_, queued) in server.queue.clone() {
-                self.blame(queued, Cause::PodFrozen, SimDuration::MAX);
+                self.record_delay(queued, Cause::PodFrozen, SimDuration::MAX);
             }
         } else if !server.queue.is_empty() {
             self.wake_at(now, id);
@@ -53,38 +54,39 @@ impl Traffic {
 
     /// Postpones an attempt's next call while its pod is suspended. Returns whether it did.
     #[cold]
-    pub(super) fn suspend_calls(&mut self, id: TryId) -> bool {
+    pub(super) fn suspend_calls(&mut self, id: AttemptId) -> bool {
         self.suspend(id, Step::Call(id))
     }
 
     /// Holds back or retransmits a response that is due but cannot reach the client.
     #[cold]
-    pub(super) fn delay_response(&mut self, now: SimTime, id: TryId, cause: Cause) {
-        let is_frozen = self.servers[self.tries[id].route.server.index()].process == Process::Frozen;
-        if !(is_frozen && self.suspend(id, Step::Answer(id))) {
+    pub(super) fn delay_response(&mut self, now: SimTime, id: AttemptId, cause: Cause) {
+        let is_frozen = self.servers[self.attempts[id].route.server.index()].process == Process::Frozen;
+        if !(is_frozen && self.suspend(id, Step::Response(id))) {
             self.stall(now, id, Segment::Response, cause);
             self.leave_pod(id);
         }
     }
 
-    fn suspend(&mut self, id: TryId, step: Step) -> bool {
-        let pod = (self.tries[id].route.server, self.tries[id].life);
-        let Some(cause) = self.suspension(pod) else { return false };
-        self.blame(id, cause, SimDuration::MAX);
+    fn suspend(&mut self, id: AttemptId, step: Step) -> bool {
+        let pod = (self.attempts[id].route.server, self.attempts[id].generation);
+        let Some(cause) = self.suspension_cause(pod) else { return false };
+        self.record_delay(id, cause, SimDuration::MAX);
         self.suspended.0.entry(pod).or_default().push(step);
         true
     }
 
     /// Returns the reason why a process is suspended, or `None` if it is running or has exited.
-    fn suspension(&self, (id, life): (ServerId, u16)) -> Option<Cause> {
+    fn suspension_cause(&self, (id, generation): (ServerId, u16)) -> Option<Cause> {
         let server = &self.servers[id.index()];
         let frozen = (server.process == Process::Frozen).then_some(Cause::PodFrozen);
-        self.fabric.path_to_node(server.zone, server.node).err().or(frozen).filter(|_| server.life == life)
+        self.fabric.path_to_node(server.zone, server.node).err().or(frozen).filter(|_| server.generation == generation)
     }
 
     /// After a change, continues the work of the processes that have resumed or ended.
     pub(crate) fn resume_pods(&mut self, now: SimTime) {
-        let resumed: Vec<_> = self.suspended.0.keys().copied().filter(|&pod| self.suspension(pod).is_none()).collect();
+        let resumed: Vec<_> =
+            self.suspended.0.keys().copied().filter(|&pod| self.suspension_cause(pod).is_none()).collect();
         for pod in resumed {
             for step in self.suspended.0.remove(&pod).unwrap_or_default() {
                 self.steps.schedule(now, step);

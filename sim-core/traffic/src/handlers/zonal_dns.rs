@@ -9,8 +9,8 @@
 use sim_kernel::{Purpose, SimTime};
 
 use super::{Control, TICK};
-use crate::facts::Moment;
 use crate::ids::{BalancerId, FlowId, ZoneId};
+use crate::outcomes::Moment;
 use crate::traffic::Traffic;
 
 const DETECTION: Purpose = Purpose::new("traffic/zone-detection");
@@ -30,11 +30,11 @@ impl Traffic {
         for (id, balancer) in (0..).map(BalancerId).zip(&self.layout.balancers) {
             let mut draw = self.run.draw(DETECTION, u64::from(id.0) << 8 | u64::from(zone.0), now.as_nanos());
             let detected_at = now + balancer.zone_detection.duration(&mut draw);
-            self.controls.schedule(detected_at, Control::ZoneNoticed(id, zone, !had_failed));
+            self.controls.schedule(detected_at, Control::ZoneHealthDetected(id, zone, !had_failed));
         }
     }
 
-    pub(super) fn zone_noticed(&mut self, now: SimTime, id: BalancerId, zone: ZoneId, failed: bool) {
+    pub(super) fn on_zone_health_detected(&mut self, now: SimTime, id: BalancerId, zone: ZoneId, failed: bool) {
         if self.fabric.path_to_balancer(zone).is_err() == failed {
             self.restart_settling(now);
             self.balancers[id.index()].failed.set(zone, failed);
@@ -47,9 +47,9 @@ impl Traffic {
         let balancer = &mut self.balancers[id.index()];
         let shift = self.shift.filter(|_| self.layout.balancers[id.index()].kind.can_shift());
         let groups = self.layout.groups.iter().zip(&self.groups).filter(|(group, _)| group.balancer == id);
-        let addresses = (balancer.zones.preferring(|zone| !balancer.failed.contains(zone)))
-            .preferring(|zone| shift != Some(zone))
-            .preferring(|zone| groups.clone().all(|(_, state)| state.served.contains(zone)));
+        let addresses = (balancer.zones.filter_or_all(|zone| !balancer.failed.contains(zone)))
+            .filter_or_all(|zone| shift != Some(zone))
+            .filter_or_all(|zone| groups.clone().all(|(_, state)| state.served.contains(zone)));
         let before = balancer.publish(now, addresses);
         for zone in balancer.zones.iter().filter(|&zone| before.contains(zone) != addresses.contains(zone)) {
             let moment = if before.contains(zone) { Moment::LeftDns } else { Moment::JoinedDns };
@@ -73,6 +73,6 @@ impl Traffic {
         let age_ns = (now + phase).as_nanos() % lifetime.as_nanos();
         let cached =
             self.balancers[balancer.index()].addresses_at(SimTime::from_nanos(now.as_nanos().saturating_sub(age_ns)));
-        cached.cycled(self.run.draw(ADDRESS, key, 0).next_u64() as u32).expect("DNS always has an address")
+        cached.nth_wrapping(self.run.draw(ADDRESS, key, 0).next_u64() as u32).expect("DNS always has an address")
     }
 }

@@ -10,7 +10,7 @@ use crate::ids::ServiceId;
 
 const YEAR: SimDuration = SimDuration::from_secs(365 * 86_400);
 pub(crate) const ANY_TIME: RangeInclusive<SimDuration> = SimDuration::ZERO..=YEAR;
-pub(crate) const SOME_TIME: RangeInclusive<SimDuration> = SimDuration::from_micros(1)..=YEAR;
+pub(crate) const POSITIVE_TIME: RangeInclusive<SimDuration> = SimDuration::from_micros(1)..=YEAR;
 const PERIOD: RangeInclusive<SimDuration> = SimDuration::from_millis(100)..=YEAR;
 const ITEMS_MAX: usize = 30_000;
 const DEPTH_MAX: usize = 64;
@@ -74,7 +74,7 @@ impl Layout {
         for member in members.iter().flatten() {
             exists("members", member.index(), self.services.len())?;
             if members.get(member.index()).is_some_and(|nested| !nested.is_empty()) {
-                return wrong("members", format!("service {} has members of its own", member.0));
+                return invalid("members", format!("service {} has members of its own", member.0));
             }
         }
         Ok(())
@@ -93,13 +93,13 @@ impl Layout {
     fn check_balancer(&self, balancer: &Balancer) -> Checked {
         within("zones", balancer.zones.len(), 1..=15)?;
         balancer.zones.iter().try_for_each(|zone| exists("zones", zone.index(), self.zones.into()))?;
-        within("idle_timeout", balancer.idle_timeout, SOME_TIME)?;
+        within("idle_timeout", balancer.idle_timeout, POSITIVE_TIME)?;
         within("connect_timeout", balancer.connect_timeout, ANY_TIME)?;
         within("dns_ttl", balancer.dns_ttl, ANY_TIME)?;
         let Some(capacity) = balancer.capacity else { return Ok(()) };
         within("capacity.initial", capacity.initial, 1.0..=1e12)?;
         within("capacity.growth", capacity.growth, 1.0..=1e6)?;
-        within("capacity.period", capacity.period, SOME_TIME)
+        within("capacity.period", capacity.period, POSITIVE_TIME)
     }
 
     fn check_group(&self, group: &TargetGroup) -> Checked {
@@ -150,15 +150,15 @@ impl Layout {
         each("services", &calls, |calls| match *calls {
             Some(calls) if calls <= CALLS_PER_REQUEST_MAX => Ok(()),
             Some(calls) => {
-                wrong("calls", format!("a request causes {calls:.0} calls, but the limit is {CALLS_PER_REQUEST_MAX}"))
+                invalid("calls", format!("a request causes {calls:.0} calls, but the limit is {CALLS_PER_REQUEST_MAX}"))
             }
-            None => wrong("calls", format!("the calls form a cycle or pass through more than {DEPTH_MAX} services")),
+            None => invalid("calls", format!("the calls form a cycle or pass through more than {DEPTH_MAX} services")),
         })
     }
 }
 
 pub(crate) fn check_client(client: &Client) -> Checked {
-    within("client.timeout", client.timeout, SOME_TIME)?;
+    within("client.timeout", client.timeout, POSITIVE_TIME)?;
     within("client.connect_timeout", client.connect_timeout, ANY_TIME)?;
     within("client.retries", client.retries, 0..=100)?;
     within("client.backoff_max", client.backoff_max, ANY_TIME)?;
@@ -171,7 +171,7 @@ pub(crate) fn check_client(client: &Client) -> Checked {
 fn each<T>(field: &str, items: &[T], check: impl Fn(&T) -> Checked) -> Checked {
     within(field, items.len(), 0..=ITEMS_MAX)?;
     items.iter().enumerate().try_for_each(|(index, item)| {
-        check(item).or_else(|error| wrong(&format!("{field}[{index}].{}", error.field), error.problem))
+        check(item).or_else(|error| invalid(&format!("{field}[{index}].{}", error.field), error.problem))
     })
 }
 
@@ -179,13 +179,13 @@ pub(crate) fn within<T: PartialOrd + Display>(field: &str, found: T, allowed: Ra
     if allowed.contains(&found) {
         return Ok(());
     }
-    wrong(field, format!("expected {} to {}, found {found}", allowed.start(), allowed.end()))
+    invalid(field, format!("expected {} to {}, found {found}", allowed.start(), allowed.end()))
 }
 
 pub(crate) fn exists(field: &str, index: usize, count: usize) -> Checked {
-    if index < count { Ok(()) } else { wrong(field, format!("expected an index below {count}, found {index}")) }
+    if index < count { Ok(()) } else { invalid(field, format!("expected an index below {count}, found {index}")) }
 }
 
-pub(crate) fn wrong(field: &str, problem: String) -> Checked {
+pub(crate) fn invalid(field: &str, problem: String) -> Checked {
     Err(LayoutError { field: field.to_owned(), problem })
 }

@@ -3,7 +3,7 @@
 use sim_kernel::{Law, SimDuration};
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 const PODS: u32 = 6;
 
@@ -22,18 +22,18 @@ fn shop(rate: f64) -> Layout {
 /// The same traffic with and without aggregation.
 struct Pair {
     fast: Traffic,
-    plain: Traffic,
+    reference: Traffic,
 }
 
 impl Pair {
     fn new(topology: impl Into<Topology>, pods: u32) -> Self {
-        let plain = start_topology(topology.into(), pods);
-        Self { fast: plain.clone().aggregating(Aggregation::default()), plain }
+        let reference = start_topology(topology.into(), pods);
+        Self { fast: reference.clone().aggregating(Aggregation::default()), reference }
     }
 
-    fn tell(&mut self, second: u64, changes: impl IntoIterator<Item = Change> + Clone) {
-        tell(&mut self.fast, second, changes.clone());
-        tell(&mut self.plain, second, changes);
+    fn apply_changes(&mut self, second: u64, changes: impl IntoIterator<Item = Change> + Clone) {
+        apply_changes(&mut self.fast, second, changes.clone());
+        apply_changes(&mut self.reference, second, changes);
     }
 
     /// Returns the fraction of requests and calls up to `second` that were not simulated.
@@ -44,14 +44,14 @@ impl Pair {
 
     #[track_caller]
     fn assert_close(&mut self, second: u64, tolerance: f64, value: impl Fn(Reader<'_>) -> f64) {
-        let [fast, plain] = [&mut self.fast, &mut self.plain].map(|traffic| value(traffic.at(at(second))));
-        assert!(plain > 0.0 && (fast / plain - 1.0).abs() <= tolerance, "{fast} differs from {plain}");
+        let [fast, reference] = [&mut self.fast, &mut self.reference].map(|traffic| value(traffic.at(at(second))));
+        assert!(reference > 0.0 && (fast / reference - 1.0).abs() <= tolerance, "{fast} differs from {reference}");
     }
 
     /// Asserts that both runs have identical counts, which include failures.
     #[track_caller]
     fn assert_same_failures(&mut self, second: u64) {
-        assert!(self.fast.at(at(second)).flows() == self.plain.at(at(second)).flows());
+        assert!(self.fast.at(at(second)).flows() == self.reference.at(at(second)).flows());
         assert!(total(&mut self.fast, second).failed() > 0);
     }
 }
@@ -113,7 +113,7 @@ fn expired_sample_is_replaced() {
 }
 
 #[test]
-fn a_steady_hour_simulates_about_a_minute_at_any_rate() {
+fn steady_hour_simulates_about_a_minute_at_any_rate() {
     let mut layout = shop(3000.0);
     layout.services.iter_mut().for_each(|service| service.workers = 100);
     let mut traffic = start(layout, PODS).aggregating(Aggregation::default());
@@ -142,22 +142,22 @@ fn cpu_usage_varies_while_skipping_and_has_no_jump_on_resume() {
 fn zone_outage_failures_match_full_simulation() {
     let mut pair = Pair::new(shop(200.0), PODS);
     let zone = |dark| [Change::Zone { zone: ZoneId(0), dark }];
-    pair.tell(605, zone(true));
-    pair.tell(650, (0..2 * PODS).step_by(3).map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
-    pair.tell(1500, zone(false));
+    pair.apply_changes(605, zone(true));
+    pair.apply_changes(650, (0..2 * PODS).step_by(3).map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
+    pair.apply_changes(1500, zone(false));
     assert_within(pair.skipped(2000), 0.7..=0.9);
     pair.assert_close(2000, 0.03, failed);
-    assert_eq!(failing_windows(&mut pair.fast, 2000), failing_windows(&mut pair.plain, 2000));
+    assert_eq!(failing_windows(&mut pair.fast, 2000), failing_windows(&mut pair.reference, 2000));
 }
 
 #[test]
 fn rollout_failures_match_full_simulation() {
     let mut pair = Pair::new(shop(200.0), PODS);
     for (old, second) in (0..PODS).zip((400..).step_by(20)) {
-        pair.tell(second, new_pod(100 + old, 0, None));
-        pair.tell(second + 1, [Change::Endpoint(PodId(old), Endpoint::Absent)]);
-        pair.tell(second + 1, [Change::Process(PodId(old), Process::Closing)]);
-        pair.tell(second + 3, [Change::Process(PodId(old), Process::Gone)]);
+        pair.apply_changes(second, new_pod(100 + old, 0, None));
+        pair.apply_changes(second + 1, [Change::Endpoint(PodId(old), Endpoint::Absent)]);
+        pair.apply_changes(second + 1, [Change::Process(PodId(old), Process::Closing)]);
+        pair.apply_changes(second + 3, [Change::Process(PodId(old), Process::Gone)]);
     }
     assert_within(pair.skipped(1200), 0.7..=0.9);
     pair.assert_close(1200, 0.02, failed);
@@ -169,17 +169,17 @@ fn sudden_change_affects_paused_requests_and_connections() {
     (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(1.0), 100);
     let mut pair = Pair::new(layout, PODS);
     assert!(pair.skipped(500) > 0.8);
-    let look_ups = pair.fast.at(at(500)).look_ups();
+    let lookups = pair.fast.at(at(500)).look_ups();
     assert_within(pair.fast.at(at(500)).open_connections(BalancerId(0)), 200..=600);
     pair.fast.stop_aggregating(at(500));
-    assert_within(pair.fast.at(at(501)).look_ups() - look_ups, 0..=3);
+    assert_within(pair.fast.at(at(501)).look_ups() - lookups, 0..=3);
     assert!(pair.skipped(905) > 0.8);
-    pair.tell(905, (0..PODS).map(|pod| Change::Process(PodId(pod), Process::Down)));
-    let [fast, plain] = [&mut pair.fast, &mut pair.plain].map(|traffic| {
+    pair.apply_changes(905, (0..PODS).map(|pod| Change::Process(PodId(pod), Process::Down)));
+    let [fast, reference] = [&mut pair.fast, &mut pair.reference].map(|traffic| {
         let windows = &traffic.at(at(906)).flows()[0].windows;
         *windows[90].losses.iter().find(|loss| loss.failure.cause == Cause::PodKilled).unwrap()
     });
-    assert_within(fast.count as f64 / plain.count as f64, 0.75..=1.25);
+    assert_within(fast.count as f64 / reference.count as f64, 0.75..=1.25);
     assert_within(fast.first, at(903)..=at(905));
 }
 
@@ -211,7 +211,7 @@ fn traffic_near_saturation_is_simulated() {
     assert_eq!(Pair::new(layout, PODS).skipped(600), 0.0);
 
     let mut pair = Pair::new(shop(200.0), PODS);
-    pair.tell(0, (0..PODS).map(|pod| Change::PodCpu(PodId(pod), Some(590))));
+    pair.apply_changes(0, (0..PODS).map(|pod| Change::PodCpu(PodId(pod), Some(590))));
     assert_eq!(pair.skipped(600), 0.0);
 }
 
@@ -222,7 +222,7 @@ fn rare_failures_are_simulated() {
         let mut layout = shop(200.0);
         change(&mut layout);
         let mut pair = Pair::new(layout, PODS);
-        pair.tell(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors })]);
+        pair.apply_changes(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors })]);
         pair
     };
     rare(|_| {}, 2e-5).assert_same_failures(1200);
@@ -236,12 +236,12 @@ fn failures_that_retries_hide_are_simulated() {
     let mut layout = shop(200.0);
     layout.sources[0].client.retries = 2;
     let mut pair = Pair::new(layout, PODS);
-    pair.tell(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors: 0.04 })]);
+    pair.apply_changes(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors: 0.04 })]);
     pair.assert_same_failures(900);
 }
 
 #[test]
-fn a_retry_storm_outlasts_its_trigger_as_it_does_without_aggregation() {
+fn retry_storm_outlasts_its_trigger_as_it_does_without_aggregation() {
     let mut layout = shop(200.0);
     layout.services.truncate(1);
     layout.services[0] =
@@ -250,8 +250,8 @@ fn a_retry_storm_outlasts_its_trigger_as_it_does_without_aggregation() {
     // HTTP checks would take pods out of rotation, which can end the storm by chance.
     layout.groups[0].check.http = false;
     let mut pair = Pair::new(layout, PODS);
-    pair.tell(300, [Change::Rate(SourceId(0), 4.0)]);
-    pair.tell(320, [Change::Rate(SourceId(0), 1.0)]);
+    pair.apply_changes(300, [Change::Rate(SourceId(0), 4.0)]);
+    pair.apply_changes(320, [Change::Rate(SourceId(0), 1.0)]);
     let skipped = pair.fast.at(at(320)).aggregated();
     assert!(skipped > 40_000 && pair.fast.at(at(600)).aggregated() == skipped);
     assert!(failed(pair.fast.at(at(600))) > 50_000.0);
@@ -259,13 +259,13 @@ fn a_retry_storm_outlasts_its_trigger_as_it_does_without_aggregation() {
 }
 
 #[test]
-fn a_steady_partial_failure_keeps_its_rate_in_every_window() {
+fn steady_partial_failure_keeps_its_rate_in_every_window() {
     let mut layout = shop(200.0);
     layout.services[0].calls[0].client.connections = Connections::PerRequest;
     let mut pair = Pair::new(layout, PODS);
     let link = |loss| [PODS, PODS + 1].map(|pod| Change::PodLink { pod: PodId(pod), delay: SimDuration::ZERO, loss });
-    pair.tell(100, link(1.0));
-    pair.tell(1003, link(0.0));
+    pair.apply_changes(100, link(1.0));
+    pair.apply_changes(1003, link(0.0));
     assert_within(pair.skipped(1100), 0.7..=0.9);
     pair.assert_close(1100, 0.04, failed);
     for counts in &pair.fast.at(at(1100)).flows()[0].windows[10..99] {
@@ -281,8 +281,8 @@ fn failures_that_depend_on_a_single_connection_are_simulated() {
     client.connections = Connections::Multiplexed { dead_after: secs(900) };
     client.connection_age_max = Some(secs(120));
     let mut pair = Pair::new(layout, 1);
-    pair.tell(0, new_pod(2, 1, None));
-    pair.tell(0, [Change::PodImpaired(PodId(2), Impairment { slowdown: 1.0, errors: 1.0 })]);
+    pair.apply_changes(0, new_pod(2, 1, None));
+    pair.apply_changes(0, [Change::PodImpaired(PodId(2), Impairment { slowdown: 1.0, errors: 1.0 })]);
     pair.assert_same_failures(900);
 }
 
@@ -292,25 +292,25 @@ fn failures_are_simulated_on_demand() {
     settings.simulates_failures = true;
     let mut pair = Pair::new(shop(200.0), PODS);
     pair.fast = pair.fast.aggregating(settings);
-    pair.tell(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors: 0.3 })]);
+    pair.apply_changes(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors: 0.3 })]);
     pair.assert_same_failures(300);
 }
 
 #[test]
-fn a_dead_multiplexed_connection_is_replaced_at_the_same_time() {
+fn dead_multiplexed_connection_is_replaced_at_the_same_time() {
     let mut layout = shop(200.0);
     layout.services[0].calls[0].client.connections = Connections::Multiplexed { dead_after: secs(900) };
     let mut pair = Pair::new(layout, 1);
-    pair.tell(200, [Change::Node(NodeId(1), Node { reachable: false, ..node(1) })]);
-    pair.tell(210, new_pod(2, 1, None));
-    pair.tell(210, [Change::Endpoint(PodId(1), Endpoint::Absent)]);
+    pair.apply_changes(200, [Change::Node(NodeId(1), Node { reachable: false, ..node(1) })]);
+    pair.apply_changes(210, new_pod(2, 1, None));
+    pair.apply_changes(210, [Change::Endpoint(PodId(1), Endpoint::Absent)]);
     assert_within(pair.skipped(1500), 0.8..=0.9);
     pair.assert_close(1500, 0.002, failed);
     assert_within(last_failure(&total(&mut pair.fast, 1500)), 1099.0..=1101.0);
 }
 
 #[test]
-fn a_watched_flow_is_sampled_until_it_has_enough_requests() {
+fn watched_flow_is_sampled_until_it_has_enough_requests() {
     let mut layout = shop(200.0);
     layout.services[0].calls[0].fan_out = 0.05;
     let mut settings = Aggregation::default();

@@ -3,11 +3,11 @@
 use sim_kernel::Law;
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 const POD: PodId = PodId(0);
 
-fn dead_node(number: u32) -> Change {
+fn unreachable_node(number: u32) -> Change {
     Change::Node(NodeId(number), Node { reachable: false, ..node(number) })
 }
 
@@ -27,7 +27,7 @@ fn short_pre_stop_fails_requests_until_deregistration_propagates() {
 #[test]
 fn unreachable_target_times_out_after_10s_on_new_and_60s_on_reused_connections() {
     let mut traffic = start(alb(), 4);
-    traffic.change(at(10), dead_node(0));
+    traffic.change(at(10), unreachable_node(0));
     let failed = [20, 60, 69, 71].map(|second| total(&mut traffic, second).failed());
     assert!(failed[0] == 0 && failed[1] >= 590 && failed[1] == failed[2] && failed[3] > failed[2], "{failed:?}");
     let counts = total(&mut traffic, 100);
@@ -49,10 +49,14 @@ fn alb_fails_open_and_classic_returns_503_without_healthy_targets() {
 }
 
 #[test]
-fn a_readiness_gate_waits_for_the_controller_the_registration_and_one_check() {
+fn readiness_gate_waits_for_the_controller_the_registration_and_one_check() {
     let mut traffic = start(alb(), 1);
     traffic.change(at(1), Change::Controller { balancer: BalancerId(0), works: false });
-    tell(&mut traffic, 2, new_pod(1, 0, None).into_iter().chain([Change::Endpoint(PodId(1), Endpoint::Gated)]));
+    apply_changes(
+        &mut traffic,
+        2,
+        new_pod(1, 0, None).into_iter().chain([Change::Endpoint(PodId(1), Endpoint::Gated)]),
+    );
     traffic.change(at(30), Change::Controller { balancer: BalancerId(0), works: true });
     assert!(!traffic.at(at(39)).gate_is_open(PodId(1)));
     assert_eq!(accepted(&mut traffic, 39, 1), 0);
@@ -73,7 +77,7 @@ fn controller_rate_limit_delays_many_target_groups() {
 }
 
 #[test]
-fn the_deregistration_delay_cuts_only_the_requests_that_outlast_it() {
+fn deregistration_delay_cuts_only_the_requests_that_outlast_it() {
     for (delay, expected) in [(10, vec![(Symptom::Http502, Cause::ConnectionCut)]), (30, vec![])] {
         let mut layout = alb();
         (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(20.0), 10_000);
@@ -111,7 +115,7 @@ fn zonal_shift_is_immediate_with_cross_zone_and_waits_for_dns_without() {
 #[test]
 fn balancer_node_drops_targets_it_is_partitioned_from() {
     let mut traffic = start(alb(), 3);
-    tell(
+    apply_changes(
         &mut traffic,
         10,
         [1, 2].map(|to| Change::Link { from: Some(ZoneId(0)), to: ZoneId(to), delay: ms(0), loss: 1.0 }),
@@ -124,7 +128,7 @@ fn balancer_node_drops_targets_it_is_partitioned_from() {
 fn instance_targets_route_to_failed_node_unless_policy_is_local() {
     for (target_type, end) in [(TargetType::Instance, 101.0..=102.0), (TargetType::InstanceLocal, 30.0..=45.0)] {
         let mut traffic = start(behind(BalancerKind::Network, target_type), 6);
-        traffic.change(at(10), dead_node(0));
+        traffic.change(at(10), unreachable_node(0));
         traffic.change(at(100), Change::Endpoint(POD, Endpoint::Absent));
         let counts = total(&mut traffic, 150);
         assert_within(last_failure(&counts), end);
@@ -137,7 +141,7 @@ fn nlb_resets_connections_to_unhealthy_targets_and_after_idle_timeout() {
     let mut layout = behind(BalancerKind::Network, TargetType::Ip);
     layout.sources[0].client.connections = POOLED;
     let mut traffic = start(layout.clone(), 3);
-    traffic.change(at(10), dead_node(0));
+    traffic.change(at(10), unreachable_node(0));
     assert!(failures(&total(&mut traffic, 50)).contains(&(Symptom::Reset, Cause::ConnectionCut)));
 
     (layout.sources[0].clients, layout.sources[0].load) = (1, steady(1.0 / 70.0, false));
@@ -149,7 +153,7 @@ fn slow_start_halves_the_traffic_of_a_new_target() {
     let mut layout = alb();
     layout.groups[0].slow_start = secs(100);
     let mut traffic = start(layout, 9);
-    tell(&mut traffic, 1, new_pod(9, 0, None));
+    apply_changes(&mut traffic, 1, new_pod(9, 0, None));
     // 12,000 requests times the integral of w / (9 + w) over the weight w from 0 to 1 is 621.
     assert_within(accepted(&mut traffic, 110, 9), 570..=670);
 }

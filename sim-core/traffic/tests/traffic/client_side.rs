@@ -3,13 +3,13 @@
 use sim_kernel::{Law, SimDuration};
 use sim_traffic::*;
 
+use crate::fixtures::*;
 use crate::proxies::*;
-use crate::rig::*;
 
 const FAULTY: Impairment = Impairment { slowdown: 1.0, errors: 1.0 };
 
 fn break_pods(traffic: &mut Traffic, second: u64, pods: impl IntoIterator<Item = u32>) {
-    tell(traffic, second, pods.into_iter().map(|pod| Change::PodImpaired(PodId(pod), FAULTY)));
+    apply_changes(traffic, second, pods.into_iter().map(|pod| Change::PodImpaired(PodId(pod), FAULTY)));
 }
 
 /// Returns a topology in which five consecutive errors eject a pod for 30 s times its ejection count. The sweep
@@ -43,7 +43,7 @@ fn least_request_does_not_avoid_a_pod_that_it_cannot_connect_to() {
     balancing(&mut topology).algorithm = Algorithm::LeastOutstanding;
     client(&mut topology).retries = 0;
     let mut traffic = start_hop(topology, 3);
-    silence(&mut traffic, 0, 1);
+    disconnect_node(&mut traffic, 0, 1);
     assert_within(finish(&mut traffic, 50).1.failed() as f64 / 5000.0, 0.31..=0.36);
 }
 
@@ -66,7 +66,7 @@ fn each_ejection_lasts_longer_up_to_the_maximum() {
 }
 
 #[test]
-fn a_success_between_errors_prevents_an_ejection() {
+fn success_between_errors_prevents_an_ejection() {
     let mut traffic = start_hop(detecting(10.0, |settings| settings.consecutive_5xx = 11), 1);
     for second in 0..20 {
         let impairment = if second % 2 == 0 { FAULTY } else { Impairment::NONE };
@@ -76,7 +76,7 @@ fn a_success_between_errors_prevents_an_ejection() {
 }
 
 #[test]
-fn a_limit_of_ten_percent_ejects_none_of_nine_pods_and_one_of_ten() {
+fn limit_of_ten_percent_ejects_none_of_nine_pods_and_one_of_ten() {
     for (pods, ejections) in [(9, 0), (10, 1)] {
         let mut traffic = start_hop(detecting(100.0, |settings| settings.max_ejection_percent = 10.0), pods);
         break_pods(&mut traffic, 0, [1, 2]);
@@ -96,7 +96,7 @@ fn status_500_is_not_a_gateway_error() {
 }
 
 #[test]
-fn a_frozen_pod_is_ejected_only_if_the_proxy_times_out_before_its_client() {
+fn frozen_pod_is_ejected_only_if_the_proxy_times_out_before_its_client() {
     for (timeout, ejections) in [(1, 1), (3, 0)] {
         let mut topology = detecting(10.0, |_| ());
         (client(&mut topology).timeout, topology.layout.sources[0].client.timeout) = (secs(timeout), secs(2));
@@ -142,11 +142,11 @@ fn grpc(connection_age_max: Option<SimDuration>) -> Topology {
 #[test]
 fn grpc_finds_a_new_pod_only_when_a_connection_ages_out() {
     let mut traffic = start_hop(grpc(None), 1);
-    tell(&mut traffic, 10, new_pod(2, 1, None));
+    apply_changes(&mut traffic, 10, new_pod(2, 1, None));
     assert_eq!(accepted(&mut traffic, 300, 2), 0);
 
     let mut traffic = start_hop(grpc(Some(secs(60))), 1);
-    tell(&mut traffic, 10, new_pod(2, 1, None));
+    apply_changes(&mut traffic, 10, new_pod(2, 1, None));
     assert_eq!(accepted(&mut traffic, 60, 2), 0);
     assert_within(accepted(&mut traffic, 70, 2), 49..=50);
 }
@@ -154,8 +154,12 @@ fn grpc_finds_a_new_pod_only_when_a_connection_ages_out() {
 #[test]
 fn grpc_skips_closed_pod_and_resolves_again_after_minimum_interval() {
     let mut traffic = start_hop(grpc(None), 2);
-    tell(&mut traffic, 40, [Change::Process(PodId(1), Process::Closing), Change::Endpoint(PodId(1), Endpoint::Absent)]);
-    tell(&mut traffic, 40, new_pod(3, 1, None));
+    apply_changes(
+        &mut traffic,
+        40,
+        [Change::Process(PodId(1), Process::Closing), Change::Endpoint(PodId(1), Endpoint::Absent)],
+    );
+    apply_changes(&mut traffic, 40, new_pod(3, 1, None));
     // The resolution at 40 s still returns the old records.
     assert_eq!(accepted(&mut traffic, 70, 3), 0);
     assert_within(accepted(&mut traffic, 80, 3), 48..=50);
@@ -165,7 +169,7 @@ fn grpc_skips_closed_pod_and_resolves_again_after_minimum_interval() {
 #[test]
 fn grpc_requests_to_unreachable_pod_fail_until_connection_is_declared_dead() {
     let mut traffic = start_hop(grpc(None), 2);
-    silence(&mut traffic, 10, 1);
+    disconnect_node(&mut traffic, 10, 1);
     let route = finish(&mut traffic, 60).1;
     assert_within(route.failed(), 99..=100);
     assert_eq!(failures(&route), [(Symptom::Timeout, Cause::NodeUnreachable)]);
@@ -174,7 +178,7 @@ fn grpc_requests_to_unreachable_pod_fail_until_connection_is_declared_dead() {
 #[test]
 fn grpc_backs_off_while_dns_returns_no_pods() {
     let mut traffic = start_hop(grpc(None), 0);
-    tell(&mut traffic, 40, new_pod(1, 1, None));
+    apply_changes(&mut traffic, 40, new_pod(1, 1, None));
     // gRPC resolves at about 0, 1.6, 4.2, 8.3, 15, 25, 42 and 69 s, and DNS includes the pod from 45 s.
     assert_eq!(accepted(&mut traffic, 68, 1), 0);
     assert_within(accepted(&mut traffic, 80, 1), 100..=112);

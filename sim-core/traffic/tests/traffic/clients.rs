@@ -2,7 +2,7 @@
 
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 #[test]
 fn arrivals_follow_ramps_steps_pauses_and_repeats() {
@@ -23,9 +23,13 @@ fn backoff_doubles_up_to_its_limit() {
 }
 
 #[test]
-fn a_lost_packet_costs_a_retransmission() {
+fn lost_packet_costs_a_retransmission() {
     let mut traffic = start(alb(), 3);
-    tell(&mut traffic, 0, [0, 1, 2].map(|to| Change::Link { from: None, to: ZoneId(to), delay: ms(0), loss: 0.1 }));
+    apply_changes(
+        &mut traffic,
+        0,
+        [0, 1, 2].map(|to| Change::Link { from: None, to: ZoneId(to), delay: ms(0), loss: 0.1 }),
+    );
     // The handshake and the request each succeed on the first transmission with probability 0.9.
     assert_within(total(&mut traffic, 100).latencies.share_at_most(ms(200)).unwrap(), 0.80..=0.82);
 }

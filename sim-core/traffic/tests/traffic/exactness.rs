@@ -10,14 +10,14 @@ use proptest::test_runner::RngSeed;
 use sim_kernel::{Draw, Law, Purpose, RunKey, SimTime};
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 const PODS: u32 = 4;
 const SERVICES: u32 = 3;
 
-struct Dice(Draw);
+struct Generator(Draw);
 
-impl Dice {
+impl Generator {
     fn pick<T: Clone>(&mut self, options: &[T]) -> T {
         options[self.0.below(options.len() as u64) as usize].clone()
     }
@@ -70,13 +70,13 @@ impl Dice {
         }
         self.vary_balancer(&mut layout.balancers[0], &mut layout.groups[0]);
         if self.flip() {
-            self.favour_bulk(&mut layout);
+            self.favour_fast_path(&mut layout);
         }
         layout
     }
 
     /// Adjusts a layout to use the fast path, which a single short timeout or fractional fan-out would mostly disable.
-    fn favour_bulk(&mut self, layout: &mut Layout) {
+    fn favour_fast_path(&mut self, layout: &mut Layout) {
         let timeout = ms(self.pick(&[100, 400, 3000]));
         layout.sources.iter_mut().for_each(|source| source.client.timeout = timeout);
         layout.services[0].calls.truncate(self.pick(&[0, 1, 2, 2]));
@@ -91,20 +91,24 @@ impl Dice {
         service.service_time =
             self.pick(&[Law::constant(0.0), Law::constant(0.01), Law::exponential(0.01), Law::lognormal(0.01, 1.0)]);
         (service.holds_worker, service.keep_alive) = (self.flip(), self.pick(&[None, Some(ms(30))]));
-        service.distribution = self.pick(&[Distribution::Any, Distribution::SameZone, Distribution::SameNode]);
+        service.distribution = self.pick(&[
+            sim_traffic::Distribution::Any,
+            sim_traffic::Distribution::SameZone,
+            sim_traffic::Distribution::SameNode,
+        ]);
         for call in &mut service.calls {
             (call.fan_out, call.required) = (self.pick(&[0.0, 0.5, 1.0, 2.5]), self.flip());
         }
     }
 
     fn vary_balancer(&mut self, balancer: &mut Balancer, group: &mut TargetGroup) {
-        for law in [
+        for distribution in [
             &mut balancer.registration,
             &mut balancer.deregistration,
             &mut balancer.ejection,
             &mut balancer.zone_detection,
         ] {
-            *law = self.pick(&[Law::constant(0.0), Law::uniform(0.0, 2.0)]);
+            *distribution = self.pick(&[Law::constant(0.0), Law::uniform(0.0, 2.0)]);
         }
         (balancer.idle_timeout, balancer.connect_timeout, balancer.dns_ttl) =
             (ms(self.pick(&[150, 5000])), ms(100), secs(1));
@@ -149,7 +153,7 @@ impl Dice {
     }
 }
 
-fn facts(traffic: &mut Traffic, now: SimTime) -> impl PartialEq + std::fmt::Debug + use<> {
+fn snapshot(traffic: &mut Traffic, now: SimTime) -> impl PartialEq + std::fmt::Debug + use<> {
     let moments = traffic.take_moments(now);
     let reader = traffic.at(now);
     let totals = reader.flows().iter().map(Flow::total);
@@ -166,29 +170,29 @@ proptest! {
 
     #[test]
     fn fast_path_matches_reference_however_often_it_is_read(seed: u64) {
-        let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
-        let layout = dice.layout();
+        let mut generator = Generator(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
+        let layout = generator.layout();
         let is_open_loop = layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }));
         let mut topology = Topology::from(layout);
-        dice.vary_call_graph(&mut topology);
-        let mut bulk = start_topology(topology, PODS);
-        let (mut plain, mut watched) = (bulk.clone().one_by_one(), bulk.clone());
+        generator.vary_call_graph(&mut topology);
+        let mut fast = start_topology(topology, PODS);
+        let (mut reference, mut polled) = (fast.clone().one_by_one(), fast.clone());
         let mut now = SimTime::ZERO;
         while now < at(12) {
-            let next = now + ms(dice.pick(&[0, 10, 100, 100, 300, 2500]));
+            let next = now + ms(generator.pick(&[0, 10, 100, 100, 300, 2500]));
             for _ in 0..5 {
-                now += dice.0.part_of(next - now);
-                watched.at(now);
+                now += generator.0.part_of(next - now);
+                polled.at(now);
             }
             now = next;
-            for change in dice.changes() {
-                [&mut bulk, &mut plain, &mut watched].into_iter().for_each(|traffic| traffic.change(now, change.clone()));
+            for change in generator.changes() {
+                [&mut fast, &mut reference, &mut polled].into_iter().for_each(|traffic| traffic.change(now, change.clone()));
             }
             if seed.is_multiple_of(2) {
-                let (number, borrows) = (dice.0.below((PODS * SERVICES).into()) as u32, dice.flip());
-                let allowance = dice.pick(&[0, 10, 500]);
-                let (cores, share) = (dice.pick(&[300, 1000, 2500]), dice.pick(&[100, 2000]));
-                for traffic in [&mut bulk, &mut plain, &mut watched] {
+                let (number, borrows) = (generator.0.below((PODS * SERVICES).into()) as u32, generator.flip());
+                let allowance = generator.pick(&[0, 10, 500]);
+                let (cores, share) = (generator.pick(&[300, 1000, 2500]), generator.pick(&[100, 2000]));
+                for traffic in [&mut fast, &mut reference, &mut polled] {
                     traffic.set_node_cpu(now, NodeId(0), cores);
                     let service = ServiceId((number / PODS) as u16);
                     let added = Change::PodAdded { pod: PodId(number), service, node: NodeId(0), cpu_limit_milli: None };
@@ -198,13 +202,13 @@ proptest! {
                     traffic.set_cpu_allowance(now, PodId(number), allowance);
                 }
             }
-            let expected = facts(&mut plain, now);
-            prop_assert!(facts(&mut bulk, now) == expected, "the fast path differs at {now}");
-            prop_assert!(facts(&mut watched, now) == expected, "reading changed something by {now}");
+            let expected = snapshot(&mut reference, now);
+            prop_assert!(snapshot(&mut fast, now) == expected, "the fast path differs at {now}");
+            prop_assert!(snapshot(&mut polled, now) == expected, "reading changed something by {now}");
         }
         if is_open_loop {
-            (0..2).for_each(|source| bulk.change(now, Change::Rate(SourceId(source), 0.0)));
-            let totals: Vec<_> = bulk.at(at(30)).flows()[..2].iter().map(Flow::total).collect();
+            (0..2).for_each(|source| fast.change(now, Change::Rate(SourceId(source), 0.0)));
+            let totals: Vec<_> = fast.at(at(30)).flows()[..2].iter().map(Flow::total).collect();
             prop_assert!(totals.iter().all(|all| all.sent == all.answered() + all.failed()), "a request never ended");
         }
     }
@@ -224,13 +228,13 @@ fn clone_matches_original_and_branch_diverges() {
 }
 
 #[test]
-fn a_shared_connection_to_an_alb_outlives_the_target_of_its_last_request() {
+fn shared_connection_to_an_alb_outlives_the_target_of_its_last_request() {
     let mut layout = alb();
     layout.groups[0].deregistration_delay = Some(secs(0));
     layout.sources[0].client.connections = Connections::Multiplexed { dead_after: secs(900) };
     let mut traffic = start(layout, 3);
     traffic.change(at(10), Change::Endpoint(PodId(0), Endpoint::Absent));
     let slow = |zone| Change::Link { from: None, to: ZoneId(zone), delay: ms(5), loss: 0.0 };
-    tell(&mut traffic, 12, (0..3).map(slow));
+    apply_changes(&mut traffic, 12, (0..3).map(slow));
     assert_eq!(total(&mut traffic, 30).connections, 60);
 }

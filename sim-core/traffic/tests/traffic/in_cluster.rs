@@ -2,7 +2,7 @@
 
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 fn two_tiers(client: Client) -> Layout {
     let mut layout = cluster_ip();
@@ -15,7 +15,7 @@ fn kube_proxy_routes_to_closed_port_until_it_receives_the_update() {
     for (watching, end) in [(true, 11.8..=12.0), (false, 29.5..=30.0)] {
         let mut traffic = start(two_tiers(CLIENT), 2);
         traffic.change(at(5), Change::Node(NodeId(0), Node { watching, ..node(0) }));
-        tell(
+        apply_changes(
             &mut traffic,
             10,
             [Change::Endpoint(PodId(2), Endpoint::Absent), Change::Process(PodId(2), Process::Closing)],
@@ -44,10 +44,10 @@ fn terminating_endpoints_serve_only_when_no_ready_one_is_left() {
 fn grpc_connection_ignores_new_pods_and_stays_with_unreachable_one() {
     let connections = Connections::Multiplexed { dead_after: secs(30) };
     let mut traffic = start(two_tiers(Client { connections, timeout: secs(1), ..CLIENT }), 1);
-    tell(&mut traffic, 1, new_pod(2, 1, None));
+    apply_changes(&mut traffic, 1, new_pod(2, 1, None));
     assert_eq!(accepted(&mut traffic, 10, 2), 0);
     let dead = Change::Node(NodeId(1), Node { reachable: false, ..node(1) });
-    tell(&mut traffic, 10, [dead, Change::Endpoint(PodId(1), Endpoint::Absent)]);
+    apply_changes(&mut traffic, 10, [dead, Change::Endpoint(PodId(1), Endpoint::Absent)]);
     assert_within(last_failure(&total(&mut traffic, 60)), 39.9..=40.0);
 }
 
@@ -78,7 +78,7 @@ fn timeout_is_attributed_to_the_service_that_hangs() {
 }
 
 #[test]
-fn an_optional_call_that_hangs_exhausts_a_thread_pool_but_not_an_event_loop() {
+fn optional_call_that_hangs_exhausts_a_thread_pool_but_not_an_event_loop() {
     for (holds_worker, expected) in [(true, vec![(Symptom::Http503, Cause::QueueFull)]), (false, vec![])] {
         let mut layout = two_tiers(Client { timeout: secs(2), ..CLIENT });
         (layout.services[0].holds_worker, layout.services[0].calls[0].required) = (holds_worker, false);
@@ -105,7 +105,7 @@ fn shared(change: impl Fn(&mut Layout)) -> Traffic {
     topology.services[0].members = vec![ServiceId(1), ServiceId(2)];
     let mut traffic = Traffic::of_topology(topology, sim_kernel::RunKey::new(1, 0)).unwrap();
     let pods = (0..).zip([1, 2, 2, 2, 3]).flat_map(|(pod, service)| new_pod(pod, service, None));
-    tell(&mut traffic, 0, pods.chain([Change::Settled]));
+    apply_changes(&mut traffic, 0, pods.chain([Change::Settled]));
     traffic
 }
 
@@ -123,7 +123,7 @@ fn shared_service_uses_all_member_pods_with_their_own_settings() {
 
 #[test]
 fn shared_service_has_same_counts_with_and_without_fast_path() {
-    let mut bulk = shared(|layout| layout.services[0].service_time = sim_kernel::Law::constant(5.0));
-    let mut single = bulk.clone().one_by_one();
-    assert_eq!(total(&mut bulk, 10), total(&mut single, 10));
+    let mut fast = shared(|layout| layout.services[0].service_time = sim_kernel::Law::constant(5.0));
+    let mut single = fast.clone().one_by_one();
+    assert_eq!(total(&mut fast, 10), total(&mut single, 10));
 }

@@ -3,7 +3,7 @@
 use sim_kernel::{Draw, Law, Purpose, RunKey, SimTime};
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 const POD: PodId = PodId(0);
 
@@ -53,7 +53,7 @@ fn any_interruption(draw: &mut Draw) -> [Change; 2] {
 }
 
 #[test]
-fn an_interruption_much_shorter_than_every_timeout_fails_no_request() {
+fn interruption_much_shorter_than_every_timeout_fails_no_request() {
     for seed in 0..600 {
         let mut draw = RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0);
         let mut traffic = start(any_layout(&mut draw), 3);
@@ -115,20 +115,20 @@ fn tcp_aborts_before_a_one_hour_client_timeout() {
 fn balancer_idle_timeout_starts_when_request_arrives() {
     let outside = |loss| (0..3).map(move |zone| Change::Link { from: None, to: ZoneId(zone), delay: ms(0), loss });
     let mut traffic = two_requests(alb(), Client { connections: POOLED, timeout: secs(600), ..CLIENT });
-    tell(&mut traffic, 5, outside(1.0).chain([Change::Process(POD, Process::Frozen)]));
-    tell(&mut traffic, 100, outside(0.0));
+    apply_changes(&mut traffic, 5, outside(1.0).chain([Change::Process(POD, Process::Frozen)]));
+    apply_changes(&mut traffic, 100, outside(0.0));
     // The ninth retransmission gets through, 102.2 s after the request.
     assert_eq!(second_request(&mut traffic, 172).failed(), 0);
     assert_eq!(second_request(&mut traffic, 173).losses[0].failure.symptom, Symptom::Http504);
 }
 
 #[test]
-fn a_process_that_restarts_during_a_partition_resets_the_connection_afterwards() {
+fn process_that_restarts_during_a_partition_resets_the_connection_afterwards() {
     // The partition begins either before the request is sent or while the pod is handling it.
     for begins in [at(5), at(10) + ms(1)] {
         let mut traffic = two_requests(cluster_ip(), Client { connections: POOLED, ..CLIENT });
         traffic.change(begins, partition(1.0));
-        tell(&mut traffic, 11, [Process::Down, Process::Serving].map(|process| Change::Process(POD, process)));
+        apply_changes(&mut traffic, 11, [Process::Down, Process::Serving].map(|process| Change::Process(POD, process)));
         assert_eq!(second_request(&mut traffic, 12).failed(), 0);
         traffic.change(at(12), partition(0.0));
         assert_eq!(failures(&second_request(&mut traffic, 14)), [(Symptom::Reset, Cause::PodKilled)]);
@@ -155,7 +155,7 @@ fn requests_that_are_open_at_the_end_time_out_if_the_service_hangs() {
         let mut layout = cluster_ip();
         (layout.sources[0].load, layout.sources[0].client.retries) = (load, 1);
         let mut traffic = start(layout, 3);
-        tell(&mut traffic, 5, (0..3).map(|pod| Change::Process(PodId(pod), Process::Frozen)));
+        apply_changes(&mut traffic, 5, (0..3).map(|pod| Change::Process(PodId(pod), Process::Frozen)));
         let (before, drained) = (total(&mut traffic, 10), traffic.drained_flows(at(10))[0].total());
         assert_eq!((before.failed(), before.sent), (0, drained.sent));
         assert_eq!(failures(&drained), [(Symptom::Timeout, Cause::PodFrozen)]);
@@ -165,7 +165,7 @@ fn requests_that_are_open_at_the_end_time_out_if_the_service_hangs() {
 }
 
 #[test]
-fn a_request_with_an_endless_timeout_counts_as_failed_at_the_end() {
+fn request_with_an_endless_timeout_counts_as_failed_at_the_end() {
     let mut traffic = two_requests(cluster_ip(), Client { timeout: secs(86_400), ..CLIENT });
     traffic.change(SimTime::ZERO, Change::Process(POD, Process::Frozen));
     assert_eq!(traffic.drained_flows(at(20))[0].total().failed(), 2);

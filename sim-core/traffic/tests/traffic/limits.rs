@@ -3,7 +3,7 @@
 use sim_kernel::{Law, SimDuration};
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 fn refusal(invalidate: impl Fn(&mut Layout)) -> String {
     let mut layout = alb();
@@ -33,7 +33,7 @@ fn extreme_durations_cause_timeouts() {
     let mut layout = alb();
     (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(1e9), u32::MAX);
     let mut traffic = start(layout, 0);
-    tell(&mut traffic, 0, new_pod(0, 0, Some(0)).into_iter().chain([Change::Settled]));
+    apply_changes(&mut traffic, 0, new_pod(0, 0, Some(0)).into_iter().chain([Change::Settled]));
     traffic
         .change(at(1), Change::ServiceImpaired(ServiceId(0), Impairment { slowdown: f64::INFINITY, errors: f64::NAN }));
     traffic.change(at(1), Change::Link { from: None, to: ZoneId(0), delay: SimDuration::MAX, loss: 0.999 });

@@ -3,7 +3,7 @@
 use sim_kernel::{Law, Purpose, RunKey, SimDuration};
 use sim_traffic::{Change, Layout, NodeId, PodId, ServiceId, Traffic};
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 /// Returns traffic with one single-pod Service for each (rate, CPU share), all on node 0. The service time is pure CPU
 /// time.
@@ -18,16 +18,16 @@ fn on_one_node(milli: u64, service_time: Law, pods: &[(f64, u64)]) -> Traffic {
         layout.sources.push(source);
     }
     let mut traffic = Traffic::new(layout, RunKey::new(1, 0)).unwrap();
-    tell(&mut traffic, 0, [Change::Node(NodeId(0), node(0))]);
+    apply_changes(&mut traffic, 0, [Change::Node(NodeId(0), node(0))]);
     traffic.set_node_cpu(at(0), NodeId(0), milli);
     for (number, (_, share)) in (0..).zip(pods) {
         let (pod, service) = (PodId(number), ServiceId(number as u16));
         let [_, _, serves, is_ready] = new_pod(number, service.0, None);
         let added = Change::PodAdded { pod, service, node: NodeId(0), cpu_limit_milli: None };
-        tell(&mut traffic, 0, [added, serves, is_ready]);
+        apply_changes(&mut traffic, 0, [added, serves, is_ready]);
         traffic.set_cpu_share(at(0), pod, *share, true);
     }
-    tell(&mut traffic, 0, [Change::Settled]);
+    apply_changes(&mut traffic, 0, [Change::Settled]);
     traffic
 }
 
@@ -57,11 +57,11 @@ fn allowance_does_not_let_short_requests_exceed_node_capacity() {
 
 #[test]
 fn fast_path_matches_reference_with_allowances_and_queueing() {
-    let mut bulk = on_one_node(16_000, Law::exponential(0.0008), &[(18_000.0, 8000), (300.0, 500)]);
-    bulk.set_cpu_allowance(at(0), PodId(0), 5000);
-    bulk.set_cpu_allowance(at(0), PodId(1), 90);
-    let mut plain = bulk.clone().one_by_one();
-    assert_eq!(bulk.at(at(3)).flows(), plain.at(at(3)).flows());
+    let mut fast = on_one_node(16_000, Law::exponential(0.0008), &[(18_000.0, 8000), (300.0, 500)]);
+    fast.set_cpu_allowance(at(0), PodId(0), 5000);
+    fast.set_cpu_allowance(at(0), PodId(1), 90);
+    let mut reference = fast.clone().one_by_one();
+    assert_eq!(fast.at(at(3)).flows(), reference.at(at(3)).flows());
 }
 
 #[test]

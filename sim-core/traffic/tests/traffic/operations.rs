@@ -4,7 +4,7 @@
 use sim_kernel::Law;
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 fn chain(tiers: usize) -> Topology {
     let mut layout = cluster_ip();

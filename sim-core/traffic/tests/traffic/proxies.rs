@@ -3,7 +3,7 @@
 use sim_kernel::{Law, RunKey, SimDuration};
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 pub const ROUTE: usize = 1;
 
@@ -42,16 +42,16 @@ pub fn client(topology: &mut Topology) -> &mut Client {
 
 pub fn start_hop(topology: Topology, backends: u32) -> Traffic {
     let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();
-    tell(&mut traffic, 0, (0..=backends).flat_map(|pod| new_pod(pod, u16::from(pod > 0), None)));
+    apply_changes(&mut traffic, 0, (0..=backends).flat_map(|pod| new_pod(pod, u16::from(pod > 0), None)));
     traffic.change(at(0), Change::Settled);
     traffic
 }
 
 pub fn set_all(traffic: &mut Traffic, second: u64, pods: impl IntoIterator<Item = u32>, process: Process) {
-    tell(traffic, second, pods.into_iter().map(|pod| Change::Process(PodId(pod), process)));
+    apply_changes(traffic, second, pods.into_iter().map(|pod| Change::Process(PodId(pod), process)));
 }
 
-pub fn silence(traffic: &mut Traffic, second: u64, pod: u32) {
+pub fn disconnect_node(traffic: &mut Traffic, second: u64, pod: u32) {
     traffic.change(at(second), Change::Node(NodeId(pod), Node { reachable: false, ..node(pod) }));
 }
 
@@ -81,7 +81,11 @@ fn round_robin_spreads_evenly_with_one_connection_per_pod_and_no_dns() {
 #[test]
 fn retries_hide_killed_backend_until_host_list_is_updated() {
     let mut traffic = start_hop(nginx(), 2);
-    tell(&mut traffic, 10, [Change::Process(PodId(1), Process::Down), Change::Endpoint(PodId(1), Endpoint::Absent)]);
+    apply_changes(
+        &mut traffic,
+        10,
+        [Change::Process(PodId(1), Process::Down), Change::Endpoint(PodId(1), Endpoint::Absent)],
+    );
     let (source, route) = finish(&mut traffic, 20);
     // Each retry advances the rotation past the healthy pod, so every request in those 4 s goes to the failed pod
     // first.
@@ -122,7 +126,7 @@ fn each_proxy_has_its_own_status_codes_and_keeps_the_root_cause() {
             let mut topology = nginx();
             proxy(&mut topology).codes = codes;
             let mut traffic = start_hop(topology, 1);
-            tell(&mut traffic, 0, [change.clone(), Change::Settled]);
+            apply_changes(&mut traffic, 0, [change.clone(), Change::Settled]);
             let (source, route) = finish(&mut traffic, 1);
             let losses: Vec<_> = source.losses.iter().map(|loss| (loss.failure, loss.count)).collect();
             assert_eq!(losses, [(Failure { symptom, cause, at: ServiceId(1) }, 10)]);
@@ -132,7 +136,7 @@ fn each_proxy_has_its_own_status_codes_and_keeps_the_root_cause() {
 }
 
 #[test]
-fn a_status_is_retried_only_if_it_is_listed() {
+fn status_is_retried_only_if_it_is_listed() {
     let mut topology = nginx();
     proxy(&mut topology).retry_on = vec![RetryOn::Http500];
     let mut traffic = start_hop(topology, 2);
@@ -145,7 +149,7 @@ fn unreachable_node_causes_read_timeout_on_pooled_and_connect_timeout_on_new_con
     let mut topology = nginx();
     client(&mut topology).retries = 0;
     let mut traffic = start_hop(topology, 1);
-    silence(&mut traffic, 10, 1);
+    disconnect_node(&mut traffic, 10, 1);
     traffic.change(at(11), Change::Rate(SourceId(0), 0.0));
     // The first of those ten requests takes the one idle connection.
     assert_eq!([15, 17, 70, 71].map(|second| open(&mut traffic, second)), [10, 1, 1, 0]);
@@ -153,13 +157,13 @@ fn unreachable_node_causes_read_timeout_on_pooled_and_connect_timeout_on_new_con
 }
 
 #[test]
-fn the_timeout_of_an_attempt_starts_once_the_proxy_has_connected() {
+fn timeout_of_an_attempt_starts_once_the_proxy_has_connected() {
     let start = || {
         let mut topology = nginx();
         *client(&mut topology) = Client { timeout: secs(2), connect_timeout: secs(10), retries: 0, ..NGINX_CLIENT };
         topology.layout.services[1].service_time = Law::constant(100.0);
         let mut traffic = start_hop(topology, 1);
-        silence(&mut traffic, 0, 1);
+        disconnect_node(&mut traffic, 0, 1);
         traffic.change(at(1), Change::Rate(SourceId(0), 0.0));
         traffic
     };
@@ -173,7 +177,7 @@ fn the_timeout_of_an_attempt_starts_once_the_proxy_has_connected() {
 }
 
 #[test]
-fn a_post_is_retried_only_if_it_was_never_sent() {
+fn post_is_retried_only_if_it_was_never_sent() {
     let failed = |non_idempotent, process| {
         let mut topology = nginx();
         proxy(&mut topology).non_idempotent = non_idempotent;
@@ -214,7 +218,7 @@ fn overall_timeout_aborts_an_attempt_but_retry_time_limit_does_not() {
 }
 
 #[test]
-fn a_backoff_ends_with_the_overall_timeout() {
+fn backoff_ends_with_the_overall_timeout() {
     let mut topology = nginx();
     *client(&mut topology) = Client { backoff: secs(9), backoff_max: secs(9), jitter: 0.0, ..NGINX_CLIENT };
     proxy(&mut topology).timeout = Some(secs(3));
@@ -242,11 +246,11 @@ fn proxy_cancels_on_client_disconnect_while_backend_keeps_working() {
 }
 
 #[test]
-fn a_replaced_backend_gets_requests_after_the_lag_unless_the_list_is_frozen() {
+fn replaced_backend_gets_requests_after_the_lag_unless_the_list_is_frozen() {
     let mut traffic = start_hop(nginx(), 1);
     let replace = |traffic: &mut Traffic, second, old| {
-        tell(traffic, second, new_pod(old + 1, 1, None));
-        tell(traffic, second, [Change::Endpoint(PodId(old), Endpoint::Terminating)]);
+        apply_changes(traffic, second, new_pod(old + 1, 1, None));
+        apply_changes(traffic, second, [Change::Endpoint(PodId(old), Endpoint::Terminating)]);
     };
     replace(&mut traffic, 10, 1);
     assert_eq!([accepted(&mut traffic, 20, 1), accepted(&mut traffic, 20, 2)], [140, 60]);
@@ -264,7 +268,7 @@ fn proxy_via_cluster_ip_reuses_connection_and_returns_502_without_endpoints() {
     let mut counts = [1, 2].map(|pod| accepted(&mut traffic, 10, pod));
     counts.sort_unstable();
     assert_eq!(counts, [0, 100]);
-    tell(&mut traffic, 10, [1, 2].map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
+    apply_changes(&mut traffic, 10, [1, 2].map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
     set_all(&mut traffic, 15, [1, 2], Process::Down);
     assert_eq!(failures(&finish(&mut traffic, 20).0), [(Symptom::Http502, Cause::NoEndpoint)]);
 }
@@ -278,7 +282,7 @@ fn sidecar(application: Client) -> Topology {
 }
 
 #[test]
-fn the_retries_of_an_application_multiply_those_of_its_sidecar() {
+fn retries_of_an_application_multiply_those_of_its_sidecar() {
     let mut traffic = start_hop(sidecar(Client { retries: 1, ..CLIENT }), 1);
     set_all(&mut traffic, 0, [1], Process::Down);
     let (source, route) = finish(&mut traffic, 1);
@@ -297,7 +301,7 @@ fn application_timeout_covers_all_sidecar_attempts() {
 }
 
 #[test]
-fn an_application_behind_a_sidecar_still_needs_dns() {
+fn application_behind_a_sidecar_still_needs_dns() {
     let mut topology = sidecar(CLIENT);
     (topology.layout.sources[0].clients, topology.layout.sources[0].client.connections) = (1, POOLED);
     let mut traffic = start_hop(topology, 1);
@@ -323,7 +327,7 @@ fn inbound_sidecar_returns_503_while_running_and_refuses_after_exit() {
 }
 
 #[test]
-fn a_sidecar_that_exits_resets_the_requests_of_its_application() {
+fn sidecar_that_exits_resets_the_requests_of_its_application() {
     let mut topology = sidecar(CLIENT);
     topology.layout.services[0].service_time = Law::constant(1.0);
     let mut traffic = start_hop(topology, 1);

@@ -8,7 +8,7 @@ use sim_kernel::{Law, RunKey, SimDuration};
 use sim_traffic::*;
 use std::collections::BTreeMap;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 const CASES: &str = include_str!("../../../../tests/real-software/nginx_cases.json");
 const MEASURED: &str = include_str!("../../../../tests/real-software/nginx_measured.json");
@@ -28,7 +28,7 @@ struct Case {
 }
 
 #[derive(Clone, Copy, Debug, Deserialize)]
-struct Figures {
+struct Metrics {
     failed: f64,
     throughput: f64,
     p95_ms: f64,
@@ -58,11 +58,11 @@ fn topology(case: &Case) -> Topology {
     topology
 }
 
-fn simulate(case: &Case) -> Figures {
+fn simulate(case: &Case) -> Metrics {
     let mut traffic = Traffic::of_topology(topology(case), RunKey::new(1, 0)).unwrap();
     let listed = (0..3).flat_map(|pod| new_pod(pod, 1, None));
     let spare = (3..NGINX).flat_map(|pod| new_pod(pod, 1, None).into_iter().take(2));
-    tell(&mut traffic, 0, listed.chain(spare).chain(new_pod(NGINX, 0, None)).chain([Change::Settled]));
+    apply_changes(&mut traffic, 0, listed.chain(spare).chain(new_pod(NGINX, 0, None)).chain([Change::Settled]));
     for (second, action, pod) in &case.events {
         let change = match action.as_str() {
             "kill" => Change::Process(PodId(*pod), Process::Down),
@@ -72,10 +72,10 @@ fn simulate(case: &Case) -> Figures {
             "unlist" => Change::Endpoint(PodId(*pod), Endpoint::Absent),
             other => panic!("unknown action {other}"),
         };
-        tell(&mut traffic, *second, [change]);
+        apply_changes(&mut traffic, *second, [change]);
     }
     let counts = total(&mut traffic, case.seconds + case.client_timeout + 1);
-    Figures {
+    Metrics {
         failed: counts.failed() as f64,
         throughput: counts.answered() as f64 / case.seconds as f64,
         p95_ms: counts.latencies.quantile(0.95).unwrap().as_secs_f64() * 1000.0,
@@ -85,7 +85,7 @@ fn simulate(case: &Case) -> Figures {
 #[test]
 fn all_metrics_but_one_are_within_25_percent_of_real_nginx() {
     let cases: Vec<Case> = serde_json::from_str(CASES).unwrap();
-    let measured: BTreeMap<String, Figures> = serde_json::from_str(MEASURED).unwrap();
+    let measured: BTreeMap<String, Metrics> = serde_json::from_str(MEASURED).unwrap();
     let mut misses = Vec::new();
     for case in &cases {
         let (model, real) = (simulate(case), measured[&case.name]);

@@ -3,15 +3,15 @@
 use sim_kernel::Law;
 use sim_traffic::*;
 
-use crate::rig::*;
+use crate::fixtures::*;
 
 #[test]
-fn a_graceful_shutdown_finishes_requests_and_a_kill_resets_them() {
+fn graceful_shutdown_finishes_requests_and_a_kill_resets_them() {
     for (process, reset) in [(Process::Closing, 0..=0), (Process::Down, 24..=25)] {
         let mut layout = cluster_ip();
         layout.services[0].service_time = Law::constant(0.2);
         let mut traffic = start(layout, 1);
-        tell(&mut traffic, 5, [Change::Rate(SourceId(0), 0.0), Change::Process(PodId(0), process)]);
+        apply_changes(&mut traffic, 5, [Change::Rate(SourceId(0), 0.0), Change::Process(PodId(0), process)]);
         let counts = total(&mut traffic, 6);
         assert_within(counts.failed(), reset);
         assert_eq!(counts.answered() + counts.failed(), 600);
@@ -19,9 +19,9 @@ fn a_graceful_shutdown_finishes_requests_and_a_kill_resets_them() {
 }
 
 #[test]
-fn a_cpu_limit_caps_throughput_and_usage_and_delays_probes() {
+fn cpu_limit_caps_throughput_and_usage_and_delays_probes() {
     let mut traffic = start(cluster_ip(), 0);
-    tell(&mut traffic, 0, new_pod(0, 0, Some(500)).into_iter().chain([Change::Settled]));
+    apply_changes(&mut traffic, 0, new_pod(0, 0, Some(500)).into_iter().chain([Change::Settled]));
     assert_within(total(&mut traffic, 100).answered(), 4990..=5000);
     let reader = traffic.at(at(100));
     assert_within(reader.service_cpu(ServiceId(0)), ms(49_900)..=ms(50_100));
@@ -30,7 +30,7 @@ fn a_cpu_limit_caps_throughput_and_usage_and_delays_probes() {
 }
 
 #[test]
-fn a_retry_storm_outlasts_its_peak_unless_the_queue_is_short_or_retries_have_a_budget() {
+fn retry_storm_outlasts_its_peak_unless_the_queue_is_short_or_retries_have_a_budget() {
     let budget = Some(RetryBudget { per_request: 0.1, burst: 10.0 });
     for (queue, budget, answered) in [(300, None, 0.0..=0.01), (50, None, 1.0..=1.0), (300, budget, 1.0..=1.0)] {
         let mut layout = cluster_ip();

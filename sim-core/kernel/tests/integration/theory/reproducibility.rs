@@ -91,7 +91,7 @@ fn clone_matches_original_and_branch_diverges() {
 }
 
 #[test]
-fn a_simulation_can_move_to_another_thread() {
+fn simulation_can_move_to_another_thread() {
     let [here, there] = [fifo(54).with_last_customer(500), fifo(54).with_last_customer(500)].map(Queue::start);
     let run = |mut simulation: Simulation<Queue>| {
         simulation.run_until(SimTime::MAX).expect("the run is not stuck");

@@ -4,31 +4,32 @@
 use sim_kernel::{Law, Purpose, RunKey, SimTime};
 use sim_traffic::*;
 
-use super::{Dice, PODS, facts};
-use crate::rig::*;
+use super::{Generator, PODS, snapshot};
+use crate::fixtures::*;
 
 const CASES: u64 = 16;
 /// The seconds between two sets of changes.
 const STEP: u64 = 200;
 
 /// Returns a random topology with more generous limits, because the unmodified random layouts fail almost constantly.
-fn relaxed(dice: &mut Dice) -> Topology {
-    let mut layout = dice.layout();
+fn relaxed(generator: &mut Generator) -> Topology {
+    let mut layout = generator.layout();
     for service in &mut layout.services {
-        (service.workers, service.queue) = (dice.pick(&[10, 50, 100]), dice.pick(&[100, 500, 500]));
-        service.service_time = dice.pick(&[Law::constant(0.01), Law::exponential(0.01), Law::lognormal(0.01, 0.04)]);
-        service.keep_alive = dice.pick(&[None, None, None, Some(secs(100))]);
+        (service.workers, service.queue) = (generator.pick(&[10, 50, 100]), generator.pick(&[100, 500, 500]));
+        service.service_time =
+            generator.pick(&[Law::constant(0.01), Law::exponential(0.01), Law::lognormal(0.01, 0.04)]);
+        service.keep_alive = generator.pick(&[None, None, None, Some(secs(100))]);
         for call in &mut service.calls {
-            (call.client.timeout, call.fan_out) = (secs(dice.pick(&[5, 10])), call.fan_out.min(0.5));
+            (call.client.timeout, call.fan_out) = (secs(generator.pick(&[5, 10])), call.fan_out.min(0.5));
         }
     }
     for source in &mut layout.sources {
-        (source.load, source.client.timeout) = (steady(80.0, dice.flip()), secs(10));
+        (source.load, source.client.timeout) = (steady(80.0, generator.flip()), secs(10));
     }
-    (layout.balancers[0].capacity, layout.balancers[0].idle_timeout) = (None, secs(dice.pick(&[60, 350, 350])));
+    (layout.balancers[0].capacity, layout.balancers[0].idle_timeout) = (None, secs(generator.pick(&[60, 350, 350])));
     layout.window = secs(10);
     let mut topology = Topology::from(layout);
-    dice.vary_call_graph(&mut topology);
+    generator.vary_call_graph(&mut topology);
     topology
 }
 
@@ -41,28 +42,30 @@ fn failed_since(traffic: &mut Traffic, now: SimTime, window: u64) -> f64 {
 fn aggregation_hides_no_failure_however_often_it_is_read() {
     let (mut healthy_steps, mut failing_steps) = (0, 0);
     for seed in 0..CASES {
-        let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
-        let mut fast = start_topology(relaxed(&mut dice), PODS).aggregating(Aggregation::default());
-        let mut watched = fast.clone();
+        let mut generator = Generator(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
+        let mut fast = start_topology(relaxed(&mut generator), PODS).aggregating(Aggregation::default());
+        let mut polled = fast.clone();
         for start in [0, STEP, 2 * STEP] {
             // A copy that stops aggregating at the start of the pause provides the reference result.
             let paused = (start..start + STEP).find(|second| {
-                watched.at(at(*second) + dice.0.part_of(secs(1)));
+                polled.at(at(*second) + generator.0.part_of(secs(1)));
                 fast.at(at(*second)).aggregated() < fast.at(at(second + 1)).aggregated()
             });
             let end = at(start + STEP);
             if let Some(second) = paused.filter(|second| second + 40 < start + STEP) {
-                let mut plain = fast.clone();
-                (second + 1..start + STEP).for_each(|second| plain.stop_aggregating(at(second)));
+                let mut reference = fast.clone();
+                (second + 1..start + STEP).for_each(|second| reference.stop_aggregating(at(second)));
                 let [found, expected] =
-                    [&mut fast, &mut plain].map(|traffic| failed_since(traffic, end, second / 10 + 1));
+                    [&mut fast, &mut reference].map(|traffic| failed_since(traffic, end, second / 10 + 1));
                 assert!((found - expected).abs() <= 0.2 * expected, "{seed}: {found} failures for {expected}");
                 *(if expected == 0.0 { &mut healthy_steps } else { &mut failing_steps }) += 1;
             }
-            assert!(facts(&mut fast, end) == facts(&mut watched, end), "{seed}: reading changed something");
+            assert!(snapshot(&mut fast, end) == snapshot(&mut polled, end), "{seed}: reading changed something");
             let errors = Change::ServiceImpaired(ServiceId(0), Impairment { slowdown: 1.0, errors: 0.3 });
-            for change in dice.changes().into_iter().chain(dice.changes()).chain((seed % 4 == 0).then_some(errors)) {
-                [&mut fast, &mut watched].into_iter().for_each(|traffic| traffic.change(end, change.clone()));
+            for change in
+                generator.changes().into_iter().chain(generator.changes()).chain((seed % 4 == 0).then_some(errors))
+            {
+                [&mut fast, &mut polled].into_iter().for_each(|traffic| traffic.change(end, change.clone()));
             }
         }
     }

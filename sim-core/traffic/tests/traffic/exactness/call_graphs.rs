@@ -2,7 +2,7 @@
 
 use super::*;
 
-impl Dice {
+impl Generator {
     /// Randomizes the call graph of half of the topologies. The other half keeps covering the fast path.
     pub(super) fn vary_call_graph(&mut self, topology: &mut Topology) {
         if self.flip() {

@@ -5,10 +5,10 @@ use proptest::test_runner::RngSeed;
 use sim_kernel::{Law, Purpose, RunKey, SimTime};
 use sim_traffic::*;
 
-use super::{Dice, PODS, SERVICES, facts};
-use crate::rig::*;
+use super::{Generator, PODS, SERVICES, snapshot};
+use crate::fixtures::*;
 
-impl Dice {
+impl Generator {
     fn topology_with_upstreams(&mut self) -> Topology {
         let mut topology = Topology::from(self.layout());
         for (service, options) in topology.layout.services.iter_mut().zip(&mut topology.services) {
@@ -55,36 +55,36 @@ proptest! {
 
     #[test]
     fn fast_path_matches_reference_behind_proxies(seed: u64) {
-        let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
-        let topology = dice.topology_with_upstreams();
+        let mut generator = Generator(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
+        let topology = generator.topology_with_upstreams();
         let is_open_loop = topology.layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }));
-        let mut bulk = start_topology(topology, PODS);
-        let (mut plain, mut watched) = (bulk.clone().one_by_one(), bulk.clone());
+        let mut fast = start_topology(topology, PODS);
+        let (mut reference, mut polled) = (fast.clone().one_by_one(), fast.clone());
         let mut now = SimTime::ZERO;
         while now < at(12) {
-            let next = now + ms(dice.pick(&[0, 10, 100, 100, 300, 2500]));
+            let next = now + ms(generator.pick(&[0, 10, 100, 100, 300, 2500]));
             for _ in 0..5 {
-                now += dice.0.part_of(next - now);
-                watched.at(now);
+                now += generator.0.part_of(next - now);
+                polled.at(now);
             }
             now = next;
-            let (kind, changes, state) = (dice.0.below(8), dice.changes(), dice.flip());
-            let pod = PodId(dice.0.below((PODS * SERVICES).into()) as u32);
-            for traffic in [&mut bulk, &mut plain, &mut watched] {
+            let (kind, changes, state) = (generator.0.below(8), generator.changes(), generator.flip());
+            let pod = PodId(generator.0.below((PODS * SERVICES).into()) as u32);
+            for traffic in [&mut fast, &mut reference, &mut polled] {
                 match kind {
                     0 => traffic.freeze_endpoints(now, pod, state),
                     1 => traffic.set_sidecar(now, pod, state),
                     _ => changes.iter().for_each(|change| traffic.change(now, change.clone())),
                 }
             }
-            let expected = facts(&mut plain, now);
-            prop_assert!(facts(&mut bulk, now) == expected, "the fast path differs at {now}");
-            prop_assert!(facts(&mut watched, now) == expected, "reading changed something by {now}");
+            let expected = snapshot(&mut reference, now);
+            prop_assert!(snapshot(&mut fast, now) == expected, "the fast path differs at {now}");
+            prop_assert!(snapshot(&mut polled, now) == expected, "reading changed something by {now}");
         }
         if is_open_loop {
-            (0..2).for_each(|source| bulk.change(now, Change::Rate(SourceId(source), 0.0)));
+            (0..2).for_each(|source| fast.change(now, Change::Rate(SourceId(source), 0.0)));
             // One worker that waits for many retries can take hours to empty its queue.
-            prop_assert!((5..16).any(|power| bulk.at(at(1 << power)).in_flight() == 0), "a request never ended");
+            prop_assert!((5..16).any(|power| fast.at(at(1 << power)).in_flight() == 0), "a request never ended");
         }
     }
 }

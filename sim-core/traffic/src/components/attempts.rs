@@ -4,11 +4,11 @@ use std::ops::{Index, IndexMut};
 
 use sim_kernel::{SimDuration, SimTime};
 
-use super::operations::Named;
+use super::operations::OperationRef;
 use super::pool::Route;
 use crate::aggregation::Shift;
-use crate::facts::{Cause, Failure, Symptom};
-use crate::ids::{FlowId, ServiceId, SourceId, TryId, ZoneId};
+use crate::ids::{AttemptId, FlowId, ServiceId, SourceId, ZoneId};
+use crate::outcomes::{Cause, Failure, Symptom};
 
 /// The data that all attempts of a request share.
 #[derive(Clone, Copy, Debug)]
@@ -22,20 +22,20 @@ pub struct Request {
     /// The index of the client's connection pool.
     pub pool: u32,
     /// The attempt that made this call, if the request is a call.
-    pub parent: TryId,
+    pub parent: AttemptId,
     pub flow: FlowId,
     /// The source that the request, or its chain of calls, originates from.
     pub source: SourceId,
     /// The number of earlier attempts.
     pub attempt: u8,
-    pub operation: Named,
+    pub operation: OperationRef,
 }
 
 impl Request {
     /// Returns a call that the attempt `parent` sends at `now`. The caller must still set the client, pool and flow.
     #[inline(always)]
-    pub fn call(self, now: SimTime, parent: TryId) -> Request {
-        Request { sent: now, window: 0, parent, attempt: 0, operation: Named::NONE, ..self }
+    pub fn call(self, now: SimTime, parent: AttemptId) -> Request {
+        Request { sent: now, window: 0, parent, attempt: 0, operation: OperationRef::NONE, ..self }
     }
 }
 
@@ -53,21 +53,21 @@ pub enum Phase {
 /// One attempt of a request. It fills exactly two cache lines.
 #[derive(Clone, Copy, Debug)]
 #[repr(align(64))]
-pub struct Try {
+pub struct Attempt {
     /// The key for the attempt's random draws. It also orders simultaneous steps.
     pub key: u64,
     pub request: Request,
     pub phase: Phase,
     pub deadline: SimTime,
     /// The total network time, in both directions.
-    pub travel: SimDuration,
+    pub network_time: SimDuration,
     pub route: Route,
     /// The opening times of the client's connection and of a layer 7 load balancer's connection to the target.
     pub opened: SimTime,
-    pub opened_behind: SimTime,
-    /// Whether a pod holds the attempt. `life` is then the generation of the pod's process.
+    pub backend_opened: SimTime,
+    /// Whether a pod holds the attempt. `generation` is then the generation of the pod's process.
     pub is_held: bool,
-    pub life: u16,
+    pub generation: u16,
     /// The index of that pod's first connection pool.
     pub first_pool: u32,
     /// The position of the next call to make.
@@ -78,14 +78,14 @@ pub struct Try {
     pub calls_end: SimTime,
     /// The error that the pod will respond with.
     pub error: Option<Failure>,
-    /// The failure, once it is scheduled. Before that, the cause of the longest delay, whose length is `blamed_us`.
+    /// The failure, once it is scheduled. Before that, the cause of the longest delay, whose length is `longest_delay_us`.
     pub failure: Failure,
-    pub blamed_us: u32,
+    pub longest_delay_us: u32,
 }
 
-const _: () = assert!(size_of::<Try>() == 128);
+const _: () = assert!(size_of::<Attempt>() == 128);
 
-impl Try {
+impl Attempt {
     /// Returns whether the request has been sent and has neither succeeded nor failed.
     pub fn is_open(&self) -> bool {
         match self.phase {
@@ -97,36 +97,36 @@ impl Try {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Tries {
-    slots: Vec<Try>,
-    free: Vec<TryId>,
+pub struct Attempts {
+    slots: Vec<Attempt>,
+    free: Vec<AttemptId>,
 }
 
-impl Tries {
+impl Attempts {
     #[inline(always)]
-    pub fn add(&mut self, key: u64, request: Request) -> TryId {
-        let new = || Try {
+    pub fn add(&mut self, key: u64, request: Request) -> AttemptId {
+        let new = || Attempt {
             key,
             request,
             phase: Phase::Unsent,
             deadline: SimTime::ZERO,
-            travel: SimDuration::from_nanos(1),
+            network_time: SimDuration::from_nanos(1),
             route: Route::entering(ZoneId(0)),
             opened: SimTime::ZERO,
-            opened_behind: SimTime::ZERO,
+            backend_opened: SimTime::ZERO,
             is_held: false,
-            life: 0,
+            generation: 0,
             first_pool: 0,
             next_call: 0,
             pending: 0,
             calls_end: SimTime::ZERO,
             error: None,
             failure: Failure { symptom: Symptom::Timeout, cause: Cause::Slow, at: ServiceId(0) },
-            blamed_us: 0,
+            longest_delay_us: 0,
         };
         let Some(id) = self.free.pop() else {
             self.slots.push(new());
-            return TryId(self.slots.len() as u32 - 1);
+            return AttemptId(self.slots.len() as u32 - 1);
         };
         self[id] = new();
         id
@@ -134,7 +134,7 @@ impl Tries {
 
     /// Ends an attempt on the client side, and frees its slot unless a pod still holds it.
     #[inline(always)]
-    pub fn end(&mut self, id: TryId) {
+    pub fn end(&mut self, id: AttemptId) {
         self[id].phase = Phase::Ended;
         if !self[id].is_held {
             self.free.push(id);
@@ -143,7 +143,7 @@ impl Tries {
 
     /// Releases an attempt on the pod side, and frees its slot if the client is done too.
     #[inline(always)]
-    pub fn let_go(&mut self, id: TryId) {
+    pub fn release_from_pod(&mut self, id: AttemptId) {
         self[id].is_held = false;
         if self[id].phase == Phase::Ended {
             self.free.push(id);
@@ -152,34 +152,34 @@ impl Tries {
 
     /// Returns whether the slot still holds the attempt with this key and its client is still waiting.
     #[inline(always)]
-    pub fn is_waiting(&self, id: TryId, key: u64) -> bool {
+    pub fn is_waiting(&self, id: AttemptId, key: u64) -> bool {
         self[id].key == key && self[id].phase == Phase::Waiting
     }
 
     pub fn shift(&mut self, shift: Shift) {
-        for Try { request, deadline, opened, opened_behind, calls_end, .. } in &mut self.slots {
-            shift.apply([&mut request.sent, deadline, opened, opened_behind, calls_end]);
+        for Attempt { request, deadline, opened, backend_opened, calls_end, .. } in &mut self.slots {
+            shift.apply([&mut request.sent, deadline, opened, backend_opened, calls_end]);
         }
     }
 
     /// Iterates over all slots, including free ones, whose attempts have ended.
-    pub fn iter(&self) -> impl Iterator<Item = (TryId, &Try)> {
-        (0..).map(TryId).zip(&self.slots)
+    pub fn iter(&self) -> impl Iterator<Item = (AttemptId, &Attempt)> {
+        (0..).map(AttemptId).zip(&self.slots)
     }
 }
 
-impl Index<TryId> for Tries {
-    type Output = Try;
+impl Index<AttemptId> for Attempts {
+    type Output = Attempt;
 
     #[inline(always)]
-    fn index(&self, id: TryId) -> &Try {
+    fn index(&self, id: AttemptId) -> &Attempt {
         &self.slots[id.index()]
     }
 }
 
-impl IndexMut<TryId> for Tries {
+impl IndexMut<AttemptId> for Attempts {
     #[inline(always)]
-    fn index_mut(&mut self, id: TryId) -> &mut Try {
+    fn index_mut(&mut self, id: AttemptId) -> &mut Attempt {
         &mut self.slots[id.index()]
     }
 }
@@ -187,12 +187,12 @@ impl IndexMut<TryId> for Tries {
 /// Returns the key of an attempt's call, where `number` distinguishes calls in the same flow.
 #[inline(always)]
 pub fn key_of_call(key: u64, flow: FlowId, number: u16) -> u64 {
-    derived(key, (u64::from(flow.0) + 1) << 16 | u64::from(number))
+    derive_key(key, (u64::from(flow.0) + 1) << 16 | u64::from(number))
 }
 
 /// Derives child key `number` from `key` with SplitMix64.
 #[inline(always)]
-pub fn derived(key: u64, number: u64) -> u64 {
+pub fn derive_key(key: u64, number: u64) -> u64 {
     let mut word = key.wrapping_add((number + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15));
     word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

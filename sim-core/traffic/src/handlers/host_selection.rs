@@ -8,14 +8,14 @@
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::TICK;
-use super::routing::{Miss, Unconnected};
+use super::routing::{ConnectError, RouteError};
+use crate::components::attempts::{Attempt, Phase};
 use crate::components::host_list::HostList;
 use crate::components::pool::{Connection, Route};
 use crate::components::rotation::Host;
-use crate::components::tries::{Phase, Try};
-use crate::components::upstream::{LookUps, Upstream};
-use crate::facts::{Cause, Symptom};
-use crate::ids::{FlowId, ServerId, TryId};
+use crate::components::upstream::{Lookups, Upstream};
+use crate::ids::{AttemptId, FlowId, ServerId};
+use crate::outcomes::{Cause, Symptom};
 use crate::traffic::Traffic;
 
 pub const PICK: Purpose = Purpose::new("traffic/pick");
@@ -32,24 +32,24 @@ impl Traffic {
     }
 
     #[inline(never)]
-    pub(super) fn route_upstream(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let Try { key, request, .. } = self.tries[id];
+    pub(super) fn route_upstream(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
+        let Attempt { key, request, .. } = self.attempts[id];
         self.limit_deadline(now, id)?;
         let upstream = self.upstream(request.flow);
-        let begins_round = upstream.histories.get(&key).is_none_or(|history| history.earlier_tries == 0);
-        let look_ups = if begins_round { upstream.look_ups } else { LookUps::Never };
-        let kept = match upstream.balancing {
+        let begins_round = upstream.histories.get(&key).is_none_or(|history| history.earlier_attempts == 0);
+        let lookups = if begins_round { upstream.lookups } else { Lookups::Never };
+        let conn = match upstream.balancing {
             Some(_) => self.pick_pod(now, id)?,
             None => self.take_client_connection(now, id),
         };
-        if look_ups.is_made(kept.is_none()) {
-            self.look_up(id)?;
+        if lookups.is_needed(conn.is_none()) {
+            self.lookup(id)?;
         }
-        let outcome = match kept {
-            Some(kept) => self.reuse(now, id, kept),
+        let outcome = match conn {
+            Some(conn) => self.reuse(now, id, conn),
             None => self.connect_in_cluster(now, id),
         };
-        if matches!(outcome, Err(Miss::Lost(segment, _)) if segment.is_syn()) {
+        if matches!(outcome, Err(RouteError::Lost(segment, _)) if segment.is_syn()) {
             self.defer_attempt_timeout(now, id);
         }
         outcome
@@ -58,12 +58,12 @@ impl Traffic {
     /// Defers an attempt's timeout until the proxy has a connection, as in Envoy's `UpstreamRequest::onPoolReady` and
     /// nginx's `proxy_read_timeout`.
     #[cold]
-    fn defer_attempt_timeout(&mut self, now: SimTime, id: TryId) {
-        let Try { request, deadline, .. } = self.tries[id];
+    fn defer_attempt_timeout(&mut self, now: SimTime, id: AttemptId) {
+        let Attempt { request, deadline, .. } = self.attempts[id];
         let (upstream, client) = (self.upstream(request.flow), &self.senders[request.flow.index()].client);
-        let mut latest = (now + client.connect_timeout + client.timeout).min(self.round_ends(now, id));
+        let mut latest = (now + client.connect_timeout + client.timeout).min(self.round_deadline(now, id));
         if upstream.is_route {
-            latest = latest.min(self.tries[request.parent].deadline + TICK);
+            latest = latest.min(self.attempts[request.parent].deadline + TICK);
         }
         if upstream.proxy.is_some() && latest > deadline {
             self.set_deadline(id, latest, Symptom::Timeout);
@@ -71,77 +71,77 @@ impl Traffic {
     }
 
     /// Records whether an attempt is waiting for a connection, if its caller counts the requests to each pod.
-    pub(super) fn set_connecting(&mut self, id: TryId, is_connecting: bool) {
-        let Try { key, request, .. } = self.tries[id];
+    pub(super) fn set_connecting(&mut self, id: AttemptId, is_connecting: bool) {
+        let Attempt { key, request, .. } = self.attempts[id];
         if self.senders[request.flow.index()].upstream.as_ref().is_some_and(|upstream| upstream.tracks_peers) {
             self.peers[request.pool].set_connecting(key, is_connecting);
         }
     }
 
-    fn round_ends(&self, now: SimTime, id: TryId) -> SimTime {
-        let Try { key, request, .. } = self.tries[id];
+    fn round_deadline(&self, now: SimTime, id: AttemptId) -> SimTime {
+        let Attempt { key, request, .. } = self.attempts[id];
         let upstream = self.upstream(request.flow);
         let round_began = upstream.histories.get(&key).map_or(now, |history| history.round_began);
         upstream.round_timeout().map_or(SimTime::MAX, |timeout| round_began + timeout)
     }
 
     /// Opens a connection to the pod that the caller has picked, or else to the ClusterIP.
-    pub(super) fn connect_in_cluster(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+    pub(super) fn connect_in_cluster(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
         match self.picked_pod(id) {
             Some(server) => self.connect(now, id, Ok(server)),
             None => self.connect_to_cluster_ip(now, id),
         }
     }
 
-    pub(super) fn picked_pod(&mut self, id: TryId) -> Option<ServerId> {
-        self.peers.of_pool(self.tries[id].request.pool).map(|peer| peer.server)
+    pub(super) fn picked_pod(&mut self, id: AttemptId) -> Option<ServerId> {
+        self.peers.of_pool(self.attempts[id].request.pool).map(|peer| peer.server)
     }
 
     /// Caps an attempt's deadline at the end of its round and, for a gateway route, at the deadline of the proxy's
     /// client.
-    fn limit_deadline(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let Try { request, deadline, .. } = self.tries[id];
-        let (is_route, parent) = (self.upstream(request.flow).is_route, &self.tries[request.parent]);
-        let round_ends = self.round_ends(now, id);
-        if round_ends <= now || is_route && parent.phase != Phase::Waiting {
+    fn limit_deadline(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
+        let Attempt { request, deadline, .. } = self.attempts[id];
+        let (is_route, parent) = (self.upstream(request.flow).is_route, &self.attempts[request.parent]);
+        let round_deadline = self.round_deadline(now, id);
+        if round_deadline <= now || is_route && parent.phase != Phase::Waiting {
             let cause = parent.failure.cause;
             // The retry was counted but is never sent.
             self.counts(id).retries -= u64::from(request.attempt > 0);
-            return Err(Miss::Fails(SimDuration::ZERO, Symptom::Timeout, cause));
+            return Err(RouteError::Fails(SimDuration::ZERO, Symptom::Timeout, cause));
         }
-        if round_ends < deadline {
-            self.set_deadline(id, round_ends, Symptom::Timeout);
+        if round_deadline < deadline {
+            self.set_deadline(id, round_deadline, Symptom::Timeout);
         }
         if is_route {
-            self.tries[id].deadline = self.tries[id].deadline.min(self.tries[request.parent].deadline + TICK);
-            self.note_route(request.parent, id);
+            self.attempts[id].deadline = self.attempts[id].deadline.min(self.attempts[request.parent].deadline + TICK);
+            self.record_forwarding(request.parent, id);
         }
         Ok(())
     }
 
     /// Picks a pod from the caller's list, and takes an open connection to it if there is one.
-    fn pick_pod(&mut self, now: SimTime, id: TryId) -> Result<Option<Connection>, Miss> {
-        let request = self.tries[id].request;
+    fn pick_pod(&mut self, now: SimTime, id: AttemptId) -> Result<Option<Connection>, RouteError> {
+        let request = self.attempts[id].request;
         self.refresh_list(now, request.flow, request.client);
-        self.tries[id].route.from = self.servers[request.client as usize].zone;
-        let (host, kept) = match self.upstream(request.flow).resolves_by_dns() {
+        self.attempts[id].route.from = self.servers[request.client as usize].zone;
+        let (host, conn) = match self.upstream(request.flow).resolves_by_dns() {
             true => self.pick_connected(now, id)?,
             false => {
-                let host = self.pick_untried(now, id, &mut 0).ok_or(no_pod(Cause::NoEndpoint))?;
-                self.tries[id].request.pool = host.pool;
+                let host = self.pick_untried(now, id, &mut 0).ok_or(no_endpoint_error(Cause::NoEndpoint))?;
+                self.attempts[id].request.pool = host.pool;
                 (host, self.take_client_connection(now, id))
             }
         };
         if self.upstream(request.flow).tracks_peers {
             self.peers[host.pool].send(now);
         }
-        Ok(kept)
+        Ok(conn)
     }
 
     /// Picks a host that the request has not tried, like Envoy's `previous_hosts` predicate. After the last
     /// reselection, it accepts any host. `picks` counts the draws.
-    fn pick_untried(&mut self, now: SimTime, id: TryId, picks: &mut u64) -> Option<Host> {
-        let Try { key, request, .. } = self.tries[id];
+    fn pick_untried(&mut self, now: SimTime, id: AttemptId, picks: &mut u64) -> Option<Host> {
+        let Attempt { key, request, .. } = self.attempts[id];
         let Upstream { balancing, lists, histories, .. } =
             self.senders[request.flow.index()].upstream.as_deref_mut()?;
         let (balancing, list) = (balancing.as_ref()?, lists.get_mut(request.client as usize)?.as_mut()?);
@@ -150,7 +150,7 @@ impl Traffic {
         loop {
             let choice =
                 list.rotation.choose(now, balancing.algorithm, &self.peers, || self.run.draw(PICK, key, *picks))?;
-            list.rotation.take_turn(choice);
+            list.rotation.advance_cursor(choice);
             *picks += 1;
             if reselections == 0 || !tried.contains(&choice.host.server) {
                 return Some(choice.host);
@@ -162,12 +162,12 @@ impl Traffic {
     /// Picks a host with a working connection. gRPC connects to each pod in advance and uses only ready connections, so
     /// an unreachable pod fails no request. Each closed or failed connection triggers a new resolution (grpc-go's
     /// `addrConn.resetTransportAndUnlock` and `createTransport`).
-    fn pick_connected(&mut self, now: SimTime, id: TryId) -> Result<(Host, Option<Connection>), Miss> {
-        let Try { request, route, .. } = self.tries[id];
+    fn pick_connected(&mut self, now: SimTime, id: AttemptId) -> Result<(Host, Option<Connection>), RouteError> {
+        let Attempt { request, route, .. } = self.attempts[id];
         let (count, is_unresolved) =
             self.list_of(id).map_or((0, false), |list| (list.hosts.len(), list.resolution_failed));
         if count == 0 && is_unresolved {
-            return Err(Miss::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
+            return Err(RouteError::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
         }
         let (mut cause, mut picks) = (Cause::NoEndpoint, 0);
         // Random picks may miss the only working pod, so a second pass tries all hosts in order.
@@ -177,10 +177,10 @@ impl Traffic {
                 Some(index) => self.list_of(id).map(|list| list.hosts[index]),
             };
             let Some(host) = host else { continue };
-            self.tries[id].request.pool = host.pool;
+            self.attempts[id].request.pool = host.pool;
             let was_open = self.pools[host.pool as usize].iter().next().is_some();
-            if let Some(kept) = self.take_client_connection(now, id) {
-                return Ok((host, Some(kept)));
+            if let Some(conn) = self.take_client_connection(now, id) {
+                return Ok((host, Some(conn)));
             }
             let handshake = self.handshake(Route { server: host.server, ..route });
             if was_open || handshake.is_err() {
@@ -188,19 +188,19 @@ impl Traffic {
             }
             match handshake {
                 Ok(_) => return Ok((host, None)),
-                Err(Unconnected::Refused(error_cause) | Unconnected::Dropped(error_cause)) => cause = error_cause,
+                Err(ConnectError::Refused(error_cause) | ConnectError::Dropped(error_cause)) => cause = error_cause,
             }
         }
-        self.tries[id].request.pool = request.pool;
-        Err(no_pod(cause))
+        self.attempts[id].request.pool = request.pool;
+        Err(no_endpoint_error(cause))
     }
 
-    pub(super) fn list_of(&mut self, id: TryId) -> Option<&mut HostList> {
-        let request = self.tries[id].request;
+    pub(super) fn list_of(&mut self, id: AttemptId) -> Option<&mut HostList> {
+        let request = self.attempts[id].request;
         self.upstream_mut(request.flow).list(request.client)
     }
 }
 
-fn no_pod(cause: Cause) -> Miss {
-    Miss::Fails(SimDuration::ZERO, Symptom::Refused, cause)
+fn no_endpoint_error(cause: Cause) -> RouteError {
+    RouteError::Fails(SimDuration::ZERO, Symptom::Refused, cause)
 }

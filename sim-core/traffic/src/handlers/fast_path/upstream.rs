@@ -2,11 +2,11 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
-use super::clear_way::ClearWay;
+use super::route::FastRoute;
+use crate::components::attempts::{Phase, Request};
 use crate::components::pool::{Connection, Route};
-use crate::components::tries::{Phase, Request};
 use crate::handlers::TICK;
-use crate::handlers::picking::PICK;
+use crate::handlers::host_selection::PICK;
 use crate::layout::Connections;
 use crate::traffic::Traffic;
 
@@ -14,14 +14,14 @@ impl Traffic {
     /// Picks a pod, takes a connection to it and sets the request's pool. Returns the route and the attempt's deadline.
     /// If it returns `None`, it has changed only what the regular path would change too.
     #[inline(always)]
-    pub(super) fn take_upstream_way(
+    pub(super) fn take_upstream_route(
         &mut self,
         now: SimTime,
         key: u64,
         request: &mut Request,
-    ) -> Option<(ClearWay, SimTime)> {
+    ) -> Option<(FastRoute, SimTime)> {
         let deadline = self.upstream_deadline(now, request)?;
-        let from = self.servers.get(request.client as usize).filter(|caller| caller.is_sound)?.zone;
+        let from = self.servers.get(request.client as usize).filter(|caller| caller.is_healthy)?.zone;
         if self.upstream_mut(request.flow).list(request.client).is_some_and(|list| now >= list.valid_until) {
             self.refresh_list(now, request.flow, request.client);
         }
@@ -35,26 +35,27 @@ impl Traffic {
             None => None,
         };
         let pool = choice.map_or(request.pool, |choice| choice.host.pool);
-        let (index, kept) = self.pools[pool as usize].newest_idle(now).unzip();
-        let server = match (kept, choice) {
-            (Some(kept), _) if sender.has_expired(now, kept) => return None,
+        let (index, conn) = self.pools[pool as usize].newest_idle(now).unzip();
+        let server = match (conn, choice) {
+            (Some(conn), _) if sender.has_expired(now, conn) => return None,
             (_, Some(choice)) => choice.host.server,
-            (Some(kept), None) => kept.route().server,
+            (Some(conn), None) => conn.route().server,
             (None, None) => self.endpoint_for(now, key, request.flow, request.client)?,
         };
-        let looks_up = upstream.look_ups.is_made(kept.is_none());
-        if looks_up && (self.dns_loss > 0.0 || self.dns_errors > 0.0) {
+        let needs_lookup = upstream.lookups.is_needed(conn.is_none());
+        if needs_lookup && (self.dns_loss > 0.0 || self.dns_errors > 0.0) {
             return None;
         }
         let round_trip = self.fabric.healthy(from, self.servers[server.index()].zone)?;
-        let mut way = self.to_pod(now, sender, Route { server, ..Route::entering(from) }, round_trip, kept)?;
+        let mut fast_route =
+            self.route_to_pod(now, sender, Route { server, ..Route::entering(from) }, round_trip, conn)?;
 
-        self.look_ups += u64::from(looks_up);
-        way.travel += if looks_up { self.dns_time } else { SimDuration::ZERO };
+        self.lookups += u64::from(needs_lookup);
+        fast_route.network_time += if needs_lookup { self.dns_time } else { SimDuration::ZERO };
         match (sender.client.connections, index) {
             (Connections::Pooled { idle_max, .. }, Some(index)) => self.pools[pool as usize].remove(index, idle_max),
             (Connections::Multiplexed { .. }, _) => {
-                self.pools[pool as usize].share(Connection::new(now, way.opened, way.route));
+                self.pools[pool as usize].share(Connection::new(now, fast_route.opened, fast_route.route));
             }
             _ => {}
         }
@@ -64,10 +65,10 @@ impl Traffic {
         if let Some(choice) = choice
             && let Some(list) = self.upstream_mut(request.flow).list(request.client)
         {
-            list.rotation.take_turn(choice);
+            list.rotation.advance_cursor(choice);
         }
         request.pool = pool;
-        Some((way, deadline))
+        Some((fast_route, deadline))
     }
 
     /// Returns the attempt's deadline, or `None` if the proxy's client has disconnected or may do so during a reserved
@@ -78,8 +79,8 @@ impl Traffic {
         if !self.upstream(request.flow).is_route {
             return Some(deadline);
         }
-        let parent = &self.tries[request.parent];
-        let is_client_waiting = parent.phase == Phase::Waiting && parent.deadline > now + self.notable_delay;
+        let parent = &self.attempts[request.parent];
+        let is_client_waiting = parent.phase == Phase::Waiting && parent.deadline > now + self.significant_delay;
         is_client_waiting.then(|| deadline.min(parent.deadline + TICK))
     }
 }

@@ -11,14 +11,14 @@ use crate::ids::SourceId;
 use crate::topology::ServiceOptions;
 
 #[derive(Clone, Debug)]
-pub struct Script {
-    lines: Vec<Line>,
+pub struct CallPlan {
+    calls: Vec<PlannedCall>,
     steps: Vec<PlacedStep>,
 }
 
 /// One call.
 #[derive(Clone, Debug)]
-struct Line {
+struct PlannedCall {
     /// By source: whether its requests make the call. Empty if all sources do.
     is_for: Vec<bool>,
     weight: f64,
@@ -27,23 +27,23 @@ struct Line {
     stage_end: u16,
 }
 
-impl Line {
+impl PlannedCall {
     #[inline(always)]
     fn weight_for(&self, source: SourceId) -> f64 {
         if self.is_for.get(source.index()) == Some(&false) { 0.0 } else { self.weight }
     }
 }
 
-impl Script {
+impl CallPlan {
     pub fn new(options: &ServiceOptions, sources: usize) -> Self {
         let count = options.calls.len() as u16;
-        let (mut lines, mut choice_end, mut stage_end) = (Vec::new(), count, count);
+        let (mut calls, mut choice_end, mut stage_end) = (Vec::new(), count, count);
         for (index, call) in options.calls.iter().enumerate().rev() {
             let all = (0..sources as u16).map(SourceId);
             let is_for = call.sources.as_ref().map(|only| all.map(|source| only.contains(&source)).collect());
             let is_for = is_for.filter(|is_for: &Vec<bool>| is_for.contains(&false)).unwrap_or_default();
             let weight = call.alternative.map_or(1.0, |alternative| alternative.weight);
-            lines.push(Line { is_for, weight, choice_end, stage_end });
+            calls.push(PlannedCall { is_for, weight, choice_end, stage_end });
             if !options.joins_choice(index) {
                 choice_end = index as u16;
             }
@@ -51,52 +51,52 @@ impl Script {
                 stage_end = index as u16;
             }
         }
-        lines.reverse();
+        calls.reverse();
         let steps = placed_steps(options);
         // A call that appears in an operation step is made only through that step.
-        steps.iter().for_each(|placed| lines[usize::from(placed.step.call)].weight = 0.0);
-        Self { lines, steps }
+        steps.iter().for_each(|placed| calls[usize::from(placed.step.call)].weight = 0.0);
+        Self { calls, steps }
     }
 
     /// Returns whether every request makes every call, sequentially.
     pub fn is_sequence(&self) -> bool {
-        self.lines
+        self.calls
             .iter()
             .zip(1..)
-            .all(|(line, next)| line.is_for.is_empty() && line.weight > 0.0 && line.stage_end == next)
+            .all(|(planned, next)| planned.is_for.is_empty() && planned.weight > 0.0 && planned.stage_end == next)
     }
 
     /// Returns the first call at or after `start` that a request from `source` may make, or the number of calls if
     /// there is none.
     #[inline(always)]
     pub fn first_for(&self, source: SourceId, start: u16) -> u16 {
-        let skipped = self.lines[usize::from(start)..].iter().take_while(|line| line.weight_for(source) == 0.0);
+        let skipped = self.calls[usize::from(start)..].iter().take_while(|planned| planned.weight_for(source) == 0.0);
         start + skipped.count() as u16
     }
 
     /// Returns the operation step at `position`, if the position is beyond the calls.
     #[inline(always)]
     pub fn step(&self, position: u16) -> Option<PlacedStep> {
-        self.steps.get(usize::from(position).checked_sub(self.lines.len() + 1)?).copied()
+        self.steps.get(usize::from(position).checked_sub(self.calls.len() + 1)?).copied()
     }
 
     /// Returns whether requests from `source` ever make `call`.
     pub fn is_for(&self, call: u16, source: SourceId) -> bool {
-        self.lines[usize::from(call)].is_for.get(source.index()) != Some(&false)
+        self.calls[usize::from(call)].is_for.get(source.index()) != Some(&false)
     }
 
     /// Returns the remainder of the stage that contains `call`, starting with that call.
     #[inline(always)]
     pub fn stage(&self, call: u16) -> Option<Range<u16>> {
-        self.lines.get(usize::from(call)).map(|line| call..line.stage_end)
+        self.calls.get(usize::from(call)).map(|planned| call..planned.stage_end)
     }
 
     /// Removes the first choice from `stage` and returns the call that a request from `source` makes for it.
     #[inline(always)]
     pub fn choose(&self, stage: &mut Range<u16>, source: SourceId, uniform: impl FnOnce() -> f64) -> Option<u16> {
-        let (first, end) = (stage.start, self.lines[usize::from(stage.start)].choice_end);
+        let (first, end) = (stage.start, self.calls[usize::from(stage.start)].choice_end);
         stage.start = end;
-        let weights = (first..end).map(|call| (call, self.lines[usize::from(call)].weight_for(source)));
+        let weights = (first..end).map(|call| (call, self.calls[usize::from(call)].weight_for(source)));
         let mut candidates = weights.filter(|&(_, weight)| weight > 0.0);
         let (mut chosen, mut weight) = candidates.next()?;
         let others: f64 = candidates.clone().map(|(_, weight)| weight).sum();

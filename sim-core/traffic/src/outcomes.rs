@@ -110,7 +110,7 @@ impl Counts {
         self.retries += other.retries;
         self.retries_denied += other.retries_denied;
         self.latencies.merge(&other.latencies);
-        other.losses.iter().for_each(|&loss| self.lose(loss));
+        other.losses.iter().for_each(|&loss| self.add_loss(loss));
         self.queued += other.queued;
         self.queued_us = self.queued_us.saturating_add(other.queued_us);
         self.throttled += other.throttled;
@@ -158,7 +158,7 @@ impl Counts {
 
     /// Adds `count` completed requests, sent within `span`, with outcomes in the proportions of `sample`, which must
     /// have completed requests. Rounding is randomized by `uniform` to avoid bias. Failures are also added to `all`.
-    pub(crate) fn add_like(
+    pub(crate) fn add_scaled(
         &mut self,
         sample: &Counts,
         count: u64,
@@ -179,11 +179,11 @@ impl Counts {
             if added > 0 {
                 let margin = (span.end - span.start) / (added + 1);
                 let loss = Loss { count: added, first: span.start + margin, last: span.end - margin, ..*loss };
-                self.lose(loss);
-                all.lose(loss);
+                self.add_loss(loss);
+                all.add_loss(loss);
             }
         }
-        self.latencies.add_like(&sample.latencies, count - failed, uniform);
+        self.latencies.add_scaled(&sample.latencies, count - failed, uniform);
     }
 
     /// Removes one failed request of the most frequent kind, without changing the number sent.
@@ -197,7 +197,7 @@ impl Counts {
 
     /// Adds the bytes of an attempt, given the zones of its entry point, its target and its pod.
     #[inline(always)]
-    pub(crate) fn carry(&mut self, bytes: u32, [from, via, to]: [ZoneId; 3]) {
+    pub(crate) fn add_bytes(&mut self, bytes: u32, [from, via, to]: [ZoneId; 3]) {
         let bytes = u64::from(bytes);
         self.bytes += bytes;
         self.bytes_across_zones_balancer += bytes * u64::from(from != via);
@@ -211,7 +211,7 @@ impl Counts {
         self.queued_us = self.queued_us.saturating_add(time.as_nanos() / 1000);
     }
 
-    pub(crate) fn lose(&mut self, loss: Loss) {
+    pub(crate) fn add_loss(&mut self, loss: Loss) {
         match self.losses.binary_search_by_key(&loss.failure, |existing| existing.failure) {
             Ok(index) => {
                 let existing = &mut self.losses[index];

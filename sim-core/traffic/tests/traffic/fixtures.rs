@@ -72,7 +72,7 @@ pub fn cluster_ip() -> Layout {
             cpu_share: 1.0,
             holds_worker: false,
             keep_alive: None,
-            distribution: Distribution::Any,
+            distribution: sim_traffic::Distribution::Any,
             bytes: 1000,
             calls: Vec::new(),
         }],
@@ -143,7 +143,7 @@ pub fn new_pod(number: u32, service: u16, cpu_limit_milli: Option<u64>) -> [Chan
     ]
 }
 
-pub fn tell(traffic: &mut Traffic, second: u64, changes: impl IntoIterator<Item = Change>) {
+pub fn apply_changes(traffic: &mut Traffic, second: u64, changes: impl IntoIterator<Item = Change>) {
     changes.into_iter().for_each(|change| traffic.change(at(second), change));
 }
 
@@ -155,7 +155,11 @@ pub fn start(layout: Layout, pods: u32) -> Traffic {
 pub fn start_topology(topology: Topology, pods: u32) -> Traffic {
     let all = topology.layout.services.len() as u32 * pods;
     let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();
-    tell(&mut traffic, 0, (0..all).flat_map(|pod| new_pod(pod, (pod / pods) as u16, None)).chain([Change::Settled]));
+    apply_changes(
+        &mut traffic,
+        0,
+        (0..all).flat_map(|pod| new_pod(pod, (pod / pods) as u16, None)).chain([Change::Settled]),
+    );
     traffic
 }
 

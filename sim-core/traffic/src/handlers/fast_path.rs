@@ -1,0 +1,269 @@
+//! The fast path, which computes an uneventful first attempt in a single step.
+//!
+//! ```text
+//! healthy route? -> worker free at a known time? -> each call likewise? -> response in time? -> recorded
+//!       no                      no                          no                    no
+//!     `send`               `reach_pod`                `on_call_ended`             `reply`
+//! ```
+//!
+//! At the first "no", the attempt falls back to the event-by-event handlers. This module therefore contains no failure
+//! logic, and falls back in any case of doubt. `tests/traffic/exactness.rs` checks that disabling it changes no count.
+
+mod route;
+mod upstream;
+
+use sim_kernel::SimTime;
+
+use super::serving::WORK;
+use super::{Step, TICK};
+use crate::change::Impairment;
+use crate::components::attempts::{Phase, Request, key_of_call};
+use crate::components::pool::Connection;
+use crate::ids::{AttemptId, FlowId};
+use crate::outcomes::Cause;
+use crate::traffic::Traffic;
+use route::FastRoute;
+
+impl Traffic {
+    /// Sends the first attempt of a request or call. Returns the arrival time of the response if the fast path
+    /// completes it.
+    #[inline(always)]
+    pub(super) fn send_first<const IS_CALL: bool>(
+        &mut self,
+        now: SimTime,
+        key: u64,
+        request: Request,
+    ) -> Option<SimTime> {
+        if IS_CALL && self.senders[request.flow.index()].upstream.is_some() {
+            return self.send_first_upstream(now, key, request);
+        }
+        self.send_on_fast_path::<IS_CALL, false>(now, key, request)
+    }
+
+    #[inline(never)]
+    fn send_first_upstream(&mut self, now: SimTime, key: u64, request: Request) -> Option<SimTime> {
+        self.send_on_fast_path::<true, true>(now, key, request)
+    }
+
+    #[inline(always)]
+    fn send_on_fast_path<const IS_CALL: bool, const IS_UPSTREAM: bool>(
+        &mut self,
+        now: SimTime,
+        key: u64,
+        mut request: Request,
+    ) -> Option<SimTime> {
+        let flow = request.flow.index();
+        let sender = &self.senders[flow];
+        if !sender.uses_fast_path {
+            return self.fall_back_at_client(now, key, request);
+        }
+        // Drawn first, so that the computation overlaps with loading the connection pools from memory.
+        let mut draw = self.run.draw(WORK, key, 0);
+        let work = sender.handler.draw_work(&request, (&self.run, key), [Impairment::NONE; 2], &mut draw);
+        let Some((fast_route, deadline)) = self.take_route::<IS_CALL, IS_UPSTREAM>(now, key, &mut request) else {
+            return self.fall_back_at_client(now, key, request);
+        };
+        let (sender, server) = (&mut self.senders[flow], &mut self.servers[fast_route.route.server.index()]);
+        let (window, counts) = self.flows[flow].count_sent(now, self.layout.window);
+        request.window = window;
+        sender.credit_retry_budget();
+        if fast_route.is_new {
+            counts.connections += 1;
+            self.lookups += u64::from(!IS_UPSTREAM && sender.frontend.is_none());
+        }
+
+        let Some(job) = server.try_reserve_worker(
+            now,
+            &sender.handler,
+            work,
+            &mut self.cores,
+            self.significant_delay,
+            self.horizon,
+        ) else {
+            let id = self.insert_attempt::<IS_UPSTREAM>(key, request, fast_route, deadline);
+            return self.fall_back_at_pod(now, id);
+        };
+        counts.add_bytes(sender.handler.bytes, [fast_route.route.from, fast_route.via, server.zone]);
+        if job.start > now {
+            counts.wait(job.start - now);
+        }
+
+        let (due, makes_calls) = (job.end + fast_route.network_time, sender.handler.calls > 0);
+        if makes_calls || due >= self.horizon || due >= deadline {
+            server.in_flight += 1;
+            let held = (true, server.generation, server.first_pool);
+            let id = self.insert_attempt::<IS_UPSTREAM>(key, request, fast_route, deadline);
+            let attempt = &mut self.attempts[id];
+            (attempt.is_held, attempt.generation, attempt.first_pool) = held;
+            if job.start > now {
+                self.record_delay(id, Cause::Queueing, job.expected_wait);
+            }
+            let (at, step) = if makes_calls { (job.end, Step::Call(id)) } else { (due, Step::Response(id)) };
+            self.steps.schedule(at, step);
+            if !IS_UPSTREAM || self.has_own_deadline(now, id) {
+                self.watch_deadline(request.flow, id);
+            }
+            return None;
+        }
+        counts.latencies.record(due - now);
+        let conn = |opened| Connection::new(due, opened, fast_route.route);
+        if !IS_CALL && sender.is_proxied() {
+            sender.uses_fast_path &=
+                self.targets[fast_route.route.target.index()].pool.put(conn(fast_route.backend_opened));
+        }
+        if sender.is_pooled() {
+            sender.uses_fast_path &= self.pools[request.pool as usize].put(conn(fast_route.opened));
+        }
+        if IS_UPSTREAM && sender.upstream.as_ref().is_some_and(|upstream| upstream.tracks_peers) {
+            self.peers[request.pool].succeed(due);
+        }
+        if IS_CALL && job.start > now {
+            let service = sender.service;
+            self.record_delay_at(request.parent, service, Cause::Queueing, job.expected_wait);
+        }
+        Some(due)
+    }
+
+    /// Routes an attempt on the fast path and returns the route and the deadline.
+    #[inline(always)]
+    fn take_route<const IS_CALL: bool, const IS_UPSTREAM: bool>(
+        &mut self,
+        now: SimTime,
+        key: u64,
+        request: &mut Request,
+    ) -> Option<(FastRoute, SimTime)> {
+        if IS_UPSTREAM {
+            return self.take_upstream_route(now, key, request);
+        }
+        let deadline = now + self.senders[request.flow.index()].timeout.0;
+        self.take_fast_route::<IS_CALL>(now, key, *request).map(|fast_route| (fast_route, deadline))
+    }
+
+    /// Makes an attempt's next call. If that is the last call and completes on the fast path, also records the
+    /// attempt's response.
+    #[inline(always)]
+    pub(super) fn call_on_fast_path(&mut self, now: SimTime, id: AttemptId) {
+        let attempt = &mut self.attempts[id];
+        let sender = &self.senders[attempt.request.flow.index()];
+        let handler = &sender.handler;
+        let is_throttled = self.servers[attempt.route.server.index()].run_window.is_some();
+        if !sender.uses_fast_path || !handler.calls_each_once || is_throttled || attempt.request.sent < self.changed {
+            return self.call(now, id);
+        }
+        let (flow, client) = (FlowId(handler.first_flow.0 + attempt.next_call), attempt.route.server);
+        let pool = attempt.first_pool + u32::from(attempt.next_call);
+        (attempt.next_call, attempt.pending) = (attempt.next_call + 1, 1);
+        let is_last = attempt.next_call == handler.calls;
+        let request = Request { client: client.0, pool, flow, ..attempt.request.call(now, id) };
+        let key = key_of_call(attempt.key, flow, 0);
+        let Some(end) = self.send_first::<true>(now, key, request) else { return };
+        if !is_last {
+            self.steps.schedule(end + TICK, Step::Call(id));
+        } else {
+            self.record_responses_early(end, id);
+        }
+    }
+
+    /// Records the response of an attempt whose last call ends at `end`, and those of its ancestors that wait for
+    /// nothing else.
+    #[inline(always)]
+    fn record_responses_early(&mut self, mut end: SimTime, mut id: AttemptId) {
+        while let Some(due) = self.record_response_early(end, id) {
+            let request = &self.attempts[id].request;
+            if !self.senders[request.flow.index()].is_call {
+                return;
+            }
+            let parent = request.parent;
+            self.on_upstream_response(due, id);
+            (end, id) = (due, parent);
+            let attempt = &self.attempts[id];
+            let sender = &self.senders[attempt.request.flow.index()];
+            let is_last = attempt.pending == 1 && attempt.next_call == sender.handler.calls && attempt.calls_end <= end;
+            let is_throttled = self.servers[attempt.route.server.index()].run_window.is_some();
+            if !is_last
+                || is_throttled
+                || !sender.uses_fast_path
+                || attempt.error.is_some()
+                || attempt.request.sent < self.changed
+            {
+                break;
+            }
+        }
+        self.on_last_call_ended(end, id);
+    }
+
+    /// Records the response to a call or an open-loop request if it is certain to arrive in time, and returns its
+    /// arrival time. The attempt's slot is freed, but stays readable until the next attempt is added.
+    #[inline(always)]
+    fn record_response_early(&mut self, end: SimTime, id: AttemptId) -> Option<SimTime> {
+        let attempt = &self.attempts[id];
+        let (flow, due) = (attempt.request.flow.index(), end + attempt.network_time);
+        let sender = &mut self.senders[flow];
+        let is_in_time = attempt.phase == Phase::Waiting && due < attempt.deadline.min(self.horizon);
+        if !is_in_time || !(sender.is_open_loop || sender.is_call) || sender.handler.holds_worker {
+            return None;
+        }
+        self.servers[attempt.route.server.index()].in_flight -= 1;
+        self.flows[flow].windows[attempt.request.window as usize].latencies.record(due - attempt.request.sent);
+        let conn = |opened| Connection::new(due, opened, attempt.route);
+        if sender.is_proxied() {
+            sender.uses_fast_path &= self.targets[attempt.route.target.index()].pool.put(conn(attempt.backend_opened));
+        }
+        if sender.is_pooled() {
+            sender.uses_fast_path &= self.pools[attempt.request.pool as usize].put(conn(attempt.opened));
+        }
+        self.attempts.release_from_pod(id);
+        self.attempts.end(id);
+        Some(due)
+    }
+
+    /// Adds an attempt that has reached its pod to the table.
+    #[inline(always)]
+    fn insert_attempt<const IS_UPSTREAM: bool>(
+        &mut self,
+        key: u64,
+        request: Request,
+        fast_route: FastRoute,
+        deadline: SimTime,
+    ) -> AttemptId {
+        let sender = &self.senders[request.flow.index()];
+        let id = self.attempts.add(key, request);
+        let attempt = &mut self.attempts[id];
+        (attempt.phase, attempt.deadline, attempt.failure.at) = (Phase::Waiting, deadline, sender.service);
+        (attempt.route, attempt.network_time) = (fast_route.route, fast_route.network_time);
+        (attempt.opened, attempt.backend_opened) = (fast_route.opened, fast_route.backend_opened);
+        if IS_UPSTREAM && self.upstream(request.flow).is_route {
+            self.record_forwarding(request.parent, id);
+        }
+        id
+    }
+
+    /// Returns whether an attempt sent at `now` is limited by its own timeout, and not by that of the proxy's client.
+    #[inline(always)]
+    fn has_own_deadline(&self, now: SimTime, id: AttemptId) -> bool {
+        self.attempts[id].deadline == now + self.senders[self.attempts[id].request.flow.index()].timeout.0
+    }
+
+    #[inline(always)]
+    fn fall_back_at_client(&mut self, now: SimTime, key: u64, request: Request) -> Option<SimTime> {
+        let id = self.attempts.add(key, request);
+        self.send(now, id);
+        None
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn fall_back_at_pod(&mut self, now: SimTime, id: AttemptId) -> Option<SimTime> {
+        let (key, flow) = (self.attempts[id].key, self.attempts[id].request.flow);
+        self.reach_pod(now, id);
+        if self.attempts.is_waiting(id, key) && self.has_own_deadline(now, id) {
+            self.watch_deadline(flow, id);
+        }
+        None
+    }
+
+    #[inline(never)]
+    fn on_last_call_ended(&mut self, end: SimTime, id: AttemptId) {
+        self.on_call_ended(end, id, None);
+    }
+}

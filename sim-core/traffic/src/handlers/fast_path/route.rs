@@ -1,0 +1,203 @@
+//! Routing on the fast path. State changes only after the whole route to the pod has been found healthy.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::change::{Impairment, Process};
+use crate::components::attempts::Request;
+use crate::components::fabric::Path;
+use crate::components::pool::{Connection, Route};
+use crate::components::sender::{Frontend, Sender};
+use crate::components::target_group::Backend;
+use crate::handlers::TICK;
+use crate::handlers::routing::{ENDPOINT, TARGET};
+use crate::ids::ZoneId;
+use crate::layout::Connections;
+use crate::traffic::Traffic;
+
+/// A route to a pod without packet loss, unusual delay or closed connections.
+#[derive(Clone, Copy)]
+pub struct FastRoute {
+    pub route: Route,
+    /// The zone of the target, or of the entry point if there is no target.
+    pub via: ZoneId,
+    pub network_time: SimDuration,
+    /// Whether the client has opened a new connection.
+    pub is_new: bool,
+    /// The opening times of the client's connection and of the connection to the pod.
+    pub opened: SimTime,
+    pub backend_opened: SimTime,
+}
+
+/// The load balancer state that a route consumes: a round-robin position and an idle connection to the target.
+#[derive(Default)]
+struct Claims {
+    cursor: Option<usize>,
+    connection: Option<usize>,
+}
+
+impl Traffic {
+    /// Recomputes whether a pod is serving, reachable and free of faults.
+    pub(crate) fn update_health_flag(&mut self, index: usize) {
+        let server = &mut self.servers[index];
+        server.is_healthy = server.process == Process::Serving
+            && server.run_window.is_none()
+            && (server.link, server.delay) == (Path::default(), SimDuration::ZERO)
+            && [server.impairment, self.services[server.service.index()].impairment] == [Impairment::NONE; 2]
+            && self.fabric.node(server.node).is_some_and(|node| node.reachable && node.zone == server.zone);
+    }
+
+    /// Routes an attempt and takes its connections. Returns `None` without side effects if the route is not healthy.
+    #[inline(always)]
+    pub(super) fn take_fast_route<const IS_CALL: bool>(
+        &mut self,
+        now: SimTime,
+        key: u64,
+        request: Request,
+    ) -> Option<FastRoute> {
+        let (sender, pool) = (&self.senders[request.flow.index()], &self.pools[request.pool as usize]);
+        let (index, conn) = pool.newest_idle(now).unzip();
+        if conn.is_some_and(|conn| sender.has_expired(now, conn)) {
+            return None;
+        }
+        let fast_route = match &sender.frontend {
+            Some(frontend) if !IS_CALL => {
+                let (fast_route, claims) = self.route_via_balancer(now, key, request, sender, frontend, conn)?;
+                if let Some(cursor) = claims.cursor {
+                    self.groups[frontend.group.index()].advance_cursor(fast_route.route.from, cursor);
+                }
+                if let Some(index) = claims.connection {
+                    self.targets[fast_route.route.target.index()].pool.remove(index, u32::MAX);
+                }
+                fast_route
+            }
+            _ => self.route_to_cluster_ip::<IS_CALL>(now, key, request, sender, conn)?,
+        };
+        let pool = &mut self.pools[request.pool as usize];
+        match (sender.client.connections, index) {
+            (Connections::Pooled { idle_max, .. }, Some(index)) => pool.remove(index, idle_max),
+            (Connections::Multiplexed { .. }, _) => {
+                let route = if sender.is_proxied() { Route::entering(fast_route.route.from) } else { fast_route.route };
+                pool.share(Connection::new(now, fast_route.opened, route));
+            }
+            _ => {}
+        }
+        Some(fast_route)
+    }
+
+    #[inline(always)]
+    fn route_to_cluster_ip<const IS_CALL: bool>(
+        &self,
+        now: SimTime,
+        key: u64,
+        request: Request,
+        sender: &Sender,
+        conn: Option<&Connection>,
+    ) -> Option<FastRoute> {
+        let from = match IS_CALL {
+            true => self.servers.get(request.client as usize).filter(|caller| caller.is_healthy)?.zone,
+            false => self.client_location(request.flow, request.client).0,
+        };
+        let (server, lookup) = match conn {
+            Some(conn) if conn.route().from == from => (conn.route().server, SimDuration::ZERO),
+            None if self.dns_loss <= 0.0 && self.dns_errors <= 0.0 => {
+                (self.endpoint_for(now, key, request.flow, request.client)?, self.dns_time)
+            }
+            _ => return None,
+        };
+        let round_trip = self.fabric.healthy(from, self.servers[server.index()].zone)?;
+        let fast_route = self.route_to_pod(now, sender, Route { server, ..Route::entering(from) }, round_trip, conn)?;
+        Some(FastRoute { network_time: fast_route.network_time + lookup, ..fast_route })
+    }
+
+    #[inline(always)]
+    fn route_via_balancer(
+        &self,
+        now: SimTime,
+        key: u64,
+        request: Request,
+        sender: &Sender,
+        frontend: &Frontend,
+        conn: Option<&Connection>,
+    ) -> Option<(FastRoute, Claims)> {
+        let (from, opened, trips) = match conn {
+            Some(conn) => (conn.route().from, conn.opened, 1),
+            None => (self.resolve_balancer(now, key, request.flow, request.client, frontend.balancer), now, 2),
+        };
+        let outside = self.fabric.healthy(ZoneId::OUTSIDE, from).filter(|_| !frontend.has_limit)? * trips;
+        let (route, backend_conn, claims) = match conn {
+            Some(connection) if !frontend.kind.routes_requests() => (connection.route(), conn, Claims::default()),
+            _ => self.next_target(now, key, frontend, from)?,
+        };
+        let (target, server) = (&self.targets[route.target.index()], &self.servers[route.server.index()]);
+        if backend_conn.is_some_and(|conn| conn.opened < target.cut || now - conn.idle_since >= frontend.idle_timeout) {
+            return None;
+        }
+        let round_trip = match target.backend {
+            Backend::Pod(_) => self.fabric.healthy(from, server.zone)?,
+            Backend::Node(_) => self.through_node_port(route)?,
+        };
+        let fast_route = self.route_to_pod(now, sender, route, round_trip, backend_conn)?;
+        Some((
+            FastRoute {
+                via: target.zone,
+                network_time: fast_route.network_time + outside,
+                is_new: conn.is_none(),
+                opened,
+                ..fast_route
+            },
+            claims,
+        ))
+    }
+
+    /// Returns the route to the load balancer's next target, with an idle connection to it if there is one.
+    #[inline(always)]
+    fn next_target(
+        &self,
+        now: SimTime,
+        key: u64,
+        frontend: &Frontend,
+        from: ZoneId,
+    ) -> Option<(Route, Option<&Connection>, Claims)> {
+        let (group, draw) = (frontend.group.index(), || self.run.draw(TARGET, key, 0));
+        let (cursor, target) = self.groups[group].choose(now, from, &self.layout.groups[group], &self.targets, draw)?;
+        let (connection, conn) = self.targets[target.index()].pool.newest_idle(now).unzip();
+        let server = match conn {
+            Some(conn) => conn.route().server,
+            None => self.backend_pod(now, from, target, &mut self.run.draw(ENDPOINT, key, 0)).ok()?,
+        };
+        Some((Route { from, target, server }, conn, Claims { cursor: Some(cursor), connection }))
+    }
+
+    #[inline(never)]
+    fn through_node_port(&self, route: Route) -> Option<SimDuration> {
+        self.fabric.if_healthy(self.path_of(route).ok()?)
+    }
+
+    /// Computes the last hop to the pod. A new connection takes one additional round trip.
+    #[inline(always)]
+    pub(super) fn route_to_pod(
+        &self,
+        now: SimTime,
+        sender: &Sender,
+        route: Route,
+        round_trip: SimDuration,
+        conn: Option<&Connection>,
+    ) -> Option<FastRoute> {
+        let server = self.servers.get(route.server.index()).filter(|server| server.is_healthy)?;
+        let (opened, time) = match conn {
+            Some(conn) if conn.opened < server.closed => return None,
+            Some(conn) if now - conn.idle_since + round_trip >= sender.handler.keep_alive => return None,
+            Some(conn) if now - conn.opened >= sender.handler.connection_age_max => return None,
+            Some(conn) => (conn.opened, round_trip),
+            None => (now, round_trip * 2),
+        };
+        Some(FastRoute {
+            route,
+            via: route.from,
+            network_time: time + TICK,
+            is_new: conn.is_none(),
+            opened,
+            backend_opened: opened,
+        })
+    }
+}
