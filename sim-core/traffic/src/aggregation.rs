@@ -94,9 +94,9 @@ enum Verdict {
 impl Traffic {
     /// Counts steady traffic in aggregate from now on, which makes its cost nearly independent of its rate.
     ///
-    /// Results are the same as without it until the first sample is complete, which usually takes a minute. After that they
-    /// agree within sampling error. This has no effect with a closed-loop source, a load balancer of limited capacity, or
-    /// windows that are not whole seconds.
+    /// Results are the same as without it until the first sample is complete, which usually takes a minute. After that
+    /// they agree within sampling error. This has no effect with a closed-loop source, a load balancer of limited
+    /// capacity, or windows that are not whole seconds.
     #[must_use]
     pub fn aggregating(mut self, settings: Aggregation) -> Self {
         let is_supported = self.layout.window.as_nanos().is_multiple_of(SECOND.as_nanos())

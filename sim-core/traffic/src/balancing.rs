@@ -25,13 +25,14 @@ pub struct Balancing {
     pub discovery: Discovery,
     /// The delay from an EndpointSlice write until a calling pod, or DNS, sees it; drawn for each pod.
     pub lag: Law,
-    /// [`Algorithm::LeastOutstanding`] is Envoy's least request: the less busy of two random pods, by the caller's count.
+    /// [`Algorithm::LeastOutstanding`] is Envoy's least request: the less busy of two random pods, by the caller's
+    /// count.
     pub algorithm: Algorithm,
     /// The maximum number of times that a retry picks again to avoid a pod it has already tried, up to 1,000. Istio
     /// uses 5. ingress-nginx uses 0, so its retry takes the next pod in the rotation.
     pub reselections: u32,
-    /// Prefer the caller's zone, with this overprovisioning factor (1.4 in Envoy; 1 to 1,000). The zone keeps the fraction
-    /// min(1, factor × the fraction of its pods that are not ejected).
+    /// Prefer the caller's zone, with this overprovisioning factor (1.4 in Envoy; 1 to 1,000). The zone keeps the
+    /// fraction min(1, factor × the fraction of its pods that are not ejected).
     pub locality: Option<f64>,
     /// Passive health checks, which each calling pod performs independently.
     pub outlier_detection: Option<OutlierDetection>,

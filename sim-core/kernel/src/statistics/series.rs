@@ -79,7 +79,7 @@ impl WindowedSeries {
         Self { windows, counts: vec![0; len], sums: vec![0.0; len], outside: 0 }
     }
 
-    /// Records `value` at time `at`. A value outside all windows only increments [`WindowedSeries::outside`].
+    /// Records `value` at time `at`. A value outside all windows only increments [`Self::outside()`].
     #[inline]
     pub fn record(&mut self, at: SimTime, value: f64) {
         match self.windows.index_of(at) {

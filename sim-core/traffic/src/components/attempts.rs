@@ -78,7 +78,8 @@ pub struct Attempt {
     pub calls_end: SimTime,
     /// The error that the pod will respond with.
     pub error: Option<Failure>,
-    /// The failure, once it is scheduled. Before that, the cause of the longest delay, whose length is `longest_delay_us`.
+    /// The failure, once it is scheduled. Before that, the cause of the longest delay, whose length is
+    /// `longest_delay_us`.
     pub failure: Failure,
     pub longest_delay_us: u32,
 }

@@ -37,8 +37,8 @@ pub enum Segment {
     /// A SYN to the node port of the attempt's target. kube-proxy has not chosen a pod.
     SynToNode,
     SynToPod(ServerId),
-    /// The request to the pod in the attempt's route. The connection belongs to the process generation `generation`, which
-    /// closes it as idle at `expires`.
+    /// The request to the pod in the attempt's route. The connection belongs to the process generation `generation`,
+    /// which closes it as idle at `expires`.
     RequestToPod {
         generation: u16,
         expires: SimTime,
