@@ -1,5 +1,5 @@
-//! What a run or a study answers: sentences, tables, pictures and notes. As JSON it is `result.json`; every other format
-//! is rendered from it.
+//! The result of a run or a study: sentences, tables, charts and notes. It is stored as `result.json`, and all other
+//! formats are rendered from it.
 
 mod cell;
 mod changes;
@@ -23,86 +23,87 @@ use sim_study::Judged;
 use std::collections::BTreeMap;
 use std::ops::Not;
 
-/// What a run or a study answers.
+/// The result of a run or a study, independent of the output format.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Answer {
-    /// The program that found it: `ekssim 0.1.0`.
+    /// The name and version of the program that produced it: `ekssim 0.1.0`.
     pub program: String,
     /// The subcommand: `run`, `size`, `sweep`.
     pub study: String,
     /// The question that was asked.
     pub title: String,
-    /// The command line that gives this answer again.
+    /// The command line that reproduces the result.
     pub command: String,
-    /// The seed of all draws.
+    /// The random seed.
     pub seed: u64,
-    /// The verdict, of a study that has a single one. It decides the exit code.
+    /// The overall verdict, if the study has a single one. It determines the exit code.
     pub verdict: Option<Judged>,
-    /// The answer itself, then its reasons.
+    /// The headline sentence, followed by its reasons and caveats.
     #[serde(rename = "answer")]
     pub sentences: Vec<Sentence>,
-    /// What programs look for by name, such as `best`; in JSON only.
+    /// Additional machine-readable values, such as `best`. They appear only in JSON.
     #[serde(flatten)]
     pub named: BTreeMap<String, Value>,
-    /// The heading above the names of the rows.
+    /// The heading of the main table's first column, which holds the row names.
     pub heading: String,
     /// The columns of the main table.
     pub columns: Vec<Column>,
-    /// A row for each plan, or for each question that was asked of the plans.
+    /// The rows of the main table: one for each plan, or for each question about the plans.
     pub rows: Vec<Row>,
-    /// Further tables.
+    /// Additional tables.
     pub details: Vec<Detail>,
-    /// What a reader must know about the tables.
+    /// Footnotes to the tables.
     pub notes: Vec<String>,
-    /// The pictures of the page.
+    /// The charts for the HTML report.
     pub pictures: Vec<Diagram>,
 }
 
-/// A further table of an answer.
+/// An additional table of an [`Answer`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Detail {
-    /// The heading above the names of the rows.
+    /// The heading of the first column, which holds the row names.
     pub heading: String,
-    /// Its columns.
+    /// The remaining columns.
     pub columns: Vec<Column>,
-    /// Its rows.
+    /// The rows.
     pub rows: Vec<Row>,
 }
 
 /// A column of a table.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Column {
-    /// Its name for programs: the measure, or a word.
+    /// The machine-readable name: a metric name or a keyword.
     pub name: String,
-    /// Its name for people.
+    /// The display name.
     pub heading: String,
 }
 
 /// A row of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Row {
-    /// What it is about.
+    /// The row's name, shown in the first column.
     pub name: String,
-    /// What is set in it, by path: `[("nodes", "8")]`. Every row of a study that varies something has the same paths.
+    /// The settings of this row, by path: `[("nodes", "8")]`. All rows of a parameter study have the same paths.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub settings: Vec<(String, String)>,
-    /// The verdict on all objectives of its plan.
+    /// The verdict on all objectives of the row's plan.
     #[serde(rename = "verdict", skip_serializing_if = "Option::is_none")]
     pub outcome: Option<Judged>,
     /// A cell for each column.
     pub cells: Vec<Cell>,
-    /// The reason for its figures.
+    /// The explanation of the row's values.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
-    /// Whether it is the one that the answer names.
+    /// Whether the study recommends this row.
     #[serde(rename = "chosen", default, skip_serializing_if = "Not::not")]
     pub is_chosen: bool,
-    /// Whether the terminal and Markdown leave it to the page and the files.
+    /// Whether the row is omitted from terminal and Markdown output, and appears only in the HTML report and the data
+    /// files.
     #[serde(rename = "minor", default, skip_serializing_if = "Not::not")]
     pub is_minor: bool,
 }
 
-/// The main table or a further one, as the formats read it.
+/// A borrowed view of the main table or of an additional one, for the renderers.
 #[derive(Clone, Copy)]
 pub(crate) struct Sheet<'a> {
     pub heading: &'a str,
@@ -111,47 +112,51 @@ pub(crate) struct Sheet<'a> {
 }
 
 impl Answer {
-    /// The tables that have rows, the main one first.
+    /// Returns the non-empty tables, the main one first.
     pub(crate) fn sheets(&self) -> impl Iterator<Item = Sheet<'_>> {
         let main = Sheet { heading: &self.heading, columns: &self.columns, rows: &self.rows };
-        let others = self.details.iter().map(|of| Sheet { heading: &of.heading, columns: &of.columns, rows: &of.rows });
+        let others = self.details.iter().map(|detail| Sheet {
+            heading: &detail.heading,
+            columns: &detail.columns,
+            rows: &detail.rows,
+        });
         std::iter::once(main).chain(others).filter(|sheet| !sheet.rows.is_empty())
     }
 }
 
 impl<'a> Sheet<'a> {
-    /// The rows for a short report.
+    /// Returns the rows that short formats show.
     pub fn major(self) -> impl Iterator<Item = &'a Row> {
         self.rows.iter().filter(|row| !row.is_minor)
     }
 
-    /// Whether its rows have verdicts of their own.
+    /// Returns whether any row has its own verdict.
     pub fn is_judged(self) -> bool {
         self.rows.iter().any(|row| row.outcome.is_some())
     }
 
-    /// Whether a column holds words, which stand on the left.
+    /// Returns whether a column holds text, which is left-aligned, rather than numbers.
     pub fn has_words(self, column: usize) -> bool {
         let mut cells = self.rows.iter().filter_map(|row| row.cells.get(column));
         cells.all(|cell| cell.value.is_none() && cell.unit.is_none())
     }
 
-    /// The reasons of the major rows, each once, after the names of the rows that share it.
+    /// Returns the distinct explanations of the major rows, each prefixed with the names of the rows that share it.
     pub fn reasons(self) -> Vec<String> {
         shared(self.major().filter_map(|row| Some((row.name.as_str(), row.why.clone()?))))
     }
 
-    /// The reasons and fixes of the cells of a row, each once, after the columns that share it.
+    /// Returns the distinct explanations and fixes of a row's cells, each prefixed with the columns that share it.
     pub fn remarks(self, row: &Row) -> Vec<String> {
         let cells = self.columns.iter().zip(&row.cells);
         shared(cells.filter_map(|(column, cell)| Some((column.heading.as_str(), cell.remark()?))))
     }
 }
 
-/// Bytes of a list of names beyond which most of them are only counted.
+/// The length in bytes above which a list of names is shortened to two names and a count.
 const NAMES_MAX: usize = 160;
 
-/// `a, b: text` for each text.
+/// Groups names by equal text, and formats each group as `a, b: text`.
 fn shared<'n>(texts: impl Iterator<Item = (&'n str, String)>) -> Vec<String> {
     let mut groups: Vec<(Vec<&str>, String)> = Vec::new();
     for (name, text) in texts {
@@ -168,12 +173,12 @@ fn shared<'n>(texts: impl Iterator<Item = (&'n str, String)>) -> Vec<String> {
 }
 
 impl Column {
-    /// A column by its name for programs and its heading.
+    /// Creates a column from its machine-readable name and its heading.
     pub fn new(name: impl Into<String>, heading: impl Into<String>) -> Column {
         Column { name: name.into(), heading: heading.into() }
     }
 
-    /// The column of a measure.
+    /// Creates the column for a metric.
     pub fn of_measure(name: &str) -> Column {
         let heading = crate::story::heading(name);
         Column::new(name, if heading.is_empty() { name } else { &heading })

@@ -1,6 +1,6 @@
-//! The blast radius: which services go down or lose replicas, over all replications and all zones that were judged.
+//! The blast radius: the services that go down or lose replicas, over all replications and all evaluated zones.
 //!
-//! Times are means over the runs in which a service was affected, so that runs which spare it do not hide an outage.
+//! Times are means over only the runs in which a service was affected, so that unaffected runs do not hide an outage.
 
 mod impacts;
 mod sentence;
@@ -17,7 +17,8 @@ use sim_eks::Model;
 use sim_eks::objects::MonitoredService;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An outage that is so many times shorter than a service's longest has another cause, and is not averaged with it.
+/// An outage that is shorter than a service's longest by more than this factor has a different cause, and is not
+/// averaged with it.
 const MUCH_SHORTER: f64 = 4.0;
 
 /// The services and dependencies that the faults and changes of a model affect.
@@ -27,9 +28,10 @@ const MUCH_SHORTER: f64 = 4.0;
 pub struct BlastRadius {
     /// The number of services in the cluster.
     pub services: u32,
-    /// The most services that went down in one run, without brief outages and those that never served.
+    /// The largest number of services that went down in one run, excluding brief outages and services that never
+    /// served.
     pub most_down: u32,
-    /// The number of zones that were judged.
+    /// The number of zones that were evaluated.
     pub zones: u32,
     /// The services that went down completely in any run: the longest outage first, those that never served last.
     pub down: Vec<DownService>,
@@ -39,7 +41,7 @@ pub struct BlastRadius {
     pub dependencies: Vec<DownService>,
 }
 
-/// One affected service or dependency. Its times are those of the zone whose failure is worst for it.
+/// An affected service or dependency. Its times are for the zone whose failure affects it most.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -48,28 +50,28 @@ pub struct DownService {
     pub name: String,
     /// The workloads of a service, as `namespace/name`.
     pub workloads: Vec<String>,
-    /// The replicas that it wants; 0 for a dependency.
+    /// The desired replicas; 0 for a dependency.
     pub replicas: u32,
-    /// The zones whose failure takes it down, or else degrades it. Empty if the faults strike no single zone.
+    /// The zones whose failure takes it down, or else degrades it. Empty if the faults do not target a single zone.
     pub zones: Vec<String>,
-    /// The runs in which it went down. Those with less than a quarter of its longest downtime count
-    /// neither here nor in its zones and times.
+    /// The number of runs in which it went down. Runs with less than a quarter of its longest downtime are excluded
+    /// here and from its zones and times.
     pub runs_down: u32,
-    /// All runs in those zones.
+    /// The total number of runs in those zones.
     pub runs: u32,
-    /// The runs, in any zone, with such a shorter outage that was not brief.
+    /// The number of runs, in any zone, with an outage that was excluded as much shorter but was not brief.
     pub runs_shorter: u32,
-    /// How long it was completely down, in seconds: the mean over the runs in which it was.
+    /// The mean time for which it was completely down, in seconds, over the runs in which it went down.
     pub downtime_s: f64,
-    /// How long it lacked a replica in those runs, in seconds, including the downtime.
+    /// The mean time for which it lacked a replica in those runs, in seconds, including the downtime.
     pub degraded_s: f64,
     /// Whether it was still down at the end of any run, so that the downtime is a lower bound.
     pub is_unfinished: bool,
     /// Whether it still lacked a replica at the end of any run.
     pub is_degraded_at_end: bool,
-    /// Whether it was not running in the first place.
+    /// Whether it was not running even before the fault.
     pub never_served: bool,
-    /// Why it went down, in a few words.
+    /// A short description of the cause of the outage.
     pub cause: Option<String>,
     /// The services behind it if it is an ingress controller or gateway, or those that call it if it is a dependency.
     pub dependents: Vec<String>,
@@ -84,25 +86,25 @@ pub struct ZoneRuns<'a> {
 }
 
 impl<'a> ZoneRuns<'a> {
-    /// `zone` is the name of the zone that the faults strike, if they strike one.
+    /// Groups the results of one zone. `zone` is the name of the zone that the faults target, if any.
     pub fn new(zone: Option<&'a str>, impacts: &'a Impacts, diagnoses: &'a [Diagnosis]) -> ZoneRuns<'a> {
         ZoneRuns { zone, impacts, diagnoses }
     }
 }
 
 impl DownService {
-    /// Whether it went down, but for less than [`BlastRadius::BRIEF_S`].
+    /// Returns whether it went down, but for less than [`BlastRadius::BRIEF_S`].
     pub fn is_brief(&self) -> bool {
         self.runs_down > 0 && self.downtime_s < BlastRadius::BRIEF_S && !self.is_unfinished
     }
 }
 
 impl BlastRadius {
-    /// Outages below so many seconds are brief. Assumed: it covers the restart of a pod, and a healthy node that is
-    /// NotReady until its kubelet has reconnected.
+    /// The length in seconds below which an outage is brief. Assumed: it covers a pod restart, and a healthy node that
+    /// is NotReady until its kubelet has reconnected.
     pub const BRIEF_S: f64 = 30.0;
 
-    /// Sums up the runs of a model in all zones.
+    /// Summarizes the runs of a model in all zones.
     pub fn of(model: &Model, zones: &[ZoneRuns<'_>]) -> BlastRadius {
         let services: Vec<MonitoredService> =
             model.monitored_services().into_iter().filter(|service| service.is_service).collect();
@@ -136,13 +138,13 @@ impl BlastRadius {
         }
     }
 
-    /// Whether nothing was affected, or nothing is known, as in records of earlier versions.
+    /// Returns whether nothing was affected, or nothing was recorded, as in records of earlier versions.
     pub fn is_empty(&self) -> bool {
         self.down.is_empty() && self.degraded.is_empty() && self.dependencies.is_empty()
     }
 }
 
-/// The row of a service or dependency, and the zone that is worst for it; `None` if it was never affected.
+/// Returns the row of a service or dependency and its worst zone; `None` if it was never affected.
 fn affected<'z, 'a>(
     name: &str,
     zones: &'z [ZoneRuns<'a>],
@@ -159,7 +161,7 @@ fn affected<'z, 'a>(
             comparable.copied().fold(Total::default(), Total::plus)
         }
     };
-    let mut totals: Vec<(&ZoneRuns<'_>, Total)> = found.iter().map(|(zone, each)| (*zone, counted(each))).collect();
+    let mut totals: Vec<(&ZoneRuns<'_>, Total)> = found.iter().map(|(zone, entry)| (*zone, counted(entry))).collect();
     totals.retain(|(_, total)| total.runs > 0);
     let length = |total: &Total| if longest.is_some() { total.down_s() } else { total.degraded_s() };
     let (worst, in_worst) = *totals.iter().rev().max_by(|a, b| length(&a.1).total_cmp(&length(&b.1)))?;
@@ -184,7 +186,7 @@ fn affected<'z, 'a>(
     Some((row, worst))
 }
 
-/// The services that the routes of these workloads lead to.
+/// Returns the services to which the gateway `workloads` route traffic.
 fn behind_gateway(model: &Model, workloads: &[String], services: &[MonitoredService]) -> Vec<String> {
     let routed = &model.objects.service_map.routed;
     let behind: BTreeSet<&String> = workloads.iter().filter_map(|gateway| routed.get(gateway)).flatten().collect();
@@ -192,15 +194,19 @@ fn behind_gateway(model: &Model, workloads: &[String], services: &[MonitoredServ
         return Vec::new();
     }
     let is_behind = |index: &usize| behind.contains(&model.workload_full_name(*index));
-    services.iter().filter(|it| it.workloads.iter().any(is_behind)).map(|it| it.name.clone()).collect()
+    services
+        .iter()
+        .filter(|service| service.workloads.iter().any(is_behind))
+        .map(|service| service.name.clone())
+        .collect()
 }
 
 fn dependencies<'a>(model: &'a Model, zones: &'a [ZoneRuns<'_>]) -> impl Iterator<Item = DownService> + 'a {
     model.objects.dependencies.iter().enumerate().filter_map(|(index, dependency)| {
         let (row, worst) = affected(&dependency.name, zones, |impacts| &impacts.dependencies)?;
         let cause = worst.impacts.dependencies[&dependency.name].dependency_cause.map(str::to_owned);
-        let calls = model.objects.dependency_calls.iter().filter(|each| each.call.to == index);
-        let callers = calls.filter_map(|each| model.traffic.servers.get(each.server));
+        let calls = model.objects.dependency_calls.iter().filter(|entry| entry.call.to == index);
+        let callers = calls.filter_map(|entry| model.traffic.servers.get(entry.server));
         let callers: BTreeSet<String> = callers.map(|server| model.workload_full_name(server.deployment)).collect();
         Some(DownService { cause, dependents: callers.into_iter().collect(), ..row })
     })

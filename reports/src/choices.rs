@@ -1,4 +1,4 @@
-//! Alternatives side by side, one in a row: the verdict, the objectives, the price of a month, and the reason.
+//! Tables of alternatives, with one row each: the verdict, the objectives, the monthly cost, and the explanation.
 
 mod comparison;
 mod frontier;
@@ -17,7 +17,7 @@ use sim_study::{Estimate, Findings, Objective};
 const MONTH: &str = "cost.month.total";
 
 impl Report {
-    /// A plan in the first row, then the variants of its document that `order` names.
+    /// Returns a table with the base plan in the first row, followed by the variants at the indices in `order`.
     pub fn choices(&self, order: &[usize]) -> Answer {
         let Document { plan, findings, .. } = &self.document;
         let why = self.diagnosis_of_verdict().and_then(|diagnosis| diagnosis.summary());
@@ -48,20 +48,20 @@ impl Report {
     }
 }
 
-/// A plan as a row without a name: its objectives, the price of a month, further measures, and the reason.
+/// Returns an unnamed row for a plan: its objectives, monthly cost, additional metrics, and explanation.
 pub fn diagnosed_row(plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis], measures: &[String]) -> Row {
     let mut row = judged(&plan.objectives, findings);
     row.cells.extend(measures.iter().map(|measure| Cell::measured(findings, measure)));
     Row { why: Diagnosis::of_verdict(diagnoses, plan, findings).and_then(Diagnosis::summary), ..row }
 }
 
-/// The measures that the summary of a plan has a line for.
+/// Returns a cell for each metric that a plan's summary shows.
 pub fn summary_cells(plan: &Plan, findings: &Findings) -> Vec<Cell> {
-    let told = findings.total.iter().filter(|estimate| crate::variants::is_told(plan, &estimate.name));
-    told.map(|estimate| Cell::measured(findings, &estimate.name)).collect()
+    let shown = findings.total.iter().filter(|estimate| crate::variants::is_told(plan, &estimate.name));
+    shown.map(|estimate| Cell::measured(findings, &estimate.name)).collect()
 }
 
-/// The columns of a [`diagnosed_row`].
+/// Returns the columns of a [`diagnosed_row`].
 pub fn columns(objectives: &[Objective], measures: &[String]) -> Vec<Column> {
     let objectives = objectives.iter().map(|objective| {
         let Column { name, heading } = Column::of_measure(&objective.measure);
@@ -71,18 +71,18 @@ pub fn columns(objectives: &[Objective], measures: &[String]) -> Vec<Column> {
     objectives.chain([Column::new("usd_a_month", "monthly cost")]).chain(measures).collect()
 }
 
-/// What a month of the cluster as it stands costs, in US dollars.
+/// Returns the monthly cost of the cluster before any fault, in US dollars.
 pub fn month(findings: &Findings) -> Option<f64> {
     story::measure(&findings.total, MONTH)?.mean
 }
 
-/// That price as a cell.
+/// Returns the monthly cost as a cell.
 pub fn price(findings: &Findings) -> Cell {
     let cell = |usd| Cell { text: Cell::usd(usd).text, ..Cell::measured(findings, MONTH) };
     month(findings).map_or_else(|| Cell::words(NONE), cell)
 }
 
-/// One measure of a plan, then of some of its variants with their differences.
+/// Returns one metric's cells for the base plan and for `variants`, the latter with their differences.
 pub(crate) fn beside<'v>(
     document: &Document,
     variants: impl Iterator<Item = &'v VariantFindings>,
@@ -95,7 +95,7 @@ pub(crate) fn beside<'v>(
     std::iter::once(Cell::measured(&document.findings, measure)).chain(others).collect()
 }
 
-/// How a metric of `other` differs from that of `base`, with a remark if survivor bias may explain it.
+/// Returns the difference in a metric between `other` and `base`, with a remark if survivor bias may explain it.
 fn difference(metric: &str, base: &Findings, other: &Findings, differences: &[Estimate]) -> Option<Difference> {
     let mut difference = Difference::of(story::measure(differences, metric)?)?;
     if difference.is_significant && survivors::is_biased(metric, base, other) {
@@ -110,12 +110,13 @@ fn judged(objectives: &[Objective], findings: &Findings) -> Row {
     Row { outcome: verdict.outcome(), cells: cells.chain([price(findings)]).collect(), ..Row::default() }
 }
 
-/// The row of `other`, each figure with its difference from `base`.
+/// Returns the row for `other`, with each value's difference from `base`.
 fn against(objectives: &[Objective], base: &Findings, other: &Findings, differences: &[Estimate]) -> Row {
     let mut row = judged(objectives, other);
-    let of_objectives = objectives.iter().map(|of| difference(&of.measure, base, other, differences));
-    let of_price = month(other).zip(month(base)).map(|(other, base)| Difference::usd(other - base));
-    for (cell, difference) in row.cells.iter_mut().zip(of_objectives.chain([of_price])) {
+    let objective_differences =
+        objectives.iter().map(|objective| difference(&objective.measure, base, other, differences));
+    let price_difference = month(other).zip(month(base)).map(|(other, base)| Difference::usd(other - base));
+    for (cell, difference) in row.cells.iter_mut().zip(objective_differences.chain([price_difference])) {
         cell.difference = difference;
     }
     row

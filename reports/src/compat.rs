@@ -1,5 +1,5 @@
 //! The functions of release 0.1.0 that take a [`Document`] or plain records. Each calls its counterpart on [`Report`],
-//! which also knows the Kubernetes objects and the objects of timeline events.
+//! which also holds the Kubernetes objects and the details of timeline events.
 
 use crate::diagnosis::Diagnosis;
 use crate::{Answer, Document, Report, Row, Sentence, Style, Tried, WriteError, Writing, diagnosed_row};
@@ -58,7 +58,7 @@ pub fn row(plan: &Plan, findings: &Findings, records: &[Record], measures: &[Str
 /// [`Report::write`] for a document.
 ///
 /// # Errors
-/// `WriteError`; then nothing was changed.
+/// `WriteError` if the output cannot be written. Existing files are then unchanged.
 pub fn write_all(document: &Document, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
     report(document).write(out, writing)
 }

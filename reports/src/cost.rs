@@ -1,4 +1,4 @@
-//! What a run cost: the parts of the bill by size, and how they are called.
+//! Formats the cost of a run and its breakdown.
 
 use crate::Document;
 use crate::numbers::{NONE, fixed, show, show_estimate};
@@ -7,26 +7,26 @@ use sim_eks::Plan;
 use sim_eks::plan::Support;
 use sim_study::{Estimate, Findings, Unit};
 
-/// Parts that the summary names.
+/// The maximum number of cost items that the summary names.
 const NAMED: usize = 3;
-/// Dollars from which on the summary tells no cents.
+/// The amount in dollars from which the summary omits cents.
 const WHOLE: f64 = 10.0;
 /// A cent in dollars.
 const CENT: f64 = 0.01;
 
-/// What a part of the cost is called; its own name where this release does not know it.
+/// Returns the display name of a cost item, or its raw name if it is unknown.
 pub fn heading(part: &str) -> String {
     sim_eks::measures::heading(&format!("cost.{part}")).unwrap_or_else(|| part.to_owned())
 }
 
-/// The cost in a sentence or two: what a month costs in all on which day, and for what most; what it leaves out where no price is
-/// known; and what the run's faults and changes cost. Nothing where the model does not tell.
+/// Describes the monthly cost with its billing date and largest items, any items without a known price, and the cost of
+/// the run's faults and changes. Returns `None` if the model reports no cost.
 pub fn line(document: &Document) -> Option<String> {
     let findings = &document.findings;
     let total = story::measure(&findings.total, "cost.month.total")?;
     let mut parts: Vec<(&str, &Estimate)> = parts(findings).filter(|(part, _)| *part != "idle").collect();
     if parts.iter().all(|(_, month)| month.mean.is_none()) {
-        return None; // the cluster came into being in the run
+        return None; // the cluster was created during the run
     }
     let unpriced: Vec<String> =
         parts.iter().filter(|(_, month)| month.mean.is_none()).map(|(part, _)| heading(part)).collect();
@@ -42,19 +42,20 @@ pub fn line(document: &Document) -> Option<String> {
         (None, true) => return None,
         (None, false) => format!("no known price for {}", unpriced.join(", ")),
     };
-    let most = if named.is_empty() { String::new() } else { format!(" ({}{idle})", named.join(", ")) };
+    let breakdown = if named.is_empty() { String::new() } else { format!(" ({}{idle})", named.join(", ")) };
     let incident = incident(findings).unwrap_or_default();
-    Some(format!("Monthly cost {}: {sum}{most}.{incident}", billed_as(&document.plan)))
+    Some(format!("Monthly cost {}: {sum}{breakdown}.{incident}", billed_as(&document.plan)))
 }
 
-/// For which day the bill is, and how the version of the cluster is supported then, which decides its price.
+/// Describes the billing date and the Kubernetes version's support tier on that date, which determines the cluster's
+/// price.
 fn billed_as(plan: &Plan) -> String {
     let (version, day) = (plan.cluster.version, plan.parameters.cost.date);
     let support = if Support::of(version, day).is_extended() { "extended" } else { "standard" };
     format!("on {day}, with {}.{} in {support} support", version.major, version.minor)
 }
 
-/// What the faults and changes of the run add to its bill, or take from it, where that is a cent or more.
+/// Describes the cost that the run's faults and changes add or save, if it is at least a cent.
 fn incident(findings: &Findings) -> Option<String> {
     let mean = |name| story::measure(&findings.total, name)?.mean;
     let usd = mean("cost.incident")? - mean("cost.incident.saved").unwrap_or(0.0);
@@ -63,12 +64,12 @@ fn incident(findings: &Findings) -> Option<String> {
     Some(format!(" With its faults and changes, the run costs {} USD{less}.", whole(usd.abs())))
 }
 
-/// Dollars without their fractions, where there are some dollars.
+/// Formats dollars, with cents only for small amounts.
 fn whole(usd: f64) -> String {
     fixed(usd, if usd < WHOLE { 2 } else { 0 })
 }
 
-/// A cost, with its interval where replications differ by a cent.
+/// Formats a cost, with its interval only if replications differ by at least a cent.
 pub fn with_interval(estimate: &Estimate) -> String {
     match (estimate.mean, estimate.half_width) {
         (Some(mean), Some(half)) if half < CENT / 2.0 => show(Unit::Usd, mean),
@@ -76,10 +77,11 @@ pub fn with_interval(estimate: &Estimate) -> String {
     }
 }
 
-/// The parts of the cost, each with what it costs a month.
+/// Returns the cost items, each with its monthly cost.
 pub fn parts(findings: &Findings) -> impl Iterator<Item = (&str, &Estimate)> {
-    let of_month = |estimate: &&Estimate| estimate.name.strip_prefix("cost.month.").is_some_and(|part| part != "total");
-    let months = findings.total.iter().filter(of_month);
+    let is_monthly_item =
+        |estimate: &&Estimate| estimate.name.strip_prefix("cost.month.").is_some_and(|part| part != "total");
+    let months = findings.total.iter().filter(is_monthly_item);
     months.map(|estimate| (estimate.name.trim_start_matches("cost.month."), estimate))
 }
 
@@ -103,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn costs_have_cents_and_an_interval_only_where_those_tell_something() {
+    fn costs_show_cents_and_intervals_only_when_significant() {
         assert_eq!((whole(1234.5), whole(9.03)), ("1,234".to_owned(), "9.03".to_owned()));
         assert_eq!(with_interval(&usd(438.0, 0.0)), "438.00 USD");
         assert_eq!(with_interval(&usd(0.305, 0.001)), "0.30 USD");

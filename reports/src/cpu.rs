@@ -1,4 +1,4 @@
-//! The CPU of nodes and pods: its tables, what held a workload back, and the ceilings that a run went beyond.
+//! CPU usage of nodes and pods: tables, the causes of CPU shortages, and warnings about exceeded limits.
 
 use crate::Report;
 use crate::numbers::{NONE, show, significant};
@@ -11,27 +11,27 @@ use sim_study::Unit;
 /// The headings and rows of a table.
 pub(crate) type Rows = (Vec<String>, Vec<Vec<String>>);
 
-/// Looks for one kind of problem in a run.
+/// A check for one kind of problem in a run, which returns the warning's text.
 type Finding<'f> = &'f dyn Fn(&CpuRecord) -> Option<String>;
 
-/// The share of a workload's time from which being held back explains something.
+/// The minimum fraction of time for which a workload must be throttled or starved for that to count as a cause.
 const TELLING: f64 = 0.01;
-/// The mean share of a node or a limit from which no CPU is left to work off a backlog.
+/// The mean utilization of a node or a limit above which no CPU is left to work off a backlog.
 const EXHAUSTED: f64 = 0.95;
-/// The users of a node that a sentence names.
+/// The maximum number of a node's CPU consumers that a sentence names.
 const NAMED_USERS: usize = 3;
 
-/// Of the stored runs, the one in which CPU was shortest.
+/// Returns the CPU record of the stored run with the worst CPU shortage.
 pub(crate) fn of_report(report: &Report) -> Option<&CpuRecord> {
-    let shortest = |cpu: &&CpuRecord| cpu.nodes.first().map(|node| (node.saturated, node.peak_utilization));
-    runs(report).max_by(|one, other| shortest(one).partial_cmp(&shortest(other)).unwrap_or(std::cmp::Ordering::Equal))
+    let severity = |cpu: &&CpuRecord| cpu.nodes.first().map(|node| (node.saturated, node.peak_utilization));
+    runs(report).max_by(|one, other| severity(one).partial_cmp(&severity(other)).unwrap_or(std::cmp::Ordering::Equal))
 }
 
 fn runs(report: &Report) -> impl Iterator<Item = &CpuRecord> + Clone {
     report.records.iter().filter_map(|record| report.details_of(record)?.cpu.as_ref())
 }
 
-/// Whether a node was saturated, or a limit held a workload back.
+/// Returns whether a node was saturated, or a workload was throttled at its limit.
 pub(crate) fn was_short(cpu: &CpuRecord) -> bool {
     cpu.saturated_nodes > 0 || cpu.workloads.iter().any(|workload| workload.throttled >= 5.0 * TELLING)
 }
@@ -61,12 +61,12 @@ fn users(node: &NodeLoad) -> String {
     harmless(&users.join(", "))
 }
 
-/// The baseline of a burstable node, in millicores, if it was saturated mostly for lack of CPU credits.
+/// Returns a burstable node's baseline in millicores, if it was saturated mostly for lack of CPU credits.
 pub(crate) fn held_at(node: &NodeLoad) -> Option<u64> {
     node.baseline_milli.filter(|_| node.out_of_credits * 2 > node.saturated)
 }
 
-/// What a node's CPU is doing, as a clause.
+/// Describes a node's CPU utilization, as a clause.
 pub(crate) fn state_of(node: &NodeLoad) -> String {
     let (name, time) = (node_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()));
     match held_at(node) {
@@ -81,47 +81,49 @@ pub(crate) fn state_of(node: &NodeLoad) -> String {
     }
 }
 
-/// The node or the CPU limit that came closest to its capacity, as a sentence with a space after it; `None` if a resource
-/// of the control plane came closer.
+/// Describes the node or CPU limit that came closest to its capacity, as a sentence with a trailing space. Returns
+/// `None` if a control plane resource came closer.
 pub(crate) fn closest_to_limit(report: &Report) -> Option<String> {
     let cpu = of_report(report)?;
     let node = cpu.nodes.first()?;
     let limits = report.findings.total.iter().filter(|estimate| estimate.name.starts_with("limit."));
-    let of_control_plane = limits.filter_map(|estimate| estimate.mean).fold(0.0, f64::max);
-    let throttled = cpu.workloads.iter().filter(|of| of.limit_milli.is_some() && of.throttled >= 5.0 * TELLING);
-    let what = match throttled.max_by(|one, other| one.throttled.total_cmp(&other.throttled)) {
+    let control_plane_peak = limits.filter_map(|estimate| estimate.mean).fold(0.0, f64::max);
+    let throttled =
+        cpu.workloads.iter().filter(|entry| entry.limit_milli.is_some() && entry.throttled >= 5.0 * TELLING);
+    let subject = match throttled.max_by(|one, other| one.throttled.total_cmp(&other.throttled)) {
         _ if node.was_saturated() => {
             let others =
                 if cpu.saturated_nodes > 1 { format!(", one of {}", cpu.saturated_nodes) } else { String::new() };
             format!("{}{others}, saturated for {}", node_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()))
         }
-        Some(workload) if of_control_plane < 1.0 => {
+        Some(workload) if control_plane_peak < 1.0 => {
             format!("{}, throttled for {} of the time", harmless(short_name(workload)), percent(workload.throttled))
         }
-        _ if node.peak_utilization > of_control_plane => {
+        _ if node.peak_utilization > control_plane_peak => {
             format!("{}, which peaks at {}", node_name(node), show(Unit::Share, node.peak_utilization))
         }
         _ => return None,
     };
-    Some(format!("Closest to its limit: the CPU of {what}. "))
+    Some(format!("Closest to its limit: the CPU of {subject}. "))
 }
 
-/// What kept the pods of a workload from the CPU.
+/// The cause of a workload's CPU shortage.
 #[derive(Clone, Copy)]
 pub(crate) enum Shortage<'r> {
-    /// A node that was saturated, or that had no credits.
+    /// A node that was saturated or out of CPU credits.
     Node(&'r NodeLoad),
-    /// Their limit, in millicores.
+    /// The pods' CPU limit, in millicores.
     Limit(u64),
-    /// Their size on Fargate, in millicores.
+    /// The Fargate pod size, in millicores.
     Fargate(u64),
 }
 
 impl<'r> Shortage<'r> {
-    /// The larger of a workload's shortages, if it had any.
+    /// Returns the larger of a workload's shortages, if it had any.
     pub(crate) fn of(cpu: &'r CpuRecord, workload: &WorkloadLoad) -> Option<Shortage<'r>> {
         let node = workload.worst_node.and_then(|number| cpu.node(number));
-        // Requests tell by their waits, other work by the time in which it was short.
+        // For a workload with requests, compare their wait times. Otherwise compare the fractions of time without
+        // enough CPU.
         let (by_limit, by_node) = match workload.limit_wait_s + workload.node_wait_s > 0.0 {
             true => (workload.limit_wait_s, workload.node_wait_s),
             false => (workload.throttled, workload.starved),
@@ -140,7 +142,7 @@ impl<'r> Shortage<'r> {
         }
     }
 
-    /// As a clause about the workload with this name and CPU request.
+    /// Describes the shortage as a clause, for the workload with this name and CPU request.
     pub(crate) fn describe(self, name: &str, request_milli: u64) -> String {
         match self {
             Shortage::Node(node) => format!("{}, and {name} requests {request_milli}m per pod", state_of(node)),
@@ -172,8 +174,8 @@ pub(crate) fn bandwidth(node: &NodeLoad) -> String {
     format!("{name} carries up to {peak:.0} Mbit/s, and its baseline bandwidth is about {} Mbit/s", node.baseline_mbps)
 }
 
-/// A workload whose requests use all the CPU that it can get. A slight overload fails requests only once queues are full,
-/// which may be after the end of the run.
+/// Describes a workload whose requests use all the CPU that it can get. A slight overload fails requests only once the
+/// queues are full, which may be after the run ends.
 fn overload(cpu: &CpuRecord) -> Option<String> {
     let is_exhausted = |workload: &&WorkloadLoad| {
         let node = workload.worst_node.and_then(|number| cpu.node(number));
@@ -186,7 +188,8 @@ fn overload(cpu: &CpuRecord) -> Option<String> {
     Some(format!("{name} has no spare CPU, so its requests queue and may fail in a longer run: {why}"))
 }
 
-/// What a run found that could change its verdict or its cost, and that its objectives do not show: each kind with one text.
+/// Returns CPU and bandwidth problems that could change the verdict or cost but that no objective reveals, as one text
+/// per kind.
 pub(crate) fn warnings(plan: &Plan, runs: &[&CpuRecord], is_missed: bool) -> Vec<(&'static str, String)> {
     let beyond_bandwidth = |cpu: &CpuRecord| {
         let node =
@@ -195,7 +198,8 @@ pub(crate) fn warnings(plan: &Plan, runs: &[&CpuRecord], is_missed: bool) -> Vec
             .then(|| format!("{}. EC2 would throttle this traffic, but the simulation does not", bandwidth(node)))
     };
     let has_load = |workload: &WorkloadLoad| {
-        let mut loaded = plan.deployments.iter().enumerate().filter(|(_, of)| of.control.load_milli_cpu.is_some());
+        let mut loaded =
+            plan.deployments.iter().enumerate().filter(|(_, entry)| entry.control.load_milli_cpu.is_some());
         workload.requests_per_s == 0.0 && loaded.any(|(index, _)| plan.workload_full_name(index) == workload.workload)
     };
     let unserved_load = |cpu: &CpuRecord| {
@@ -208,7 +212,7 @@ pub(crate) fn warnings(plan: &Plan, runs: &[&CpuRecord], is_missed: bool) -> Vec
             shortage(cpu, workload)?
         ))
     };
-    // The reason for a missed objective names the shortage already.
+    // The explanation of a missed objective already names the shortage.
     let hidden_overload = |cpu: &CpuRecord| overload(cpu).filter(|_| !is_missed);
     let kinds: [(&str, Finding<'_>); 4] = [
         ("cpu_overload", &hidden_overload),
@@ -219,22 +223,25 @@ pub(crate) fn warnings(plan: &Plan, runs: &[&CpuRecord], is_missed: bool) -> Vec
     kinds.into_iter().filter_map(|(kind, find)| Some((kind, runs.iter().copied().find_map(find)?))).collect()
 }
 
-/// The busiest nodes.
-pub(crate) fn node_rows(cpu: &CpuRecord, most: usize) -> Rows {
-    let title =
-        format!("CPU of {} of {} (one run)", cpu.nodes.len().min(most), counted(cpu.busy_nodes.into(), "busy node"));
-    let heads = [title.as_str(), "mean", "peak", "saturated", "used by"];
-    let rows = cpu.nodes.iter().take(most).map(|node| {
+/// Returns the table of the busiest nodes.
+pub(crate) fn node_rows(cpu: &CpuRecord, max_rows: usize) -> Rows {
+    let title = format!(
+        "CPU of {} of {} (one run)",
+        cpu.nodes.len().min(max_rows),
+        counted(cpu.busy_nodes.into(), "busy node")
+    );
+    let headings = [title.as_str(), "mean", "peak", "saturated", "used by"];
+    let rows = cpu.nodes.iter().take(max_rows).map(|node| {
         let saturated = show(Unit::Seconds, node.saturated.as_secs_f64());
         vec![node_name(node), percent(node.utilization), percent(node.peak_utilization), saturated, users(node)]
     });
-    (heads.map(str::to_owned).into(), rows.collect())
+    (headings.map(str::to_owned).into(), rows.collect())
 }
 
-/// The pods of the workloads that use most.
-pub(crate) fn pod_rows(cpu: &CpuRecord, most: usize) -> Rows {
-    let heads = ["CPU per pod", "request", "limit", "mean", "busiest", "its traffic", "throttled", "starved"];
-    let rows = cpu.workloads.iter().take(most).map(|workload| {
+/// Returns the table of per-pod CPU usage for the busiest workloads.
+pub(crate) fn pod_rows(cpu: &CpuRecord, max_rows: usize) -> Rows {
+    let headings = ["CPU per pod", "request", "limit", "mean", "busiest", "its traffic", "throttled", "starved"];
+    let rows = cpu.workloads.iter().take(max_rows).map(|workload| {
         let busiest = workload.pods.first();
         let requests = busiest
             .zip(workload.busiest_pod_share)
@@ -250,5 +257,5 @@ pub(crate) fn pod_rows(cpu: &CpuRecord, most: usize) -> Rows {
             percent(workload.starved),
         ]
     });
-    (heads.map(str::to_owned).into(), rows.collect())
+    (headings.map(str::to_owned).into(), rows.collect())
 }

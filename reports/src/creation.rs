@@ -1,5 +1,5 @@
-//! The creation of a cluster: a timeline of eksctl's tasks, and what `kubectl get` lists when it ends; as text and as
-//! JSON.
+//! Renders a cluster creation as text and JSON: a timeline of eksctl's tasks, and the output of `kubectl get` at the
+//! end.
 
 use crate::story::counted;
 use crate::table::{Side, Table, Tone};
@@ -11,20 +11,20 @@ use sim_eks::plan::{Note, NoteKind};
 use sim_eks::record::{CreationRecord, Listing, TaskRecord};
 use sim_kernel::{SimDuration, SimTime};
 
-/// One creation of several, as JSON tells it.
+/// The result of one simulated cluster creation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Created {
-    /// Its replication.
+    /// The replication number.
     pub replication: u32,
-    /// What it came to.
+    /// The recorded tasks and final state.
     pub record: CreationRecord,
 }
 
-/// Nodes and pods that are listed; of more, their number is told.
+/// The maximum number of rows in a `kubectl get` listing. The rest are counted.
 const LISTED: usize = 40;
 
-/// The creations as text: the timeline of the first one, what stands after it, and how long all of them took. Lines end
-/// with `\n`.
+/// Renders the timeline and final state of the first creation, and the task durations over all of them. Lines end with
+/// `\n`.
 pub fn creation_text(plan: &Plan, seed: u64, created: &[Created], style: Style) -> String {
     let style = Style { width: style.width.max(60), ..style };
     let Some(first) = created.first() else { return String::new() };
@@ -44,7 +44,7 @@ pub fn creation_text(plan: &Plan, seed: u64, created: &[Created], style: Style) 
     lines.join("\n") + "\n"
 }
 
-/// What `ekssim check` warns of as well.
+/// Renders the input warnings that `ekssim check` also reports.
 fn warnings(plan: &Plan, style: Style) -> Vec<String> {
     let notes: Vec<&Note> = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning).collect();
     let mut lines = Vec::new();
@@ -53,8 +53,8 @@ fn warnings(plan: &Plan, style: Style) -> Vec<String> {
     }
     for note in notes {
         let place = [note.place.as_str(), note.field.as_str(), note.text.as_str()];
-        let told = place.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": ");
-        lines.extend(wrap(&harmless(&told), style.width - 2).iter().map(|line| format!("  {line}")));
+        let message = place.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": ");
+        lines.extend(wrap(&harmless(&message), style.width - 2).iter().map(|line| format!("  {line}")));
     }
     lines
 }
@@ -79,11 +79,11 @@ fn timeline(record: &CreationRecord, style: Style) -> Vec<String> {
     table.wrap(3);
     for task in record.tasks.iter().filter(|task| task.begun.is_some()) {
         let tone = if task.state == "failed" { Tone::Bad } else { Tone::Strong };
-        let what = match task.state.as_str() {
+        let description = match task.state.as_str() {
             "failed" => format!("{}: failed: {}", task.what, task.why),
             _ => task.what.clone(),
         };
-        table.row(row(task.begun, task.ended, tone, what));
+        table.row(row(task.begun, task.ended, tone, description));
         for phase in &task.phases {
             table.row(row(Some(phase.begun), phase.ended, Tone::Quiet, format!("– {}", phase.what)));
         }
@@ -91,13 +91,13 @@ fn timeline(record: &CreationRecord, style: Style) -> Vec<String> {
     table.rows(style).into_iter().flatten().collect()
 }
 
-fn row(begun: Option<SimTime>, ended: Option<SimTime>, tone: Tone, what: String) -> Vec<(Tone, String)> {
+fn row(begun: Option<SimTime>, ended: Option<SimTime>, tone: Tone, description: String) -> Vec<(Tone, String)> {
     let moment = |at: Option<SimTime>| at.map(|at| minutes(at.since_start())).unwrap_or_default();
     let took = begun.zip(ended).map(|(begun, ended)| minutes(ended.saturating_since(begun))).unwrap_or_default();
-    vec![(Tone::Plain, moment(begun)), (Tone::Plain, moment(ended)), (tone, took), (tone, harmless(&what))]
+    vec![(Tone::Plain, moment(begun)), (Tone::Plain, moment(ended)), (tone, took), (tone, harmless(&description))]
 }
 
-/// Minutes and seconds: `13:03`.
+/// Formats a duration as minutes and seconds: `13:03`.
 fn minutes(time: SimDuration) -> String {
     let seconds = time.as_secs_f64().round() as u64;
     format!("{}:{:02}", seconds / 60, seconds % 60)
@@ -129,8 +129,8 @@ fn listed(listing: &Listing, style: Style) -> Vec<String> {
         let sets = listing.daemon_sets.iter();
         sets.map(|set| vec![set.name.clone(), set.desired.to_string(), set.ready.to_string()]).collect()
     }));
-    let heads = ["NAMESPACE", "NAME", "READY", "STATUS", "AGE", "NODE"];
-    lines.extend(section("kubectl get pods -A -o wide", &heads, style, {
+    let headings = ["NAMESPACE", "NAME", "READY", "STATUS", "AGE", "NODE"];
+    lines.extend(section("kubectl get pods -A -o wide", &headings, style, {
         let row = |pod: &sim_eks::record::PodLine| {
             let ready = if pod.ready { "yes" } else { "no" };
             let node = if pod.node.is_empty() { "<none>" } else { &pod.node };
@@ -147,14 +147,14 @@ fn listed(listing: &Listing, style: Style) -> Vec<String> {
     lines
 }
 
-fn section(command: &str, heads: &[&str], style: Style, rows: Vec<Vec<String>>) -> Vec<String> {
+fn section(command: &str, headings: &[&str], style: Style, rows: Vec<Vec<String>>) -> Vec<String> {
     let mut lines = vec![String::new(), Tone::Strong.paint(command, style.colour)];
     if rows.is_empty() {
         lines.push(Tone::Quiet.paint("No resources found", style.colour));
         return lines;
     }
-    let mut table = Table::new(&vec![Side::Left; heads.len()]);
-    table.head(heads.iter().map(|head| (*head).to_owned()).collect());
+    let mut table = Table::new(&vec![Side::Left; headings.len()]);
+    table.head(headings.iter().map(|head| (*head).to_owned()).collect());
     let more = rows.len().saturating_sub(LISTED);
     for row in rows.into_iter().take(LISTED) {
         table.row(row.into_iter().map(|cell| (Tone::Plain, harmless(&cell))).collect());
@@ -166,7 +166,7 @@ fn section(command: &str, heads: &[&str], style: Style, rows: Vec<Vec<String>>) 
     lines
 }
 
-/// An age as kubectl shows it: `75s`, `6m15s`, `15m`, `3h5m`.
+/// Formats an age as kubectl does: `75s`, `6m15s`, `15m`, `3h5m`.
 fn age(seconds: f64) -> String {
     let seconds = seconds as u64;
     let (minutes, rest) = (seconds / 60, seconds % 60);
@@ -179,20 +179,20 @@ fn age(seconds: f64) -> String {
     }
 }
 
-/// How long each task took over all creations, and how many failed.
+/// Renders the shortest, median and longest duration of each task over all creations, and the number of failures.
 fn spread(created: &[Created], style: Style) -> Vec<String> {
-    let failed = created.iter().filter(|one| !one.record.failure.is_empty() || one.record.ended.is_none()).count();
+    let failed = created.iter().filter(|run| !run.record.failure.is_empty() || run.record.ended.is_none()).count();
     let head = format!("{} cluster creations, {failed} failed", created.len());
     let mut table = Table::new(&[Side::Right, Side::Right, Side::Right, Side::Left]);
     table.head(["Shortest", "Median", "Longest", "What"].map(str::to_owned).to_vec());
     table.wrap(3);
     let tasks = created[0].record.tasks.len();
     for task in 0..tasks {
-        let of = |one: &Created| one.record.tasks.get(task).and_then(took);
-        let what = created[0].record.tasks[task].what.clone();
-        add_spread(&mut table, created.iter().filter_map(of).collect(), what);
+        let duration_in = |run: &Created| run.record.tasks.get(task).and_then(took);
+        let description = created[0].record.tasks[task].what.clone();
+        add_spread(&mut table, created.iter().filter_map(duration_in).collect(), description);
     }
-    let whole = |one: &Created| Some(one.record.ended?.since_start());
+    let whole = |run: &Created| Some(run.record.ended?.since_start());
     add_spread(&mut table, created.iter().filter_map(whole).collect(), "all".to_owned());
     let mut lines = vec![Tone::Strong.paint(&head, style.colour)];
     lines.extend(table.rows(style).into_iter().flatten());
@@ -203,24 +203,24 @@ fn took(task: &TaskRecord) -> Option<SimDuration> {
     Some(task.ended?.saturating_since(task.begun?))
 }
 
-fn add_spread(table: &mut Table, mut times: Vec<SimDuration>, what: String) {
+fn add_spread(table: &mut Table, mut times: Vec<SimDuration>, description: String) {
     times.sort_unstable();
     let Some((first, last)) = times.first().zip(times.last()) else { return };
     let cells = [*first, times[times.len() / 2], *last].map(|time| (Tone::Plain, minutes(time)));
-    table.row(cells.into_iter().chain([(Tone::Plain, harmless(&what))]).collect());
+    table.row(cells.into_iter().chain([(Tone::Plain, harmless(&description))]).collect());
 }
 
-/// The creations as JSON.
+/// Renders the creations as JSON.
 pub fn creation_json(plan: &Plan, seed: u64, created: &[Created]) -> String {
-    let creation = |one: &'_ Created| CreationJson {
-        replication: one.replication,
-        ready: one.record.ended.is_some() && one.record.failure.is_empty(),
-        ended_s: one.record.ended.map(SimTime::as_secs_f64),
-        failure: one.record.failure.clone(),
-        tasks: one.record.tasks.iter().map(TaskJson::of).collect(),
-        listing: one.record.listing.clone(),
+    let creation = |run: &'_ Created| CreationJson {
+        replication: run.replication,
+        ready: run.record.ended.is_some() && run.record.failure.is_empty(),
+        ended_s: run.record.ended.map(SimTime::as_secs_f64),
+        failure: run.record.failure.clone(),
+        tasks: run.record.tasks.iter().map(TaskJson::of).collect(),
+        listing: run.record.listing.clone(),
     };
-    let told = CreationsJson {
+    let output = CreationsJson {
         schema: 1,
         cluster: &plan.cluster.name,
         region: &plan.cluster.region,
@@ -228,7 +228,7 @@ pub fn creation_json(plan: &Plan, seed: u64, created: &[Created]) -> String {
         warnings: plan.notes.iter().filter(|note| note.kind == NoteKind::Warning).collect(),
         creations: created.iter().map(creation).collect(),
     };
-    serde_json::to_string_pretty(&told).expect("a creation is plain data") + "\n"
+    serde_json::to_string_pretty(&output).expect("a creation is plain data") + "\n"
 }
 
 #[derive(Serialize)]
@@ -292,8 +292,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ages_are_told_as_kubectl_tells_them() {
-        let told = [5.0, 119.9, 120.0, 375.0, 599.0, 905.0, 11_100.0].map(age);
-        assert_eq!(told, ["5s", "119s", "2m", "6m15s", "9m59s", "15m", "3h5m"]);
+    fn ages_are_formatted_like_kubectl() {
+        let output = [5.0, 119.9, 120.0, 375.0, 599.0, 905.0, 11_100.0].map(age);
+        assert_eq!(output, ["5s", "119s", "2m", "6m15s", "9m59s", "15m", "3h5m"]);
     }
 }

@@ -1,4 +1,4 @@
-//! The document: everything that is needed to render any report again. As JSON it is `record.json`.
+//! The stored results of a run, from which any report can be rendered again. As JSON it is `record.json`.
 
 mod follow_up;
 mod written_plan;
@@ -15,76 +15,76 @@ use sim_study::{Estimate, Findings, Series};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// Everything that is needed to render any report again.
+/// The stored results of a run, from which any report can be rendered again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Document {
     /// The version of this format, [`Document::SCHEMA`].
     pub schema: u32,
     /// The program that wrote it: `ekssim 0.1.0`.
     pub program: String,
-    /// The command that gives this document again, without what does not matter to it (threads, output directory).
+    /// The command that reproduces the document, without options that do not affect it (threads, output directory).
     pub command: String,
-    /// The hash of everything in the plan that decides the results.
+    /// The hash of all parts of the plan that affect the results.
     pub plan_hash: String,
-    /// The seed of all draws.
+    /// The random seed.
     pub seed: u64,
-    /// What was run.
+    /// The plan that was run.
     #[serde(with = "written_plan")]
     pub plan: Plan,
-    /// What the replications tell together.
+    /// The aggregated results of all replications.
     pub findings: Findings,
     /// One full record per case, in the order of the findings' cases: the first replication that drew it.
     pub records: Vec<Record>,
-    /// What the plan's variants tell, in their order, from runs with the same seed.
+    /// The results of the plan's variants, in order, from runs with the same seed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub variants: Vec<VariantFindings>,
-    /// What a few more runs found once the verdict stood: what would help, and what the fault does in other zones.
+    /// The results of extra runs after the verdict: a suggested fix, and the fault's effect in other zones.
     #[serde(default, skip_serializing_if = "FollowUp::is_empty")]
     pub follow_up: FollowUp,
-    /// What was left out or shortened to keep the file within its limit, in sentences; empty as a rule.
+    /// Descriptions of the data that was dropped to keep the file within its size limit. Usually empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
 }
 
-/// What the replications of one variant of the plan tell.
+/// The results of one variant of the plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct VariantFindings {
-    /// Its name, as in the plan.
+    /// The variant's name in the plan.
     pub name: String,
-    /// What its replications tell together.
+    /// The aggregated results of the variant's replications.
     pub findings: Findings,
-    /// How its measures differ from those of the plan itself, replication by replication, in the order of the plan's.
+    /// The paired differences from the base plan, in the order of the base plan's metrics.
     pub differences: Vec<Estimate>,
-    /// The turning points of one run of its most telling case.
+    /// The milestones of one run of the variant's worst case.
     pub timeline: Vec<Fact>,
-    /// The cause behind the objective that decides its verdict.
+    /// The main cause for the objective that decides the variant's verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
-    /// The reason for the verdict on each objective that it has of its own, by measure.
+    /// The explanation for each of the variant's own objectives, by metric.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reasons: BTreeMap<String, String>,
 }
 
-/// Why a text is not a document.
+/// The reason why a text cannot be read as a document.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// Not JSON, or JSON of another kind.
+    /// The text is not JSON, or has a different structure.
     #[error("not an ekssim record: {}", json_problem(.0))]
     NotARecord(serde_json::Error),
     /// A record in another version of the format.
     #[error("the record has schema {found} (written by {program}), but this version reads schema {}", Document::SCHEMA)]
     OtherSchema {
-        /// The schema that the record names.
+        /// The record's schema version.
         found: u32,
-        /// The program that it says wrote it.
+        /// The program that wrote the record.
         program: String,
     },
-    /// A record of this schema with something wrong in it.
+    /// A corrupt record of the current schema.
     #[error("corrupt record: {}", json_problem(.0))]
     Damaged(serde_json::Error),
 }
 
-/// What every schema of the format has.
+/// The fields that all schema versions have.
 #[derive(Deserialize)]
 #[serde(expecting = "an object with schema and program")]
 struct Head {
@@ -95,17 +95,17 @@ struct Head {
 impl Document {
     /// The version of the format that this program writes and reads.
     pub const SCHEMA: u32 = 2;
-    /// The size above which the JSON of a document is thinned. The metrics of thousands of services can exceed it all the same.
+    /// The JSON size above which a document is reduced. The metrics of thousands of services can still exceed it.
     pub const BYTES_MAX: usize = 20_000_000;
 
     /// The largest `record.json` or `result.json` that is written, and so the largest that has to be read, in MiB.
     pub const FILE_MIB_MAX: u64 = 1024;
 
-    /// Notes on the input that even a document far beyond its limit keeps.
+    /// The number of input notes that are kept even if a document far exceeds its size limit.
     const NOTES_MIN: usize = 1_000;
 
-    /// Puts a document together. `program` is the program's name and version; `records` holds one record per case of
-    /// the findings, in their order. The command is written from the plan; set [`Document::command`] where more is
+    /// Creates a document. `program` is the program's name and version, and `records` holds one record for each case of
+    /// the findings, in order. The command is derived from the plan; overwrite [`Document::command`] if the real one is
     /// known.
     pub fn new(program: impl Into<String>, seed: u64, plan: Plan, findings: Findings, records: Vec<Record>) -> Self {
         Document {
@@ -131,30 +131,34 @@ impl Document {
         records: Vec<DetailedRecord>,
         diagnoses: &[Diagnosis],
     ) {
-        let of_variant = self.plan.variants.iter().find(|variant| variant.name == name);
-        let plan = of_variant.map_or(&self.plan, |variant| &variant.plan);
+        let planned = self.plan.variants.iter().find(|variant| variant.name == name);
+        let plan = planned.map_or(&self.plan, |variant| &variant.plan);
         let why = Diagnosis::of_verdict(diagnoses, plan, &findings).and_then(Diagnosis::summary);
-        let own = plan.objectives.iter().filter(|objective| objective.variant.is_some());
+        let variant_objective = plan.objectives.iter().filter(|objective| objective.variant.is_some());
         let explain = |metric| Diagnosis::find(diagnoses, metric)?.sentence(story::measure(&findings.total, metric));
-        let reasons = own.filter_map(|own| Some((own.measure.clone(), explain(&own.measure)?))).collect();
-        let told = records.into_iter().nth(story::telling_case(&findings));
-        let mut timeline = told.map(|told| told.record.timeline).unwrap_or_default();
-        timeline.retain(|fact| fact.weight >= Weight::Turn);
-        // Asked of each variant is whether it changes a measure that has an objective; the answers share the 5 %.
-        let questions = self.plan.variants.len().max(1) * self.plan.objectives.len().max(1);
-        let differences = sim_study::paired_among(&self.findings, &findings, questions as u32);
+        let reasons = variant_objective
+            .filter_map(|variant_objective| {
+                Some((variant_objective.measure.clone(), explain(&variant_objective.measure)?))
+            })
+            .collect();
+        let worst = records.into_iter().nth(story::telling_case(&findings));
+        let mut timeline = worst.map(|worst| worst.record.timeline).unwrap_or_default();
+        timeline.retain(|event| event.weight >= Weight::Turn);
+        // Each variant is tested on each objective's metric, so divide the 5 % error rate among all these comparisons.
+        let comparisons = self.plan.variants.len().max(1) * self.plan.objectives.len().max(1);
+        let differences = sim_study::paired_among(&self.findings, &findings, comparisons as u32);
         self.variants.push(VariantFindings { name: name.to_owned(), findings, differences, timeline, why, reasons });
     }
 
-    /// The document as JSON, a line per entry of the top level, at most [`Document::BYTES_MAX`] bytes where possible: a
-    /// larger one is thinned as [`Document::fitted`] says.
+    /// Returns the document as JSON, with one line per top-level entry. If it exceeds [`Document::BYTES_MAX`], it is
+    /// reduced as [`Document::fitted`] describes.
     pub fn to_json(&self) -> String {
         self.fitted().1
     }
 
-    /// The document as it fits into its limit, and its JSON: itself as a rule. One that is too large loses first the
-    /// rows of single replications, then half the windows of its series as often as needed, then the details of its
-    /// timelines; what was lost is said in [`Document::left_out`].
+    /// Returns the document, reduced to its size limit if necessary, and its JSON. Reduction first drops the rows of
+    /// single replications, then repeatedly halves the resolution of the series, then drops timeline details.
+    /// [`Document::left_out`] lists what was dropped.
     pub fn fitted(&self) -> (Cow<'_, Document>, String) {
         self.fitted_to(Self::BYTES_MAX)
     }
@@ -164,22 +168,22 @@ impl Document {
         if json.len() <= bytes_max {
             return (Cow::Borrowed(self), json);
         }
-        let mut thinned = self.clone();
+        let mut reduced = self.clone();
         let (whole, mut json) = (json.clone(), json);
-        for thin in THINNING {
-            if let Some(said) = thin(&mut thinned) {
-                thinned.left_out.push(said);
-                json = thinned.json();
+        for reduce in THINNING {
+            if let Some(description) = reduce(&mut reduced) {
+                reduced.left_out.push(description);
+                json = reduced.json();
             }
             if json.len() <= bytes_max {
                 break;
             }
         }
-        // Where metrics make up most of it, losing the timelines would not be worth the bytes.
+        // If metrics make up most of the size, dropping the timelines saves too little to be worth it.
         if json.len() > bytes_max.max(whole.len() / 2) {
             return (Cow::Borrowed(self), whole);
         }
-        (Cow::Owned(thinned), json)
+        (Cow::Owned(reduced), json)
     }
 
     fn json(&self) -> String {
@@ -212,10 +216,10 @@ impl Document {
         format!("{{\n{}\n}}\n", lines.join(",\n"))
     }
 
-    /// Reads a document.
+    /// Parses a document.
     ///
     /// # Errors
-    /// `ReadError` if the text is something else, another schema (by name), or damaged.
+    /// `ReadError` if the text is not a record, has another schema, or is corrupt.
     pub fn from_json(text: &str) -> Result<Document, ReadError> {
         let head: Head = serde_json::from_str(text).map_err(ReadError::NotARecord)?;
         if head.schema != Self::SCHEMA {
@@ -223,12 +227,12 @@ impl Document {
         }
         let document: Document = serde_json::from_str(text).map_err(ReadError::Damaged)?;
         match document.lacks() {
-            Some(what) => Err(ReadError::Damaged(serde::de::Error::custom(what))),
+            Some(problem) => Err(ReadError::Damaged(serde::de::Error::custom(problem))),
             None => Ok(document),
         }
     }
 
-    /// What no report can do without, if it is missing.
+    /// Describes the required data that the document lacks, if any.
     fn lacks(&self) -> Option<&'static str> {
         match () {
             () if self.plan.cluster.zones.is_empty() => Some("its plan has no zones"),
@@ -241,13 +245,14 @@ impl Document {
     }
 }
 
-/// The replications that were asked for: those of the plan where a close call made more of them.
+/// Returns the number of replications that were requested, excluding those added to settle a close call.
 fn asked(plan: &Plan, findings: &Findings) -> u32 {
-    let went_on = findings.decisions.iter().any(|decision| decision.looks > 1);
-    if went_on { plan.replications } else { findings.replications }
+    let was_extended = findings.decisions.iter().any(|decision| decision.looks > 1);
+    if was_extended { plan.replications } else { findings.replications }
 }
 
-/// What is given up, in this order, until a document fits; each says what it took, or that there was nothing to take.
+/// The reduction steps, applied in order until a document fits. Each describes what it dropped, or returns `None` if
+/// there was nothing to drop.
 const THINNING: [fn(&mut Document) -> Option<String>; 8] = [
     drop_run_rows,
     halve_windows,
@@ -296,7 +301,7 @@ fn keep_turning_points(document: &mut Document) -> Option<String> {
     keep_facts(document, Weight::Turn).map(|dropped| format!("{dropped} intermediate timeline events"))
 }
 
-/// The last resort but one: what remains of the single runs are their measures, placements and requests.
+/// Drops the series and timelines of single runs, keeping their metrics, placements and request counts.
 fn drop_single_runs(document: &mut Document) -> Option<String> {
     document.follow_up.missed_runs.clear();
     for record in &mut document.records {
@@ -313,14 +318,14 @@ fn drop_most_notes(document: &mut Document) -> Option<String> {
     (dropped > 0).then(|| format!("{dropped} input notes"))
 }
 
-fn keep_facts(document: &mut Document, least: Weight) -> Option<u64> {
+fn keep_facts(document: &mut Document, min_weight: Weight) -> Option<u64> {
     let mut dropped = 0;
     for record in &mut document.records {
         let before = record.timeline.len();
-        record.timeline.retain(|fact| fact.weight >= least);
-        let here = (before - record.timeline.len()) as u64;
-        record.facts_dropped += here;
-        dropped += here;
+        record.timeline.retain(|event| event.weight >= min_weight);
+        let dropped_here = (before - record.timeline.len()) as u64;
+        record.facts_dropped += dropped_here;
+        dropped += dropped_here;
     }
     (dropped > 0).then_some(dropped)
 }

@@ -1,4 +1,4 @@
-//! Compares what was measured in the real cluster with a run of the healthy cluster at the same load.
+//! Compares measurements from the real cluster with a simulation of the healthy cluster at the same load.
 
 mod reason;
 mod rule;
@@ -18,17 +18,17 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The kind of the warning about a poor fit.
 const POOR_FIT: &str = "measured.fit";
 
-/// How well a model reproduces the measurements of its workloads.
+/// The goodness of fit between a model and the measurements of its workloads.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Fit {
-    /// Where the measurements come from.
+    /// The sources of the measurements.
     pub sources: Vec<String>,
-    /// The longest time that they cover, in seconds, if that is known.
+    /// The longest period that the measurements cover, in seconds, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub window_s: Option<f64>,
-    /// Whether any of them has a peak, and not only a mean or a single sample.
+    /// Whether any measurement includes a peak, and not only a mean or a single sample.
     pub has_peaks: bool,
     /// The simulated time after the warm-up, in seconds.
     pub simulated_s: f64,
@@ -36,37 +36,37 @@ pub struct Fit {
     pub workloads: Vec<WorkloadFit>,
 }
 
-/// The measured and simulated values of one workload. Rates and CPU usage are those of all its pods together.
+/// The measured and simulated values of one workload. Rates and CPU usage are totals over all its pods.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct WorkloadFit {
-    /// Its full name.
+    /// The workload, as `namespace/name`.
     pub workload: String,
-    /// The worst fit of its values.
+    /// The worst fit among the values.
     pub fit: Quality,
     /// The likely reason for a poor fit, as a clause.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// What its CPU time per request rests on.
+    /// The origin of the workload's CPU time per request.
     pub cpu_basis: CpuBasis,
-    /// Where its latency was measured.
+    /// The point at which the latency was measured.
     pub latency_seen_by: LatencyObserver,
-    /// The values that were measured.
+    /// The comparison for each measured quantity.
     pub values: BTreeMap<Quantity, Comparison>,
 }
 
-/// What is compared.
+/// A quantity that is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Quantity {
-    /// Requests a second.
+    /// Requests per second.
     #[serde(rename = "requests_per_s")]
     Rate,
     /// CPU usage in cores.
     #[serde(rename = "cpu_cores")]
     Cpu,
-    /// The mean latency in seconds. It is judged only where no percentile is.
+    /// The mean latency in seconds. It is evaluated only if neither p50 nor p95 was measured.
     #[serde(rename = "latency_mean_s")]
     Mean,
     /// The median latency in seconds.
@@ -75,7 +75,7 @@ pub enum Quantity {
     /// The 95th percentile in seconds.
     #[serde(rename = "latency_p95_s")]
     P95,
-    /// The 99th percentile in seconds. It is judged only where no other percentile is.
+    /// The 99th percentile in seconds. It is evaluated only if neither p50 nor p95 was measured.
     #[serde(rename = "latency_p99_s")]
     P99,
 }
@@ -84,16 +84,16 @@ pub enum Quantity {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Comparison {
-    /// In the real cluster.
+    /// The value in the real cluster.
     pub measured: f64,
-    /// In the run; `None` for a latency if no request succeeded.
+    /// The value in the simulation; `None` for a latency if no request succeeded.
     pub simulated: Option<f64>,
-    /// `None` for a value that is not judged.
+    /// The quality of the fit; `None` for a value that is not evaluated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fit: Option<Quality>,
 }
 
-/// How close a simulated value is to the measured one.
+/// The closeness of a simulated value to the measured one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -101,9 +101,9 @@ pub enum Quality {
     /// Within 25 %, or too close in absolute terms to matter.
     #[default]
     Good,
-    /// Further off, but with so few requests that this may be chance.
+    /// Outside that tolerance, but within the sampling error.
     Inconclusive,
-    /// Further off than that.
+    /// Outside both the tolerance and the sampling error.
     Poor,
 }
 
@@ -115,27 +115,34 @@ impl Fit {
         let jobs = (0..model.deployments.len()).filter(|index| model.deployments[*index].control.job.is_some());
         let jobs: BTreeSet<String> = jobs.map(|index| model.workload_full_name(index)).collect();
         let steady = measured.iter().filter(|(name, _)| !jobs.contains(*name));
-        let compared = steady.map(|(name, own)| WorkloadFit::of(name, own, usage.get(name).unwrap_or(&idle)));
+        let compared =
+            steady.map(|(name, measurement)| WorkloadFit::of(name, measurement, usage.get(name).unwrap_or(&idle)));
         let mut workloads: Vec<WorkloadFit> = compared.filter(|fit| !fit.values.is_empty()).collect();
         workloads.sort_by_cached_key(WorkloadFit::rank);
         reason::explain(&mut workloads, model, usage);
-        let sources: BTreeSet<&String> = measured.values().map(|own| &own.source).filter(|it| !it.is_empty()).collect();
-        let has_peak = |own: &MeasuredWorkload| own.requests_per_s.peak.or(own.milli_cpu.peak).is_some();
+        let sources: BTreeSet<&String> =
+            measured.values().map(|measurement| &measurement.source).filter(|entry| !entry.is_empty()).collect();
+        let has_peak =
+            |measurement: &MeasuredWorkload| measurement.requests_per_s.peak.or(measurement.milli_cpu.peak).is_some();
         Fit {
             sources: sources.into_iter().cloned().collect(),
-            window_s: measured.values().filter_map(|own| own.window).max().map(|window| window.as_secs_f64()),
+            window_s: measured
+                .values()
+                .filter_map(|measurement| measurement.window)
+                .max()
+                .map(|window| window.as_secs_f64()),
             has_peaks: measured.values().any(has_peak),
             simulated_s: model.duration.as_secs_f64() - model.warm_up.as_secs_f64(),
             workloads,
         }
     }
 
-    /// The workloads that fit poorly, the worst first.
+    /// Returns the workloads that fit poorly, the worst first.
     pub fn poor(&self) -> impl Iterator<Item = &WorkloadFit> {
         self.workloads.iter().filter(|workload| workload.fit == Quality::Poor)
     }
 
-    /// The warning that belongs next to every verdict on the model, if any workload fits poorly.
+    /// Returns the warning to show next to every verdict on the model, if any workload fits poorly.
     pub fn warning(&self) -> Option<RunWarning> {
         let mut warning = self.brief_warning()?;
         let reason = self.poor().next()?.reason.as_ref();
@@ -144,7 +151,7 @@ impl Fit {
         Some(warning)
     }
 
-    /// Its first sentence, for an output that has the whole table.
+    /// Returns only the first sentence of that warning, for output that includes the whole table.
     pub fn brief_warning(&self) -> Option<RunWarning> {
         let worst = self.poor().next()?;
         let example = worst.worst_value().map(|(quantity, value)| format!(" ({})", table::in_words(quantity, value)));
@@ -163,18 +170,18 @@ impl Fit {
 
 impl WorkloadFit {
     fn of(name: &str, measured: &MeasuredWorkload, usage: &WorkloadUsage) -> WorkloadFit {
-        // The model knows latency as callers see it. A server's own clock misses the way there and back.
+        // The model records latency as callers see it, but server-side measurements exclude the network round trip.
         let network_s = if measured.latency_seen_by == LatencyObserver::Server { usage.network_s } else { 0.0 };
         let (real, simulated) = (&measured.latency, &usage.latency);
-        let seen = |latency_s: Option<f64>| latency_s.map(|latency_s| (latency_s - network_s).max(0.0));
+        let as_observed = |latency_s: Option<f64>| latency_s.map(|latency_s| (latency_s - network_s).max(0.0));
         let has_main_percentile = real.p50_s.or(real.p95_s).is_some();
         let pairs = [
             (Quantity::Rate, measured.requests_per_s.mean, Some(usage.requests_per_s), true),
             (Quantity::Cpu, measured.milli_cpu.mean.map(|milli| milli / 1e3), Some(usage.milli_cpu / 1e3), true),
-            (Quantity::Mean, real.mean_s, seen(simulated.mean_s), !has_main_percentile),
-            (Quantity::P50, real.p50_s, seen(simulated.p50_s), true),
-            (Quantity::P95, real.p95_s, seen(simulated.p95_s), true),
-            (Quantity::P99, real.p99_s, seen(simulated.p99_s), !has_main_percentile),
+            (Quantity::Mean, real.mean_s, as_observed(simulated.mean_s), !has_main_percentile),
+            (Quantity::P50, real.p50_s, as_observed(simulated.p50_s), true),
+            (Quantity::P95, real.p95_s, as_observed(simulated.p95_s), true),
+            (Quantity::P99, real.p99_s, as_observed(simulated.p99_s), !has_main_percentile),
         ];
         let spread = Spread::of(real, simulated);
         let values = pairs.into_iter().filter_map(|(quantity, measured, simulated, is_judged)| {
@@ -193,17 +200,21 @@ impl WorkloadFit {
         }
     }
 
-    /// The values that fit poorly.
+    /// Returns the values that fit poorly.
     fn poor_values(&self) -> impl Iterator<Item = (Quantity, &Comparison)> {
-        self.values.iter().filter(|(_, value)| value.fit == Some(Quality::Poor)).map(|(quantity, it)| (*quantity, it))
+        self.values
+            .iter()
+            .filter(|(_, value)| value.fit == Some(Quality::Poor))
+            .map(|(quantity, entry)| (*quantity, entry))
     }
 
-    /// The one of them that is furthest off; of equal ones the first.
+    /// Returns the poorly fitting value with the largest error. Ties go to the first.
     fn worst_value(&self) -> Option<(Quantity, &Comparison)> {
         self.poor_values().min_by(|(_, one), (_, other)| other.factor().total_cmp(&one.factor()))
     }
 
-    /// Poor fits by how far off they are, and otherwise the busiest first. The bits of positive floats order as those do.
+    /// Returns a sort key: poor fits by the size of their error, and otherwise the busiest first. Positive floats sort
+    /// like their bit patterns.
     fn rank(&self) -> Reverse<(Quality, u64, [u64; 2])> {
         let factor = self.worst_value().map_or(1.0, |(_, value)| value.factor());
         let measured = |quantity| self.values.get(&quantity).map_or(0, |value| value.measured.to_bits());
@@ -212,7 +223,7 @@ impl WorkloadFit {
 }
 
 impl Comparison {
-    /// The larger value divided by the smaller one; infinite if one is 0 or missing.
+    /// Returns the larger value divided by the smaller one; infinite if either is 0 or missing.
     fn factor(&self) -> f64 {
         let simulated = self.simulated.unwrap_or(0.0);
         let (low, high) = (simulated.min(self.measured), simulated.max(self.measured));

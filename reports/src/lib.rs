@@ -1,9 +1,9 @@
-//! Reports: turns what a study measured, plain data, into what people read.
+//! Renders simulation results as terminal text, HTML, charts and machine-readable files.
 //!
-//! A [`Report`] holds everything that any format needs; as JSON it is `record.json`. [`Report::to_text`] shows it on one
-//! screen and [`Report::to_html`] on one page that opens offline. [`Report::write`] puts both, the plots and the record into
-//! a directory, all or nothing. [`verdict`] says whether the objectives were met. An [`Answer`] is the result of a run or of
-//! a study of several plans, in every format. Nothing here runs a model, reads a clock or prints.
+//! A [`Report`] holds the data for all formats, and is stored as `record.json`. [`Report::to_text`] renders a terminal
+//! summary, and [`Report::to_html`] a single page that works offline. [`Report::write`] atomically writes both, the
+//! plots and the record to a directory. [`verdict`] evaluates the objectives. An [`Answer`] is the format-independent
+//! result of a run or of a study of several plans. This crate never runs a model, reads a clock or prints.
 
 mod answer;
 pub mod blast_radius;

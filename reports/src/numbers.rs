@@ -1,11 +1,11 @@
-//! How figures are written: with their unit, their interval, and no more digits than they deserve.
+//! Formats numbers with their units and intervals, and with only as many digits as their precision justifies.
 
 use sim_study::{Estimate, Unit};
 
-/// What stands where there is no figure.
+/// The placeholder for a missing value.
 pub const NONE: &str = "–";
 
-/// A value in its unit: `99.93 %`, `5.1 ms`, `8m12s`, `1,667`.
+/// Formats a value with its unit: `99.93 %`, `5.1 ms`, `8m12s`, `1,667`.
 pub fn show(unit: Unit, value: f64) -> String {
     match unit {
         _ if !value.is_finite() => NONE.to_owned(),
@@ -17,18 +17,20 @@ pub fn show(unit: Unit, value: f64) -> String {
     }
 }
 
-/// A measure with its 95 % interval where it has one: `99.93 % ±0.02`, `8m12s ±31s`. An interval that holds impossible values
-/// gives way to the range of the runs: `5 % [0–31]`. A wait that was not over in some runs is `> 7m`. One that was over in none
-/// is `never`, or `> 7m, ongoing` if the metric is the length of an outage.
+/// Formats an estimate with its 95 % interval, if any: `99.93 % ±0.02`, `8m12s ±31s`.
+///
+/// An interval that includes impossible values is replaced by the range of the runs: `5 % [0–31]`. A wait that
+/// outlasted some runs is `> 7m`. One that outlasted all runs is `never`, or `> 7m, ongoing` if the metric is the
+/// length of an outage.
 pub fn show_estimate(estimate: &Estimate) -> String {
     if estimate.unfinished > 0 && estimate.unfinished >= estimate.n {
         return show_unfinished(estimate, estimate.mean);
     }
     let at_least = if estimate.unfinished > 0 { "> " } else { "" };
     let Some(mean) = estimate.mean else { return NONE.to_owned() };
-    let [least, most] = possible_values(estimate);
+    let [min, max] = possible_values(estimate);
     let shown = match (estimate.half_width.filter(|half| half.is_finite() && mean.is_finite()), estimate.range) {
-        (Some(half), Some(range)) if range[0] < range[1] && (mean - half < least || mean + half > most) => {
+        (Some(half), Some(range)) if range[0] < range[1] && (mean - half < min || mean + half > max) => {
             with_range(estimate.unit, mean, range)
         }
         (Some(half), _) => with_interval(estimate.unit, mean, half),
@@ -37,7 +39,7 @@ pub fn show_estimate(estimate: &Estimate) -> String {
     format!("{at_least}{shown}")
 }
 
-/// The least and the most that a metric can be. A difference can be negative, and demand can exceed all that there is.
+/// Returns the valid range of a metric. A difference can be negative, and demand can exceed 100 % of capacity.
 pub(crate) fn possible_values(estimate: &Estimate) -> [f64; 2] {
     let [low, high] = estimate.range.unwrap_or([0.0, 1.0]);
     let is_demand = estimate.name.starts_with("limit.") || estimate.name == "dns.utilization.peak";
@@ -45,7 +47,8 @@ pub(crate) fn possible_values(estimate: &Estimate) -> [f64; 2] {
     [if low < 0.0 { f64::NEG_INFINITY } else { 0.0 }, if is_share { 1.0 } else { f64::INFINITY }]
 }
 
-/// Whether a metric is the length of something bad. If that does not end, "never" would read as if it had not happened.
+/// Returns whether a metric is the length of an outage or delay. If that does not end, "never" would suggest that it
+/// did not happen.
 fn is_outage(estimate: &Estimate) -> bool {
     let kinds = ["error_burst", "outage", "downtime", "degraded", "election", "failover", "alarm"];
     let families = [
@@ -61,7 +64,7 @@ fn is_outage(estimate: &Estimate) -> bool {
         || families.iter().any(|family| estimate.name.starts_with(family))
 }
 
-/// A time that was not over at the end of the run, by when it had lasted `so_far`.
+/// Formats a duration that was ongoing at the end of the run, when it had lasted `so_far` seconds.
 pub(crate) fn show_unfinished(estimate: &Estimate, so_far: Option<f64>) -> String {
     match so_far.filter(|_| is_outage(estimate)) {
         Some(so_far) => format!("> {}, ongoing", show(estimate.unit, so_far)),
@@ -69,21 +72,21 @@ pub(crate) fn show_unfinished(estimate: &Estimate, so_far: Option<f64>) -> Strin
     }
 }
 
-/// In how many runs a wait was not over, if it was in others: `never in 3 of 18 runs`.
+/// Describes a wait that outlasted some runs but not all: `never in 3 of 18 runs`.
 pub fn never_in(estimate: &Estimate) -> Option<String> {
     let Estimate { unfinished, n, .. } = estimate;
     (*unfinished > 0 && unfinished < n).then(|| {
-        let what = if is_outage(estimate) { "ongoing at the end" } else { "never" };
-        format!("{what} in {unfinished} of {n} runs")
+        let state = if is_outage(estimate) { "ongoing at the end" } else { "never" };
+        format!("{state} in {unfinished} of {n} runs")
     })
 }
 
-/// A figure as shown, without its interval or range.
+/// Strips the interval or range from a formatted value.
 pub(crate) fn amount(shown: &str) -> &str {
     shown.split(['±', '(', '[']).next().unwrap_or_default().trim_end()
 }
 
-/// A mean with the least and the greatest value of the runs, in the mean's unit: `99.6 % [98–100]`, `41 s [0–245]`.
+/// Formats a mean with the minimum and maximum of the runs, in the mean's unit: `99.6 % [98–100]`, `41 s [0–245]`.
 fn with_range(unit: Unit, mean: f64, [low, high]: [f64; 2]) -> String {
     if unit == Unit::Seconds && mean >= 120.0 {
         let end = |value: f64| if value < 60.0 { format!("{value:.0}s") } else { minutes(value) };
@@ -97,17 +100,17 @@ fn with_range(unit: Unit, mean: f64, [low, high]: [f64; 2]) -> String {
     format!("{}{suffix} [{}–{}]", short(mean), short(low), short(high))
 }
 
-/// A figure without the range of its runs, for a column that is too narrow for it.
+/// Strips the range of the runs from a formatted value, for a column that is too narrow for it.
 pub(crate) fn without_range(shown: &str) -> String {
-    let parts = shown.split_once(" [").and_then(|(figure, rest)| Some((figure, rest.split_once(']')?)));
+    let parts = shown.split_once(" [").and_then(|(number, rest)| Some((number, rest.split_once(']')?)));
     match parts.filter(|(_, (range, _))| range.contains('–')) {
-        Some((figure, (_, mark))) => format!("{figure}{mark}"),
+        Some((number, (_, mark))) => format!("{number}{mark}"),
         None => shown.to_owned(),
     }
 }
 
-/// A figure and the ends of its interval, with the digits that its width deserves: `5m25s (4m50s to 6m01s)`,
-/// `99.983 % (99.973 to 99.989 %)`.
+/// Formats a value and the ends of its interval, with a precision that suits the interval's width: `5m25s (4m50s to
+/// 6m01s)`, `99.983 % (99.973 to 99.989 %)`.
 pub fn show_between(unit: Unit, value: f64, [low, high]: [f64; 2]) -> String {
     let (scale, suffix) = match unit {
         _ if show(unit, low) == show(unit, high) && unit == Unit::Seconds => return show(unit, value),
@@ -115,26 +118,26 @@ pub fn show_between(unit: Unit, value: f64, [low, high]: [f64; 2]) -> String {
         _ => scale(unit, high),
     };
     let decimals = deserved((high - low) / 2.0 * scale).min(6);
-    let [value, low, high] = [value, low, high].map(|figure| fixed(figure * scale, decimals));
+    let [value, low, high] = [value, low, high].map(|number| fixed(number * scale, decimals));
     format!("{value}{suffix} ({low} to {high}{suffix})")
 }
 
-/// `1 run`, `1,300 runs`.
+/// Formats a number of runs: `1 run`, `1,300 runs`.
 pub fn number_of_runs(runs: u32) -> String {
     format!("{} run{}", count(f64::from(runs)), if runs == 1 { "" } else { "s" })
 }
 
-/// Why an estimate has no interval, if it has none: `n=1: no interval`.
+/// Returns the note `n=1: no interval` if there are too few runs for an interval.
 pub fn no_interval(n: u32) -> Option<String> {
     (n < 2).then(|| format!("n={n}: no interval"))
 }
 
-/// A probability, in percent: `44.4 %`.
+/// Formats a probability as a percentage: `44.4 %`.
 pub fn probability(p: f64) -> String {
     format!("{} %", significant(p * 100.0, 3))
 }
 
-/// A figure and half the width of its interval.
+/// Formats a mean with the half-width of its interval.
 pub(crate) fn with_interval(unit: Unit, mean: f64, half: f64) -> String {
     if half == 0.0 {
         return format!("{} ±0", show(unit, mean));
@@ -144,15 +147,15 @@ pub(crate) fn with_interval(unit: Unit, mean: f64, half: f64) -> String {
         _ => scale(unit, mean),
     };
     let (mean, half) = (mean * scale, half * scale);
-    // Never so few digits that something reads as nothing; but four significant ones are enough, other than for what is
-    // nearly all of a share.
+    // Use enough digits that a nonzero mean does not round to zero. Four significant digits are enough, except for
+    // fractions close to 100 %.
     let enough = if unit == Unit::Share { 4 } else { decimals_of(mean, 3).min(4) };
     let decimals = deserved(half).max(decimals_of(mean, 0).min(1)).min(enough);
     let unit_of_last_place = libm::pow(10.0, -(decimals as f64));
     format!("{}{suffix} ±{}", fixed(mean, decimals), fixed(half.max(unit_of_last_place), decimals))
 }
 
-/// By how much a figure of a size is multiplied to be shown, and what stands behind it.
+/// Returns the multiplier and the unit suffix for displaying a value of magnitude `size`.
 fn scale(unit: Unit, size: f64) -> (f64, &'static str) {
     match unit {
         Unit::Share => (100.0, " %"),
@@ -163,7 +166,7 @@ fn scale(unit: Unit, size: f64) -> (f64, &'static str) {
     }
 }
 
-/// A share in percent, without its sign: at least so many digits that 0.99999 does not read as all.
+/// Formats a fraction as a percentage without the `%` sign, with enough digits that 0.99999 does not round to 100.
 fn share(value: f64) -> String {
     let percent = value * 100.0;
     if percent == 0.0 || percent == 100.0 {
@@ -183,7 +186,7 @@ fn seconds(value: f64) -> String {
     minutes(value)
 }
 
-/// A span of a minute and more: `1m46s`, `8m`, `2h05m`.
+/// Formats a duration of at least a minute: `1m46s`, `8m`, `2h05m`.
 fn minutes(value: f64) -> String {
     let sign = if value < 0.0 { "-" } else { "" };
     let whole = value.abs().round() as u64;
@@ -208,28 +211,28 @@ fn count(value: f64) -> String {
     if value.fract() == 0.0 || value.abs() >= 1000.0 { fixed(value, 0) } else { fixed(value, 1) }
 }
 
-/// Digits after the point that leave `wanted` + 1 significant digits of a small figure, none of a large one.
-fn decimals_of(value: f64, wanted: i32) -> usize {
+/// Returns the number of decimals that gives `extra_digits` + 1 significant digits, or 0 for large values.
+fn decimals_of(value: f64, extra_digits: i32) -> usize {
     if value == 0.0 {
         return 0;
     }
     let magnitude = libm::floor(libm::log10(value.abs())) as i32;
-    (wanted - magnitude).clamp(0, 9) as usize
+    (extra_digits - magnitude).clamp(0, 9) as usize
 }
 
-/// The half width of an interval around minutes or hours: `31s`, `2m10s`.
+/// Formats the half-width of an interval around a value in minutes or hours: `31s`, `2m10s`.
 fn coarse(half: f64) -> String {
     if half < 60.0 { format!("{}s", fixed(half, deserved(half))) } else { minutes(half) }
 }
 
-/// Digits after the point that the half width of an interval deserves: one significant digit, two after a leading 1.
+/// Returns the number of decimals for an interval's half-width: one significant digit, or two if it starts with 1.
 fn deserved(half: f64) -> usize {
     let one = decimals_of(half, 0);
     let leading = format!("{half:.1e}");
     if leading.starts_with('1') { decimals_of(half, 1).max(one) } else { one }
 }
 
-/// So many significant digits, no trailing zeros.
+/// Formats a value with `digits` significant digits and no trailing zeros.
 pub fn significant(value: f64, digits: i32) -> String {
     without_trailing_zeros(fixed(value, decimals_of(value, digits - 1)))
 }
@@ -241,12 +244,12 @@ fn without_trailing_zeros(shown: String) -> String {
     }
 }
 
-/// A value without the last digits that sums and powers of floats leave behind.
+/// Rounds a value to ten significant digits, to remove floating-point noise.
 pub fn rounded(value: f64) -> f64 {
     format!("{value:.9e}").parse().unwrap_or(value)
 }
 
-/// So many digits after the point, thousands parted by commas.
+/// Formats a value with `decimals` decimal places and comma thousands separators.
 pub fn fixed(value: f64, decimals: usize) -> String {
     let plain = format!("{:.decimals$}", value.abs());
     let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
@@ -305,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_with_impossible_values_gives_way_to_the_range() {
+    fn interval_with_impossible_values_is_replaced_by_the_range() {
         for (unit, mean, half, range, shown) in [
             (Unit::Seconds, 0.899, 6.557, [0.012, 5.3], "899 ms [12–5,300]"),
             (Unit::Seconds, 41.0, 109.0, [0.0, 245.0], "41 s [0–245]"),
@@ -318,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_that_does_not_end_is_ongoing() {
+    fn unfinished_outage_is_shown_as_ongoing() {
         for name in ["traffic.error_burst", "etcd.election", "api.outage.admin", "deployments.rollout"] {
             let open = |unfinished| Estimate { name: name.into(), unfinished, ..estimate(Unit::Seconds, 270.0, None) };
             assert_eq!(show_estimate(&open(8)), "> 4m30s, ongoing");
@@ -327,13 +330,13 @@ mod tests {
     }
 
     #[test]
-    fn nearly_all_never_reads_as_all() {
+    fn percentages_never_round_to_0_or_100() {
         assert_eq!(show(Unit::Share, 0.999_99), "99.999 %");
         assert_eq!(show(Unit::Share, 0.000_001), "0.0001 %");
     }
 
     #[test]
-    fn an_interval_sets_the_digits_of_its_mean() {
+    fn interval_width_sets_the_precision_of_the_mean() {
         for (unit, mean, half, shown) in [
             (Unit::Share, 0.999_312, Some(0.000_21), "99.93 % ±0.02"),
             (Unit::Share, 0.83, Some(0.122), "83 % ±12"),

@@ -1,5 +1,5 @@
-//! Who reaches whom: a table for people, in which flows that differ in nothing but the zone, the node group or the AWS
-//! service share a row, and JSON with every flow for programs.
+//! Renders network reachability as a table and as JSON. In the table, flows that differ only in zone, node group or AWS
+//! service share a row. The JSON lists every flow.
 
 use crate::numbers;
 use crate::story::{clock, counted};
@@ -14,26 +14,26 @@ use sim_kernel::SimTime;
 use sim_study::Unit;
 use std::collections::BTreeMap;
 
-/// All flows at one moment of a run.
+/// All network flows at one point in a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PathsAt {
-    /// The moment.
+    /// The simulated time.
     pub at: SimTime,
-    /// How the API endpoint may be reached then.
+    /// The API endpoint's access mode at that time.
     pub access: EndpointAccess,
     /// The flows.
     pub paths: Vec<Path>,
 }
 
-/// What stands for the names that merged flows do not share.
+/// Placeholders for the names that differ between merged flows.
 const ZONE: &str = "\u{1}zone\u{1}";
 const GROUP: &str = "\u{1}group\u{1}";
 const NODES: &str = "\u{1}nodes\u{1}";
 const SERVICE: &str = "\u{1}service\u{1}";
-/// Node groups that are named in a row; of more, their number is told.
+/// The maximum number of node groups that a row lists by name. Above it, the row shows their count.
 const GROUPS_NAMED: usize = 3;
 
-/// The flows as a table for each moment. Lines end with `\n`.
+/// Renders the flows as one table per point in time. Lines end with `\n`.
 pub fn paths_table(plan: &Plan, seed: u64, case: &str, moments: &[PathsAt], style: Style) -> String {
     let style = Style { width: style.width.max(60), ..style };
     let head = format!("{}, seed {seed}, replication 0: {case}", plan.scenario);
@@ -48,12 +48,12 @@ pub fn paths_table(plan: &Plan, seed: u64, case: &str, moments: &[PathsAt], styl
     lines.join("\n") + "\n"
 }
 
-/// How the API endpoint may be reached, and the way out of the VPC, in one line: `endpoint access public; NAT gateways: none`.
+/// Describes the endpoint access mode and the VPC's egress in one line: `endpoint access public; NAT gateways: none`.
 pub fn network_line(cluster: &Cluster) -> String {
     format!("endpoint access {}; NAT gateways: {}", cluster.network.access, nat_mode(cluster))
 }
 
-/// What the reader of a report should know of the cluster's network: a heading and a sentence each.
+/// Returns the key properties of the cluster's network, each as a heading and a text.
 pub(crate) fn network_facts(plan: &Plan) -> Vec<(&'static str, String)> {
     let network = &plan.cluster.network;
     let on = |on: bool| if on { "on" } else { "off" };
@@ -64,7 +64,7 @@ pub(crate) fn network_facts(plan: &Plan) -> Vec<(&'static str, String)> {
         .map(|network| format!("{} ({}, {})", network.name, network.kind.name(), network.cidr))
         .collect();
     let listed = |list: Vec<String>| if list.is_empty() { "none".to_owned() } else { list.join(", ") };
-    let mut facts = vec![
+    let mut properties = vec![
         ("Endpoint access at the start", network.access.to_string()),
         ("VPC", format!("{}, {:?} addresses for pods and Services", network.cidr, network.family)),
         ("NAT gateways", nat_mode(&plan.cluster)),
@@ -84,12 +84,12 @@ pub(crate) fn network_facts(plan: &Plan) -> Vec<(&'static str, String)> {
         .map(|declared| format!("{} = {}", declared.path, plan.parameters.get(declared.path).unwrap_or_default()))
         .collect();
     if !assumed.is_empty() {
-        facts.push(("Private endpoint behavior (inferred, not documented by AWS)", assumed.join("; ")));
+        properties.push(("Private endpoint behavior (inferred, not documented by AWS)", assumed.join("; ")));
     }
-    facts.into_iter().map(|(heading, text)| (heading, harmless(&text))).collect()
+    properties.into_iter().map(|(heading, text)| (heading, harmless(&text))).collect()
 }
 
-/// The cluster's network in one line: range, zones, NAT gateways.
+/// Describes the VPC in one line: CIDR, zones, NAT gateways and VPC endpoints.
 fn vpc_line(plan: &Plan) -> String {
     let network = &plan.cluster.network;
     let zones: Vec<&str> =
@@ -104,7 +104,7 @@ fn vpc_line(plan: &Plan) -> String {
     )
 }
 
-/// The NAT gateways of the plan, in words.
+/// Describes the cluster's NAT gateways.
 fn nat_mode(cluster: &Cluster) -> String {
     let network = &cluster.network;
     let used = |nat: usize| {
@@ -138,26 +138,26 @@ fn section(plan: &Plan, moment: &PathsAt, style: Style) -> Vec<String> {
     table.wrap(1);
     for row in &rows {
         let state = if row.path.open { (Tone::Good, "open") } else { (Tone::Bad, "closed") };
-        let answer = row.path.addresses.map(|(all, open)| format!("{open} of {all}")).unwrap_or_default();
+        let reachable = row.path.addresses.map(|(all, open)| format!("{open} of {all}")).unwrap_or_default();
         table.row(vec![
             (Tone::Strong, row.named(plan, &row.path.from)),
             (Tone::Plain, row.named(plan, &row.path.to)),
             (Tone::Quiet, format!("{:?}", row.path.family)),
             (state.0, state.1.to_owned()),
-            (Tone::Plain, answer),
+            (Tone::Plain, reachable),
             (Tone::Plain, row.round_trip()),
         ]);
     }
-    let mut told = table.rows(style).into_iter();
-    lines.extend(told.next().into_iter().flatten());
-    for (row, shown) in rows.iter().zip(told) {
+    let mut rendered = table.rows(style).into_iter();
+    lines.extend(rendered.next().into_iter().flatten());
+    for (row, shown) in rows.iter().zip(rendered) {
         lines.extend(shown);
         lines.extend(row.details(plan, style));
     }
     lines
 }
 
-/// A zone as tables show it: its letter.
+/// Returns a zone's letter, as shown in tables.
 fn short_zone(plan: &Plan, zone: ZoneId) -> String {
     letter(&plan.cluster, zone)
 }
@@ -166,21 +166,21 @@ fn letter(cluster: &Cluster, zone: ZoneId) -> String {
     cluster.zones.get(zone.index()).map_or("?", |zone| zone.letter()).to_owned()
 }
 
-/// Flows that share a row.
+/// A group of flows that share a table row.
 struct Row {
-    /// One of them, with placeholders for what they do not share.
+    /// A representative flow, with placeholders for the names that differ.
     path: Path,
     groups: Vec<String>,
     zones: Vec<ZoneId>,
     services: Vec<String>,
-    /// The zones of each hop, and whether each flow has its own nodes' zone there.
+    /// For each hop, its zones, and whether it is in the source nodes' zone in every flow.
     hops: Vec<(Vec<ZoneId>, bool)>,
-    /// The shortest and the longest round trip, seconds.
+    /// The shortest and the longest round-trip time, in seconds.
     round_trip: Option<[f64; 2]>,
 }
 
-/// Flows with a row for all that differ only in the AWS service, then only in the zone, then only in the node group; so
-/// each row is true of every service, zone and group that it names.
+/// Merges flows that differ only in the AWS service, then only in the zone, then only in the node group. Merging one
+/// dimension at a time keeps each row true for every service, zone and group that it names.
 fn merged(plan: &Plan, paths: &[Path]) -> Vec<Row> {
     let rows = paths.iter().map(|path| Row::of(plan, path)).collect();
     let rows = Row::merge(rows, |row| format!("{:?}{:?}", row.groups, row.zones));
@@ -191,20 +191,20 @@ fn merged(plan: &Plan, paths: &[Path]) -> Vec<Row> {
 impl Row {
     fn of(plan: &Plan, path: &Path) -> Row {
         let zones: Vec<ZoneId> = path.nodes.iter().map(|nodes| nodes.zone).collect();
-        let own = |zone: Option<ZoneId>| zone.is_some() && zones.first().copied() == zone;
+        let is_same_zone = |zone: Option<ZoneId>| zone.is_some() && zones.first().copied() == zone;
         let service = path.to.strip_prefix("AWS ").filter(|_| path.flow == Flow::Aws).map(str::to_owned);
         let bare = |text: &str| without_names(plan, path, service.as_deref(), text);
-        let way = path.way.iter().map(|hop| Hop { name: bare(&hop.name), ..hop.clone() });
+        let route = path.way.iter().map(|hop| Hop { name: bare(&hop.name), ..hop.clone() });
         Row {
             groups: path.nodes.iter().map(|nodes| nodes.group.clone()).collect(),
-            hops: path.way.iter().map(|hop| (hop.zone.into_iter().collect(), own(hop.zone))).collect(),
+            hops: path.way.iter().map(|hop| (hop.zone.into_iter().collect(), is_same_zone(hop.zone))).collect(),
             round_trip: path.round_trip_s.map(|time| [time, time]),
             path: Path {
                 from: bare(&path.from),
                 to: bare(&path.to),
                 decided_by: bare(&path.decided_by),
                 opened_by: bare(&path.opened_by),
-                way: way.collect(),
+                way: route.collect(),
                 ..path.clone()
             },
             services: service.into_iter().collect(),
@@ -212,12 +212,12 @@ impl Row {
         }
     }
 
-    /// Merges rows that are alike, and alike by what else is given.
-    fn merge(rows: Vec<Row>, alike: impl Fn(&Row) -> String) -> Vec<Row> {
+    /// Merges rows that have the same [`Row::key`] and the same `extra_key` key.
+    fn merge(rows: Vec<Row>, extra_key: impl Fn(&Row) -> String) -> Vec<Row> {
         let mut known: BTreeMap<String, usize> = BTreeMap::new();
         let mut merged: Vec<Row> = Vec::new();
         for row in rows {
-            let key = format!("{}{}", row.key(), alike(&row));
+            let key = format!("{}{}", row.key(), extra_key(&row));
             match known.get(&key) {
                 Some(&at) => merged[at].absorb(row),
                 None => {
@@ -250,15 +250,16 @@ impl Row {
         add(&mut self.groups, other.groups);
         add(&mut self.zones, other.zones);
         add(&mut self.services, other.services);
-        for ((zones, own), (more, too)) in self.hops.iter_mut().zip(other.hops) {
+        for ((zones, is_same_zone), (more, other_is_same_zone)) in self.hops.iter_mut().zip(other.hops) {
             add(zones, more);
-            *own &= too;
+            *is_same_zone &= other_is_same_zone;
         }
-        let widest = |[low, high]: [f64; 2], [least, most]: [f64; 2]| [low.min(least), high.max(most)];
+        let widest =
+            |[low, high]: [f64; 2], [other_low, other_high]: [f64; 2]| [low.min(other_low), high.max(other_high)];
         self.round_trip = self.round_trip.zip(other.round_trip).map(|(one, two)| widest(one, two));
     }
 
-    /// A text with the names of all that share the row.
+    /// Replaces the placeholders in `text` with the names of the row's flows.
     fn named(&self, plan: &Plan, text: &str) -> String {
         let zone = match self.zones[..] {
             [zone] => zone_name(plan, zone),
@@ -269,7 +270,7 @@ impl Row {
         harmless(&text.replace(SERVICE, &self.services.join(", ")))
     }
 
-    /// The nodes: `general in a, b, c`.
+    /// Describes the source nodes: `general in a, b, c`.
     fn nodes(&self, plan: &Plan) -> String {
         let zones: Vec<String> = self.zones.iter().map(|zone| short_zone(plan, *zone)).collect();
         let groups = match self.groups.len() {
@@ -289,24 +290,24 @@ impl Row {
         }
     }
 
-    /// The way, what decides, and what would open it: a line or more each, under the row.
+    /// Renders the lines below the row: the path, the rule that allows or blocks it, and the fix.
     fn details(&self, plan: &Plan, style: Style) -> Vec<String> {
         const LABEL: usize = 8;
         let mut lines = Vec::new();
-        let mut tell = |label: &str, text: String, tone: Tone| {
+        let mut add_line = |label: &str, text: String, tone: Tone| {
             for (n, part) in wrap(&text, style.width.saturating_sub(LABEL + 4)).iter().enumerate() {
                 let label = if n == 0 { label } else { "" };
                 lines.push(format!("    {label:LABEL$}{}", tone.paint(part, style.colour)));
             }
         };
-        tell("path", self.way(plan), Tone::Quiet);
+        add_line("path", self.way(plan), Tone::Quiet);
         let word = if self.path.open { "via" } else { "because" };
-        tell(word, self.named(plan, &self.path.decided_by), Tone::Quiet);
-        tell("fix", self.named(plan, &self.path.opened_by), Tone::Plain);
+        add_line(word, self.named(plan, &self.path.decided_by), Tone::Quiet);
+        add_line("fix", self.named(plan, &self.path.opened_by), Tone::Plain);
         lines
     }
 
-    /// The hops behind the source, joined by arrows.
+    /// Formats the hops after the source, joined by arrows.
     fn way(&self, plan: &Plan) -> String {
         let is_source = |at: usize| at == 0 && !matches!(self.path.flow, Flow::Kubelet | Flow::Webhook);
         let hop = |(at, hop): (usize, &Hop)| {
@@ -314,10 +315,10 @@ impl Row {
                 return "node".to_owned();
             }
             let name = self.named(plan, &hop.name);
-            let (zones, own) = &self.hops[at];
+            let (zones, is_same_zone) = &self.hops[at];
             match zones.len() {
                 0 => name,
-                2.. if *own => format!("{name} (same zone)"),
+                2.. if *is_same_zone => format!("{name} (same zone)"),
                 _ => {
                     let zones: Vec<String> = zones.iter().map(|zone| short_zone(plan, *zone)).collect();
                     format!("{name} ({})", zones.join(", "))
@@ -329,7 +330,7 @@ impl Row {
     }
 }
 
-/// A text of a flow with placeholders for the names of its nodes and its AWS service.
+/// Replaces the names of a flow's nodes and AWS service in `text` with placeholders.
 fn without_names(plan: &Plan, path: &Path, service: Option<&str>, text: &str) -> String {
     let mut text = text.to_owned();
     if let Some(nodes) = &path.nodes {
@@ -345,9 +346,9 @@ fn zone_name(plan: &Plan, zone: ZoneId) -> &str {
     plan.cluster.zones.get(zone.index()).map_or("?", |zone| zone.name.as_str())
 }
 
-/// The flows as JSON: every one, in the order in which they are told, with the names of zones.
+/// Renders every flow as JSON, in table order, with zone names.
 pub fn paths_json(plan: &Plan, seed: u64, case: &str, moments: &[PathsAt]) -> String {
-    let told = PathsJson {
+    let output = PathsJson {
         schema: 1,
         scenario: &plan.scenario,
         cluster: &plan.cluster.name,
@@ -356,7 +357,7 @@ pub fn paths_json(plan: &Plan, seed: u64, case: &str, moments: &[PathsAt]) -> St
         case,
         moments: moments.iter().map(|moment| MomentJson::of(plan, moment)).collect(),
     };
-    serde_json::to_string_pretty(&told).expect("flows are plain data") + "\n"
+    serde_json::to_string_pretty(&output).expect("flows are plain data") + "\n"
 }
 
 #[derive(Serialize)]

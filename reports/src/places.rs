@@ -1,4 +1,5 @@
-//! Clients by place: what each kind of client of the plan saw, and by which way it reached the API, or why not.
+//! API clients by location: each client's request results, and its network path to the API server or the reason why it
+//! was blocked.
 
 use crate::diagnosis::events::lost_zones;
 use crate::numbers::{NONE, show};
@@ -10,7 +11,7 @@ use sim_eks::{NodesAt, Record};
 use sim_kernel::SimTime;
 use sim_study::Unit;
 
-/// The columns of the table.
+/// The column headings of the table.
 pub const HEADS: [&str; 8] = [
     "Client",
     "Location",
@@ -22,7 +23,7 @@ pub const HEADS: [&str; 8] = [
     "Longest outage",
 ];
 
-/// A row of the table.
+/// Returns the table row for a client.
 pub fn cells(client: &PlacedClient) -> [String; 8] {
     let ended = client.succeeded + client.failed;
     let name = if client.count == 1 { client.name.clone() } else { format!("{} ({})", client.name, client.count) };
@@ -50,7 +51,8 @@ fn way(way: &WayRecord) -> String {
     }
 }
 
-/// Whether a summary should tell of places: where there are more clients than the usual pair, or a way was closed.
+/// Returns whether the summary should list clients by location: if they differ from the default pair, or a path was
+/// blocked.
 pub fn are_telling(plan: &Plan, record: &Record) -> bool {
     let closed = |client: &PlacedClient| !client.way_at_start.open || !client.way_at_end.open;
     let usual =
@@ -58,24 +60,24 @@ pub fn are_telling(plan: &Plan, record: &Record) -> bool {
     !record.places.is_empty() && (!usual || record.places.iter().any(closed) || !record.closed_ways.is_empty())
 }
 
-/// Whose way was closed and when, a sentence each; places that were closed at the same times for the same reason share one.
+/// Returns a sentence for each blocked path. Sources that were blocked at the same times for the same reason share one.
 pub fn closed_ways(plan: &Plan, record: &Record) -> Vec<String> {
-    let mut told: Vec<(&ClosedWay, Vec<&ClosedWay>)> = Vec::new();
+    let mut groups: Vec<(&ClosedWay, Vec<&ClosedWay>)> = Vec::new();
     for way in &record.closed_ways {
-        let alike = |known: &&mut (&ClosedWay, Vec<&ClosedWay>)| {
+        let is_same_outage = |known: &&mut (&ClosedWay, Vec<&ClosedWay>)| {
             let nodes = known.0.nodes.is_some() == way.nodes.is_some();
             let zones_failed = is_in_failed_zone(plan, known.0) && is_in_failed_zone(plan, way);
             nodes && known.0.closed == way.closed && (zones_failed || known.0.why == way.why)
         };
-        match told.iter_mut().find(alike) {
+        match groups.iter_mut().find(is_same_outage) {
             Some((_, others)) => others.push(way),
-            None => told.push((way, vec![way])),
+            None => groups.push((way, vec![way])),
         }
     }
-    told.into_iter().map(|(way, all)| harmless(&sentence(plan, way, &all))).collect()
+    groups.into_iter().map(|(way, all)| harmless(&sentence(plan, way, &all))).collect()
 }
 
-/// Whether a path is that of nodes in a zone that fails.
+/// Returns whether a path starts at nodes in a zone that fails.
 fn is_in_failed_zone(plan: &Plan, way: &ClosedWay) -> bool {
     way.nodes.as_ref().is_some_and(|nodes| lost_zones(plan).any(|lost| lost == nodes.zone))
 }
@@ -85,7 +87,7 @@ fn zone_name<'a>(plan: &'a Plan, nodes: &NodesAt) -> &'a str {
 }
 
 fn sentence(plan: &Plan, way: &ClosedWay, all: &[&ClosedWay]) -> String {
-    let who = match all {
+    let source = match all {
         [_] => way.from.clone(),
         several if way.nodes.is_some() => nodes(plan, several),
         several => several.iter().map(|way| way.from.as_str()).collect::<Vec<_>>().join(", "),
@@ -100,7 +102,7 @@ fn sentence(plan: &Plan, way: &ClosedWay, all: &[&ClosedWay]) -> String {
         0 => String::new(),
         more => format!(" and {}", counted(more as u64, "more time")),
     };
-    format!("{who}: API server unreachable {}{more}: {why}", spans.join(", "))
+    format!("{source}: API server unreachable {}{more}: {why}", spans.join(", "))
 }
 
 fn nodes(plan: &Plan, several: &[&ClosedWay]) -> String {

@@ -19,7 +19,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-/// Everything that is needed to render the results of a run. As JSON it is `record.json`. It dereferences to its document.
+/// All data that is needed to render the results of a run. It is stored as `record.json`, and dereferences to its
+/// [`Document`].
 #[derive(Clone, Debug)]
 pub struct Report {
     /// The plan, its findings and one record for each case.
@@ -30,15 +31,15 @@ pub struct Report {
     details: BTreeMap<u32, Details>,
     /// The diagnosis of each objective's metric over all replications. Empty in records of earlier versions.
     pub diagnoses: Vec<Diagnosis>,
-    /// Whether the verdict depends on an assumption; `None` if that was not tested.
+    /// The sensitivity of the verdict to the assumptions; `None` if it was not tested.
     pub sensitivity: Option<Sensitivity>,
-    /// How well the model reproduces the measurements of the real cluster; `None` without any.
+    /// The model's fit to measurements of the real cluster; `None` without measurements.
     pub fit: Option<Fit>,
     /// The services that go down, over all replications and zones. Empty in records of earlier versions.
     pub blast_radius: BlastRadius,
-    /// The same of each variant that was run with the plan, in order.
+    /// The blast radius of each variant that was run with the plan, in order.
     pub variant_blast_radii: Vec<BlastRadius>,
-    /// The runs that the page can play, the representative one first. Empty in records of earlier versions.
+    /// The runs that the HTML report can replay, the representative one first. Empty in records of earlier versions.
     pub replays: Vec<Replay>,
     /// The warnings from the runs of the variants, whose records are not kept.
     pub(crate) variant_warnings: Vec<crate::RunWarning>,
@@ -56,13 +57,13 @@ struct AdditionalKeys {
     diagnoses: Vec<Diagnosis>,
     sensitivity: Option<Sensitivity>,
     fit: Option<Fit>,
-    /// That of the plan, then those of its variants.
+    /// The blast radius of the plan, then those of its variants.
     blast_radii: Vec<BlastRadius>,
     replays: Vec<Replay>,
 }
 
 impl Report {
-    /// Puts a report together. `records` holds one record for each case of the findings, in their order.
+    /// Creates a report. `records` holds one record for each case of the findings, in order.
     pub fn new(program: &str, seed: u64, model: Model, findings: Findings, records: Vec<DetailedRecord>) -> Report {
         let plan_hash = model.hash().to_string();
         let document = Document { plan_hash, ..Document::new(program, seed, model.plan, findings, Vec::new()) };
@@ -72,17 +73,17 @@ impl Report {
         report
     }
 
-    /// The faults and changes, in the order of their times.
+    /// Returns the faults and changes in chronological order.
     pub(crate) fn schedule(&self) -> Vec<ScheduledStep> {
         self.objects.schedule(&self.plan)
     }
 
-    /// The settings of traffic that the plan does not hold.
+    /// Returns the traffic settings that are stored outside the plan.
     pub(crate) fn traffic_settings(&self) -> &sim_eks::objects::TrafficSettings {
         &self.objects.traffic
     }
 
-    /// A copy of the model that was run.
+    /// Returns a copy of the model that was run.
     pub fn model(&self) -> Model {
         let mut model = Model::new(self.plan.clone(), self.objects.clone());
         model.variant_objects.clone_from(&self.variant_objects);
@@ -103,22 +104,22 @@ impl Report {
         self.document.add_detailed_variant(name, findings, records, diagnoses);
     }
 
-    /// Keeps the warning about the poor fit of a stored run that has been added as a variant.
+    /// Adds the poor-fit warning, if any, of a stored run that was added as a variant.
     pub fn add_fit_of_variant(&mut self, name: &str, fit: &Fit) {
         self.variant_warnings.extend(fit.warning().map(|warning| warning.in_configuration(name)));
     }
 
-    /// The objects of the plan itself.
+    /// Returns the Kubernetes objects of the base plan.
     pub(crate) fn objects(&self) -> &Objects {
         &self.objects
     }
 
-    /// The plan and those of its variants.
+    /// Returns the base plan and the plans of its variants.
     pub(crate) fn plans(&self) -> Vec<&Plan> {
         std::iter::once(&self.plan).chain(self.plan.variants.iter().map(|variant| &variant.plan)).collect()
     }
 
-    /// The cluster in one line, with the pods of each zone in the run that the summary shows.
+    /// Describes the cluster in one line, with the pods per zone in the run that the summary shows.
     pub(crate) fn cluster_line(&self) -> String {
         let cluster = story::cluster_line(&self.plan, &self.objects);
         let run = crate::headline::deciding_run(self);
@@ -137,29 +138,31 @@ impl Report {
         self.document.follow_up.missed_runs.push(record);
     }
 
-    /// Copies of the records of all cases, with their details.
+    /// Returns copies of the records of all cases, with their details.
     pub fn detailed_records(&self) -> Vec<DetailedRecord> {
         self.records.iter().map(|record| self.detailed(record)).collect()
     }
 
-    /// A copy of one of the document's records, with its details.
+    /// Returns a copy of one of the document's records, with its details.
     pub(crate) fn detailed(&self, record: &Record) -> DetailedRecord {
         DetailedRecord::new(record.clone(), self.details_of(record).cloned().unwrap_or_default())
     }
 
-    /// The details of one of the document's records.
+    /// Returns the details of one of the document's records.
     pub(crate) fn details_of(&self, record: &Record) -> Option<&Details> {
         self.details.get(&record.replication)
     }
 
     fn keep_details(&mut self, mut detailed: DetailedRecord) -> Record {
-        // The diagnoses have all workloads. A stored run needs only those that its timeline may have to explain.
+        // The diagnoses already cover all workloads. A stored run needs only those that its timeline may have to
+        // explain.
         if let Some(waits) = detailed.details.pod_waits.as_mut().filter(|waits| waits.len() > WORKLOADS_TOLD) {
-            let longest =
-                |own: &WorkloadWaits| own.waits.iter().map(|wait| wait.until.saturating_since(wait.from())).max();
-            waits.sort_by_key(|own| std::cmp::Reverse(longest(own)));
+            let longest = |workload: &WorkloadWaits| {
+                workload.waits.iter().map(|wait| wait.until.saturating_since(wait.from())).max()
+            };
+            waits.sort_by_key(|workload| std::cmp::Reverse(longest(workload)));
             waits.truncate(WORKLOADS_TOLD);
-            waits.sort_by_key(|own| own.workload);
+            waits.sort_by_key(|workload| workload.workload);
         }
         if !detailed.details.is_empty() {
             self.details.insert(detailed.record.replication, detailed.details);
@@ -167,15 +170,15 @@ impl Report {
         detailed.record
     }
 
-    /// The text of `record.json`. A report that is too large is thinned as [`Document::fitted`] describes.
+    /// Returns the text of `record.json`. A report that is too large is reduced as [`Document::fitted`] describes.
     pub fn to_json(&self) -> String {
         self.fitted().1
     }
 
-    /// The report as it fits into [`Document::BYTES_MAX`], and its JSON.
+    /// Returns the report, reduced to [`Document::BYTES_MAX`] if necessary, and its JSON.
     pub(crate) fn fitted(&self) -> (Cow<'_, Report>, String) {
         let additional = self.additional_entries();
-        // The objects cannot be thinned, so the results keep at least half of the limit.
+        // The objects cannot be reduced, so reserve at least half of the limit for the results.
         let limit = Document::BYTES_MAX - additional.len().min(Document::BYTES_MAX / 2);
         let (document, json) = self.document.fitted_to(limit);
         let entries = json.strip_suffix("\n}\n").expect("a document is a JSON object");
@@ -186,7 +189,7 @@ impl Report {
         (report, format!("{entries}{additional}\n}}\n"))
     }
 
-    /// The JSON of [`AdditionalKeys`], with a comma before each key.
+    /// Returns the JSON of [`AdditionalKeys`], with a comma before each key.
     fn additional_entries(&self) -> String {
         let value = |objects: &Objects| serde_json::to_value(objects).expect("objects are plain data");
         let objects = value(&self.objects);
@@ -194,8 +197,9 @@ impl Report {
         if !self.objects.is_empty() {
             entries.push_str(&format!(",\n\"objects\":{objects}"));
         }
-        if self.variant_objects.iter().any(|own| !own.is_empty()) {
-            let patches: Value = self.variant_objects.iter().map(|own| patch::between(&objects, value(own))).collect();
+        if self.variant_objects.iter().any(|variant| !variant.is_empty()) {
+            let patches: Value =
+                self.variant_objects.iter().map(|variant| patch::between(&objects, value(variant))).collect();
             entries.push_str(&format!(",\n\"variant_objects\":{patches}"));
         }
         if !self.details.is_empty() {
@@ -231,10 +235,10 @@ impl Report {
         entries
     }
 
-    /// Reads a `record.json` of this or an earlier version.
+    /// Parses a `record.json` of this or an earlier version.
     ///
     /// # Errors
-    /// [`ReadError`] if the text is something else, has another schema, or is damaged.
+    /// [`ReadError`] if the text is not a record, has another schema, or is corrupt.
     pub fn from_json(text: &str) -> Result<Report, ReadError> {
         let document = Document::from_json(text)?;
         let AdditionalKeys {
@@ -253,8 +257,8 @@ impl Report {
             return Err(ReadError::Damaged(serde::de::Error::custom(problem)));
         }
         let base = serde_json::to_value(&objects).expect("objects are plain data");
-        let own = |changes: Value| serde_json::from_str(&patch::apply(base.clone(), changes).to_string());
-        let variant_objects = variant_objects.into_iter().map(own).collect::<Result<_, _>>();
+        let apply_patch = |changes: Value| serde_json::from_str(&patch::apply(base.clone(), changes).to_string());
+        let variant_objects = variant_objects.into_iter().map(apply_patch).collect::<Result<_, _>>();
         let variant_objects = variant_objects.map_err(ReadError::Damaged)?;
         let variant_warnings = run_warnings.into_iter().filter(|warning| warning.configuration.is_some()).collect();
         let mut report = Report {

@@ -1,6 +1,7 @@
-//! Whether a verdict holds if the values that it assumes lie at the ends of their plausible ranges.
+//! Sensitivity analysis: tests whether a verdict holds when each assumed value is set to the ends of its plausible
+//! range.
 //!
-//! Each end is rerun with some replications of the original run, so that both have the same random numbers.
+//! Each end is rerun with some of the original replications, so that both use the same random numbers.
 
 mod effect;
 mod sentences;
@@ -37,34 +38,34 @@ pub struct Sensitivity {
 pub struct Reference {
     /// The objective.
     pub objective: Objective,
-    /// The unit of its figures. For an objective on a share of the runs, they are that share.
+    /// The unit of the objective's values. For an objective on a fraction of the runs, the values are that fraction.
     pub unit: Unit,
     /// The result of the original run.
     pub result: Effect,
-    /// The replications of the original run that broke the bound, and all that had a value.
+    /// The number of original replications that violated the threshold, and the number that had a value.
     #[serde(default)]
     pub missed_runs: (u32, u32),
 }
 
-/// One assumption, and what its ends do.
+/// One assumption, with the results at the ends of its range.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct TestedAssumption {
-    /// Its path for `--set`.
+    /// The assumption's path for `--set`.
     pub key: String,
-    /// Its name in a sentence.
+    /// The assumption's name in a sentence.
     pub title: String,
     /// The value that the run assumes.
     pub assumed: String,
-    /// Where its range comes from.
+    /// The source of the plausible range.
     pub source: String,
-    /// How to find the real value, as an imperative clause.
+    /// Instructions for finding the real value, as an imperative clause.
     pub look_up: String,
-    /// Whether the diagnosis or the events of the run suggest that it bears on the verdict.
+    /// Whether the diagnosis or the run's events suggest that it affects the verdict.
     #[serde(rename = "relevant")]
     pub is_relevant: bool,
-    /// The ends of its range.
+    /// The ends of the range.
     pub ends: Vec<TestedEnd>,
 }
 
@@ -87,14 +88,14 @@ pub struct TestedEnd {
     pub effects: Vec<Effect>,
 }
 
-/// What the reruns say about one assumption, the most serious first.
+/// The conclusion from the reruns of one assumption, ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Conclusion {
-    /// The verdict is another one at an end of its range.
+    /// The verdict changes at an end of the range.
     Decides,
-    /// An end moves a figure across its threshold or close to it, but the reruns do not settle the verdict there.
+    /// An end moves a value across or close to its threshold, but the reruns do not settle the verdict there.
     MayDecide,
     /// The reruns show no clear change, but vary too much to confirm the verdict.
     Inconclusive,
@@ -105,7 +106,7 @@ pub enum Conclusion {
 }
 
 impl Conclusion {
-    /// In words, for a table.
+    /// Returns a short description for a table cell.
     pub fn words(self) -> &'static str {
         match self {
             Conclusion::Decides => "changes the verdict",
@@ -118,23 +119,23 @@ impl Conclusion {
 }
 
 impl Sensitivity {
-    /// A result without assumptions yet. The first judgement is the one that decides the verdict.
+    /// Creates a result with no assumptions yet. The first judgement must be the one that decides the verdict.
     pub fn new(verdict: Judged, judgements: &[Judgement]) -> Sensitivity {
         let objectives = judgements.iter().map(Reference::of).collect();
         Sensitivity { is_full: false, verdict, zone: None, objectives, assumptions: Vec::new() }
     }
 
-    /// What the reruns say about one of its assumptions.
+    /// Returns the conclusion from the reruns of one assumption.
     pub fn conclusion(&self, assumption: &TestedAssumption) -> Conclusion {
-        let of_ends = || assumption.ends.iter().map(|end| self.conclusion_at(end));
+        let end_conclusions = || assumption.ends.iter().map(|end| self.conclusion_at(end));
         let lacks_end = assumption.ends.iter().any(|end| end.could_flip && end.runs == 0);
-        match of_ends().min().unwrap_or(Conclusion::NotTested) {
+        match end_conclusions().min().unwrap_or(Conclusion::NotTested) {
             Conclusion::Inconclusive | Conclusion::Holds if lacks_end => Conclusion::NotTested,
             most_serious => most_serious,
         }
     }
 
-    /// What the reruns at one end say.
+    /// Returns the conclusion from the reruns at one end of a range.
     pub fn conclusion_at(&self, end: &TestedEnd) -> Conclusion {
         match end.verdict() {
             None => Conclusion::NotTested,
@@ -146,25 +147,25 @@ impl Sensitivity {
         }
     }
 
-    /// Whether the point estimates at an end keep all objectives.
+    /// Returns whether the point estimates at an end meet all objectives.
     fn estimates_meet(&self, end: &TestedEnd) -> bool {
         self.objectives.iter().zip(&end.effects).all(|(reference, effect)| reference.is_kept_by(effect))
     }
 
-    /// Whether an end has left an objective open by clearly moving its figure.
+    /// Returns whether an end made an objective inconclusive by significantly moving its value.
     fn has_clear_close_call(&self, end: &TestedEnd) -> bool {
         let mut open = self.objectives.iter().zip(&end.effects).filter(|(_, effect)| effect.outcome == Judged::Open);
         open.any(|(reference, effect)| effect.interval.is_some() && !reference.may_equal(effect))
     }
 
-    /// The assumptions with a conclusion, in their order.
+    /// Returns the assumptions that have `conclusion`, in order.
     pub fn with_conclusion(&self, conclusion: Conclusion) -> Vec<&TestedAssumption> {
         self.assumptions.iter().filter(|assumption| self.conclusion(assumption) == conclusion).collect()
     }
 }
 
 impl TestedEnd {
-    /// The verdict on all objectives at this end; `None` if it was not tested.
+    /// Returns the verdict on all objectives at this end; `None` if it was not tested.
     pub fn verdict(&self) -> Option<Judged> {
         let ranked = [Judged::Missed, Judged::Unknown, Judged::Open, Judged::Met];
         ranked.into_iter().find(|outcome| self.effects.iter().any(|effect| effect.outcome == *outcome))
@@ -173,18 +174,18 @@ impl TestedEnd {
 
 impl Reference {
     fn of(judgement: &Judgement) -> Reference {
-        let own_unit = judgement.estimate.as_ref().map_or(Unit::Count, |estimate| estimate.unit);
-        let unit = if judgement.objective.share_of_runs.is_some() { Unit::Share } else { own_unit };
+        let metric_unit = judgement.estimate.as_ref().map_or(Unit::Count, |estimate| estimate.unit);
+        let unit = if judgement.objective.share_of_runs.is_some() { Unit::Share } else { metric_unit };
         let (objective, missed_runs) = (judgement.objective.clone(), judgement.missed_runs);
         Reference { objective, unit, result: Effect::of_judgement(judgement), missed_runs }
     }
 
-    /// The threshold on the scale of its figures.
+    /// Returns the threshold, on the scale of the objective's values.
     pub(crate) fn threshold(&self) -> f64 {
         self.objective.share_of_runs.unwrap_or(self.objective.threshold)
     }
 
-    /// Whether a figure keeps the objective.
+    /// Returns whether `value` meets the objective.
     fn keeps(&self, value: f64) -> bool {
         self.objective.share_of_runs.map_or_else(|| self.objective.keeps(value), |share| value >= share)
     }
@@ -193,28 +194,29 @@ impl Reference {
         effect.value.is_some_and(|value| self.keeps(value)) && !(effect.is_unfinished && self.objective.is_upper())
     }
 
-    /// Whether the interval of a figure includes the original one.
+    /// Returns whether an effect's interval includes the original value.
     fn may_equal(&self, effect: &Effect) -> bool {
         effect.interval.zip(self.result.value).is_some_and(|([low, high], original)| (low..=high).contains(&original))
     }
 
-    /// What its figures are called: `failed requests`.
+    /// Returns the display name of the objective's values: `failed requests`.
     pub(crate) fn heading(&self) -> String {
         let metric = story::heading(&self.objective.measure);
         if self.objective.share_of_runs.is_some() { format!("runs that meet the target for {metric}") } else { metric }
     }
 
-    /// A figure without its interval: `5m44s`, `> 31m`.
+    /// Formats an effect's value without its interval: `5m44s`, `> 31m`.
     pub(crate) fn show(&self, effect: &Effect) -> String {
         let at_least = if effect.is_unfinished { "> " } else { "" };
         effect.value.map_or_else(|| NONE.to_owned(), |value| format!("{at_least}{}", show(self.unit, value)))
     }
 
-    /// How far a figure lies from the original one, relative to the larger of the original loss and the allowed loss.
+    /// Returns an effect's distance from the original value, relative to the larger of the original loss and the
+    /// allowed loss.
     pub(crate) fn relative_change(&self, effect: &Effect) -> f64 {
         let (Some(original), Some(value)) = (self.result.value, effect.value) else { return 0.0 };
         let is_availability = self.unit == Unit::Share && self.keeps(1.0);
-        let loss = |figure: f64| if is_availability { 1.0 - figure } else { figure.abs() };
+        let loss = |amount: f64| if is_availability { 1.0 - amount } else { amount.abs() };
         (value - original).abs() / loss(original).max(loss(self.threshold())).max(1e-9)
     }
 }

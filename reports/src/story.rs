@@ -1,5 +1,5 @@
-//! What every report says of a document, in the same words: what was run, what was done to it, which case tells most,
-//! which facts are its turning points.
+//! Building blocks that all report formats share: descriptions of the run, metric names, the worst case, and timeline
+//! milestones.
 
 use crate::text::harmless;
 use crate::{Document, numbers};
@@ -13,7 +13,7 @@ use sim_kernel::SimTime;
 use sim_study::{Better, CaseFindings, Estimate, Findings};
 use std::collections::BTreeMap;
 
-/// The command that gives a document again, as far as its plan knows.
+/// Returns the command that reproduces a run, as far as it can be derived from the plan.
 pub fn command(plan: &Plan, seed: u64, replications: u32) -> String {
     let mut command = format!("ekssim run {} --seed {seed}", shell_word(&plan.scenario));
     if replications != plan.replications {
@@ -25,7 +25,7 @@ pub fn command(plan: &Plan, seed: u64, replications: u32) -> String {
     command
 }
 
-/// A word as a shell reads it: quoted if it holds anything that a shell would take for its own.
+/// Quotes a word for the shell if it contains special characters.
 pub fn shell_word(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,:+%@".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
@@ -35,11 +35,11 @@ pub fn shell_word(word: &str) -> String {
     }
 }
 
-/// What was run, in a line: the cluster, its size and the simulated time.
+/// Describes the cluster in one line: its version, region, size and etcd model.
 pub fn cluster_line(plan: &Plan, objects: &Objects) -> String {
     let cluster = &plan.cluster;
     let zones = cluster.zones.iter().filter(|zone| zone.in_cluster).count();
-    // A NodePool has no desired size: its nodes are those of the dump.
+    // A NodePool has no desired size, so count its imported nodes.
     let is_node_pool = |name: &str| cluster.node_groups.iter().any(|group| group.name == name && group.pool.is_some());
     let in_node_pools = objects.nodes.iter().filter(|node| is_node_pool(&node.group)).count() as u64;
     format!(
@@ -55,35 +55,36 @@ pub fn cluster_line(plan: &Plan, objects: &Objects) -> String {
     )
 }
 
-/// The pods of a plan and what they are of: `20 pods in 2 Deployments and 1 StatefulSet`. The shapes of a trace's pods are no
-/// Deployments for people.
+/// Describes a plan's workloads: `20 pods in 2 Deployments and 1 StatefulSet`. The pod templates of a trace are not
+/// counted as Deployments.
 fn workloads(plan: &Plan) -> String {
-    let own = plan.pod_trace.as_ref().map_or(usize::MAX, |trace| trace.first_shape as usize);
-    let own = &plan.deployments[..own.min(plan.deployments.len())];
-    let of_kind = |kind| own.iter().filter(|each| each.kind_name() == kind).count() as u64;
-    let kinds = ["Deployment", "StatefulSet", "Job"].map(|kind| (kind, of_kind(kind)));
+    let planned = plan.pod_trace.as_ref().map_or(usize::MAX, |trace| trace.first_shape as usize);
+    let planned = &plan.deployments[..planned.min(plan.deployments.len())];
+    let with_kind = |kind| planned.iter().filter(|workload| workload.kind_name() == kind).count() as u64;
+    let kinds = ["Deployment", "StatefulSet", "Job"].map(|kind| (kind, with_kind(kind)));
     let some = kinds.iter().filter(|(_, count)| *count > 0).map(|(kind, count)| counted(*count, kind));
-    let pods = counted(own.iter().map(|each| u64::from(each.replicas)).sum(), "pod");
-    let written = match some.collect::<Vec<_>>() {
+    let pods = counted(planned.iter().map(|workload| u64::from(workload.replicas)).sum(), "pod");
+    let text = match some.collect::<Vec<_>>() {
         none if none.is_empty() => pods,
         some => format!("{pods} in {}", some.join(" and ")),
     };
     let trace = plan.pod_trace.as_ref().map(|trace| format!(" and the pods of {}", trace.file));
-    written + &trace.unwrap_or_default()
+    text + &trace.unwrap_or_default()
 }
 
-/// `1 node`, `1,667 nodes`.
+/// Formats a count with its noun: `1 node`, `1,667 nodes`.
 pub fn counted(count: u64, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{} {noun}{plural}", numbers::show(sim_study::Unit::Count, count as f64))
 }
 
-/// `both services`, `all 3 services`.
+/// Formats a complete count: `both services`, `all 3 services`.
 pub(crate) fn all_of(count: u64, noun: &str) -> String {
     if count == 2 { format!("both {noun}s") } else { format!("all {}", counted(count, noun)) }
 }
 
-/// Some of all objectives: `2 of 3 objectives`, `all 3 objectives`, and `1 objective` where there is no other.
+/// Formats `some` out of `all` objectives: `2 of 3 objectives`, `all 3 objectives`, or `1 objective` if there is only
+/// one.
 pub fn objectives(some: usize, all: usize) -> String {
     match counted(all as u64, "objective") {
         only if all == 1 => only,
@@ -92,14 +93,14 @@ pub fn objectives(some: usize, all: usize) -> String {
     }
 }
 
-/// A point in time to the second, cut off: `0:10:02`.
+/// Formats a simulated time, truncated to seconds: `0:10:02`.
 pub fn clock(time: SimTime) -> String {
     let shown = time.to_string();
     shown.split_once('.').map_or(shown.clone(), |(seconds, _)| seconds.to_owned())
 }
 
-/// When a fact happened, from the first fault or change on, or from the start where there is none: `+51.2s`, or the first
-/// and the last of many, `+5m55s to +6m45s`.
+/// Formats an event's time relative to the first fault or change, or to the start if there is none: `+51.2s`, or
+/// `+5m55s to +6m45s` for a repeated event.
 pub fn since_the_first_step(plan: &Plan, objects: &Objects, fact: &Fact) -> String {
     let zero = objects.first_step(plan).unwrap_or(SimTime::ZERO);
     let since = |time: SimTime| match time.as_nanos() >= zero.as_nanos() {
@@ -110,7 +111,7 @@ pub fn since_the_first_step(plan: &Plan, objects: &Objects, fact: &Fact) -> Stri
     if first == last { first } else { format!("{first} to {last}") }
 }
 
-/// A span as a timeline shows it: milliseconds within the first second, tenths within two minutes, then seconds.
+/// Formats a duration for a timeline: milliseconds below one second, tenths below two minutes, and otherwise seconds.
 fn span(seconds: f64) -> String {
     match seconds {
         s if s < 1.0 => format!("{s:.3}s"),
@@ -120,12 +121,12 @@ fn span(seconds: f64) -> String {
     }
 }
 
-/// The measure of a name, if any run gives one.
+/// Finds the estimate of the metric `name`.
 pub fn measure<'a>(estimates: &'a [Estimate], name: &str) -> Option<&'a Estimate> {
     estimates.iter().find(|estimate| estimate.name == name)
 }
 
-/// The families of measures of which each client class has one: name, heading.
+/// The metric families that exist for each client class, as name prefix and heading.
 pub const CLASS_FAMILIES: [(&str, &str); 4] = [
     ("api.availability.", "availability"),
     ("api.latency.p50.", "latency p50"),
@@ -133,11 +134,11 @@ pub const CLASS_FAMILIES: [(&str, &str); 4] = [
     ("api.outage.", "longest outage"),
 ];
 
-/// A row of the table of clients: who, and a figure for each of [`CLASS_FAMILIES`].
+/// A row of the client table: the client's name, and an estimate for each of [`CLASS_FAMILIES`].
 pub type ClientRow<'a> = (String, [Option<&'a Estimate>; CLASS_FAMILIES.len()]);
 
-/// What each class of clients saw, as far as any measure tells of it, then each of several agents and operators by its name,
-/// then all clients.
+/// Returns a row for each client class with data, then for each API workload client if there are several, then for all
+/// clients.
 pub fn client_rows<'a>(plan: &Plan, estimates: &'a [Estimate]) -> Vec<ClientRow<'a>> {
     let mut classes: Vec<&str> = Vec::new();
     for estimate in estimates.iter().filter(|estimate| estimate.mean.is_some()) {
@@ -146,23 +147,26 @@ pub fn client_rows<'a>(plan: &Plan, estimates: &'a [Estimate]) -> Vec<ClientRow<
             classes.push(class);
         }
     }
-    let of_class = |class: &str| {
-        let of = |(family, _)| measure(estimates, format!("{family}{class}").trim_end_matches('.'));
-        (class_name(class), CLASS_FAMILIES.map(of))
+    let class_row = |class: &str| {
+        let estimate_for = |(family, _)| measure(estimates, format!("{family}{class}").trim_end_matches('.'));
+        (class_name(class), CLASS_FAMILIES.map(estimate_for))
     };
-    let mut rows: Vec<ClientRow<'_>> = classes.iter().map(|class| of_class(class)).collect();
+    let mut rows: Vec<ClientRow<'_>> = classes.iter().map(|class| class_row(class)).collect();
     for workload in plan.workloads.iter().filter(|_| plan.workloads.len() > 1) {
-        let of = |what| measure(estimates, &format!("client.{}.{what}", workload.name));
-        rows.push((harmless(&workload.name), [of("availability"), None, of("latency.p99"), of("outage")]));
+        let estimate_for = |suffix| measure(estimates, &format!("client.{}.{suffix}", workload.name));
+        rows.push((
+            harmless(&workload.name),
+            [estimate_for("availability"), None, estimate_for("latency.p99"), estimate_for("outage")],
+        ));
     }
-    let all = of_class("");
+    let all = class_row("");
     if !classes.is_empty() && all.1.iter().any(Option::is_some) {
         rows.push(all);
     }
     rows
 }
 
-/// What a client class is called: `all clients` for the empty one.
+/// Returns the display name of a client class. The empty name means `all clients`.
 pub fn class_name(class: &str) -> String {
     match class {
         "" => "all clients".to_owned(),
@@ -172,12 +176,12 @@ pub fn class_name(class: &str) -> String {
     }
 }
 
-/// Whether a measure is told in the table of client classes.
+/// Returns whether a metric belongs in the table of client classes.
 pub fn is_of_a_class(name: &str) -> bool {
     CLASS_FAMILIES.iter().any(|(family, _)| name.starts_with(family) || name == family.trim_end_matches('.'))
 }
 
-/// The columns of the table of cases: measures, headings.
+/// The columns of the table of cases, as metric name and heading.
 const CASE_COLUMNS: [(&str, &str); 6] = [
     ("api.availability", "API availability"),
     ("api.outage.kubelet", "kubelet outage"),
@@ -187,8 +191,8 @@ const CASE_COLUMNS: [(&str, &str); 6] = [
     ("workload.recovery", "recovery"),
 ];
 
-/// The measures that tell the cases apart at a glance, at most six: name and heading. Where the model gives none of the
-/// usual ones, its first measures.
+/// Returns the names and headings of up to six metrics that distinguish the cases. Falls back to the model's first
+/// metrics if it has none of the usual ones.
 pub fn key_measures(findings: &Findings) -> Vec<(String, String)> {
     let known: Vec<_> = CASE_COLUMNS
         .iter()
@@ -201,34 +205,36 @@ pub fn key_measures(findings: &Findings) -> Vec<(String, String)> {
     findings.total.iter().take(4).map(|estimate| (estimate.name.clone(), estimate.name.clone())).collect()
 }
 
-/// What people call a measure; its own name where this release does not know it.
+/// Returns a metric's display name, or its raw name if it is unknown.
 pub fn heading(name: &str) -> String {
     measures::heading(name).unwrap_or_else(|| name.to_owned())
 }
 
-/// Measures that answer a question only where the pods of a trace run.
+/// Metrics that are shown only if the plan replays a pod trace.
 const OF_TRACES: [&str; 3] = ["pods.start.p50", "pods.start.p99", "pods.finished"];
 
-/// Whether summaries of a plan have a line for a measure.
+/// Returns whether the summaries of a plan show a metric.
 pub fn is_told(plan: &Plan, name: &str) -> bool {
     let matters = plan.pod_trace.is_some() || !OF_TRACES.contains(&name);
     matters && measures::find(name).is_some_and(|row| row.told == Told::Summary)
 }
 
-/// Which resource of the control plane came nearest to its limit, or went beyond it, in a sentence with a space after it;
-/// nothing where the model does not tell.
+/// Describes the control plane resource with the highest peak utilization, as a sentence with a trailing space. Returns
+/// an empty string if the model reports none.
 pub fn busiest(findings: &Findings) -> String {
     let limits =
         findings.total.iter().filter_map(|estimate| Some((estimate.name.strip_prefix("limit.")?, estimate.mean?)));
     let Some((name, share)) = limits.max_by(|a, b| a.1.total_cmp(&b.1)) else { return String::new() };
-    let words =
-        sim_eks::Resource::ALL.into_iter().find(|resource| resource.name() == name).map_or(name, |it| it.words());
+    let words = sim_eks::Resource::ALL
+        .into_iter()
+        .find(|resource| resource.name() == name)
+        .map_or(name, |resource_kind| resource_kind.words());
     let share = numbers::show(sim_study::Unit::Share, share);
     format!("Closest to its limit: the {words}, with a peak demand of {share}. ")
 }
 
-/// The case that tells most: whose API was available least, or else whose first measure with a good and a bad side is
-/// worst; the more probable one of equals.
+/// Returns the index of the case with the lowest API availability, or else with the worst value of the first metric
+/// that has a preferred direction. Ties go to the more probable case.
 pub fn telling_case(findings: &Findings) -> usize {
     let judged = measure(&findings.total, "api.availability")
         .or_else(|| findings.total.iter().find(|estimate| estimate.better != Better::Neither));
@@ -247,42 +253,43 @@ pub fn telling_case(findings: &Findings) -> usize {
     worst
 }
 
-/// The facts that a short telling needs, in their order: the turning points, filled up with the steps that brought
-/// about most, at most `most`. What comes again and again is one of them, from its first to its last time.
-pub fn turning_points(timeline: &[Fact], most: usize) -> Vec<Fact> {
-    turning_points_with(timeline, None, &[], most)
+/// Selects at most `limit` events for a short timeline, in chronological order: the milestones, then the steps with the
+/// most consequences. Repeated events are merged into one.
+pub fn turning_points(timeline: &[Fact], limit: usize) -> Vec<Fact> {
+    turning_points_with(timeline, None, &[], limit)
 }
 
-/// The same, where the facts with the ids `deciding` are chosen before all others, in that order.
-pub fn turning_points_with(timeline: &[Fact], details: Option<&Details>, deciding: &[u32], most: usize) -> Vec<Fact> {
+/// Like [`turning_points`], but selects the events with the ids in `deciding` first, in that order.
+pub fn turning_points_with(timeline: &[Fact], details: Option<&Details>, deciding: &[u32], limit: usize) -> Vec<Fact> {
     let mut ranked = recurring_as_one(timeline, details);
-    let told_as = |id: &u32| {
-        let own = likeness(&timeline[position(timeline, *id)?], details);
-        let first_alike = || timeline.iter().find(|fact| likeness(fact, details) == own);
-        ranked.iter().find(|fact| fact.id == *id).or_else(first_alike).map(|fact| fact.id)
+    let merged_id = |id: &u32| {
+        let key = likeness(&timeline[position(timeline, *id)?], details);
+        let first_repeat = || timeline.iter().find(|fact| likeness(fact, details) == key);
+        ranked.iter().find(|fact| fact.id == *id).or_else(first_repeat).map(|fact| fact.id)
     };
-    let deciding: Vec<u32> = deciding.iter().filter_map(told_as).collect();
+    let deciding: Vec<u32> = deciding.iter().filter_map(merged_id).collect();
     ranked.retain(|fact| fact.weight >= Weight::Step);
     let consequences = consequences(timeline);
     let rank = |fact: &Fact| (fact.weight, position(timeline, fact.id).map_or(0, |at| consequences[at]), fact.count);
     ranked.sort_by(|a, b| rank(b).cmp(&rank(a)).then(a.id.cmp(&b.id)));
     ranked.sort_by_key(|fact| deciding.iter().position(|id| *id == fact.id).unwrap_or(usize::MAX));
-    ranked.truncate(most);
+    ranked.truncate(limit);
     ranked.sort_by_key(|fact| (fact.first, fact.id));
     ranked
 }
 
-/// How often the same words are told apart: a loss and a return of power each have their recovery.
+/// The maximum number of identical events that stay separate. A power loss and its restoration each have their own
+/// recovery.
 const TOLD_APART: usize = 2;
 
-/// Kinds of events whose text holds a count that varies, and that are about the whole cluster.
+/// Cluster-wide event kinds whose text contains a varying count.
 const COUNTING: [EventKind; 4] = [
     EventKind::AutoscalerScan,
     EventKind::AutoscalerDecides,
     EventKind::AutoscalerPhantoms,
     EventKind::KarpenterProvisions,
 ];
-/// The same for kinds of events that are about a workload, a node group or a zone.
+/// Event kinds about a workload, node group or zone whose text contains a varying count.
 const COUNTING_BY_OBJECT: [EventKind; 7] = [
     EventKind::DeploymentAutoscaled,
     EventKind::GroupScaled,
@@ -293,30 +300,31 @@ const COUNTING_BY_OBJECT: [EventKind; 7] = [
     EventKind::PodBoundToZone,
 ];
 
-/// What makes two events repeats of each other: their kind, their workload, node group and zone, and their text
-/// unless it holds a varying count. A scale-in is no repeat of a scale-out.
+/// The key by which events count as repeats: their kind, workload, node group and zone, their text unless it contains a
+/// varying count, and whether they are scale-ins.
 type Likeness<'e> = (&'e str, [Option<&'e str>; 3], Option<&'e str>, bool);
 
-/// Events without a cause are steps of the plan, which keep their own counts.
+/// Returns an event's repeat key. Events without a cause are steps of the plan, so their texts always count.
 fn likeness<'e>(fact: &'e Fact, details: Option<&'e Details>) -> Likeness<'e> {
-    let own = details.and_then(|details| details.of(fact));
-    let objects =
-        own.map_or([None; 3], |own| [own.workload.as_deref(), own.node_group.as_deref(), own.zone.as_deref()]);
-    let has_count = fact.is_any(&COUNTING) || own.is_some() && fact.is_any(&COUNTING_BY_OBJECT);
+    let event_details = details.and_then(|details| details.of(fact));
+    let objects = event_details.map_or([None; 3], |event_details| {
+        [event_details.workload.as_deref(), event_details.node_group.as_deref(), event_details.zone.as_deref()]
+    });
+    let has_count = fact.is_any(&COUNTING) || event_details.is_some() && fact.is_any(&COUNTING_BY_OBJECT);
     let text = if has_count && fact.cause.is_some() { None } else { Some(fact.text.as_str()) };
-    (fact.kind.as_str(), objects, text, own.is_some_and(|own| own.is_scale_in))
+    (fact.kind.as_str(), objects, text, event_details.is_some_and(|event_details| event_details.is_scale_in))
 }
 
-/// The events, with repeats merged into the first if they overlap in time or are more than [`TOLD_APART`].
+/// Returns the events, with repeats merged into the first if they overlap in time or number more than [`TOLD_APART`].
 fn recurring_as_one(timeline: &[Fact], details: Option<&Details>) -> Vec<Fact> {
-    let mut alike: BTreeMap<Likeness<'_>, Vec<&Fact>> = BTreeMap::new();
+    let mut repeats: BTreeMap<Likeness<'_>, Vec<&Fact>> = BTreeMap::new();
     for fact in timeline {
-        alike.entry(likeness(fact, details)).or_default().push(fact);
+        repeats.entry(likeness(fact, details)).or_default().push(fact);
     }
-    let mut told: Vec<Fact> = Vec::new();
-    for same in alike.into_values() {
+    let mut events: Vec<Fact> = Vec::new();
+    for same in repeats.into_values() {
         if same.len() <= TOLD_APART && !same.windows(2).any(|two| two[1].first < two[0].last) {
-            told.extend(same.into_iter().cloned());
+            events.extend(same.into_iter().cloned());
             continue;
         }
         let mut merged = same[0].clone();
@@ -325,18 +333,18 @@ fn recurring_as_one(timeline: &[Fact], details: Option<&Details>) -> Vec<Fact> {
         if same.iter().any(|fact| fact.text != merged.text) {
             merged.text.push_str(" (and similar)");
         }
-        told.push(merged);
+        events.push(merged);
     }
-    told.sort_by_key(|fact| fact.id);
-    told
+    events.sort_by_key(|fact| fact.id);
+    events
 }
 
-/// Where the fact of an id stands, if it is listed. Ids rise along a timeline.
+/// Returns the index of the event with `id`. Ids increase along a timeline.
 fn position(timeline: &[Fact], id: u32) -> Option<usize> {
     timeline.binary_search_by_key(&id, |fact| fact.id).ok()
 }
 
-/// How many facts each fact brought about, directly or not, in the timeline's order.
+/// Returns the number of direct and indirect consequences of each event, in timeline order.
 fn consequences(timeline: &[Fact]) -> Vec<u64> {
     let mut counts = vec![0u64; timeline.len()];
     for (at, fact) in timeline.iter().enumerate().rev() {
@@ -348,7 +356,7 @@ fn consequences(timeline: &[Fact]) -> Vec<u64> {
     counts
 }
 
-/// The nearest fact, going from cause to cause, for which `shown` holds; `None` if there is none.
+/// Returns the nearest cause in an event's causal chain for which `shown` is true.
 pub fn shown_cause<'a>(timeline: &'a [Fact], fact: &Fact, shown: impl Fn(&Fact) -> bool) -> Option<&'a Fact> {
     let mut at = fact.cause;
     let mut below = fact.id;
@@ -363,31 +371,31 @@ pub fn shown_cause<'a>(timeline: &'a [Fact], fact: &Fact, shown: impl Fn(&Fact) 
     None
 }
 
-/// How many notes of a kind the plan has.
+/// Returns the number of the plan's notes of a kind.
 pub fn notes(plan: &Plan, kind: NoteKind) -> usize {
     plan.notes.iter().filter(|note| note.kind == kind).count()
 }
 
-/// What the plan's version of Kubernetes lacks of later ones, as far as that is simulated: how it is instead. What a user has
-/// set goes by no version.
+/// Describes the simulated behaviors in which the plan's Kubernetes version differs from later ones. Parameters that
+/// the user has set are skipped.
 pub fn older_rules(plan: &Plan) -> Vec<&'static str> {
-    let goes_by_version = |path: &str| {
+    let follows_version = |path: &str| {
         let set = plan.settings.iter().find(|setting| setting.path == path);
         set.is_none_or(|setting| setting.origin.starts_with("Kubernetes "))
     };
     let missing = VersionRule::missing_in(plan.cluster.version.minor);
-    missing.filter(|rule| goes_by_version(rule.path)).map(|rule| rule.before).collect()
+    missing.filter(|rule| follows_version(rule.path)).map(|rule| rule.before).collect()
 }
 
-/// What the model leaves out that matters to a plan or to one of its variants, and the rest.
+/// Splits the model's omissions into those that affect the plan or one of its variants, and the rest.
 pub fn omissions(document: &Document) -> (Vec<&'static Omission>, Vec<&'static Omission>) {
     let plans = || std::iter::once(&document.plan).chain(document.plan.variants.iter().map(|variant| &variant.plan));
     OMISSIONS.iter().partition(|omission| plans().any(|plan| omission.matters_to(plan)))
 }
 
-/// The warnings about the run itself, in addition to the notes on its input.
+/// Returns the warnings about the run itself, as opposed to the notes on its input.
 pub fn warnings(document: &Document) -> Vec<String> {
-    let omitted = document.left_out.iter().map(|what| format!("omitted to keep the record small: {what}"));
+    let omitted = document.left_out.iter().map(|suffix| format!("omitted to keep the record small: {suffix}"));
     let truncated = document.records.iter().filter(|record| record.facts_dropped > 0).map(|record| {
         let dropped = counted(record.facts_dropped, "event");
         format!("the timeline of replication {} is full and omits {dropped}", record.replication)
@@ -395,7 +403,7 @@ pub fn warnings(document: &Document) -> Vec<String> {
     omitted.chain(truncated).chain(result_warnings(document)).collect()
 }
 
-/// Those of them that put the results in doubt.
+/// Returns the subset of those warnings that puts the results in doubt.
 pub fn result_warnings(document: &Document) -> Vec<String> {
     let mut warnings = Vec::new();
     for record in &document.records {
@@ -439,38 +447,38 @@ mod tests {
     }
 
     #[test]
-    fn repeats_of_a_kind_with_other_counts_are_merged_into_the_first() {
-        let of_kind = |kind: EventKind, fact: Fact| Fact { kind: kind.name().to_owned(), ..fact };
-        let scan = |id, pods| of_kind(EventKind::AutoscalerScan, fact(id, Some(0), &format!("finds {pods} pods")));
+    fn repeats_with_different_counts_are_merged_into_the_first() {
+        let with_kind = |kind: EventKind, fact: Fact| Fact { kind: kind.name().to_owned(), ..fact };
+        let scan = |id, pods| with_kind(EventKind::AutoscalerScan, fact(id, Some(0), &format!("finds {pods} pods")));
         let often = [fact(0, None, "3 pods are wanted"), scan(1, 220), scan(2, 1189), scan(3, 178)];
-        let told = turning_points(&often, 9);
-        assert_eq!(told.len(), 2);
-        assert_eq!((told[1].text.as_str(), told[1].count), ("finds 220 pods (and similar)", 6));
-        let scaled = |id| of_kind(EventKind::GroupScaled, fact(id, Some(0), &format!("group-{id} is scaled")));
+        let actual = turning_points(&often, 9);
+        assert_eq!(actual.len(), 2);
+        assert_eq!((actual[1].text.as_str(), actual[1].count), ("finds 220 pods (and similar)", 6));
+        let scaled = |id| with_kind(EventKind::GroupScaled, fact(id, Some(0), &format!("group-{id} is scaled")));
         let groups = [fact(0, None, "3 pods are wanted"), scaled(1), scaled(2), scaled(3)];
         assert_eq!(turning_points(&groups, 9).len(), 4, "events with unknown objects stay apart");
     }
 
     #[test]
-    fn objectives_are_counted_as_people_do() {
-        let told = [(1, 1), (2, 2), (3, 3), (2, 3), (1, 3)].map(|(some, all)| objectives(some, all));
+    fn objective_counts_use_natural_wording() {
+        let actual = [(1, 1), (2, 2), (3, 3), (2, 3), (1, 3)].map(|(some, all)| objectives(some, all));
         assert_eq!(
-            told,
+            actual,
             ["1 objective", "both objectives", "all 3 objectives", "2 of 3 objectives", "1 of 3 objectives"]
         );
     }
 
     #[test]
-    fn what_happens_again_and_again_is_told_once() {
+    fn frequent_or_overlapping_repeats_are_merged() {
         let again = |id| fact(id, Some(0), "all pods serve again");
-        let told = |timeline: &[Fact]| -> Vec<(u32, u64, u64)> {
+        let actual = |timeline: &[Fact]| -> Vec<(u32, u64, u64)> {
             turning_points(timeline, 9).iter().map(|fact| (fact.id, fact.count, fact.last.as_nanos())).collect()
         };
         let twice = [fact(0, None, "power is lost"), again(1), again(2)];
-        assert_eq!(told(&twice), [(0, 2, 0), (1, 2, 1), (2, 2, 2)], "once after the loss, once after the return");
+        assert_eq!(actual(&twice), [(0, 2, 0), (1, 2, 1), (2, 2, 2)], "once after the loss, once after the return");
         let (long, within) = (Fact { last: SimTime::from_nanos(9), ..again(1) }, again(2));
-        assert_eq!(told(&[twice[0].clone(), long, within]), [(0, 2, 0), (1, 4, 9)], "both in the same minutes");
+        assert_eq!(actual(&[twice[0].clone(), long, within]), [(0, 2, 0), (1, 4, 9)], "both in the same minutes");
         let often = [&twice[..], &[again(3), again(7)]].concat();
-        assert_eq!(told(&often), [(0, 2, 0), (1, 8, 7)]);
+        assert_eq!(actual(&often), [(0, 2, 0), (1, 8, 7)]);
     }
 }

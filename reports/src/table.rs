@@ -1,28 +1,28 @@
-//! Tables and tones of the terminal.
+//! Terminal tables and text styles.
 
 use crate::Style;
 use crate::numbers::without_range;
 use crate::text::{cut, width, wrap, wrap_within};
 
-/// How a piece of text stands out.
+/// The emphasis or color of a piece of text.
 #[derive(Clone, Copy)]
 pub enum Tone {
-    /// Not at all.
+    /// No emphasis.
     Plain,
     /// Headings and results.
     Strong,
-    /// What can be passed over.
+    /// Secondary information.
     Quiet,
-    /// A kept objective.
+    /// A met objective.
     Good,
-    /// A missed one.
+    /// A missed objective.
     Bad,
-    /// One that could not be judged.
+    /// An inconclusive objective, or a warning.
     Doubtful,
 }
 
 impl Tone {
-    /// The text in this tone, as terminals take it.
+    /// Wraps `text` in the ANSI escape codes for this tone, if `colour` is set.
     pub fn paint(self, text: &str, colour: bool) -> String {
         let code = match self {
             _ if !colour => return text.to_owned(),
@@ -37,49 +37,49 @@ impl Tone {
     }
 }
 
-/// On which side a column's cells begin.
+/// The alignment of a column.
 #[derive(Clone, Copy)]
 pub enum Side {
-    /// Words.
+    /// For text.
     Left,
-    /// Figures.
+    /// For numbers.
     Right,
 }
 
-/// Rows of cells in columns of equal width.
+/// A table with aligned columns.
 pub struct Table {
     sides: Vec<Side>,
     rows: Vec<Vec<(Tone, String)>>,
     headed: bool,
     wrapped: Vec<usize>,
-    /// The wrapped columns in which no word is cut.
+    /// The wrapped columns in which words are never truncated.
     uncut: Vec<usize>,
 }
 
-/// Columns by which rows are indented; a heading is not.
+/// The indent of rows, in columns. The header is not indented.
 const INDENT: usize = 2;
-/// Columns between two cells.
+/// The gap between two cells, in columns.
 const GAP: usize = 2;
 
 impl Table {
-    /// An empty table with a column for each side.
+    /// Creates an empty table with one column for each alignment in `sides`.
     pub fn new(sides: &[Side]) -> Table {
         Table { sides: sides.to_vec(), rows: Vec::new(), headed: false, wrapped: Vec::new(), uncut: Vec::new() }
     }
 
-    /// Lets the cells of a column go on in the next line where they are too long.
+    /// Enables line wrapping for a column.
     pub fn wrap(&mut self, column: usize) {
         self.wrapped.push(column);
     }
 
-    /// The same for a column whose long words, such as resource addresses, must stay complete. Other columns give way to them
-    /// first, and a word that still does not fit continues on the next line.
+    /// Enables line wrapping for a column whose long words, such as resource addresses, must not be truncated. Other
+    /// columns shrink first, and a word that still does not fit continues on the next line.
     pub(crate) fn wrap_uncut(&mut self, column: usize) {
         self.wrap(column);
         self.uncut.push(column);
     }
 
-    /// Adds the heading, before any row. The first column of a headed table wraps.
+    /// Adds the header, which must come before any row. It also enables wrapping for the first column.
     pub fn head(&mut self, cells: Vec<String>) {
         self.headed = true;
         self.wrapped.push(0);
@@ -91,12 +91,13 @@ impl Table {
         self.rows.push(cells);
     }
 
-    /// The table as lines without trailing spaces. Headings and some columns wrap; other cells that are too long are cut.
+    /// Renders the table as lines without trailing spaces. The header and wrapping columns wrap; other long cells are
+    /// truncated.
     pub fn lines(&self, style: Style) -> Vec<String> {
         self.rows(style).into_iter().flatten().collect()
     }
 
-    /// The lines of each row; a heading is the first.
+    /// Renders the lines of each row, starting with the header if there is one.
     pub fn rows(&self, style: Style) -> Vec<Vec<String>> {
         let widths = self.widths(style.width);
         let rows = self.rows.iter().enumerate();
@@ -105,12 +106,12 @@ impl Table {
 
     fn lines_of(&self, row: &[(Tone, String)], heading: bool, widths: &[usize], colour: bool) -> Vec<String> {
         let indent = if heading { 0 } else { INDENT };
-        let room = |column: usize| if column == 0 { widths[0] + INDENT - indent } else { widths[column] };
+        let available = |column: usize| if column == 0 { widths[0] + INDENT - indent } else { widths[column] };
         let parts = |(column, (_, cell)): (usize, &(Tone, String))| match heading || self.wrapped.contains(&column) {
             true if !heading && self.uncut.contains(&column) => {
-                cell.lines().flat_map(|line| wrap_within(line, room(column))).collect()
+                cell.lines().flat_map(|line| wrap_within(line, available(column))).collect()
             }
-            true => cell.lines().flat_map(|line| wrap(line, room(column))).collect(),
+            true => cell.lines().flat_map(|line| wrap(line, available(column))).collect(),
             false => cell.split('\n').map(str::to_owned).collect(),
         };
         let cells: Vec<Vec<String>> = row.iter().enumerate().map(parts).collect();
@@ -118,19 +119,19 @@ impl Table {
         let line = |part: usize| {
             let mut line = " ".repeat(indent);
             for (column, cell) in cells.iter().enumerate() {
-                // Headings stand on their columns.
+                // Align multi-line headings at the bottom.
                 let at = if heading { (part + cell.len()).checked_sub(height) } else { Some(part) };
                 let text = at.and_then(|at| cell.get(at)).map_or("", String::as_str);
-                line.push_str(&self.cell(text, row[column].0, column, room(column), colour));
+                line.push_str(&self.cell(text, row[column].0, column, available(column), colour));
             }
             line.trim_end().to_owned()
         };
         (0..height).map(line).collect()
     }
 
-    fn cell(&self, text: &str, tone: Tone, column: usize, room: usize, colour: bool) -> String {
-        let text = if width(text) > room { cut(&without_range(text), room) } else { text.to_owned() };
-        let pad = " ".repeat(room.saturating_sub(width(&text)));
+    fn cell(&self, text: &str, tone: Tone, column: usize, available: usize, colour: bool) -> String {
+        let text = if width(text) > available { cut(&without_range(text), available) } else { text.to_owned() };
+        let pad = " ".repeat(available.saturating_sub(width(&text)));
         let shown = if text.is_empty() { text } else { tone.paint(&text, colour) };
         let gap = " ".repeat(GAP);
         match self.sides[column] {
@@ -139,16 +140,16 @@ impl Table {
         }
     }
 
-    /// The width of each column. Where the columns exceed the screen, headings make do with the room of their longest
-    /// word; where that is not enough, the widest column that wraps gives way, and then any.
+    /// Returns the width of each column. If the table is too wide, headings wrap to their longest word; then the widest
+    /// wrapping column shrinks, and then any column.
     fn widths(&self, screen: usize) -> Vec<usize> {
-        let room = screen.saturating_sub(INDENT + GAP * self.sides.len().saturating_sub(1));
+        let available = screen.saturating_sub(INDENT + GAP * self.sides.len().saturating_sub(1));
         let mut widths = self.wanted(widest_line);
-        if widths.iter().sum::<usize>() > room {
+        if widths.iter().sum::<usize>() > available {
             widths = self.wanted(|heading| heading.split_whitespace().map(width).max().unwrap_or(0));
         }
         let whole_words: Vec<usize> = (0..widths.len()).map(|column| self.longest_uncut_word(column)).collect();
-        while widths.iter().sum::<usize>() > room {
+        while widths.iter().sum::<usize>() > available {
             let columns = || widths.iter().copied().enumerate().map(|(column, width)| (width, column));
             let wraps = columns().filter(|(width, column)| *width > 14 && self.wrapped.contains(column));
             let wraps = wraps.max_by_key(|&(width, column)| (width > whole_words[column], width, column));
@@ -160,23 +161,23 @@ impl Table {
         widths
     }
 
-    /// The width of the longest word in a column, or 0 if its words may be cut.
+    /// Returns the width of the longest word in a column, or 0 if its words may be truncated.
     fn longest_uncut_word(&self, column: usize) -> usize {
         let cells = self.rows.iter().filter(|_| self.uncut.contains(&column)).filter_map(|row| row.get(column));
         cells.flat_map(|(_, cell)| cell.split_whitespace()).map(width).max().unwrap_or(0)
     }
 
-    /// The width that each column would like, if headings take what `heading` says.
+    /// Returns the natural width of each column, with headings measured by `heading`.
     fn wanted(&self, heading: impl Fn(&str) -> usize) -> Vec<usize> {
         let mut widths = vec![0; self.sides.len()];
         for (n, row) in self.rows.iter().enumerate() {
             for (column, (_, cell)) in row.iter().enumerate() {
-                let wanted = match self.headed && n == 0 {
+                let natural = match self.headed && n == 0 {
                     true if column == 0 => heading(cell).saturating_sub(INDENT),
                     true => heading(cell),
                     false => widest_line(cell),
                 };
-                widths[column] = widths[column].max(wanted);
+                widths[column] = widths[column].max(natural);
             }
         }
         widths

@@ -1,9 +1,9 @@
-//! Text that came from users: made harmless for terminals and for XML, and measured in terminal columns.
+//! Sanitizes user-supplied text for terminals and XML, and measures and wraps it in terminal columns.
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-/// The text without characters that steer a terminal, are not allowed in XML, or turn the direction of writing: each
-/// becomes `�`; tabs and line ends become a space.
+/// Sanitizes text for display. Control characters, characters that are invalid in XML, and bidirectional overrides
+/// become `�`. Tabs and line breaks become spaces.
 pub fn harmless(text: &str) -> String {
     text.chars()
         .map(|c| match c {
@@ -16,7 +16,7 @@ pub fn harmless(text: &str) -> String {
         .collect()
 }
 
-/// The message of a JSON error without the value that serde quotes in it: the file may be a wrong one, with a password.
+/// Returns a JSON error's message without the value that serde quotes, because the wrong file might contain a password.
 pub(crate) fn json_problem(error: &serde_json::Error) -> String {
     let message = error.to_string();
     match (message.split_once("string \""), message.rsplit_once("\", expected ")) {
@@ -25,7 +25,7 @@ pub(crate) fn json_problem(error: &serde_json::Error) -> String {
     }
 }
 
-/// The text as it may stand in XML, in an element or a quoted attribute.
+/// Sanitizes and escapes text for an XML element or quoted attribute.
 pub fn xml(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in harmless(text).chars() {
@@ -41,12 +41,12 @@ pub fn xml(text: &str) -> String {
     escaped
 }
 
-/// Terminal columns that a text takes.
+/// Returns the width of `text` in terminal columns.
 pub fn width(text: &str) -> usize {
     text.width()
 }
 
-/// The text cut to so many columns, with `…` if something was cut.
+/// Truncates `text` to `columns`, ending with `…` if it was shortened.
 pub fn cut(text: &str, columns: usize) -> String {
     if width(text) <= columns {
         return text.to_owned();
@@ -67,7 +67,7 @@ pub fn cut(text: &str, columns: usize) -> String {
     kept
 }
 
-/// Breaks a text between words into lines of at most `columns`. A longer word has a line of its own.
+/// Word-wraps `text` to `columns`. A longer word gets its own line.
 pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in words_with_units(text) {
@@ -82,12 +82,12 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     lines
 }
 
-/// The words of a text, with a number and its unit as one.
+/// Splits text into words, keeping a number together with its unit.
 fn words_with_units(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     for word in text.split_whitespace() {
         let is_unit = matches!(word.trim_end_matches(['.', ',', ';', ')']), "%" | "s" | "ms" | "USD");
-        match words.last_mut().filter(|last| is_unit && last.ends_with(|it: char| it.is_ascii_digit())) {
+        match words.last_mut().filter(|last| is_unit && last.ends_with(|last_char: char| last_char.is_ascii_digit())) {
             Some(number) => number.extend([" ", word]),
             None => words.push(word.to_owned()),
         }
@@ -105,7 +105,7 @@ pub(crate) fn wrap_within(text: &str, columns: usize) -> Vec<String> {
         }
         let (mut line, mut taken) = (String::new(), 0);
         for letter in long.chars() {
-            // A character without a width of its own may widen the one before it.
+            // A zero-width character may widen the one before it.
             let needed = letter.width().unwrap_or(0).max(1);
             if taken + needed > columns {
                 lines.push(std::mem::take(&mut line));
@@ -129,13 +129,13 @@ mod tests {
     }
 
     #[test]
-    fn a_name_cannot_steer_a_terminal_or_leave_its_element() {
+    fn names_cannot_inject_escape_codes_or_markup() {
         assert_eq!(harmless("a\u{1b}[31mb\r\n\u{202e}c"), "a\u{fffd}[31mb  \u{fffd}c");
         assert_eq!(xml("<script>\"x\" & 'y'"), "&lt;script&gt;&quot;x&quot; &amp; &#39;y&#39;");
     }
 
     #[test]
-    fn columns_are_counted_as_terminals_count_them() {
+    fn width_is_measured_in_terminal_columns() {
         assert_eq!(width("東京"), 4);
         assert_eq!(cut("東京 node", 6), "東京…");
         assert_eq!(cut("short", 5), "short");

@@ -1,4 +1,4 @@
-//! What the users of services saw: the table of requests.
+//! The table of application requests: success rates and latencies as clients saw them.
 
 pub(crate) mod proxies;
 
@@ -9,7 +9,7 @@ use crate::table::{Side, Table, Tone};
 use crate::text::harmless;
 use std::cmp::Reverse;
 
-/// The ends of the measures in the table, with their headings.
+/// The metric name suffixes for the table's columns, with their headings.
 const COLUMNS: [(&str, &str); 6] = [
     ("availability", "success rate"),
     ("failed", "failed"),
@@ -18,48 +18,51 @@ const COLUMNS: [(&str, &str); 6] = [
     ("latency.p95", "p95"),
     ("latency.p99", "p99"),
 ];
-/// The most sources, and the most called services, in the summary.
+/// The maximum number of sources, and of called services, in the summary.
 pub(crate) const ROWS: usize = 3;
 
-/// The headings and rows of the table of requests: sources, the parts of the run, then the called services that failed most.
-/// `most` limits the sources and the services. No rows without traffic.
-pub(crate) fn rows(document: &Document, most: usize) -> (Vec<String>, Vec<Vec<String>>) {
+/// Returns the headings and rows of the request table: the sources, the phases of the run, then the called services
+/// with the most failures. `limit` limits the sources and the services. There are no rows without traffic.
+pub(crate) fn rows(document: &Document, limit: usize) -> (Vec<String>, Vec<Vec<String>>) {
     let traffic = &document.plan.traffic;
-    let mean = |name: String| story::measure(&document.findings.total, &name).and_then(|it| Some((it.unit, it.mean?)));
-    let row = |label: String, whose: &str, phase: &str| {
-        mean(format!("{whose}.failed{phase}"))?;
-        let cells = COLUMNS.map(|(what, _)| match mean(format!("{whose}.{what}{phase}")) {
+    let mean = |name: String| {
+        story::measure(&document.findings.total, &name).and_then(|found| Some((found.unit, found.mean?)))
+    };
+    let row = |label: String, prefix: &str, phase: &str| {
+        mean(format!("{prefix}.failed{phase}"))?;
+        let cells = COLUMNS.map(|(suffix, _)| match mean(format!("{prefix}.{suffix}{phase}")) {
             Some((unit, value)) => show(unit, value),
             None => NONE.to_owned(),
         });
         Some(std::iter::once(label).chain(cells).collect())
     };
-    let sources = traffic.sources.iter().take(most).map(|source| {
-        let way = source.load_balancer.and_then(|index| traffic.load_balancers.get(index));
-        let label = format!("{}, {}", harmless(&source.name), way.map_or("ClusterIP", |balancer| balancer.kind.name()));
+    let sources = traffic.sources.iter().take(limit).map(|source| {
+        let entry_point = source.load_balancer.and_then(|index| traffic.load_balancers.get(index));
+        let label =
+            format!("{}, {}", harmless(&source.name), entry_point.map_or("ClusterIP", |balancer| balancer.kind.name()));
         row(label, &format!("traffic.{}", source.name), "")
     });
     let phases = ["before", "during", "after"]
         .map(|phase| row(format!("all traffic, {phase}"), "traffic", &format!(".{phase}")));
     let called = traffic.servers.iter().enumerate().filter(|(index, _)| traffic.calls().any(|call| call.to == *index));
     let mut called: Vec<&str> = called.map(|(_, server)| server.name.as_str()).collect();
-    let downtimes = document.findings.total.iter().filter_map(|of| of.name.strip_prefix("dependency."));
+    let downtimes = document.findings.total.iter().filter_map(|estimate| estimate.name.strip_prefix("dependency."));
     let dependencies = downtimes.filter_map(|name| name.strip_suffix(".downtime"));
     called.extend(dependencies.filter(|name| mean(format!("service.{name}.failed")).is_some()));
     called.sort_by_cached_key(|name| Reverse(mean(format!("service.{name}.failed")).map(|(_, failed)| failed as u64)));
     let called = called
         .iter()
-        .take(most)
+        .take(limit)
         .map(|name| row(format!("calls to {}", harmless(name)), &format!("service.{name}"), ""));
-    let heads = std::iter::once("Requests (mean of the runs)").chain(COLUMNS.map(|(_, heading)| heading));
-    (heads.map(str::to_owned).collect(), sources.chain(phases).chain(called).flatten().collect())
+    let headings = std::iter::once("Requests (mean of the runs)").chain(COLUMNS.map(|(_, heading)| heading));
+    (headings.map(str::to_owned).collect(), sources.chain(phases).chain(called).flatten().collect())
 }
 
-/// The table for the summary; `None` without traffic.
+/// Returns the table for the terminal summary; `None` without traffic.
 pub(crate) fn table(document: &Document) -> Option<Table> {
-    let (heads, rows) = Some(rows(document, ROWS)).filter(|(_, rows)| !rows.is_empty())?;
+    let (headings, rows) = Some(rows(document, ROWS)).filter(|(_, rows)| !rows.is_empty())?;
     let mut table = Table::new(&[&[Side::Left][..], &[Side::Right; COLUMNS.len()]].concat());
-    table.head(heads);
+    table.head(headings);
     rows.into_iter().for_each(|row| table.row(row.into_iter().map(|cell| (Tone::Plain, cell)).collect()));
     Some(table)
 }

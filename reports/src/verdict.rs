@@ -1,73 +1,76 @@
-//! Whether the plan's objectives were kept.
+//! Evaluates a plan's objectives.
 
 use crate::Document;
 use crate::numbers::{NONE, never_in, number_of_runs, show, show_between, show_unfinished};
 pub use sim_study::Judged;
 use sim_study::{Decision, Estimate, Findings, Look, Objective, RunRow, Unit};
 
-/// What became of all objectives of a plan.
+/// The results of all objectives of a plan.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Verdict {
     /// One judgement per objective, in the plan's order.
     pub objectives: Vec<Judgement>,
-    /// Whether at least one objective was missed: the program then ends with 99.
+    /// Whether at least one objective was missed. The program then exits with code 99.
     pub missed: bool,
 }
 
-/// What became of one objective.
+/// The result of one objective.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Judgement {
     /// The objective.
     pub objective: Objective,
-    /// The measure over all replications; `None` if no run gives a measure of that name.
+    /// The metric's estimate over all replications; `None` if no run has a metric of that name.
     pub estimate: Option<Estimate>,
-    /// What the replications decide.
+    /// The verdict on the objective.
     pub outcome: Judged,
-    /// The figure and the interval by which they do.
+    /// The value and the interval on which the verdict is based.
     pub decision: Decision,
-    /// Whether the threshold lies inside that interval, so that more replications might decide.
+    /// Whether the threshold is inside that interval, so that more replications might settle it.
     pub close: bool,
     /// The cases whose own mean misses the objective, as indices into the findings' cases.
     pub missed_in: Vec<usize>,
-    /// Replications that miss the objective, and replications with a value.
+    /// The number of replications that miss the objective, and the number that have a value.
     pub missed_runs: (u32, u32),
 }
 
 impl Verdict {
-    /// What counts for all objectives together: one that is missed, else one that is unknown or open. `None` without any.
+    /// Returns the worst outcome of any objective, in the order missed, unknown, open, met; `None` without objectives.
     pub fn outcome(&self) -> Option<Judged> {
         let ranked = [Judged::Missed, Judged::Unknown, Judged::Open, Judged::Met];
         ranked.into_iter().find(|outcome| self.count(*outcome) > 0)
     }
 
-    /// The objectives with that outcome, the one that matters most to users of the services first.
+    /// Returns the objectives that have the overall outcome, the most important to users of the services first.
     pub fn deciding(&self) -> Vec<&Judgement> {
         let outcome = self.outcome();
-        let mut deciding: Vec<_> = self.objectives.iter().filter(|of| Some(of.outcome) == outcome).collect();
+        let mut deciding: Vec<_> =
+            self.objectives.iter().filter(|candidate| Some(candidate.outcome) == outcome).collect();
         deciding.sort_by_key(|judgement| judgement.rank());
         deciding
     }
 
-    /// How many objectives are judged so.
+    /// Returns the number of objectives with `outcome`.
     pub fn count(&self, outcome: Judged) -> usize {
         self.objectives.iter().filter(|judgement| judgement.outcome == outcome).count()
     }
 }
 
-/// Judges every objective of a document's plan by the plan itself, then the objectives that its variants have of their own.
+/// Evaluates the base plan's objectives, followed by the objectives that are specific to its variants.
 pub fn verdict(document: &Document) -> Verdict {
     let mut objectives = judge_all(&document.plan.objectives, &document.findings);
     for (planned, found) in document.plan.variants.iter().zip(&document.variants) {
-        let own = planned.plan.objectives.iter().filter(|objective| objective.variant.is_some());
-        // The cases of a variant need not be those of the plan.
-        objectives
-            .extend(own.map(|objective| Judgement { missed_in: Vec::new(), ..judge(&found.findings, objective) }));
+        let variant_objectives = planned.plan.objectives.iter().filter(|objective| objective.variant.is_some());
+        // A variant's case indices may not match those of the base plan.
+        objectives.extend(
+            variant_objectives
+                .map(|objective| Judgement { missed_in: Vec::new(), ..judge(&found.findings, objective) }),
+        );
     }
     Verdict::from_judgements(objectives)
 }
 
 impl Verdict {
-    /// Judges objectives by the findings of a plan or of one of its variants.
+    /// Evaluates objectives against the findings of a plan or of one of its variants.
     pub(crate) fn of(objectives: &[Objective], findings: &Findings) -> Verdict {
         Verdict::from_judgements(judge_all(objectives, findings))
     }
@@ -78,16 +81,17 @@ impl Verdict {
     }
 }
 
-/// Judges objectives by findings.
+/// Evaluates each objective against `findings`.
 pub fn judge_all(objectives: &[Objective], findings: &Findings) -> Vec<Judgement> {
     objectives.iter().map(|objective| judge(findings, objective)).collect()
 }
 
-/// What the study has decided holds. Findings that were asked something else, or nothing, are looked at once.
+/// Evaluates one objective. It reuses the study's decision if there is one, and otherwise makes a single test without
+/// interim analyses.
 fn judge(findings: &Findings, objective: &Objective) -> Judgement {
     let decided = findings.decisions.iter().find(|decision| decision.objective == *objective);
-    let look = Look { runs: findings.replications, of: 1, is_last: true };
-    let decision = decided.cloned().unwrap_or_else(|| Decision::at(look, objective, findings));
+    let analysis = Look { runs: findings.replications, of: 1, is_last: true };
+    let decision = decided.cloned().unwrap_or_else(|| Decision::at(analysis, objective, findings));
     let column = findings.total.iter().position(|estimate| estimate.name == objective.measure);
     let missed_in = |measures: &[Estimate]| {
         let found = measures.iter().find(|estimate| estimate.name == objective.measure);
@@ -110,20 +114,23 @@ fn judge(findings: &Findings, objective: &Objective) -> Judgement {
     }
 }
 
-/// Whether the mean of a case keeps the bound; `None` without a value. A wait that was not over at the end keeps no upper one.
+/// Returns whether a case's mean meets the threshold; `None` without a value. An unfinished wait never meets an upper
+/// bound.
 fn is_kept(objective: &Objective, estimate: &Estimate) -> Option<bool> {
     Some(objective.keeps(estimate.mean?) && !(objective.is_upper() && estimate.unfinished > 0))
 }
 
 impl Judgement {
-    /// What was touched at all comes first. Then come requests to services and updates that never complete, the wait for
-    /// the services' pods, their other measures, and the rest.
+    /// Returns a sort key by importance. Metrics that were affected at all come first. Within those, the order is
+    /// application requests, then recovery times and updates that never complete, then other workload metrics, then the
+    /// rest.
     fn rank(&self) -> (bool, u8) {
         let best = if self.objective.is_upper() { 0.0 } else { 1.0 };
-        let is_untouched =
-            self.outcome == Judged::Met && self.estimate.as_ref().is_some_and(|of| of.mean == Some(best));
+        let is_unaffected =
+            self.outcome == Judged::Met && self.estimate.as_ref().is_some_and(|estimate| estimate.mean == Some(best));
         let measure = &self.objective.measure;
-        let never_ends = self.estimate.as_ref().is_some_and(|of| of.unfinished > 0 && of.unfinished >= of.n);
+        let never_ends =
+            self.estimate.as_ref().is_some_and(|estimate| estimate.unfinished > 0 && estimate.unfinished >= estimate.n);
         let kind = match measure.split('.').next() {
             Some("traffic") => 0,
             Some("deployments" | "node_groups" | "control_plane") if never_ends => 1,
@@ -131,20 +138,20 @@ impl Judgement {
             Some("workload") => 2,
             _ => 3,
         };
-        (is_untouched, kind)
+        (is_unaffected, kind)
     }
 
-    /// The figure that decides, with its interval: `5m25s (4m50s to 6m01s)`, `97.2 % of runs (90 to 99 %)`, `never`.
+    /// Formats the deciding value with its interval: `5m25s (4m50s to 6m01s)`, `97.2 % of runs (90 to 99 %)`, `never`.
     pub fn figure(&self) -> String {
         let Some(estimate) = &self.estimate else { return "unknown metric".to_owned() };
-        let of_runs = self.objective.share_of_runs.is_some();
-        let unit = if of_runs { Unit::Share } else { estimate.unit };
-        let of = if of_runs { " of runs" } else { "" };
+        let is_share_of_runs = self.objective.share_of_runs.is_some();
+        let unit = if is_share_of_runs { Unit::Share } else { estimate.unit };
+        let suffix = if is_share_of_runs { " of runs" } else { "" };
         let is_never = estimate.unfinished > 0 && estimate.unfinished >= estimate.n;
-        let at_least = if estimate.unfinished > 0 && !of_runs { "> " } else { "" };
+        let at_least = if estimate.unfinished > 0 && !is_share_of_runs { "> " } else { "" };
         match (self.decision.value, self.decision.interval) {
             (None, _) => "no value in any run".to_owned(),
-            _ if is_never && !of_runs => show_unfinished(estimate, estimate.mean),
+            _ if is_never && !is_share_of_runs => show_unfinished(estimate, estimate.mean),
             _ if self.objective.share_of_runs == Some(1.0) => self.worst(estimate),
             (Some(value), _) if self.deciding_range().is_some() => {
                 let [low, high] = self.deciding_range().unwrap_or([value; 2]).map(|end| show(unit, end));
@@ -152,27 +159,30 @@ impl Judgement {
                 format!("{at_least}{} (range {low} to {high})", self.against_threshold(unit, value))
             }
             (Some(value), Some([low, high])) if low < high => {
-                format!("{at_least}{}", show_between(unit, value, [low, high]).replacen(" (", &format!("{of} ("), 1))
+                format!(
+                    "{at_least}{}",
+                    show_between(unit, value, [low, high]).replacen(" (", &format!("{suffix} ("), 1)
+                )
             }
-            (Some(value), _) if of_runs => format!("{}{of}", show(unit, value)),
+            (Some(value), _) if is_share_of_runs => format!("{}{suffix}", show(unit, value)),
             (Some(value), _) => format!("{at_least}{}", self.against_threshold(unit, value)),
         }
     }
 
-    /// The range of the runs, where it decides the verdict and the interval does not: a few runs that all agree, or a bound that
-    /// allows no exception.
+    /// Returns the range of the runs if it decides the verdict instead of the interval. That happens when a few runs
+    /// all agree, or the threshold allows no exception.
     pub(crate) fn deciding_range(&self) -> Option<[f64; 2]> {
         let range = self.estimate.as_ref()?.range.filter(|[low, high]| low < high)?;
         (self.objective.share_of_runs.is_none() && self.is_contradicted_by(self.decision.interval?)).then_some(range)
     }
 
-    /// Whether the verdict is met or missed although an interval holds values that would give the other one.
+    /// Returns whether the verdict is met or missed although `interval` includes values that would give the opposite.
     pub(crate) fn is_contradicted_by(&self, interval: [f64; 2]) -> bool {
         let is_decided = matches!(self.outcome, Judged::Met | Judged::Missed);
         is_decided && interval.iter().any(|end| self.objective.keeps(*end) != (self.outcome == Judged::Met))
     }
 
-    /// A value that does not read as the threshold if it misses it.
+    /// Formats a value, adding "just over" or "just under" if it misses the threshold but rounds to it.
     fn against_threshold(&self, unit: Unit, value: f64) -> String {
         let (shown, threshold) = (show(unit, value), self.objective.threshold);
         let side = if value < threshold { "under" } else { "over" };
@@ -180,7 +190,7 @@ impl Judgement {
         if is_hidden { format!("just {side} {shown}") } else { shown }
     }
 
-    /// The worst run, which decides a bound on all runs.
+    /// Formats the value of the worst run, which decides an objective on all runs.
     fn worst(&self, estimate: &Estimate) -> String {
         let worst = match estimate.range {
             range if estimate.unfinished > 0 && self.objective.is_upper() => {
@@ -192,11 +202,11 @@ impl Judgement {
         format!("{worst} in the worst run")
     }
 
-    /// On how much the verdict rests, and what an open one needs, where a reader must know.
+    /// Returns caveats on the evidence behind the verdict, including the number of runs that an open one needs.
     pub fn caveats(&self) -> Vec<String> {
         let Decision { runs, interval, runs_needed, .. } = self.decision;
         let mut caveats: Vec<String> = self.estimate.as_ref().and_then(never_in).into_iter().collect();
-        let is_even = interval.is_none_or(|[low, high]| low == high);
+        let are_runs_equal = interval.is_none_or(|[low, high]| low == high);
         match (self.outcome, runs_needed) {
             (Judged::Unknown, _) => {}
             (Judged::Open, Some(needed)) => {
@@ -205,14 +215,14 @@ impl Judgement {
             }
             (Judged::Open, None) => caveats.push(format!("inconclusive after {}", number_of_runs(runs))),
             _ if runs == 1 => caveats.push("a single run".to_owned()),
-            _ if is_even => caveats.push(format!("the same in all {}", number_of_runs(runs))),
+            _ if are_runs_equal => caveats.push(format!("the same in all {}", number_of_runs(runs))),
             _ => {}
         }
         caveats
     }
 }
 
-/// A number rounded up to two digits.
+/// Rounds a number up to two significant digits.
 fn roughly(number: u32) -> u32 {
     let last_digit = 10_u32.pow(number.max(1).ilog10().saturating_sub(1));
     number.div_ceil(last_digit).saturating_mul(last_digit)

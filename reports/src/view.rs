@@ -1,7 +1,8 @@
-//! The view model: what a reader sees first of a run or a study.
+//! The view model for the top of a run's or a study's report.
 //!
-//! A [`View`] holds the answer, a few tables and labeled notes, in order of importance and independent of any width. The
-//! short summary and the top of both pages are rendered from it. Its texts are raw: each renderer escapes them.
+//! A [`View`] holds a headline, a few tables and labeled notes, in order of importance and independent of the output
+//! width. The short summary and the top of both HTML reports are rendered from it. Its texts are raw, so each renderer
+//! must escape them.
 
 mod answer;
 mod notes;
@@ -15,22 +16,22 @@ pub(crate) use notes::importance_of;
 
 use crate::Judged;
 
-/// The answer of a run or a study, as the short summary and the top of the page show it.
+/// The key results of a run or a study, as the short summary and the top of the HTML report show them.
 ///
 /// [`Report::view`](crate::Report::view) and [`Answer::view`](crate::Answer::view) build one.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct View {
     /// The verdict, if there is a single one.
     pub(crate) verdict: Option<Judged>,
-    /// One sentence, without the verdict word.
+    /// The headline: one sentence, without the verdict word.
     pub(crate) answer: String,
-    /// Only tables that have rows.
+    /// The non-empty tables.
     pub(crate) tables: Vec<ViewTable>,
-    /// In the order in which they are shown.
+    /// The notes, in display order.
     pub(crate) notes: Vec<Note>,
 }
 
-/// What the rows of a table are.
+/// The subject of a table's rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TableKind {
     /// Services and dependencies that go down or lose replicas.
@@ -52,7 +53,7 @@ pub(crate) enum TableKind {
 pub(crate) struct ViewTable {
     pub kind: TableKind,
     pub columns: Vec<ViewColumn>,
-    /// In the order in which they are shown.
+    /// The rows, in display order.
     pub rows: Vec<ViewRow>,
 }
 
@@ -61,27 +62,27 @@ pub(crate) struct ViewColumn {
     pub heading: String,
     /// Numeric columns are aligned right.
     pub is_numeric: bool,
-    /// Where space is short, columns with a higher rank are left out first.
+    /// If space is short, columns with a higher rank are dropped first.
     pub rank: usize,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ViewRow {
     pub verdict: Option<Judged>,
-    /// Whether the answer recommends this row.
+    /// Whether the study recommends this row.
     pub is_chosen: bool,
     /// One text for each column.
     pub cells: Vec<String>,
-    /// Where space is short, rows with a higher rank are left out first, and of equal ones the last.
+    /// If space is short, rows with a higher rank are dropped first, and among equals the last.
     pub rank: usize,
 }
 
-/// How much a note matters to the verdict.
+/// The importance of a note to the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Importance {
-    /// It could make the verdict wrong. Every format shows or counts it.
+    /// The note could invalidate the verdict. Every format shows or counts it.
     Caveat,
-    /// The cause, the fix, or a part of the answer.
+    /// The cause, the fix, or a part of the conclusion.
     Main,
     /// Worth reading if there is space.
     Context,
@@ -95,7 +96,7 @@ pub(crate) struct Note {
     /// Whole sentences, the most important first.
     pub text: String,
     pub importance: Importance,
-    /// The number of warnings or remarks that it stands for.
+    /// The number of warnings or remarks that the note represents.
     pub count: usize,
     /// Whether it is a caveat that the short summary shows before all others.
     pub is_pinned: bool,
@@ -112,7 +113,7 @@ impl ViewColumn {
 }
 
 impl ViewTable {
-    /// The table without its empty columns; `None` if it has no rows.
+    /// Creates a table without its empty columns; `None` if it has no rows.
     fn new(kind: TableKind, mut columns: Vec<ViewColumn>, mut rows: Vec<ViewRow>) -> Option<ViewTable> {
         rows.iter_mut().for_each(|row| row.cells.resize(columns.len(), String::new()));
         for column in (1..columns.len()).rev() {

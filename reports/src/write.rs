@@ -1,4 +1,4 @@
-//! The files of a run, in their directory: all of them, or none.
+//! Writes the output directory of a run or study atomically.
 
 mod place;
 mod plots;
@@ -13,21 +13,21 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// That of `summary.txt`.
+/// The style of `summary.txt`.
 const SUMMARY_STYLE: Style = Style { colour: false, width: 100 };
 
-/// Why the output could not be written. Nothing half-written is left, and an earlier output stands as it was.
+/// The reason why the output could not be written. No partial output remains, and any earlier output is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
-    /// A file or directory could not be written: no space, no right, no such place.
+    /// A file or directory could not be written, for example because the disk is full or permission is denied.
     #[error("cannot write {}: {problem}", path.display())]
     File {
-        /// Where.
+        /// The path that could not be written.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         problem: io::Error,
     },
-    /// What stands in the place of the output was not written by this program.
+    /// The output directory contains a file that this program did not write.
     #[error(
         "cannot replace {}: it contains {}, which ekssim did not write; move it or choose another directory",
         directory.display(), entry.display()
@@ -35,24 +35,24 @@ pub enum WriteError {
     NotOurs {
         /// The directory that was to be replaced.
         directory: PathBuf,
-        /// The first entry that is not of an earlier run.
+        /// The first entry that is not from an earlier run.
         entry: PathBuf,
     },
-    /// A file stands where a directory is wanted.
+    /// A file exists where a directory is expected.
     #[error("{}: is not a directory; choose another path", path.display())]
     NoDirectory {
         /// The file.
         path: PathBuf,
     },
-    /// [`Writing::stop`] was raised.
+    /// [`Writing::stop`] was set.
     #[error("interrupted before anything was written")]
     Stopped,
-    /// A picture could not be made.
+    /// A chart could not be rendered.
     #[error("cannot draw {name}: {problem}")]
     Picture {
         /// The plot's name.
         name: String,
-        /// Why.
+        /// The rendering error.
         problem: PngError,
     },
 }
@@ -63,11 +63,11 @@ impl WriteError {
         move |problem| WriteError::File { path, problem }
     }
 
-    /// The same error as the user sees it: at its place in `out`, not in the directory in which it was written.
-    fn seen_from(self, aside: &Path, out: &Path) -> WriteError {
+    /// Rewrites the error's path from the staging directory `staging` to the user-visible `out`.
+    fn seen_from(self, staging: &Path, out: &Path) -> WriteError {
         match self {
             WriteError::File { path, problem } => {
-                let path = match path.strip_prefix(aside) {
+                let path = match path.strip_prefix(staging) {
                     Ok(rest) if rest.as_os_str().is_empty() => out.to_owned(),
                     Ok(rest) => out.join(rest),
                     Err(_) => path,
@@ -79,12 +79,13 @@ impl WriteError {
     }
 }
 
-/// What goes with the files of a document.
+/// Options for writing an output directory.
 #[derive(Clone, Copy, Default)]
 pub struct Writing<'a> {
-    /// The text of `run.log`, asked for when all other files are written; no such file if absent.
+    /// Returns the text of `run.log`, and is called after all other files are written. If `None`, there is no
+    /// `run.log`.
     pub log: Option<&'a dyn Fn() -> String>,
-    /// Ends the writing, as soon as it is raised, with nothing written.
+    /// A cancellation flag. Once it is set, writing stops and leaves no output.
     pub stop: Option<&'a AtomicBool>,
 }
 
@@ -98,39 +99,39 @@ impl Writing<'_> {
 }
 
 impl Report {
-    /// Writes `record.json`, `result.json`, `report.html`, `summary.txt`, the plots and `run.log` into the directory `out`, and says what
-    /// was written.
+    /// Writes `record.json`, `result.json`, `report.html`, `summary.txt`, the plots and `run.log` to the directory
+    /// `out`, and returns their paths.
     ///
-    /// An output of an earlier run is replaced as a whole; only where `out` is a mount point, or stands in a directory that
-    /// may not be written, its files are replaced one by one.
+    /// The output of an earlier run is replaced atomically. If `out` is a mount point or its parent is not writable,
+    /// the files are replaced one by one instead.
     ///
     /// # Errors
-    /// `WriteError`; then nothing was changed.
-    pub fn write(&self, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+    /// `WriteError` if the output cannot be written. Existing files are then unchanged.
+    pub fn write(&self, out: &Path, options: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
         let (report, record) = self.fitted();
-        report.write_with_record(&record, out, writing)
+        report.write_with_record(&record, out, options)
     }
 
-    /// The same for a report that was read from the text `record`, which becomes `record.json` unchanged. Writing a stored
-    /// record again would add the defaults of parameters that its run never had.
+    /// Like [`Report::write`], for a report that was parsed from `record`, which is copied to `record.json` unchanged.
+    /// Serializing it again would add the defaults of parameters that its run never had.
     ///
     /// # Errors
-    /// `WriteError`; then nothing was changed.
+    /// `WriteError` if the output cannot be written. Existing files are then unchanged.
     pub fn write_with_record(
         &self,
         record: &str,
         out: &Path,
-        writing: Writing<'_>,
+        options: Writing<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
         replace_directory(out, |directory| {
-            let mut files = Files { directory, writing, written: Vec::new() };
+            let mut files = Files { directory, writing: options, written: Vec::new() };
             files.with_plots(plots::of_report(self), |files| {
                 files.write("record.json", record.as_bytes())?;
                 files.write("result.json", self.answer().abridged().to_json().as_bytes())?;
                 files.write("report.html", self.to_html().as_bytes())?;
                 files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
             })?;
-            if let Some(log) = writing.log {
+            if let Some(log) = options.log {
                 files.write("run.log", log().as_bytes())?;
             }
             Ok(files.written)
@@ -138,33 +139,33 @@ impl Report {
     }
 }
 
-/// Writes `result.json`, `report.html`, `summary.txt` and the pictures of a study into the directory `out`, as [`Report::write`]
-/// does for a run.
+/// Writes `result.json`, `report.html`, `summary.txt` and the charts of a study to the directory `out`, as
+/// [`Report::write`] does for a run.
 ///
 /// # Errors
-/// `WriteError`; then nothing was changed.
-pub fn write_answer(answer: &Answer, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
-    answer.write_with_result(&answer.to_json(), out, writing)
+/// `WriteError` if the output cannot be written. Existing files are then unchanged.
+pub fn write_answer(answer: &Answer, out: &Path, options: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+    answer.write_with_result(&answer.to_json(), out, options)
 }
 
 impl Answer {
-    /// Like [`write_answer`], for an answer that was read from the text `result`, which becomes `result.json` unchanged.
+    /// Like [`write_answer`], for a result that was parsed from `result`, which is copied to `result.json` unchanged.
     ///
     /// # Errors
-    /// `WriteError`; then nothing was changed.
+    /// `WriteError` if the output cannot be written. Existing files are then unchanged.
     pub fn write_with_result(
         &self,
         result: &str,
         out: &Path,
-        writing: Writing<'_>,
+        options: Writing<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
-        write_study(self, result, out, writing)
+        write_study(self, result, out, options)
     }
 }
 
-fn write_study(answer: &Answer, result: &str, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+fn write_study(answer: &Answer, result: &str, out: &Path, options: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
     replace_directory(out, |directory| {
-        let mut files = Files { directory, writing, written: Vec::new() };
+        let mut files = Files { directory, writing: options, written: Vec::new() };
         files.with_plots(plots::of_study(answer), |files| {
             files.write("result.json", result.as_bytes())?;
             files.write("report.html", answer.to_html().as_bytes())?;
@@ -182,7 +183,7 @@ struct Files<'a> {
 }
 
 impl Files<'_> {
-    /// Writes other files, and then `plots/NAME.svg` and `plots/NAME.png` of each plot.
+    /// Calls `write_others`, and then writes `plots/NAME.svg` and `plots/NAME.png` for each plot.
     fn with_plots(
         &mut self,
         plots: Vec<Plot<'_>>,
@@ -208,7 +209,7 @@ impl Files<'_> {
         }
         let written = fs::File::create_new(&path).and_then(|mut file| {
             file.write_all(bytes)?;
-            // A full disk or a dead one may say so only now.
+            // A full or failed disk may not report an error until the data is synced.
             file.sync_data()
         });
         written.map_err(|problem| WriteError::File { path, problem })?;

@@ -1,4 +1,4 @@
-//! A cell of an answer's table: a figure with its interval, its verdict, and how it differs from another.
+//! A cell of a result table: a value with its confidence interval, its verdict, and its difference from a baseline.
 
 use crate::Judgement;
 use crate::numbers::{NONE, amount, fixed, possible_values, show_estimate};
@@ -7,98 +7,101 @@ use serde::{Deserialize, Serialize};
 use sim_study::{Estimate, Findings, Judged, Unit};
 use std::ops::Not;
 
-/// A cell of an answer's table.
+/// A cell of a result table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Cell {
-    /// For people: a figure with its unit and interval, or words.
+    /// The display text: a value with its unit and interval, or plain text.
     pub text: String,
-    /// The measure that it is a figure of.
+    /// The name of the metric that the value belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub measure: Option<String>,
-    /// The figure alone: shares as 0 to 1, times in seconds. `None` for what never happened.
+    /// The numeric value, with fractions from 0 to 1 and times in seconds. `None` for an event that never happened.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<f64>,
-    /// Its unit.
+    /// The unit of the value.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unit: Option<Unit>,
-    /// Its 95 % interval; beside a verdict, the interval that decides.
+    /// The 95 % confidence interval or, if the cell has a verdict, the interval that decided it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub interval: Option<[f64; 2]>,
-    /// Its standard error and the degrees of freedom of that, by which stored results are compared.
+    /// The standard error and its degrees of freedom, used to compare stored results.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<(f64, u32)>,
-    /// Whether some runs ended before the wait did: the value is a lower bound, or absent if all did.
+    /// Whether some runs ended before the measured wait did. The value is then a lower bound, or absent if that
+    /// happened in all runs.
     #[serde(rename = "unfinished", default, skip_serializing_if = "Not::not")]
     pub is_unfinished: bool,
-    /// The objective on it: `<= 10m`.
+    /// The objective's target: `<= 10m`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wanted: Option<String>,
     /// The verdict on that objective.
     #[serde(rename = "verdict", skip_serializing_if = "Option::is_none")]
     pub outcome: Option<Judged>,
-    /// How it differs from the figure that it is compared with.
+    /// The difference from the baseline value.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub difference: Option<Difference>,
-    /// The reason for it, where the cells of a row have different ones.
+    /// The explanation of the value, if the cells of a row have different ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
-    /// What would mend a miss.
+    /// The suggested fix for a missed objective.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fix: Option<String>,
 }
 
-/// A figure minus the one that it is compared with.
+/// A value minus its baseline.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Difference {
-    /// For people: `−24m ±2m`, `no difference found`.
+    /// The display text: `−24m ±2m`, `no difference found`.
     pub text: String,
-    /// In the unit of the figure.
+    /// The difference, in the unit of the value.
     pub value: f64,
-    /// Its interval. The intervals of a table share the 5 %.
+    /// The confidence interval. The 5 % error rate is divided among all intervals of a table.
     pub interval: Option<[f64; 2]>,
-    /// Whether that interval leaves out zero.
+    /// Whether the interval excludes zero.
     #[serde(rename = "significant")]
     pub is_significant: bool,
 }
 
 impl Cell {
-    /// A cell that holds words.
+    /// Creates a text cell.
     pub fn words(text: impl Into<String>) -> Cell {
         Cell { text: text.into(), ..Cell::default() }
     }
 
-    /// A cell with a figure, and how it is shown.
+    /// Creates a numeric cell with its display text.
     pub fn figure(unit: Unit, value: f64, text: impl Into<String>) -> Cell {
         Cell { value: Some(value), unit: Some(unit), ..Cell::words(text) }
     }
 
-    /// A price in whole US dollars.
+    /// Creates a cell for a price, shown in whole US dollars.
     pub fn usd(usd: f64) -> Cell {
         Cell::figure(Unit::Usd, usd, format!("{} USD", fixed(usd, 0)))
     }
 
-    /// A measure over all runs; a dash if the runs have no such measure.
+    /// Creates a cell for a metric's mean over all runs, or a dash if the runs lack the metric.
     pub fn measured(findings: &Findings, measure: &str) -> Cell {
-        let Some(column) = findings.total.iter().position(|of| of.name == measure) else { return Cell::words(NONE) };
+        let Some(column) = findings.total.iter().position(|estimate_entry| estimate_entry.name == measure) else {
+            return Cell::words(NONE);
+        };
         let estimate = &findings.total[column];
         let is_never = estimate.unfinished > 0 && estimate.unfinished >= estimate.n;
-        let [least, most] = possible_values(estimate);
+        let [min, max] = possible_values(estimate);
         Cell {
             measure: Some(measure.to_owned()),
             value: estimate.mean.filter(|_| !is_never),
             unit: Some(estimate.unit),
-            interval: interval(estimate).filter(|_| !is_never).map(|ends| ends.map(|end| end.clamp(least, most))),
+            interval: interval(estimate).filter(|_| !is_never).map(|ends| ends.map(|end| end.clamp(min, max))),
             error: findings.mean(column).filter(|_| !is_never && estimate.n > 1).map(|mean| (mean.error, mean.freedom)),
             is_unfinished: estimate.unfinished > 0,
             ..Cell::words(show_estimate(estimate))
         }
     }
 
-    /// The measure of an objective, with the verdict.
+    /// Creates a cell for an objective's metric, with its verdict.
     pub fn judged(findings: &Findings, judgement: &Judgement) -> Cell {
         let Judgement { objective, decision, outcome, .. } = judgement;
         let mut cell = Cell::measured(findings, &objective.measure);
-        // The plain 95 % interval is shown only where it says the same as the one that decides.
+        // Show the plain 95 % interval only if it agrees with the interval that decided the verdict.
         let agrees = |interval| *outcome != Judged::Open && !judgement.is_contradicted_by(interval);
         if objective.share_of_runs.is_some() || !cell.interval.is_none_or(agrees) {
             cell.text = judgement.figure();
@@ -109,7 +112,7 @@ impl Cell {
         Cell { wanted: Some(objective.text.clone()), outcome: Some(*outcome), ..cell }
     }
 
-    /// The figure without its interval.
+    /// Returns the display text without the interval.
     pub fn brief(&self) -> &str {
         match self.unit {
             Some(_) => amount(&self.text),
@@ -117,7 +120,7 @@ impl Cell {
         }
     }
 
-    /// As a table shows it: the mark of its verdict, the figure, the difference.
+    /// Formats the cell for a table: the verdict mark, the value and the difference.
     pub(crate) fn shown(&self) -> String {
         match &self.difference {
             Some(difference) => format!("{}{} ({})", self.mark(), self.brief(), difference.text),
@@ -125,7 +128,7 @@ impl Cell {
         }
     }
 
-    /// What tells the verdict without colour.
+    /// Returns the symbol that conveys the verdict without color.
     pub(crate) fn mark(&self) -> &'static str {
         match self.outcome {
             Some(Judged::Met) => "✓ ",
@@ -135,7 +138,7 @@ impl Cell {
         }
     }
 
-    /// Its reason and its fix in one line.
+    /// Returns the explanation and the fix on one line.
     pub(crate) fn remark(&self) -> Option<String> {
         let fix = self.fix.as_ref().map(|fix| format!("fix: {fix}"));
         self.why.clone().into_iter().chain(fix).reduce(|why, fix| format!("{why}; {fix}"))
@@ -143,7 +146,7 @@ impl Cell {
 }
 
 impl Difference {
-    /// From the estimate of a difference; `None` if it has no value.
+    /// Converts the estimate of a difference; `None` if it has no mean.
     pub(crate) fn of(estimate: &Estimate) -> Option<Difference> {
         let (value, interval) = (estimate.mean?, interval(estimate));
         let is_significant = interval.is_some_and(|[low, high]| low > 0.0 || high < 0.0);
@@ -155,7 +158,7 @@ impl Difference {
         Some(Difference { text, value, interval, is_significant })
     }
 
-    /// Of two prices, in whole US dollars.
+    /// Creates a price difference, shown in whole US dollars.
     pub fn usd(value: f64) -> Difference {
         let text = format!("{} {} USD", if value <= -0.5 { "−" } else { "+" }, fixed(value.abs(), 0));
         Difference { text, value, interval: None, is_significant: value.abs() >= 0.5 }

@@ -1,4 +1,4 @@
-//! Two stored answers of one kind of study, cell by cell: which verdicts changed, and which figures.
+//! Compares two stored results of the same kind of study cell by cell, to find changed verdicts and values.
 
 use super::{Answer, Cell, Column, Difference, Row, Sentence};
 use crate::numbers::show;
@@ -6,26 +6,26 @@ use crate::story::counted;
 use serde_json::json;
 use sim_study::Mean;
 
-/// Why two answers cannot be compared.
+/// The reason why two results cannot be compared.
 #[derive(Debug, thiserror::Error)]
 pub enum NotComparable {
-    /// They come from different commands.
+    /// The results come from different commands.
     #[error("one is a result of {0} and the other of {1}")]
     Studies(String, String),
-    /// They come from different versions of the benchmark's suite.
+    /// The results come from different versions of the benchmark suite.
     #[error("they use different benchmark suites")]
     Suites,
-    /// No row and column is in both.
+    /// The results have no cell in common.
     #[error("their tables have no cell in common")]
     Disjoint,
 }
 
 impl Answer {
-    /// What differs in this answer from an earlier one. Rows and columns are matched by name, and the columns of two
-    /// benchmarks of other architectures by place.
+    /// Compares this result with an earlier one. Rows and columns are matched by name, except that the columns of
+    /// benchmarks of different architectures are matched by position.
     ///
     /// # Errors
-    /// [`NotComparable`] if they do not answer the same questions.
+    /// [`NotComparable`] if the results do not answer the same questions.
     pub fn changes_since(&self, before: &Answer) -> Result<Answer, NotComparable> {
         if self.study != before.study {
             return Err(NotComparable::Studies(before.study.clone(), self.study.clone()));
@@ -74,7 +74,7 @@ impl Answer {
     }
 }
 
-/// The place of each common column in the earlier and in the later answer.
+/// Returns the index of each common column in the earlier and in the later result.
 fn matched_columns(before: &Answer, after: &Answer) -> Vec<(usize, usize)> {
     let earlier = |column: &Column| before.columns.iter().position(|other| other.name == column.name);
     let by_name: Vec<_> =
@@ -90,23 +90,26 @@ fn column(old: &Column, new: &Column) -> Column {
     }
 }
 
-/// The later cell with the earlier figure, if the verdict changed or the figure did by more than chance explains.
+/// Returns the new cell annotated with the old value, if the verdict changed or the value changed significantly.
 fn change(old: &Cell, new: &Cell, error: f64) -> Option<Cell> {
     let difference = difference(old, new, error);
-    let differs = difference.as_ref().map_or(old.brief() != new.brief(), |of| of.is_significant);
+    let differs = difference.as_ref().map_or(old.brief() != new.brief(), |found| found.is_significant);
     let was = format!("was {}{}", old.mark(), old.brief());
     (differs || old.outcome != new.outcome).then(|| match difference {
-        Some(of) => Cell { difference: Some(Difference { text: format!("{was}, {}", of.text), ..of }), ..new.clone() },
+        Some(found) => {
+            Cell { difference: Some(Difference { text: format!("{was}, {}", found.text), ..found }), ..new.clone() }
+        }
         None => Cell { text: format!("{}, {was}", new.brief()), difference: None, ..new.clone() },
     })
 }
 
-/// Treats the two as independent samples, which can only widen the interval where they share their draws.
+/// Computes the difference between two cells as independent samples. If they share random numbers, the interval is only
+/// wider than necessary.
 fn difference(old: &Cell, new: &Cell, error: f64) -> Option<Difference> {
     let (unit, value) = (new.unit.filter(|_| old.measure == new.measure)?, new.value? - old.value?);
     let half = match old.error.zip(new.error) {
-        Some(((a, of_a), (b, of_b))) => {
-            let freedom = if a > b { of_a } else { of_b }.clamp(1, 10_000);
+        Some(((a, freedom_a), (b, freedom_b))) => {
+            let freedom = if a > b { freedom_a } else { freedom_b }.clamp(1, 10_000);
             Mean { value, error: libm::hypot(a, b), freedom, skewness: 0.0 }.half_width(error).unwrap_or(0.0)
         }
         None => 0.0,
@@ -126,9 +129,10 @@ fn notes(before: &Answer, after: &Answer, matched: &[(usize, usize)]) -> Vec<Str
     for (word, one, other, matched) in [("Before", before, after, then), ("After", after, before, now)] {
         let columns = (0..one.columns.len()).filter(|at| !matched.contains(at)).map(|at| &*one.columns[at].heading);
         let rows = one.rows.iter().map(|row| &*row.name).filter(|name| other.rows.iter().all(|row| row.name != *name));
-        let alone = columns.chain(rows).collect::<Vec<_>>().join(", ");
-        let alone = if alone.is_empty() { alone } else { format!("; not in the other result: {alone}") };
-        notes.push(format!("{word}: {} ({}, seed {}){alone}.", one.command, one.program, one.seed));
+        let unmatched = columns.chain(rows).collect::<Vec<_>>().join(", ");
+        let unmatched =
+            if unmatched.is_empty() { unmatched } else { format!("; not in the other result: {unmatched}") };
+        notes.push(format!("{word}: {} ({}, seed {}){unmatched}.", one.command, one.program, one.seed));
     }
     notes.push(
         "A cell differs if its verdict changed, or if its value changed significantly (95 % over all cells together)."

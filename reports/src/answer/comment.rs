@@ -1,41 +1,41 @@
-//! The answer of `ekssim diff` as a comment on a pull request.
+//! Renders the result of `ekssim diff` as a pull request comment.
 
 use super::markdown::escaped;
 use super::{Answer, Row, Sheet};
 use crate::text::{cut, harmless};
 use sim_study::Judged;
 
-/// The first line. It is invisible, and lets a workflow find its earlier comment.
+/// An invisible first line, by which a workflow finds its earlier comment.
 const MARKER: &str = "<!-- ekssim-diff -->";
 /// GitHub rejects a comment of more than 65,536 characters. This is in bytes, and leaves space for a workflow's own lines.
 const BYTES_MAX: usize = 60_000;
-/// The columns of one cell, and of one sentence.
+/// The maximum width of a cell and of a sentence, in columns.
 const CELL_WIDTH: usize = 400;
 const SENTENCE_WIDTH: usize = 1_000;
-/// The columns, and characters, of the command.
+/// The maximum length of the command, in both columns and characters.
 const COMMAND_WIDTH: usize = 2_000;
-/// The items of the table and of each list, unless fewer fit.
+/// The maximum number of table rows and of items per list. It is reduced if the comment is too long.
 const ITEMS_MAX: usize = 64;
 
 impl Answer {
-    /// Whether it compares a cluster before and after a change.
+    /// Returns whether this is the result of `ekssim diff`.
     pub(crate) fn is_diff(&self) -> bool {
         self.study == "diff"
     }
 
-    /// The verdict, the rows that differ and the warnings. The rest is folded away.
+    /// Renders the verdict, the rows that differ and the warnings. The rest goes in a collapsed section.
     pub(super) fn to_comment(&self) -> String {
-        let mut most = ITEMS_MAX;
+        let mut max_items = ITEMS_MAX;
         loop {
-            let comment = self.comment_with(most);
-            if comment.len() <= BYTES_MAX || most == 0 {
+            let comment = self.comment_with(max_items);
+            if comment.len() <= BYTES_MAX || max_items == 0 {
                 return comment;
             }
-            most /= 2;
+            max_items /= 2;
         }
     }
 
-    fn comment_with(&self, most: usize) -> String {
+    fn comment_with(&self, max_items: usize) -> String {
         let mark = match self.verdict {
             Some(Judged::Missed) => "✗ ",
             Some(Judged::Open) => "? ",
@@ -45,16 +45,16 @@ impl Answer {
         let first = self.sentences.first().map(|first| text(&first.told(), SENTENCE_WIDTH)).unwrap_or_default();
         let mut blocks = vec![MARKER.to_owned(), format!("**{mark}{first}.**")];
         let sheet = Sheet { heading: &self.heading, columns: &self.columns, rows: &self.rows };
-        blocks.extend([table(sheet, most), list(sheet.reasons(), most)]);
+        blocks.extend([table(sheet, max_items), list(sheet.reasons(), max_items)]);
         // The table has the causes.
         let others = self.sentences.iter().skip(1).map(|it| it.told()).filter(|told| !told.starts_with("why: "));
-        blocks.push(list(others.map(|told| crate::view::prose::capitalized(&told)).collect(), most));
+        blocks.push(list(others.map(|told| crate::view::prose::capitalized(&told)).collect(), max_items));
         blocks.push("<details><summary>Details</summary>".to_owned());
         for changes in self.details.iter().filter(|detail| !detail.rows.is_empty()) {
             blocks.push("Changes to the model:".to_owned());
-            blocks.push(list(changes.rows.iter().map(|row| row.name.clone()).collect(), most));
+            blocks.push(list(changes.rows.iter().map(|row| row.name.clone()).collect(), max_items));
         }
-        blocks.extend(self.notes.iter().take(most).map(|note| text(note, SENTENCE_WIDTH)));
+        blocks.extend(self.notes.iter().take(max_items).map(|note| text(note, SENTENCE_WIDTH)));
         blocks.push(format!("By {}, seed {}. To reproduce:", text(&self.program, CELL_WIDTH), self.seed));
         blocks.push(format!("    {}", shortened(&self.command, COMMAND_WIDTH)));
         blocks.push("</details>".to_owned());
@@ -63,7 +63,7 @@ impl Answer {
     }
 }
 
-fn table(sheet: Sheet<'_>, most: usize) -> String {
+fn table(sheet: Sheet<'_>, max_items: usize) -> String {
     let rows: Vec<&Row> = sheet.major().collect();
     if rows.is_empty() {
         return String::new();
@@ -76,16 +76,16 @@ fn table(sheet: Sheet<'_>, most: usize) -> String {
     };
     let mut lines = vec![line(sheet.heading, &|column| sheet.columns[column].heading.clone())];
     lines.push(format!("|{}", " --- |".repeat(1 + columns.len())));
-    for row in rows.iter().take(most) {
+    for row in rows.iter().take(max_items) {
         lines.push(line(&row.name, &|column| row.cells.get(column).map(|cell| cell.shown()).unwrap_or_default()));
     }
-    lines.extend((rows.len() > most).then(|| format!("\n{}.", left_out(rows.len() - most))));
+    lines.extend((rows.len() > max_items).then(|| format!("\n{}.", left_out(rows.len() - max_items))));
     lines.join("\n")
 }
 
-fn list(items: Vec<String>, most: usize) -> String {
-    let shown = items.iter().take(most).map(|item| text(item, SENTENCE_WIDTH));
-    let rest = (items.len() > most).then(|| left_out(items.len() - most));
+fn list(items: Vec<String>, max_items: usize) -> String {
+    let shown = items.iter().take(max_items).map(|item| text(item, SENTENCE_WIDTH));
+    let rest = (items.len() > max_items).then(|| left_out(items.len() - max_items));
     shown.chain(rest).map(|item| format!("- {item}")).collect::<Vec<_>>().join("\n")
 }
 
@@ -93,7 +93,8 @@ fn left_out(count: usize) -> String {
     format!("{count} more in the full report")
 }
 
-/// Text that stays text. Resource addresses become code, so that they can be read and searched for without backslashes.
+/// Shortens and escapes text for Markdown. Resource addresses become code spans, so that they stay readable and
+/// searchable.
 fn text(text: &str, columns: usize) -> String {
     let word = |(at, word): (usize, &str)| {
         let name = word.trim_end_matches([',', ';', ':', '.']);
@@ -108,7 +109,7 @@ fn text(text: &str, columns: usize) -> String {
     shortened(text, columns).split_whitespace().enumerate().map(word).collect::<Vec<_>>().join(" ")
 }
 
-/// A harmless text within a number of columns, and of characters: some have no width.
+/// Sanitizes text and limits it to `columns` columns and as many characters, because some characters have zero width.
 fn shortened(text: &str, columns: usize) -> String {
     cut(&harmless(text), columns).chars().take(columns).collect()
 }
@@ -137,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn comment_fits_github_whatever_the_names() {
+    fn comment_fits_github_limit_with_long_names() {
         for name in ["@a".repeat(1_500), "\u{e0100}".repeat(3_000), "web".to_owned()] {
             let comment = diff(&name, 70).to_markdown();
             assert!(comment.len() <= BYTES_MAX && comment.starts_with(MARKER) && comment.ends_with("</details>\n"));
@@ -146,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_no_markup_link_or_mention() {
+    fn names_cannot_inject_markup_links_or_mentions() {
         let shown = |name| text(name, CELL_WIDTH);
         assert_eq!(shown("a.b_c[\"d\"]: gone"), "`a.b_c[\"d\"]`: gone");
         assert_eq!(shown("@team a`_|\n<b>"), "@&#8203;team a\\`\\_\\| \\<b\\>");

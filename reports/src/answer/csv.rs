@@ -1,9 +1,9 @@
-//! An answer as CSV in long form: a line for each cell of each table, then one for each warning.
+//! Renders a result as long-format CSV: one line for each cell of each table, then one for each warning.
 
 use super::{Answer, Cell, Row};
 use crate::text::harmless;
 
-/// The fields that follow `table`, `row`, what was varied, and `column`.
+/// The fields that follow `table`, `row`, the varied settings, and `column`.
 const OF_A_CELL: [&str; 13] = [
     "measure",
     "value",
@@ -24,7 +24,7 @@ const OF_A_CELL: [&str; 13] = [
 const QUALIFYING: [&str; 5] = ["but", "unhealthy", "check", "down", "remains"];
 
 impl Answer {
-    /// The answer as CSV with a header.
+    /// Renders the result as CSV with a header line.
     pub fn to_csv(&self) -> String {
         let paths: Vec<&str> =
             self.rows.iter().take(1).flat_map(|row| &row.settings).map(|(path, _)| &**path).collect();
@@ -38,15 +38,15 @@ impl Answer {
                 file.write_record(place.map(text).chain(fields(row, cell))).expect("every line has the same fields");
             }
         }
-        for (name, column, said) in self.caveats() {
+        for (name, column, message) in self.caveats() {
             let place = ["warning", name].into_iter().chain(paths.iter().map(|_| "")).chain([column]);
-            let fields = fields(&Row::default(), &Cell::words(said));
+            let fields = fields(&Row::default(), &Cell::words(message));
             file.write_record(place.map(text).chain(fields)).expect("every line has the same fields");
         }
         String::from_utf8(file.into_inner().expect("memory takes every line")).expect("all fields are UTF-8")
     }
 
-    /// What qualifies the figures, each with what it is about and its place in the input.
+    /// Returns the warnings and caveats, each as its subject, its source location and its text.
     fn caveats(&self) -> Vec<(&str, &str, String)> {
         let mut caveats: Vec<_> =
             self.all_warnings().map(|[place, field, text]| (field, place, text.to_owned())).collect();
@@ -73,16 +73,16 @@ fn fields(row: &Row, cell: &Cell) -> [String; OF_A_CELL.len()] {
         cell.unit.map_or_else(String::new, |unit| format!("{unit:?}").to_lowercase()),
         words(cell.wanted.as_ref()),
         cell.outcome.map_or("", |outcome| outcome.word()).to_owned(),
-        number(difference.map(|of| of.value)),
-        number(difference.and_then(|of| Some(of.interval?[0]))),
-        number(difference.and_then(|of| Some(of.interval?[1]))),
+        number(difference.map(|found| found.value)),
+        number(difference.and_then(|found| Some(found.interval?[0]))),
+        number(difference.and_then(|found| Some(found.interval?[1]))),
         text(&cell.text),
         words(cell.why.as_ref().or(row.why.as_ref())),
         words(cell.fix.as_ref()),
     ]
 }
 
-/// Text that a spreadsheet does not take for a formula.
+/// Sanitizes text so that a spreadsheet does not interpret it as a formula.
 fn text(text: &str) -> String {
     let text = harmless(text);
     if text.trim_start().starts_with(['=', '+', '-', '@']) { format!("'{text}") } else { text }

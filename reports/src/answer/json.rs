@@ -1,4 +1,4 @@
-//! An answer as `result.json`.
+//! Reads and writes `result.json`.
 
 use super::Answer;
 use crate::text::json_problem;
@@ -7,16 +7,16 @@ use serde::{Deserialize, Serialize};
 /// The JSON schema of `result.json`.
 pub const RESULT_SCHEMA: &str = include_str!("../../templates/result.schema.json");
 
-/// Why a text is not a `result.json`.
+/// The reason why a text cannot be read as a `result.json`.
 #[derive(Debug, thiserror::Error)]
 pub enum ResultError {
-    /// Not JSON, or JSON of another kind.
+    /// The text is not JSON, or has a different structure.
     #[error("not a result.json of ekssim: {}", json_problem(.0))]
     NotAResult(#[from] serde_json::Error),
     /// A result in another version of the format.
     #[error("the result has schema {0}, and this program reads schema {wanted}", wanted = Answer::SCHEMA)]
     OtherSchema(u32),
-    /// A table whose rows do not fit its columns.
+    /// A row does not have one cell for each column.
     #[error("the result is damaged: the row {0:?} does not have one cell for each column")]
     Ragged(String),
 }
@@ -32,16 +32,16 @@ impl Answer {
     /// The version of `result.json` that this program writes and reads.
     pub const SCHEMA: u32 = 1;
 
-    /// The text of `result.json`.
+    /// Returns the text of `result.json`.
     pub fn to_json(&self) -> String {
         let versioned = Versioned { schema: Self::SCHEMA, answer: self };
         serde_json::to_string_pretty(&versioned).expect("an answer is plain data") + "\n"
     }
 
-    /// Reads a `result.json`.
+    /// Parses a `result.json`.
     ///
     /// # Errors
-    /// [`ResultError`] if the text is something else, of another schema, or damaged.
+    /// [`ResultError`] if the text is not a result, has another schema, or is corrupt.
     pub fn from_json(text: &str) -> Result<Answer, ResultError> {
         let Versioned { schema, answer: () } = serde_json::from_str(text)?;
         if schema != Self::SCHEMA {

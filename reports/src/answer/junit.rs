@@ -1,4 +1,5 @@
-//! An answer as JUnit XML: a test case for each verdict. Missed is a failure; open is skipped.
+//! Renders a result as JUnit XML, with one test case per verdict. A missed objective is a failure, and an open one is
+//! skipped.
 
 use super::{Answer, Cell, Column, Row, Sentence};
 use crate::html::render;
@@ -27,7 +28,7 @@ struct Case {
 }
 
 impl Answer {
-    /// The answer as JUnit XML.
+    /// Renders the result as JUnit XML.
     pub fn to_junit(&self) -> String {
         let cases = self.cases();
         let count = |verdicts: &[Judged]| cases.iter().filter(|case| verdicts.contains(&case.verdict)).count();
@@ -49,7 +50,8 @@ impl Answer {
         render("junit.xml", include_str!("../../templates/junit.xml"), &suite) + "\n"
     }
 
-    /// The verdicts of the main table. Where the study chooses a row, the rejected ones are no failures.
+    /// Returns a test case for each verdict in the main table. If the study chooses a row, rejected rows are omitted so
+    /// that they do not fail.
     fn cases(&self) -> Vec<Case> {
         if self.is_diff() {
             return self.cases_of_diff();
@@ -62,7 +64,8 @@ impl Answer {
         if cases.is_empty() { self.sentences.iter().take(1).map(|first| self.whole(first)).collect() } else { cases }
     }
 
-    /// The whole change, then each row. Only a regression fails, and not an objective that both sides miss.
+    /// Returns a test case for the whole change, then one per row. Only regressions fail, not objectives that both
+    /// sides miss.
     fn cases_of_diff(&self) -> Vec<Case> {
         let case = |row: &Row| {
             let [metric, before, after, result, cause] = &row.cells[..] else { return None };
@@ -82,18 +85,19 @@ impl Answer {
     }
 
     fn case(&self, row: &Row, column: &Column, cell: &Cell) -> Option<Case> {
-        let wanted = cell.wanted.as_ref().map_or_else(String::new, |wanted| format!(", target {wanted}"));
+        let target = cell.wanted.as_ref().map_or_else(String::new, |target| format!(", target {target}"));
         let name = if self.columns.len() > 1 { format!("{}: {}", row.name, column.heading) } else { row.name.clone() };
         Some(Case {
             class: self.class(),
             name: harmless(&name),
             verdict: cell.outcome?,
-            message: harmless(&format!("{}{wanted}", cell.text)),
+            message: harmless(&format!("{}{target}", cell.text)),
             why: harmless(&cell.remark().or_else(|| row.why.clone()).unwrap_or_default()),
         })
     }
 
-    /// The one case of a study without objectives: CI servers reject a report without any.
+    /// Returns a test case for the result as a whole. A study without objectives needs one, because CI servers reject
+    /// empty reports.
     fn whole(&self, first: &Sentence) -> Case {
         let (name, message) = (harmless(&self.title), harmless(&first.told()));
         Case {

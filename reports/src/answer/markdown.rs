@@ -1,10 +1,10 @@
-//! An answer as GitHub Flavored Markdown, for pull requests, wikis and job summaries.
+//! Renders a result as GitHub Flavored Markdown, for pull requests, wikis and job summaries.
 
 use super::{Answer, Row, Sheet};
 use crate::text::harmless;
 
 impl Answer {
-    /// The answer as Markdown. That of a diff is a comment for a pull request.
+    /// Renders the result as Markdown. The result of `diff` becomes a pull request comment.
     pub fn to_markdown(&self) -> String {
         if self.is_diff() {
             return self.to_comment();
@@ -15,10 +15,10 @@ impl Answer {
             blocks.push(list(others.iter().map(|sentence| sentence.told())));
         }
         for sheet in self.sheets().filter(|sheet| sheet.major().next().is_some()) {
-            let of_row =
+            let row_remarks =
                 |row: &Row| sheet.remarks(row).iter().map(|text| format!("{}, {text}", row.name)).collect::<Vec<_>>();
             blocks.push(table(sheet));
-            blocks.push(list(sheet.reasons().into_iter().chain(sheet.major().flat_map(of_row))));
+            blocks.push(list(sheet.reasons().into_iter().chain(sheet.major().flat_map(row_remarks))));
         }
         blocks.extend(self.notes.iter().map(|note| escaped(note)));
         blocks.push(format!("Simulated by {}, seed {}. To reproduce:", escaped(&self.program), self.seed));
@@ -39,7 +39,11 @@ fn table(sheet: Sheet<'_>) -> String {
     };
     let side = |column| if sheet.has_words(column) { "---" } else { "--:" }.to_owned();
     let mut lines = vec![
-        line(&escaped(sheet.heading), "verdict", sheet.columns.iter().map(|of| escaped(&of.heading)).collect()),
+        line(
+            &escaped(sheet.heading),
+            "verdict",
+            sheet.columns.iter().map(|column_info| escaped(&column_info.heading)).collect(),
+        ),
         line("---", "---", (0..sheet.columns.len()).map(side).collect()),
     ];
     for row in sheet.major() {
@@ -50,7 +54,8 @@ fn table(sheet: Sheet<'_>) -> String {
     lines.join("\n")
 }
 
-/// Text that stays text: no emphasis, link, tag, formula, list, further cell, mention or reference to an issue.
+/// Escapes text so that it cannot create emphasis, links, tags, formulas, lists, table cells, mentions or issue
+/// references.
 pub(super) fn escaped(text: &str) -> String {
     let text = harmless(text);
     let text = text.trim();
@@ -61,14 +66,14 @@ pub(super) fn escaped(text: &str) -> String {
         }
         escaped.push(c);
         if begins_link(&text[..at], c, &text[at + c.len_utf8()..]) {
-            // GitHub finds these after it has removed the backslashes. A space without width keeps the parts apart.
+            // GitHub detects these after removing backslashes, so insert a zero-width space instead.
             escaped.push_str("&#8203;");
         }
     }
     escaped
 }
 
-/// Whether GitHub would make a link of a character and the text around it: `@name`, `#12`, `https://` or `www.`.
+/// Returns whether GitHub would autolink `c` with its surrounding text: `@name`, `#12`, `https://` or `www.`.
 fn begins_link(before: &str, c: char, after: &str) -> bool {
     match c {
         '@' => after.starts_with(char::is_alphanumeric),

@@ -1,4 +1,4 @@
-//! The answer of a run: its objectives, and its measures beside those of its variants.
+//! Builds the result of a run: its objectives, and its metrics next to those of its variants.
 
 use super::{Answer, Cell, Column, Detail, Row};
 use crate::choices::{beside, month};
@@ -6,7 +6,7 @@ use crate::{Document, Judgement, Report, story, variants, verdict};
 use serde_json::json;
 
 impl Report {
-    /// The answer of a run, with every measure that has a value.
+    /// Returns the result of the run, with every metric that has a value.
     pub fn answer(&self) -> Answer {
         let document = &self.document;
         let Document { plan, findings, .. } = document;
@@ -52,7 +52,7 @@ impl Report {
 }
 
 impl Answer {
-    /// The same without the minor rows of its further tables.
+    /// Removes the minor rows from the additional tables.
     pub(crate) fn abridged(mut self) -> Answer {
         self.details.iter_mut().for_each(|detail| detail.rows.retain(|row| !row.is_minor));
         self
@@ -64,9 +64,9 @@ fn objective(report: &Report, judgement: &Judgement) -> Row {
     let objective = &judgement.objective;
     let variant = document.variants.iter().find(|variant| Some(&variant.name) == objective.variant.as_ref());
     let findings = variant.map_or(&document.findings, |variant| &variant.findings);
-    let whose = variant.map_or_else(String::new, |variant| format!("{}: ", variant.name));
+    let prefix = variant.map_or_else(String::new, |variant| format!("{}: ", variant.name));
     Row {
-        name: format!("{whose}{} {}", objective.measure, objective.text),
+        name: format!("{prefix}{} {}", objective.measure, objective.text),
         outcome: Some(judgement.outcome),
         cells: vec![Cell { text: judgement.figure(), ..Cell::judged(findings, judgement) }],
         why: report.why(objective),
@@ -77,9 +77,9 @@ fn objective(report: &Report, judgement: &Judgement) -> Row {
 fn measures(document: &Document) -> Detail {
     let row = |measure: variants::Row| {
         let cells = beside(document, document.variants.iter(), &measure.name);
-        let is_nothing = cells.iter().all(|cell| cell.value == Some(0.0));
-        let is_told = story::is_told(&document.plan, &measure.name) && !is_nothing;
-        let is_major = is_told || ["api.availability", "cost.month.total"].contains(&measure.name.as_str());
+        let is_all_zero = cells.iter().all(|cell| cell.value == Some(0.0));
+        let is_in_summary = story::is_told(&document.plan, &measure.name) && !is_all_zero;
+        let is_major = is_in_summary || ["api.availability", "cost.month.total"].contains(&measure.name.as_str());
         Row { name: Column::of_measure(&measure.name).heading, cells, is_minor: !is_major, ..Row::default() }
     };
     let names = if document.variants.is_empty() { vec!["result".to_owned()] } else { variants::names(document) };

@@ -1,41 +1,41 @@
-//! A sentence of an answer.
+//! A labeled sentence of a result.
 
 use serde::{Deserialize, Serialize};
 use sim_study::Judged;
 
-/// A sentence of an answer.
+/// A sentence of an [`Answer`](super::Answer), with an optional label.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sentence {
-    /// What it tells, if it is not the answer itself: `why`, `fix`, `change`.
+    /// The sentence's role, such as `why`, `fix` or `change`; `None` for the main conclusion.
     pub label: Option<&'static str>,
     /// The sentence, without a final period.
     pub text: String,
-    /// What it says of objectives, if it does.
+    /// The verdict that the sentence states, if any.
     pub outcome: Option<Judged>,
 }
 
 impl Sentence {
-    /// The answer itself.
+    /// Creates an unlabeled sentence that states a conclusion.
     pub fn answer(outcome: Option<Judged>, text: impl Into<String>) -> Sentence {
         Sentence { label: None, text: text.into(), outcome }
     }
 
-    /// The reason for it.
+    /// Creates a `why` sentence, which explains the conclusion.
     pub fn why(text: impl Into<String>) -> Sentence {
         Sentence { label: Some("why"), text: text.into(), outcome: None }
     }
 
-    /// What would help.
+    /// Creates a `fix` sentence, which suggests a remedy.
     pub fn fix(text: impl Into<String>) -> Sentence {
         Sentence { label: Some("fix"), text: text.into(), outcome: None }
     }
 
-    /// What to change in a file to have what the answer says.
+    /// Creates a `change` sentence, which says how to apply the recommendation to the input files.
     pub fn change(text: impl Into<String>) -> Sentence {
         Sentence { label: Some("change"), text: text.into(), outcome: None }
     }
 
-    /// As people read it: `why: no node has room`.
+    /// Returns the text with its label as a prefix: `why: no node has free capacity`.
     pub fn told(&self) -> String {
         self.label.map_or_else(|| self.text.clone(), |label| format!("{label}: {}", self.text))
     }

@@ -1,11 +1,11 @@
-//! Collects the outages of runs. Nothing that is read from it depends on the order of the runs.
+//! Accumulates the outages of runs. The results do not depend on the order in which runs are added.
 
 use super::BlastRadius;
 use sim_eks::record::{DependencyOutage, DependencyRecord, DetailedRecord, OutageCause, ServiceImpact};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 
-/// What the runs of one model did to its services and dependencies.
+/// The accumulated impact of a model's runs on its services and dependencies.
 #[derive(Clone, Debug, Default)]
 pub struct Impacts {
     pub(super) runs: u32,
@@ -18,18 +18,18 @@ pub struct Impacts {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Affected {
     pub replicas: u32,
-    /// Each run in which it went down.
+    /// One entry for each run in which it went down.
     pub down: Vec<Total>,
-    /// The runs in which it was only degraded.
+    /// The sum of the runs in which it was only degraded.
     pub degraded: Total,
     pub dependency_cause: Option<&'static str>,
 }
 
-/// The sum over one or more runs.
+/// Outage times summed over one or more runs.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Total {
     pub runs: u32,
-    /// The runs in which it was not running in the first place.
+    /// The number of runs in which it was not running even before the fault.
     pub never_served: u32,
     down_nanos: u128,
     degraded_nanos: u128,
@@ -46,7 +46,7 @@ impl Impacts {
             went_down += u32::from(is_long && !impact.never_served());
             self.services.entry(impact.service.clone()).or_default().add_service(impact);
         }
-        for dependency in record.details.dependencies.iter().filter(|each| !each.outages.is_empty()) {
+        for dependency in record.details.dependencies.iter().filter(|entry| !entry.outages.is_empty()) {
             self.dependencies.entry(dependency.name.clone()).or_default().add_dependency(dependency, end);
         }
         self.runs += 1;
@@ -107,12 +107,12 @@ impl Total {
         }
     }
 
-    /// The mean downtime, in seconds.
+    /// Returns the mean downtime, in seconds.
     pub fn down_s(&self) -> f64 {
         self.mean_s(self.down_nanos)
     }
 
-    /// The mean degraded time, in seconds.
+    /// Returns the mean degraded time, in seconds.
     pub fn degraded_s(&self) -> f64 {
         self.mean_s(self.degraded_nanos)
     }

@@ -1,4 +1,4 @@
-//! The services that go down, in a sentence.
+//! The `down` sentence, which names the services that go down.
 
 use super::table::duration;
 use super::{BlastRadius, DownService};
@@ -9,17 +9,17 @@ use std::collections::BTreeSet;
 
 /// The label of the sentence.
 pub(crate) const LABEL: &str = "down";
-/// Services that the sentence names.
+/// The maximum number of services or variants that the sentence lists by name.
 const NAMED: usize = 3;
 
 impl BlastRadius {
-    /// The services that go down with their downtimes: `shop/db (31m), shop/web (6m20s in 5 of 18 runs) and 2 more`.
-    /// It names at most `most`, and is empty if none goes down.
-    pub fn names(&self, most: usize) -> String {
-        list(&self.down.iter().collect::<Vec<_>>(), most, with_downtime)
+    /// Lists up to `limit` services that go down, with their downtimes: `shop/db (31m), shop/web (6m20s in 5 of 18 runs)
+    /// and 2 more`. Returns an empty string if none goes down.
+    pub fn names(&self, limit: usize) -> String {
+        list(&self.down.iter().collect::<Vec<_>>(), limit, with_downtime)
     }
 
-    /// Says which services go down completely, for the answer of a run or a study; `None` if none does.
+    /// Returns a sentence on the services that go down completely; `None` if none does.
     pub fn sentence(&self) -> Option<Sentence> {
         let (never, down): (Vec<&DownService>, Vec<_>) = self.down.iter().partition(|service| service.never_served);
         let (brief, down): (Vec<&DownService>, Vec<_>) = down.into_iter().partition(|service| service.is_brief());
@@ -27,7 +27,7 @@ impl BlastRadius {
         if !down.is_empty() {
             let verb = if down.len() == 1 { "goes" } else { "go" };
             let at_once = match self.most_down as usize {
-                most if most < down.len() => format!(", up to {most} in one run"),
+                peak if peak < down.len() => format!(", up to {peak} in one run"),
                 _ => String::new(),
             };
             let (all, names) = (counted(self.services.into(), "service"), list(&down, NAMED, with_downtime));
@@ -35,9 +35,9 @@ impl BlastRadius {
         }
         if !brief.is_empty() {
             let verb = if brief.len() == 1 { "is" } else { "are" };
-            let which =
+            let subject =
                 if down.is_empty() { list(&brief, NAMED, with_downtime) } else { format!("{} more", brief.len()) };
-            clauses.push(format!("{which} {verb} down only briefly"));
+            clauses.push(format!("{subject} {verb} down only briefly"));
         }
         if !never.is_empty() {
             let verb = if never.len() == 1 { "is" } else { "are" };
@@ -49,14 +49,14 @@ impl BlastRadius {
 }
 
 impl Report {
-    /// The services that go down in the plan, and in the variants where those are others.
+    /// Returns sentences on the services that go down in the base plan, and in variants where that set differs.
     pub(crate) fn down_sentences(&self) -> Vec<Sentence> {
         let names = |radius: &BlastRadius| -> BTreeSet<String> {
             radius.down.iter().filter(|service| !service.is_brief()).map(|service| service.name.clone()).collect()
         };
         let variants = self.variants.iter().zip(&self.variant_blast_radii);
         let others = variants.filter(|(_, radius)| names(radius) != names(&self.blast_radius));
-        let (spared, affected): (Vec<_>, Vec<_>) = others.partition(|(_, radius)| names(radius).is_empty());
+        let (unaffected, affected): (Vec<_>, Vec<_>) = others.partition(|(_, radius)| names(radius).is_empty());
         let outages = |(variant, radius): &(&VariantFindings, &BlastRadius)| {
             let verb = if radius.down.len() == 1 { "goes" } else { "go" };
             format!("with \"{}\", {} {verb} down", variant.name, radius.names(1))
@@ -66,14 +66,14 @@ impl Report {
             let more = clauses.split_off(NAMED).len();
             clauses.push(format!("{} with other outages", counted(more as u64, "more variant")));
         }
-        if !spared.is_empty() {
-            let has_brief = spared.iter().any(|(_, radius)| !radius.down.is_empty());
+        if !unaffected.is_empty() {
+            let has_brief = unaffected.iter().any(|(_, radius)| !radius.down.is_empty());
             let limit = if has_brief { " for more than a few seconds" } else { "" };
-            let variants = prose::list(spared.iter().map(|(variant, _)| format!("\"{}\"", variant.name)), NAMED);
+            let variants = prose::list(unaffected.iter().map(|(variant, _)| format!("\"{}\"", variant.name)), NAMED);
             clauses.push(format!("with {variants}, no service goes down{limit}"));
         }
-        let of_variants = (!clauses.is_empty()).then(|| labelled(clauses.join("; ")));
-        self.blast_radius.sentence().into_iter().chain(of_variants).collect()
+        let variant_sentence = (!clauses.is_empty()).then(|| labelled(clauses.join("; ")));
+        self.blast_radius.sentence().into_iter().chain(variant_sentence).collect()
     }
 }
 
@@ -89,8 +89,8 @@ fn with_downtime(service: &DownService) -> String {
     format!("{} ({}{runs})", service.name, duration(service.downtime_s, service.is_unfinished))
 }
 
-fn list(services: &[&DownService], most: usize, show: impl Fn(&DownService) -> String) -> String {
-    let named: Vec<String> = services.iter().take(most).map(|service| show(service)).collect();
+fn list(services: &[&DownService], limit: usize, show: impl Fn(&DownService) -> String) -> String {
+    let named: Vec<String> = services.iter().take(limit).map(|service| show(service)).collect();
     match services.len() - named.len() {
         0 => named.join(", "),
         more => format!("{} and {more} more", named.join(", ")),

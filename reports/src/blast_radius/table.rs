@@ -1,4 +1,4 @@
-//! The blast radius as a table: a few rows for the first screen, and all of them for files.
+//! The blast radius as a table: a few rows for the summary, and all rows for the data files.
 
 use super::{BlastRadius, DownService};
 use crate::numbers::{NONE, show};
@@ -8,7 +8,7 @@ use crate::{Cell, Column, Detail, Row};
 use serde::Serialize;
 use sim_study::Unit;
 
-/// Services and dependencies that the first screen lists.
+/// The maximum number of services and dependencies that the summary lists.
 const SHOWN: usize = 6;
 /// The heading of the last column.
 pub(crate) const CAUSE: &str = "cause";
@@ -25,13 +25,14 @@ const COLUMNS: [(&str, &str); 6] = [
 /// A table of texts that are safe to print.
 #[derive(Default, Serialize)]
 pub(crate) struct TextTable {
-    /// Each heading, and whether its column holds words.
+    /// Each heading, and whether its column holds text.
     pub headings: Vec<(String, bool)>,
     pub rows: Vec<Vec<String>>,
 }
 
 impl BlastRadius {
-    /// A row for everything that was affected. Those beyond the first screen are minor, and summed up in rows of their own.
+    /// Returns a table with a row for everything that was affected. Rows that the summary omits are marked as minor,
+    /// and aggregated in extra rows.
     pub(crate) fn detail(&self) -> Option<Detail> {
         if self.is_empty() {
             return None;
@@ -40,8 +41,8 @@ impl BlastRadius {
         let mut rows: Vec<Row> = shown.iter().map(|service| service.row(self.zones)).collect();
         if !shown.is_empty() {
             rows.extend(summary_row(&format!("{} more", hidden.len()), &hidden));
-            let spared = (self.services as usize).saturating_sub(self.down.len());
-            let others = summary_row(&counted(spared as u64, "other"), &self.degraded.iter().collect::<Vec<_>>());
+            let still_up = (self.services as usize).saturating_sub(self.down.len());
+            let others = summary_row(&counted(still_up as u64, "other"), &self.degraded.iter().collect::<Vec<_>>());
             rows.extend(others);
         }
         let minor = hidden.into_iter().chain(&self.degraded);
@@ -50,14 +51,14 @@ impl BlastRadius {
         Some(Detail { heading: "service".to_owned(), columns, rows })
     }
 
-    /// The rows of the first screen, or else the others, without the columns that are empty in them.
-    pub(crate) fn text_table(&self, is_first_screen: bool) -> TextTable {
+    /// Returns the summary's rows if `is_summary`, or else the remaining rows. Empty columns are dropped.
+    pub(crate) fn text_table(&self, is_summary: bool) -> TextTable {
         let Some(Detail { heading, columns, mut rows }) = self.detail() else { return TextTable::default() };
-        rows.retain(|row| row.is_minor != is_first_screen);
+        rows.retain(|row| row.is_minor != is_summary);
         let used: Vec<usize> =
             (0..columns.len()).filter(|at| rows.iter().any(|row| !row.cells[*at].text.is_empty())).collect();
-        let has_words = |at: usize| ["zones", "cause"].contains(&columns[at].name.as_str());
-        let headings = used.iter().map(|at| (columns[*at].heading.clone(), has_words(*at)));
+        let is_text = |at: usize| ["zones", "cause"].contains(&columns[at].name.as_str());
+        let headings = used.iter().map(|at| (columns[*at].heading.clone(), is_text(*at)));
         let texts = |row: &Row| {
             let cells = used.iter().map(|at| &row.cells[*at].text);
             std::iter::once(&row.name).chain(cells).map(|text| harmless(text)).collect()
@@ -68,8 +69,8 @@ impl BlastRadius {
         }
     }
 
-    /// What went down, split into what the first screen lists and the rest. Brief outages are not listed. Half of the rows
-    /// are reserved for gateways and dependencies, which affect more than themselves.
+    /// Splits the outages into those that the summary lists and the rest. Brief outages are never listed. Half of the
+    /// rows are reserved for gateways and dependencies, because other services depend on them.
     fn first_screen(&self) -> (Vec<&DownService>, Vec<&DownService>) {
         let all = || self.down.iter().chain(&self.dependencies);
         let long = || all().filter(|service| !service.is_brief());
@@ -82,7 +83,7 @@ impl BlastRadius {
 }
 
 impl DownService {
-    /// `5 of 18`, if it goes down in some runs only.
+    /// Returns `5 of 18` if it goes down in only some runs.
     pub(super) fn share_of_runs(&self) -> Option<String> {
         (1..self.runs).contains(&self.runs_down).then(|| format!("{} of {}", self.runs_down, self.runs))
     }
@@ -98,9 +99,9 @@ impl DownService {
         };
         let runs = match self.runs_down {
             0 => Cell::default(),
-            some => {
-                let text = self.share_of_runs().unwrap_or_else(|| format!("all {some}"));
-                Cell::figure(Unit::Share, f64::from(some) / f64::from(self.runs.max(1)), text)
+            count => {
+                let text = self.share_of_runs().unwrap_or_else(|| format!("all {count}"));
+                Cell::figure(Unit::Share, f64::from(count) / f64::from(self.runs.max(1)), text)
             }
         };
         let letters: Vec<&str> = self.zones.iter().map(|zone| letter(zone)).collect();
@@ -133,7 +134,7 @@ impl DownService {
     }
 }
 
-/// One row with the longest times of several services; `None` if there are none.
+/// Returns an aggregate row with the longest times of `services`; `None` if there are none.
 fn summary_row(name: &str, services: &[&DownService]) -> Option<Row> {
     let longest = |time: fn(&DownService) -> (f64, bool)| {
         let (seconds, _) = services.iter().map(|service| time(service)).max_by(|a, b| a.0.total_cmp(&b.0))?;
@@ -151,12 +152,12 @@ fn time_cell(seconds: f64, is_unfinished: bool) -> Cell {
     Cell { is_unfinished, ..Cell::figure(Unit::Seconds, seconds, duration(seconds, is_unfinished)) }
 }
 
-/// `6m20s`, or `> 50m` if it was not over when a run ended.
+/// Formats a duration as `6m20s`, or as `> 50m` if it was ongoing when a run ended.
 pub(crate) fn duration(seconds: f64, is_unfinished: bool) -> String {
     format!("{}{}", if is_unfinished { "> " } else { "" }, show(Unit::Seconds, seconds))
 }
 
-/// What the name of a zone has after the digits of its region.
+/// Returns the suffix of a zone name after the region's digits, such as `a`.
 fn letter(zone: &str) -> &str {
     zone.rsplit(|letter: char| letter.is_ascii_digit()).next().filter(|rest| !rest.is_empty()).unwrap_or(zone)
 }

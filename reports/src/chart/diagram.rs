@@ -1,4 +1,4 @@
-//! The pictures of studies, as plain data: figures against something that was varied, or a grid of them.
+//! The charts of studies as plain data: scatter plots against a varied setting, and grids.
 
 mod grid;
 mod scatter;
@@ -14,14 +14,14 @@ use plotters_backend::DrawingBackend;
 use serde::{Deserialize, Serialize};
 use sim_study::{Judged, Objective, Unit};
 
-/// Lengths in pixels of the picture.
+/// Lengths in image pixels.
 const WIDTH: u32 = 1_800;
 const MARGIN: u32 = 28;
 const HEADING: u32 = 64;
 const TITLE: f64 = 28.0;
 const TEXT: f64 = 22.0;
 
-/// A picture of a study.
+/// A chart of a study.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "lowercase")]
 pub enum Diagram {
@@ -34,33 +34,33 @@ pub enum Diagram {
 /// Curves and points over two axes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Scatter {
-    /// What it shows.
+    /// The title.
     pub title: String,
     /// The horizontal axis.
     pub x: Axis,
     /// The vertical axis.
     pub y: Axis,
-    /// Its points, by curve.
+    /// The data points, grouped by curve.
     pub curves: Vec<Curve>,
 }
 
 /// An axis of a [`Scatter`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Axis {
-    /// What it measures; empty where the title says it.
+    /// The axis label; empty if the title makes it redundant.
     pub label: String,
-    /// The unit of its values.
+    /// The unit of the values.
     pub unit: Unit,
-    /// Values and their names; empty for round values of the unit.
+    /// Tick positions and labels; empty for automatic ticks at round values.
     pub ticks: Vec<(f64, String)>,
-    /// A value that is marked by a line, and its name: `target <= 10m`.
+    /// A threshold that is drawn as a line, and its label: `target <= 10m`.
     pub limit: Option<(f64, String)>,
 }
 
-/// Points that belong together.
+/// A series of related points.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Curve {
-    /// Its name in the legend; may be empty.
+    /// The label in the legend; may be empty.
     pub label: String,
     /// Whether a line joins the points.
     #[serde(rename = "joined")]
@@ -72,64 +72,64 @@ pub struct Curve {
 /// A point of a [`Curve`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Dot {
-    /// Its place on the horizontal axis.
+    /// The position on the horizontal axis.
     pub x: f64,
-    /// Its place on the vertical axis; `None` for "never", which is drawn above all values.
+    /// The position on the vertical axis; `None` for "never", which is drawn above all values.
     pub y: Option<f64>,
-    /// The interval around it.
+    /// The confidence interval of `y`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub interval: Option<[f64; 2]>,
-    /// Its verdict, which gives it its shape.
+    /// The verdict, which determines the marker's shape.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub verdict: Option<Judged>,
-    /// What is written beside it, where there is room.
+    /// The label, drawn next to the point if there is space.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub label: String,
 }
 
-/// Figures in rows and columns.
+/// A heat map or scorecard of values in rows and columns.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Grid {
-    /// What it shows.
+    /// The title.
     pub title: String,
     /// The names of the columns.
     pub columns: Vec<String>,
-    /// Each row by its name, with a tile for each column.
+    /// Each row's name, with a tile for each column.
     pub rows: Vec<(String, Vec<Tile>)>,
 }
 
-/// A figure in a [`Grid`].
+/// A cell of a [`Grid`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Tile {
-    /// The figure.
+    /// The formatted value.
     pub text: String,
-    /// Its verdict, which gives it its colour and its mark.
+    /// The verdict, which determines the tile's color and marker.
     pub verdict: Option<Judged>,
-    /// The strength of that colour, 0 to 1.
+    /// The intensity of that color, from 0 to 1.
     pub heat: f64,
 }
 
 impl Axis {
-    /// An axis with round ticks.
+    /// Creates an axis with automatic ticks.
     pub fn new(label: impl Into<String>, unit: Unit) -> Axis {
         Axis { label: label.into(), unit, ticks: Vec::new(), limit: None }
     }
 
-    /// The axis of an objective's measure, with its threshold.
+    /// Creates the axis for an objective's metric, with its threshold.
     pub fn of_objective(objective: &Objective, unit: Unit) -> Axis {
         Axis { limit: Some((objective.threshold, format!("target {}", objective.text))), ..Axis::new("", unit) }
     }
 }
 
 impl Curve {
-    /// Points that a line joins.
+    /// Creates a curve whose points are joined by a line.
     pub fn line(label: impl Into<String>, dots: Vec<Dot>) -> Curve {
         Curve { label: label.into(), is_joined: true, dots }
     }
 }
 
 impl Dot {
-    /// The figure of a cell at a place; `None` if the cell has none.
+    /// Creates a point at `x` from a cell's value; `None` if the cell has none.
     pub fn of(x: f64, cell: &Cell) -> Option<Dot> {
         let dot = Dot { x, y: cell.value, interval: cell.interval, verdict: cell.outcome, label: String::new() };
         (cell.value.is_some() || cell.is_unfinished).then_some(dot)
@@ -137,14 +137,14 @@ impl Dot {
 }
 
 impl Tile {
-    /// The figure of a cell, with a heat from 0 to 1.
+    /// Creates a tile from a cell's value, with a color intensity from 0 to 1.
     pub fn of(cell: &Cell, heat: f64) -> Tile {
         Tile { text: cell.brief().to_owned(), verdict: cell.outcome, heat }
     }
 }
 
 impl Diagram {
-    /// What it shows.
+    /// Returns the title.
     pub fn title(&self) -> &str {
         match self {
             Diagram::Scatter(Scatter { title, .. }) | Diagram::Grid(Grid { title, .. }) => title,
@@ -179,7 +179,7 @@ impl super::Picture for Diagram {
     }
 }
 
-/// Draws the mark of a verdict around a point: a disc for met, a cross for missed, a ring for open.
+/// Draws a verdict marker centered on a point: a disc for met, a cross for missed, a ring for open.
 pub(super) fn draw_mark<B: DrawingBackend>(
     area: &super::draw::Area<B>,
     (x, y): (i32, i32),
@@ -187,12 +187,12 @@ pub(super) fn draw_mark<B: DrawingBackend>(
 ) -> Drawn<B> {
     use plotters::element::{PathElement, Polygon};
     const ROUND: [(i32, i32); 9] = [(4, 9), (9, 4), (9, -4), (4, -9), (-4, -9), (-9, -4), (-9, 4), (-4, 9), (4, 9)];
-    let round = ROUND.map(|(across, down)| (x + across, y + down));
+    let round = ROUND.map(|(dx, dy)| (x + dx, y + dy));
     match verdict {
         Judged::Met => area.draw(&Polygon::new(round, Paint::Met.colour())),
-        Judged::Missed => [8, -8].into_iter().try_for_each(|down| {
-            area.draw(&PathElement::new([(x - 8, y - down), (x + 8, y + down)], Paint::Missed.line(4)))
-        }),
+        Judged::Missed => [8, -8]
+            .into_iter()
+            .try_for_each(|dy| area.draw(&PathElement::new([(x - 8, y - dy), (x + 8, y + dy)], Paint::Missed.line(4)))),
         Judged::Open => area.draw(&PathElement::new(round, Paint::Ink.line(3))),
         Judged::Unknown => Ok(()),
     }

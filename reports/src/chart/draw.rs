@@ -1,7 +1,7 @@
-//! From a chart to a picture: plotters has the areas, the axes, the mesh and the series; here is what they show, and
-//! where the names of marks and lines find room.
+//! Draws time series charts. Plotters provides the areas, axes, grid and series; this module supplies their content and
+//! places the labels of marks and lines.
 //!
-//! All lengths are pixels of the picture, [`SCALE`] for each pixel of the page.
+//! All lengths are in image pixels, [`SCALE`] per CSS pixel.
 
 use super::font;
 use super::paint::Paint;
@@ -19,7 +19,7 @@ use plotters::style::{Color, TRANSPARENT};
 use plotters_backend::DrawingBackend;
 use std::ops::Range;
 
-/// Pixels of a picture for each pixel of its size in a page, so that it is sharp on paper and on dense screens.
+/// Image pixels per CSS pixel, so that charts are sharp in print and on high-density screens.
 pub const SCALE: u32 = 2;
 
 const FIGURE_WIDTH: u32 = 1_800;
@@ -34,22 +34,22 @@ const MARK_ROW: f64 = 26.0;
 const MARK_ROWS_MAX: usize = 3;
 const AXIS_HEIGHT: f64 = 36.0;
 const GAP: f64 = 12.0;
-/// How much lower a text is drawn than where its middle shall be: the middle of a font is that of its small letters.
+/// The downward offset of vertically centered text, which is otherwise centered on its lowercase letters.
 const LOWER: i32 = 2;
 const LINE: u32 = 3;
 const FINE: u32 = 2;
 
-/// What drawing gives, or why the backend could not draw.
+/// The result of a drawing operation on backend `B`.
 pub type Drawn<B, T = ()> = Result<T, DrawingAreaErrorKind<<B as DrawingBackend>::ErrorType>>;
 pub(super) type Area<B> = DrawingArea<B, Shift>;
 pub(super) type Plot<'a, B> = ChartContext<'a, B, Cartesian2d<Scale, Scale>>;
 
-/// Width and height of a figure's picture.
+/// Returns the width and height of a figure's image.
 pub fn figure_size(figure: &Figure) -> (u32, u32) {
     (FIGURE_WIDTH, top_of_chart(figure, figure.charts.len()) + MARGIN)
 }
 
-/// The room above the charts: for a title, if not the only chart's own title says as much.
+/// Returns the height above the charts. It includes a title unless the only chart's title makes that redundant.
 fn heading(figure: &Figure) -> u32 {
     if headed(figure) { 60 } else { 16 }
 }
@@ -58,17 +58,17 @@ fn headed(figure: &Figure) -> bool {
     figure.charts.iter().any(|chart| !chart.title.starts_with(&figure.title)) || figure.charts.len() != 1
 }
 
-/// Draws the charts of a figure below each other, under its title, on a backend of [`figure_size`].
+/// Draws a figure's title and its stacked charts on a backend of [`figure_size`].
 pub fn draw_figure<B: DrawingBackend>(figure: &Figure, backend: B) -> Drawn<B> {
     draw_charts(figure, 0..figure.charts.len(), backend)
 }
 
-/// The first row of pixels of a figure's chart.
+/// Returns the y coordinate of the top of a figure's chart.
 pub(super) fn top_of_chart(figure: &Figure, chart: usize) -> u32 {
     heading(figure) + chart as u32 * (CHART_HEIGHT + BETWEEN_CHARTS)
 }
 
-/// Like [`draw_figure`], with only some of the charts.
+/// Like [`draw_figure`], but draws only the given charts.
 pub(super) fn draw_charts<B: DrawingBackend>(figure: &Figure, charts: Range<usize>, backend: B) -> Drawn<B> {
     let root = backend.into_drawing_area();
     root.fill(&Paint::Paper.colour())?;
@@ -78,7 +78,7 @@ pub(super) fn draw_charts<B: DrawingBackend>(figure: &Figure, charts: Range<usiz
         let title = font::cut(&harmless(&figure.title), FIGURE_TITLE, true, f64::from(width));
         inner.draw_text(&title, &Paint::Ink.text(FIGURE_TITLE, true, HPos::Left, VPos::Top), (0, 19))?;
     }
-    // All plots of a figure begin and end above each other.
+    // Use common margins, so that all plots of a figure are aligned.
     let margins = figure.charts.iter().map(margins).fold([0.0; 2], |[l, r], [left, right]| [left.max(l), right.max(r)]);
     for n in charts {
         let area = inner.clone().shrink((0, top_of_chart(figure, n)), (width, CHART_HEIGHT));
@@ -87,31 +87,31 @@ pub(super) fn draw_charts<B: DrawingBackend>(figure: &Figure, charts: Range<usiz
     root.present()
 }
 
-/// The room that a chart needs left of its plot, for ticks, and right of it, for the names of its lines.
+/// Returns the margins that a chart needs: on the left for tick labels, and on the right for line labels.
 pub fn margins(chart: &Chart) -> [f64; 2] {
     let ticks = value_scale(chart).ticks;
     let ticks = ticks.iter().map(|(_, text)| font::width(text, SMALL, false)).fold(0.0, f64::max);
     let labels = chart.lines.iter().map(|line| font::width(&harmless(&line.label), SMALL, true)).fold(0.0, f64::max);
-    // Half of the last tick of time lies right of the plot.
+    // Half of the last time label extends past the right edge of the plot.
     [ticks + GAP, (labels + GAP).max(36.0)]
 }
 
-/// Draws one chart, and tells where its plot lies: from left to right, from its upper to its lower end.
+/// Draws one chart, and returns the horizontal and vertical pixel range of its plot area.
 pub fn draw_chart<B: DrawingBackend>(
     chart: &Chart,
     area: &Area<B>,
     [left, right]: [f64; 2],
 ) -> Drawn<B, (Range<i32>, Range<i32>)> {
     let width = f64::from(area.dim_in_pixel().0);
-    let across = [left, (width - right).max(left + 40.0)];
-    let rows = mark_rows(&chart.marks, chart.end_s, across);
+    let x_range = [left, (width - right).max(left + 40.0)];
+    let rows = mark_rows(&chart.marks, chart.end_s, x_range);
     let depth = rows.iter().flatten().map(|row| row + 1).max().unwrap_or(0);
     let mut plot: Plot<'_, B> = ChartBuilder::on(area)
         .margin_top((TITLE_HEIGHT + depth as f64 * MARK_ROW) as i32 + 4)
-        .margin_right((width - across[1]) as i32)
+        .margin_right((width - x_range[1]) as i32)
         .y_label_area_size(left as i32)
         .x_label_area_size(AXIS_HEIGHT as i32)
-        .build_cartesian_2d(time_scale(chart.end_s, ((across[1] - left) / 90.0) as usize), value_scale(chart))?;
+        .build_cartesian_2d(time_scale(chart.end_s, ((x_range[1] - left) / 90.0) as usize), value_scale(chart))?;
     draw_areas(&chart.marks, &mut plot)?;
     draw_axes(&mut plot)?;
     draw_edges(&chart.marks, &mut plot)?;
@@ -124,26 +124,26 @@ pub fn draw_chart<B: DrawingBackend>(
             plot.draw_series(LineSeries::new(points, Paint::Series(n).line(LINE)))?;
         }
     }
-    draw_mark_labels(chart, &rows, across, area)?;
-    draw_names(&chart.lines, &plot, area, across[1])?;
+    draw_mark_labels(chart, &rows, x_range, area)?;
+    draw_names(&chart.lines, &plot, area, x_range[1])?;
     let title = font::cut(&harmless(&chart.title), TITLE, true, width);
     area.draw_text(&title, &Paint::Ink.text(TITLE, true, HPos::Left, VPos::Top), (0, 6))?;
     Ok(plot.plotting_area().get_pixel_range())
 }
 
-/// What a chart says, for those who cannot see it.
+/// Returns a chart's alternative text, for screen readers.
 pub fn describe(chart: &Chart) -> String {
     let labels: Vec<_> = chart.lines.iter().map(|line| line.label.as_str()).filter(|label| !label.is_empty()).collect();
-    let of = if labels.is_empty() { String::new() } else { format!(": {}", labels.join(", ")) };
-    harmless(&format!("{}{of}, over time", chart.title))
+    let label_list = if labels.is_empty() { String::new() } else { format!(": {}", labels.join(", ")) };
+    harmless(&format!("{}{label_list}, over time", chart.title))
 }
 
-/// The row of each mark's label above the plot, so that no two overlap; `None` where there is no room for one.
-fn mark_rows(marks: &[Mark], end_s: f64, across: [f64; 2]) -> Vec<Option<usize>> {
+/// Assigns each mark's label to a row above the plot so that no two overlap; `None` if it does not fit.
+fn mark_rows(marks: &[Mark], end_s: f64, x_range: [f64; 2]) -> Vec<Option<usize>> {
     let mut ends = [f64::NEG_INFINITY; MARK_ROWS_MAX];
     let mut rows = Vec::new();
     for mark in marks {
-        let [from, to] = label_span(mark, end_s, across);
+        let [from, to] = label_span(mark, end_s, x_range);
         let row = ends.iter().position(|end| *end + GAP <= from);
         if let Some(row) = row {
             ends[row] = to;
@@ -153,7 +153,8 @@ fn mark_rows(marks: &[Mark], end_s: f64, across: [f64; 2]) -> Vec<Option<usize>>
     rows
 }
 
-/// Where a mark's label begins and ends: at the mark's beginning, or further left where it would leave the plot.
+/// Returns the horizontal extent of a mark's label. It starts at the mark, or further left if it would overflow the
+/// plot.
 fn label_span(mark: &Mark, end_s: f64, [left, right]: [f64; 2]) -> [f64; 2] {
     let width = font::width(&harmless(&mark.label), SMALL, false).min(right - left);
     let from = left + (right - left) * (mark.from_s / end_s.max(1e-9)).clamp(0.0, 1.0);
@@ -164,12 +165,12 @@ fn label_span(mark: &Mark, end_s: f64, [left, right]: [f64; 2]) -> [f64; 2] {
 fn draw_mark_labels<B: DrawingBackend>(
     chart: &Chart,
     rows: &[Option<usize>],
-    across: [f64; 2],
+    x_range: [f64; 2],
     area: &Area<B>,
 ) -> Drawn<B> {
     for (mark, row) in chart.marks.iter().zip(rows) {
         let Some(row) = row else { continue };
-        let [from, to] = label_span(mark, chart.end_s, across);
+        let [from, to] = label_span(mark, chart.end_s, x_range);
         let label = font::cut(&harmless(&mark.label), SMALL, false, to - from + 1.0);
         let paint = if mark.kind == MarkKind::Fault { Paint::FaultEdge } else { Paint::Muted };
         let middle = TITLE_HEIGHT + (*row as f64 + 0.5) * MARK_ROW;
@@ -191,7 +192,7 @@ fn draw_areas<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Draw
     plot.draw_series(spans).map(drop)
 }
 
-/// Where faults begin and end.
+/// Draws vertical lines at the start and end of each fault.
 fn draw_edges<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Drawn<B> {
     let (Range { start: low, end: high }, end_s) = (plot.y_range(), plot.x_range().end);
     let faults = marks.iter().filter(|mark| mark.kind == MarkKind::Fault);
@@ -202,9 +203,9 @@ fn draw_edges<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Draw
     plot.draw_series(edges.map(|at| PathElement::new([(at, high), (at, low)], Paint::FaultEdge.line(FINE)))).map(drop)
 }
 
-/// Level grid lines with their values, and the axis of time with its ticks.
+/// Draws the horizontal grid lines with their values, and the time axis with its ticks.
 pub(super) fn draw_axes<B: DrawingBackend>(plot: &mut Plot<'_, B>) -> Drawn<B> {
-    let text = |across, up| Paint::Muted.text(SMALL, false, across, up);
+    let text = |h_pos, v_pos| Paint::Muted.text(SMALL, false, h_pos, v_pos);
     plot.configure_mesh()
         .disable_x_mesh()
         .disable_x_axis()
@@ -223,7 +224,7 @@ pub(super) fn draw_axes<B: DrawingBackend>(plot: &mut Plot<'_, B>) -> Drawn<B> {
         .draw()
 }
 
-/// The outlines of the interval around a line.
+/// Returns the polygons of a line's confidence band.
 fn bands(line: &Line) -> impl Iterator<Item = Vec<(f64, f64)>> {
     let bands = line.band.iter().flat_map(|band| runs(&band.low).into_iter().map(move |run| (band, run)));
     let outlines = bands.map(|(band, run)| {
@@ -238,7 +239,7 @@ fn bands(line: &Line) -> impl Iterator<Item = Vec<(f64, f64)>> {
     outlines.filter(|outline| outline.iter().all(|(_, value)| value.is_finite()))
 }
 
-/// A value holds for its whole window: two points each, one where the next value is the same.
+/// Converts window values to the points of a step line. Consecutive equal values are merged.
 fn steps(window_s: f64, first: usize, values: impl Iterator<Item = f64>) -> Vec<(f64, f64)> {
     let mut points: Vec<(f64, f64)> = Vec::new();
     for (n, value) in values.enumerate() {
@@ -251,21 +252,21 @@ fn steps(window_s: f64, first: usize, values: impl Iterator<Item = f64>) -> Vec<
     points
 }
 
-/// The names of the lines at their ends, moved apart where they would overlap.
+/// Draws the labels at the ends of the lines, moved apart where they would overlap.
 fn draw_names<B: DrawingBackend>(lines: &[Line], plot: &Plot<'_, B>, area: &Area<B>, right: f64) -> Drawn<B> {
     let above = area.get_base_pixel().1;
-    let up = |value: f64| f64::from(plot.backend_coord(&(0.0, value)).1 - above);
+    let to_y = |value: f64| f64::from(plot.backend_coord(&(0.0, value)).1 - above);
     let Range { start: low, end: high } = plot.y_range();
     let named = lines.iter().enumerate().filter(|(_, line)| !line.label.is_empty());
     let last = |line: &Line| line.values.iter().rev().flatten().next().copied();
-    let mut names: Vec<(f64, usize)> = named.filter_map(|(n, line)| Some((up(last(line)?), n))).collect();
+    let mut names: Vec<(f64, usize)> = named.filter_map(|(n, line)| Some((to_y(last(line)?), n))).collect();
     names.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let mut lowest = up(high) - SMALL;
+    let mut lowest = to_y(high) - SMALL;
     for (y, _) in &mut names {
         *y = y.max(lowest + SMALL + 4.0);
         lowest = *y;
     }
-    let beyond = (lowest - up(low)).max(0.0);
+    let beyond = (lowest - to_y(low)).max(0.0);
     for (y, n) in names {
         let style = Paint::Series(n).text(SMALL, true, HPos::Left, VPos::Center);
         area.draw_text(&harmless(&lines[n].label), &style, ((right + GAP) as i32, (y - beyond) as i32 + LOWER))?;
@@ -273,7 +274,7 @@ fn draw_names<B: DrawingBackend>(lines: &[Line], plot: &Plot<'_, B>, area: &Area
     Ok(())
 }
 
-/// The stretches of neighbouring windows that hold a finite value.
+/// Returns the ranges of consecutive windows that have a finite value.
 fn runs(values: &[Option<f64>]) -> Vec<Range<usize>> {
     let mut runs: Vec<Range<usize>> = Vec::new();
     for at in (0..values.len()).filter(|&at| values[at].is_some_and(f64::is_finite)) {

@@ -1,5 +1,4 @@
-//! The font of the charts: a subset of DejaVu Sans inside the program (`font/LICENSE`), so that pictures are the same
-//! on every machine.
+//! The chart font: an embedded subset of DejaVu Sans (`font/LICENSE`), so that images are identical on every machine.
 
 use std::sync::LazyLock;
 use ttf_parser::{Face, GlyphId};
@@ -11,39 +10,40 @@ fn parse(bytes: &'static [u8]) -> Face<'static> {
     Face::parse(bytes, 0).expect("the font inside the program is whole")
 }
 
-/// The face for bold or for ordinary text.
+/// Returns the bold or regular font face.
 pub fn face(bold: bool) -> &'static Face<'static> {
     if bold { &BOLD } else { &REGULAR }
 }
 
-/// The glyph of a character; that of `�` if the font has none.
+/// Returns the glyph for a character, or for `�` if the font lacks it.
 pub fn glyph(face: &Face<'_>, c: char) -> GlyphId {
     face.glyph_index(c).or_else(|| face.glyph_index('\u{fffd}')).unwrap_or(GlyphId(0))
 }
 
-/// Width of a text in pixels at a font size.
+/// Returns the width of `text` in pixels at a font size.
 pub fn width(text: &str, size: f64, bold: bool) -> f64 {
     let face = face(bold);
     let units: u32 = text.chars().map(|c| u32::from(face.glyph_hor_advance(glyph(face, c)).unwrap_or(0))).sum();
     f64::from(units) * size / f64::from(face.units_per_em())
 }
 
-/// The text cut to a width in pixels, with `…` if something was cut.
-pub fn cut(text: &str, size: f64, bold: bool, room: f64) -> String {
-    if width(text, size, bold) <= room {
+/// Truncates `text` to a width in pixels, ending with `…` if it was shortened.
+pub fn cut(text: &str, size: f64, bold: bool, available: f64) -> String {
+    if width(text, size, bold) <= available {
         return text.to_owned();
     }
     let mut kept = text.to_owned();
     while kept.pop().is_some() {
         let shown = format!("{}…", kept.trim_end());
-        if width(&shown, size, bold) <= room {
+        if width(&shown, size, bold) <= available {
             return shown;
         }
     }
     String::new()
 }
 
-/// The text within a width in pixels. It keeps both ends, since generated names often differ only in their last characters.
+/// Shortens `text` to a width in pixels by eliding its middle, because generated names often differ only in their last
+/// characters.
 pub fn cut_middle(text: &str, size: f64, bold: bool, available: f64) -> String {
     if width(text, size, bold) <= available {
         return text.to_owned();
@@ -53,7 +53,7 @@ pub fn cut_middle(text: &str, size: f64, bold: bool, available: f64) -> String {
     cut(text, size, bold, available - width(end, size, bold)) + end
 }
 
-/// The text broken between words into lines of a width in pixels. A longer word is cut.
+/// Word-wraps `text` to a width in pixels. Words that are too long are shortened.
 pub fn wrap(text: &str, size: f64, bold: bool, available: f64) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {

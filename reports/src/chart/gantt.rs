@@ -1,7 +1,7 @@
-//! A Gantt chart: rows of bars on one time axis. It draws the outages of services and the stages of a recovery.
+//! A Gantt chart: rows of bars on one time axis. It is used for service outages and recovery stages.
 //!
-//! A row has its texts left and right of its bars. Where that would leave the bars too little space, as on a phone, the
-//! texts are above them.
+//! A row's labels are to the left and right of its bars. If that would leave too little space for the bars, as on a
+//! phone, the labels go above them.
 
 use super::draw::{Area, Drawn, SCALE};
 use super::paint::Paint;
@@ -14,19 +14,19 @@ use plotters::style::Color;
 use plotters::style::text_anchor::{HPos, VPos};
 use plotters_backend::DrawingBackend;
 
-/// Lengths in pixels of the picture.
+/// Lengths in image pixels.
 const MARGIN: i32 = 8;
 const LINE: i32 = 32;
-/// The height of a row with its texts left and right of its bars, and of one with its texts above them.
+/// The height of a row with its labels at the sides, and with its labels above the bars.
 const ROW: i32 = 62;
 const STACKED_ROW: i32 = 70;
-/// From the top of a stacked row to the middle of its bars.
+/// The distance from the top of a stacked row to the center of its bars.
 const STACKED_TRACK: i32 = 50;
 const ARROW: i32 = 16;
 const GAP: i32 = 20;
 const KEY: i32 = 36;
 const TICK_SPACING: i32 = 110;
-/// A bar of a few seconds in a run of hours stays visible.
+/// The minimum bar width, so that a few seconds in a run of hours stay visible.
 const SPAN_MIN: i32 = 4;
 const TITLE: f64 = 26.0;
 const TEXT: f64 = 23.0;
@@ -36,16 +36,16 @@ const SMALL: f64 = 21.0;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Gantt {
     pub title: String,
-    /// Which runs it shows.
+    /// Describes the runs that the chart shows.
     pub subtitle: String,
-    /// The width in pixels of the page.
+    /// The width in CSS pixels.
     pub width: u32,
     /// The end of the axis, in seconds.
     pub end_s: f64,
     /// Faults or a target. They are drawn across all rows, and the first one is labeled.
     pub marks: Vec<Mark>,
     pub rows: Vec<GanttRow>,
-    /// The meaning of each kind of bar. Those that no row has are left out.
+    /// The meaning of each bar style. Unused styles are omitted.
     pub legend: Vec<(SpanStyle, &'static str)>,
     /// The meaning of the arrow at the end of a bar.
     pub unfinished_label: &'static str,
@@ -56,12 +56,12 @@ pub(crate) struct Gantt {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct GanttRow {
     pub name: String,
-    /// Follows the name. It is left out where it does not fit.
+    /// Text that follows the name, omitted if it does not fit.
     pub remark: String,
     /// One or two durations, written out at the right edge.
     pub values: Vec<String>,
     pub is_bold: bool,
-    /// Later ones are drawn over earlier ones.
+    /// The bars, in drawing order.
     pub spans: Vec<Span>,
 }
 
@@ -70,11 +70,11 @@ pub(crate) struct Span {
     pub from_s: f64,
     pub to_s: f64,
     pub style: SpanStyle,
-    /// Whether the run ended first. The bar then ends in an arrow.
+    /// Whether the span was ongoing when the run ended. The bar then ends in an arrow.
     pub is_unfinished: bool,
 }
 
-/// The styles that share a chart differ in thickness as well as in color.
+/// The style of a bar. Styles that share a chart differ in thickness as well as in color.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SpanStyle {
     Down,
@@ -85,7 +85,7 @@ pub(crate) enum SpanStyle {
 }
 
 impl SpanStyle {
-    /// The paint, and half of the thickness.
+    /// Returns the paint and half of the bar's thickness.
     fn appearance(self) -> (Paint, i32) {
         match self {
             SpanStyle::Down => (Paint::Missed, 12),
@@ -97,7 +97,7 @@ impl SpanStyle {
     }
 }
 
-/// An entry of the legend. Without a style it is the arrow.
+/// A legend entry. The entry without a style explains the arrow.
 struct LegendEntry {
     style: Option<SpanStyle>,
     label: &'static str,
@@ -105,7 +105,7 @@ struct LegendEntry {
     line: i32,
 }
 
-/// Where the rows are, in pixels of the picture.
+/// The position of the rows, in image pixels.
 #[derive(Clone, Copy)]
 struct Layout {
     is_stacked: bool,
@@ -123,7 +123,7 @@ impl Layout {
         self.left + libm::round(fraction * f64::from(self.right - self.left)) as i32
     }
 
-    /// The top of each row, and the middle of its bars.
+    /// Returns the top of each row and the vertical center of its bars.
     fn rows(&self) -> impl Iterator<Item = (i32, i32)> {
         let (height, track) = if self.is_stacked { (STACKED_ROW, STACKED_TRACK) } else { (ROW, ROW / 2) };
         (self.top..self.bottom).step_by(height as usize).map(move |top| (top, top + track))
@@ -131,17 +131,17 @@ impl Layout {
 }
 
 impl Gantt {
-    /// The width of a chart in a file, in pixels of the page.
+    /// The width of a chart in an image file, in CSS pixels.
     pub const FILE_WIDTH: u32 = 900;
 
-    /// The whole chart as text, for screen readers.
+    /// Returns the whole chart as text, for screen readers.
     pub(super) fn description(&self) -> String {
         let rows: Vec<String> =
             self.rows.iter().map(|row| format!("{}: {}", row.name, row.values.join(", "))).collect();
         harmless(&format!("{}. {} {}. {}", self.title, self.subtitle, rows.join("; "), self.notes.join(" ")))
     }
 
-    /// The left, right, upper and lower edge of the rows.
+    /// Returns the left, right, top and bottom edge of the rows.
     pub(super) fn plot_area(&self) -> [i32; 4] {
         let Layout { left, right, top, bottom, .. } = self.layout();
         [left, right, top, bottom]
@@ -192,7 +192,7 @@ impl Gantt {
         entries
     }
 
-    /// Where the legend starts, and where the notes do.
+    /// Returns the y coordinates at which the legend and the notes start.
     fn footer(&self) -> (i32, i32) {
         let legend = self.layout().bottom + LINE + 14;
         (legend, legend + LINE * self.legend_entries().last().map_or(0, |entry| entry.line + 1))
@@ -213,8 +213,8 @@ impl Gantt {
 
     fn draw_marks<B: DrawingBackend>(&self, layout: Layout, area: &Area<B>) -> Drawn<B> {
         let Layout { top, bottom, .. } = layout;
-        // An edge is interrupted where it would cross the texts of a row.
-        let stretches: Vec<[i32; 2]> = match layout.is_stacked {
+        // Interrupt a mark's edge where it would cross a row's labels.
+        let segments: Vec<[i32; 2]> = match layout.is_stacked {
             true => layout.rows().map(|(_, y)| [y - 16, y + 20]).chain([[top - 8, top + 2]]).collect(),
             false => vec![[top - 8, bottom]],
         };
@@ -222,7 +222,7 @@ impl Gantt {
             let (from, to) = (layout.x(mark.from_s), layout.x(mark.to_s));
             area.draw(&Rectangle::new([(from, top), (to, bottom)], Paint::FaultArea.colour().filled()))?;
             for x in [from].into_iter().chain((to > from && mark.to_s < self.end_s).then_some(to)) {
-                for [above, below] in &stretches {
+                for [above, below] in &segments {
                     area.draw(&PathElement::new([(x, *above), (x, *below)], Paint::FaultEdge.line(2)))?;
                 }
             }
@@ -247,9 +247,9 @@ impl Gantt {
         Ok(())
     }
 
-    /// The texts of a row in one line above its bars.
+    /// Draws a row's labels on one line above its bars.
     fn draw_stacked_texts<B: DrawingBackend>(&self, row: &GanttRow, y: i32, area: &Area<B>) -> Drawn<B> {
-        let style = |across| Paint::Ink.text(TEXT, row.is_bold, across, VPos::Center);
+        let style = |h_pos| Paint::Ink.text(TEXT, row.is_bold, h_pos, VPos::Center);
         let mut values = row.values.join(", ");
         // The name matters more than the second duration, which the bar shows too.
         if font::width(&format!("{}    {values}", row.name), TEXT, row.is_bold) > f64::from(self.right() - MARGIN) {
@@ -266,10 +266,10 @@ impl Gantt {
         area.draw_text(&remark, &Paint::Muted.text(SMALL, false, HPos::Left, VPos::Center), (MARGIN + used as i32, y))
     }
 
-    /// The texts of a row in one or two lines on each side of its bars.
+    /// Draws a row's labels on one or two lines at each side of its bars.
     fn draw_side_texts<B: DrawingBackend>(&self, row: &GanttRow, middle: i32, area: &Area<B>) -> Drawn<B> {
         let y = |line: usize, lines: usize| middle + 2 + 13 * (2 * line as i32 + 1 - lines as i32);
-        let style = |across| Paint::Ink.text(TEXT, row.is_bold, across, VPos::Center);
+        let style = |h_pos| Paint::Ink.text(TEXT, row.is_bold, h_pos, VPos::Center);
         for (line, value) in row.values.iter().enumerate() {
             area.draw_text(value, &style(HPos::Right), (self.right(), y(line, row.values.len())))?;
         }

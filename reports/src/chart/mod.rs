@@ -1,9 +1,8 @@
-//! Charts over simulated time and diagrams of studies: plain data,
-//! drawn by plotters on three backends: its own for SVG files, and two of ours,
-//! for PNG files and for the page.
+//! Time series charts and study diagrams. They are plain data, drawn with plotters on three backends: its own for SVG
+//! files, and custom ones for PNG files and for inline SVG in the HTML report.
 //!
-//! A chart must be readable in grey and on paper: lines differ in their dashes and carry their names at their ends,
-//! axes have units, and nothing is told by colour alone.
+//! Charts must be readable in grayscale and in print: lines have distinct dash patterns and are labeled at their ends,
+//! axes have units, and no information is conveyed by color alone.
 //!
 //! ```
 //! use reports::chart::{Chart, Figure, Line, svg};
@@ -46,49 +45,49 @@ pub(crate) use {
 use plotters_backend::DrawingBackend;
 use sim_study::Unit;
 
-/// A drawing of a fixed size, which every backend can draw.
+/// A fixed-size image that any backend can draw.
 pub(crate) trait Picture {
-    /// What it shows.
+    /// Returns the title.
     fn title(&self) -> &str;
 
-    /// Its width and height in pixels.
+    /// Returns the width and height in pixels.
     fn size(&self) -> (u32, u32);
 
-    /// Draws it on a backend of that size.
+    /// Draws the image on a backend of that size.
     fn draw<B: DrawingBackend>(&self, backend: B) -> draw::Drawn<B>;
 }
 
-/// One plot: lines over time, one vertical axis.
+/// A time series plot with one vertical axis.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Chart {
-    /// What is shown, above the plot: `kubelet`.
+    /// The title above the plot: `kubelet`.
     pub title: String,
     /// The unit of every line.
     pub unit: Unit,
     /// Whether the vertical axis is logarithmic; values of zero or less are then not shown.
     pub log: bool,
-    /// The end of the horizontal axis, seconds; it begins at zero.
+    /// The end of the time axis, in seconds. It starts at zero.
     pub end_s: f64,
-    /// The lines, at most four that a reader can tell apart.
+    /// The lines. At most four have distinct styles.
     pub lines: Vec<Line>,
-    /// Spans and moments that are marked.
+    /// The highlighted time spans and instants.
     pub marks: Vec<Mark>,
 }
 
-/// One quantity over time, by windows of equal length from zero.
+/// A time series, sampled in equal windows starting at zero.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Line {
-    /// Its name, written at its end; empty where the chart's title says it.
+    /// The label at the end of the line; empty if the chart's title already names it.
     pub label: String,
-    /// Length of a window, seconds.
+    /// The window length, in seconds.
     pub window_s: f64,
     /// One value per window; `None` where there is no sample.
     pub values: Vec<Option<f64>>,
-    /// Lower and upper end of an interval around each value.
+    /// The confidence band around the values.
     pub band: Option<Band>,
 }
 
-/// The interval around a line.
+/// The confidence band around a line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Band {
     /// Lower ends, one per window.
@@ -97,34 +96,34 @@ pub struct Band {
     pub high: Vec<Option<f64>>,
 }
 
-/// A span or a moment that matters to every line.
+/// A highlighted time span or instant, such as a fault.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Mark {
-    /// Where it begins, seconds.
+    /// The start, in seconds.
     pub from_s: f64,
-    /// Where it ends, seconds; equal to the beginning for a moment.
+    /// The end, in seconds; equal to the start for an instant.
     pub to_s: f64,
-    /// What it is, in a few words.
+    /// A short description.
     pub label: String,
-    /// What kind of span it is.
+    /// The kind of mark.
     pub kind: MarkKind,
 }
 
 /// The kinds of marks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MarkKind {
-    /// A fault, or a change of the plan.
+    /// A fault or a planned change.
     Fault,
-    /// Time that no measure counts.
+    /// The warm-up period, which metrics exclude.
     WarmUp,
 }
 
-/// Charts above each other with one title and one horizontal axis.
+/// A vertical stack of charts with a common title and time axis.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Figure {
-    /// Its name as a file, without extension: `availability`.
+    /// The file name, without extension: `availability`.
     pub name: String,
-    /// What all its charts show: `API availability by client class`.
+    /// The common title: `API availability by client class`.
     pub title: String,
     /// The charts, top to bottom.
     pub charts: Vec<Chart>,

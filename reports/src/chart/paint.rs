@@ -1,57 +1,57 @@
-//! What a shape is for, and how it looks. A drawing backend of plotters is told a colour alone, so a colour stands for
-//! its purpose: no two purposes share one.
+//! The roles of shapes and their styles. Plotters passes only a color to its backends, so each role has a unique color
+//! from which a backend can recover it.
 
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use plotters::style::{Color, FontDesc, FontFamily, FontStyle, RGBAColor, ShapeStyle, TextStyle};
 use plotters_backend::{BackendColor, BackendTextStyle};
 
-/// What a shape is for.
+/// The role of a shape, which determines its style.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Paint {
     /// Text and axes.
     Ink,
-    /// Text of less weight.
+    /// Secondary text.
     Muted,
     /// Grid lines.
     Grid,
-    /// The line number n, by colour and dashes.
+    /// The n-th line, with its own color and dash pattern.
     Series(usize),
-    /// The interval around line number n.
+    /// The confidence band around the n-th line.
     Band(usize),
     /// The area of a fault.
     FaultArea,
-    /// The beginning and the end of a fault.
+    /// The lines at the start and end of a fault.
     FaultEdge,
     /// The area of the warm-up.
     WarmUpArea,
-    /// The mark of an objective that is met.
+    /// The marker of a met objective.
     Met,
-    /// The area behind it.
+    /// The background of a met objective.
     MetArea,
-    /// The mark of one that is missed.
+    /// The marker of a missed objective.
     Missed,
-    /// Behind everything.
+    /// The background.
     Paper,
 }
 
-/// The number of lines that differ in colour and dashes.
+/// The number of distinct line styles.
 pub const STYLES: usize = 4;
 
 impl Paint {
-    /// Every paint, each look of a line once.
+    /// Returns every paint, with each line style once.
     pub fn all() -> impl Iterator<Item = Paint> {
         use Paint::*;
         let plain = [Ink, Muted, Grid, FaultArea, FaultEdge, WarmUpArea, Met, MetArea, Missed, Paper];
         plain.into_iter().chain((0..STYLES).flat_map(|n| [Series(n), Band(n)]))
     }
 
-    /// The paint of a colour that plotters hands to a backend.
+    /// Returns the paint for a color that plotters passes to a backend.
     pub fn of(colour: BackendColor) -> Paint {
         let (r, g, b) = colour.rgb;
         Paint::all().find(|paint| paint.colour() == RGBAColor(r, g, b, colour.alpha)).unwrap_or(Paint::Ink)
     }
 
-    /// Its colour on white paper.
+    /// Returns the color for a white background.
     pub fn colour(self) -> RGBAColor {
         const LINES: [[u8; 3]; STYLES] =
             [[0x1b, 0x5a, 0x9e], [0xb2, 0x55, 0x00], [0x24, 0x6b, 0x4a], [0x75, 0x2f, 0x8a]];
@@ -72,7 +72,7 @@ impl Paint {
         RGBAColor(r, g, b, opacity)
     }
 
-    /// Lengths of dashes and gaps in pixels of the picture; empty for a line without gaps.
+    /// Returns the dash and gap lengths in image pixels; empty for a solid line.
     pub fn dashes(self) -> &'static [u32] {
         const LINES: [&[u32]; STYLES] = [&[], &[12, 6], &[3, 5], &[18, 6, 3, 6]];
         match self {
@@ -82,34 +82,34 @@ impl Paint {
         }
     }
 
-    /// A line of this paint, so many pixels wide.
+    /// Returns a line style of this paint, `width` pixels wide.
     pub fn line(self, width: u32) -> ShapeStyle {
         self.colour().stroke_width(width)
     }
 
-    /// Text of this paint: its size in pixels, its weight, and which of its points lies where it is drawn.
-    pub fn text(self, size: f64, bold: bool, across: HPos, up: VPos) -> TextStyle<'static> {
+    /// Returns a text style of this paint, with a size in pixels, a weight and an anchor point.
+    pub fn text(self, size: f64, bold: bool, h_pos: HPos, v_pos: VPos) -> TextStyle<'static> {
         let style = if bold { FontStyle::Bold } else { FontStyle::Normal };
         let font = FontDesc::new(FontFamily::Name("DejaVu Sans, Verdana, sans-serif"), size * EM, style);
-        TextStyle { font, color: self.colour().to_backend_color(), pos: Pos::new(across, up) }
+        TextStyle { font, color: self.colour().to_backend_color(), pos: Pos::new(h_pos, v_pos) }
     }
 }
 
-/// What plotters calls the size of a font, for each pixel of its em.
+/// The ratio of plotters' font size to the em size in pixels.
 const EM: f64 = 1.24;
 
-/// A text as a backend is to draw it, in the same place as plotters' own SVG backend.
+/// Text metrics that let a custom backend place text exactly as plotters' SVG backend does.
 pub struct Lettering {
-    /// Its size in pixels.
+    /// The font size in pixels.
     pub size: f64,
-    /// Whether it is bold.
+    /// Whether the text is bold.
     pub bold: bool,
-    /// How far its base line lies below the point where it is drawn, pixels.
+    /// The distance from the anchor point down to the baseline, in pixels.
     pub drop: f64,
 }
 
 impl Lettering {
-    /// Reads a style of plotters.
+    /// Converts a plotters text style.
     pub fn of(style: &impl BackendTextStyle) -> Lettering {
         const EX: f64 = 0.547;
         let size = style.size() / EM;
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_colour_has_one_purpose() {
+    fn each_paint_has_a_unique_color() {
         for paint in Paint::all() {
             assert_eq!(Paint::of(paint.colour().to_backend_color()), paint);
         }

@@ -1,4 +1,4 @@
-//! Charts as PNG: a backend of plotters that rasterises with the font inside the program.
+//! Renders charts as PNG, through a plotters backend that rasterizes with the embedded font.
 
 use super::Figure;
 use super::draw::{draw_charts, figure_size, top_of_chart};
@@ -13,28 +13,28 @@ use tiny_skia::{
 };
 use ttf_parser::OutlineBuilder;
 
-/// Why a figure could not become a PNG.
+/// The reason why a figure could not be rendered as a PNG.
 #[derive(Debug, thiserror::Error)]
 pub enum PngError {
-    /// The picture would be larger than a PNG may be.
+    /// The image would exceed the size limit.
     #[error("an image of {width} x {height} pixels is too large")]
     TooLarge {
-        /// Its width in pixels.
+        /// The width in pixels.
         width: u32,
-        /// Its height in pixels.
+        /// The height in pixels.
         height: u32,
     },
-    /// The encoder refused it.
+    /// The PNG encoder failed.
     #[error("cannot encode the PNG: {0}")]
     Encoding(String),
 }
 
-/// A figure as the bytes of a PNG file, two pixels for each one of a page.
+/// Renders a figure as a PNG file, at two pixels per CSS pixel.
 ///
 /// # Errors
-/// `PngError` if it has so many charts that no picture can hold them.
+/// `PngError` if the figure has too many charts for one image.
 pub fn png(figure: &Figure) -> Result<Vec<u8>, PngError> {
-    // One strip for each chart: a whole figure takes more memory than most simulations.
+    // Draw one strip per chart, because a whole figure takes more memory than most simulations.
     let count = figure.charts.len();
     let tops: Vec<u32> = std::iter::once(0).chain((1..count).map(|chart| top_of_chart(figure, chart))).collect();
     painted(figure_size(figure), &tops, |strip, canvas| {
@@ -43,21 +43,21 @@ pub fn png(figure: &Figure) -> Result<Vec<u8>, PngError> {
 }
 
 impl super::Diagram {
-    /// As the bytes of a PNG file, two pixels for each one of a page.
+    /// Renders the diagram as a PNG file, at two pixels per CSS pixel.
     ///
     /// # Errors
-    /// `PngError` if no picture can hold it.
+    /// `PngError` if the image would be too large.
     pub fn png(&self) -> Result<Vec<u8>, PngError> {
         picture_png(self)
     }
 }
 
-/// A picture as the bytes of a PNG file.
+/// Renders an image as a PNG file.
 pub(crate) fn picture_png(picture: &impl super::Picture) -> Result<Vec<u8>, PngError> {
     painted(picture.size(), &[0], |_, canvas| picture.draw(canvas).expect("pixels in memory take every shape"))
 }
 
-/// Draws and encodes an opaque picture in horizontal strips, which begin at the rows `tops`.
+/// Draws and encodes an opaque image in horizontal strips, which start at the rows `tops`.
 fn painted(size: (u32, u32), tops: &[u32], draw: impl Fn(usize, Canvas<'_>)) -> Result<Vec<u8>, PngError> {
     let (width, height) = size;
     if height > 30_000 {
@@ -89,13 +89,13 @@ fn painted(size: (u32, u32), tops: &[u32], draw: impl Fn(usize, Canvas<'_>)) -> 
 
 /// Writes rows of RGBA pixels as RGB.
 fn write_without_alpha(bytes: &[u8], width: usize, out: &mut impl Write) -> std::io::Result<()> {
-    /// Most stretches of this many pixels are like those above them, which are already converted.
+    /// The chunk length in pixels. A chunk that equals the one above it, as most do, is already converted.
     const STRETCH: usize = 64;
     let (mut rgb, mut above) = (vec![0; 3 * width], &[][..]);
     for row in bytes.chunks(4 * width) {
-        let mut stretches_above = above.chunks(4 * STRETCH);
+        let mut chunks_above = above.chunks(4 * STRETCH);
         for (from, to) in row.chunks(4 * STRETCH).zip(rgb.chunks_mut(3 * STRETCH)) {
-            if stretches_above.next() != Some(from) {
+            if chunks_above.next() != Some(from) {
                 for ([red, green, blue, _], to) in from.as_chunks().0.iter().zip(to.as_chunks_mut().0) {
                     *to = [*red, *green, *blue];
                 }
@@ -107,12 +107,12 @@ fn write_without_alpha(bytes: &[u8], width: usize, out: &mut impl Write) -> std:
     Ok(())
 }
 
-/// A strip of the picture on which plotters draws.
+/// A horizontal strip of the image, as a plotters backend.
 struct Canvas<'a> {
     pixels: &'a mut Pixmap,
-    /// The row of the picture at which it begins.
+    /// The image row at which the strip starts.
     top: f32,
-    /// The size of the whole picture.
+    /// The size of the whole image.
     size: (u32, u32),
 }
 
@@ -157,7 +157,7 @@ impl DrawingBackend for Canvas<'_> {
             dash: StrokeDash::new(dash, 0.0),
             ..Stroke::default()
         };
-        // A line of odd width is sharp where its middle is that of a pixel.
+        // A line of odd width is sharp only if it is centered on a pixel.
         let middle = f32::from(u8::from(style.stroke_width() % 2 == 1)) / 2.0;
         if let Some(path) = path(points, false).filter(|_| style.color().alpha > 0.0) {
             self.pixels.stroke_path(
@@ -189,8 +189,8 @@ impl DrawingBackend for Canvas<'_> {
 }
 
 impl Canvas<'_> {
-    /// Fills a rectangle of whole pixels. Shaded areas cover most of a chart, and mostly lie on one color: so a row that is
-    /// like the one above gets a copy of its result.
+    /// Fills a pixel-aligned rectangle. Shaded areas cover most of a chart and usually have a uniform background, so a
+    /// row that equals the one above reuses its blended result.
     fn fill_area(&mut self, area: Rect, colour: BackendColor) {
         let (width, height) = (self.pixels.width() as usize, self.pixels.height() as usize);
         let columns = 4 * (area.left() as usize).min(width)..4 * (area.right() as usize).min(width);
@@ -239,7 +239,7 @@ fn path(points: impl IntoIterator<Item = BackendCoord>, closed: bool) -> Option<
     builder.finish()
 }
 
-/// The outline of a line of text that begins at a point of its base line.
+/// Returns the outline of a line of text whose baseline starts at `[x, y]`.
 fn outline(text: &str, [x, y]: [f64; 2], size: f64, bold: bool) -> Option<Path> {
     let face = font::face(bold);
     let scale = size as f32 / f32::from(face.units_per_em());
@@ -252,7 +252,7 @@ fn outline(text: &str, [x, y]: [f64; 2], size: f64, bold: bool) -> Option<Path> 
     pen.builder.finish()
 }
 
-/// Draws glyphs, whose y points up, at a place of a picture, whose y points down.
+/// Converts glyph outlines, whose y axis points up, to image coordinates, whose y axis points down.
 struct Pen {
     builder: PathBuilder,
     x: f32,

@@ -1,4 +1,4 @@
-//! Axes: which range they show, where their ticks lie, and how these are written.
+//! Axis scales: their ranges, tick positions and tick labels.
 
 use super::Chart;
 use crate::numbers;
@@ -9,18 +9,18 @@ use std::ops::Range;
 /// A vertical or horizontal axis with its ticks.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scale {
-    /// The value at its beginning.
+    /// The value at the start of the axis.
     pub low: f64,
-    /// The value at its end, above `low`.
+    /// The value at the end of the axis, greater than `low`.
     pub high: f64,
-    /// Whether equal ratios have equal lengths.
+    /// Whether the axis is logarithmic.
     pub log: bool,
-    /// Values and what is written at them.
+    /// The tick values and their labels.
     pub ticks: Vec<(f64, String)>,
 }
 
 impl Scale {
-    /// Where a value lies, from 0 at the beginning to 1 at the end; outside values lie on the nearer end.
+    /// Returns a value's relative position on the axis, clamped to the range from 0 to 1.
     fn place(&self, value: f64) -> f64 {
         let along = |v: f64| if self.log { libm::log10(v.max(f64::MIN_POSITIVE)) } else { v };
         ((along(value) - along(self.low)) / (along(self.high) - along(self.low))).clamp(0.0, 1.0)
@@ -36,7 +36,7 @@ impl Ranged for Scale {
     }
 
     fn key_points<H: KeyPointHint>(&self, hint: H) -> Vec<f64> {
-        // Plotters asks once for a fine grid, which there is not, and once for the ticks.
+        // Plotters calls this once for minor grid lines, which we do not draw, and once for the ticks.
         let fine = hint.weight().allow_light_points();
         if fine { Vec::new() } else { self.ticks.iter().map(|(value, _)| *value).collect() }
     }
@@ -49,12 +49,12 @@ impl Ranged for Scale {
 impl ValueFormatter<f64> for Scale {
     fn format_ext(&self, value: &f64) -> String {
         let tick = self.ticks.iter().find(|(tick, _)| tick == value);
-        tick.map(|(_, written)| written.clone()).unwrap_or_default()
+        tick.map(|(_, label)| label.clone()).unwrap_or_default()
     }
 }
 
-/// The horizontal axis of a run: from zero, ticks at round times, the unit at the last one.
-pub fn time_scale(end_s: f64, ticks_most: usize) -> Scale {
+/// Returns the time axis of a run. It starts at zero, has ticks at round times, and shows the unit on the last tick.
+pub fn time_scale(end_s: f64, max_ticks: usize) -> Scale {
     let end = if end_s > 0.0 { end_s } else { 1.0 };
     let (unit_s, unit) = match end {
         e if e <= 180.0 => (1.0, "s"),
@@ -64,7 +64,7 @@ pub fn time_scale(end_s: f64, ticks_most: usize) -> Scale {
     };
     const STEPS: [f64; 16] =
         [1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 240.0, 500.0, 1e3, 2e3, 5e3, 1e4, 1e5];
-    let step = STEPS.iter().find(|step| end / unit_s / *step <= ticks_most as f64).copied().unwrap_or(end / unit_s);
+    let step = STEPS.iter().find(|step| end / unit_s / *step <= max_ticks as f64).copied().unwrap_or(end / unit_s);
     let count = libm::floor(end / unit_s / step + 1e-9) as usize;
     let ticks = (0..=count).map(|n| {
         let shown = numbers::significant(n as f64 * step, 6);
@@ -73,19 +73,18 @@ pub fn time_scale(end_s: f64, ticks_most: usize) -> Scale {
     Scale { low: 0.0, high: end, log: false, ticks: ticks.collect() }
 }
 
-/// The vertical axis of a chart, so that every finite value of its lines lies on it, and of their bands as far as it
-/// can.
+/// Returns a chart's vertical axis, which covers all finite values of its lines and as much of their bands as possible.
 pub fn value_scale(chart: &Chart) -> Scale {
     let lines = || chart.lines.iter().flat_map(|line| &line.values).flatten().copied();
     let positive = lines().all(|value| value >= 0.0);
-    // The interval of a mean may reach beyond what its quantity can be; the axis does not.
+    // A confidence interval can exceed the quantity's valid range, but the axis must not.
     let natural = |value: f64| match chart.unit {
         Unit::Share => value.clamp(0.0, 1.0),
         _ if positive => value.max(0.0),
         _ => value,
     };
     let bands = chart.lines.iter().filter_map(|line| line.band.as_ref());
-    // On a logarithmic axis the lower end of a wide interval may lie many decades below its mean: it is cut.
+    // On a logarithmic axis, the lower end of a wide interval can be many decades below the mean, so ignore it.
     let ends = bands.flat_map(|band| band.high.iter().chain(if chart.log { &[][..] } else { &band.low[..] }));
     let values = lines().chain(ends.flatten().copied()).map(natural);
     let usable = values.filter(|value| value.is_finite() && (!chart.log || *value > 0.0));
@@ -101,7 +100,8 @@ pub fn value_scale(chart: &Chart) -> Scale {
     }
 }
 
-/// A linear axis that holds some values, with ticks at round minutes or hours for long times, and whole dollars.
+/// Returns a linear axis that covers `values`, with ticks at round minutes or hours for long times, and at whole
+/// dollars.
 pub fn spanning(unit: Unit, values: impl Iterator<Item = f64>) -> Scale {
     let finite = values.filter(|value| value.abs() < 1e15);
     let (low, high) = finite.fold((f64::INFINITY, f64::NEG_INFINITY), |(l, h), v| (l.min(v), h.max(v)));
@@ -120,7 +120,7 @@ pub fn spanning(unit: Unit, values: impl Iterator<Item = f64>) -> Scale {
     }
 }
 
-/// A linear axis over at least this range, with three to five ticks at round values.
+/// Returns a linear axis that covers `low` to `high`, with three to five ticks at round values.
 fn linear(unit: Unit, low: f64, high: f64) -> Scale {
     let step = round_step((high - low) / 4.0, unit);
     let first = libm::floor(low / step + 1e-9);
@@ -132,10 +132,10 @@ fn linear(unit: Unit, low: f64, high: f64) -> Scale {
     Scale { low: first * step, high: last * step, log: false, ticks: ticks.collect() }
 }
 
-/// 1, 2 or 5 times a power of ten, at least `wanted`; whole for counts.
-fn round_step(wanted: f64, unit: Unit) -> f64 {
-    let power = libm::pow(10.0, libm::floor(libm::log10(wanted.max(1e-12))));
-    let step = [1.0, 2.0, 5.0, 10.0].iter().map(|m| m * power).find(|s| *s >= wanted * 0.999).unwrap_or(10.0 * power);
+/// Rounds `min_step` up to 1, 2 or 5 times a power of ten, and to an integer for counts.
+fn round_step(min_step: f64, unit: Unit) -> f64 {
+    let power = libm::pow(10.0, libm::floor(libm::log10(min_step.max(1e-12))));
+    let step = [1.0, 2.0, 5.0, 10.0].iter().map(|m| m * power).find(|s| *s >= min_step * 0.999).unwrap_or(10.0 * power);
     if unit == Unit::Count { libm::ceil(step).max(1.0) } else { step }
 }
 
@@ -149,8 +149,8 @@ fn tick_text(unit: Unit, value: f64, step: f64) -> String {
     }
 }
 
-/// A logarithmic axis from and to 1, 2 or 5 times a power of ten, ticks at powers of ten, or at 2 and 5 too where there
-/// are few.
+/// Returns a logarithmic axis whose ends are 1, 2 or 5 times a power of ten. Ticks are at powers of ten, and also at 2
+/// and 5 if the range is narrow.
 fn logarithmic(unit: Unit, low: f64, high: f64) -> Scale {
     let steps = |from: i32, to: i32| {
         (from..=to).flat_map(|power| [1.0, 2.0, 5.0].map(|m| (m, m * libm::pow(10.0, f64::from(power)))))

@@ -1,5 +1,5 @@
-//! Charts as SVG: for a file, drawn by plotters' own backend; or for the page, with class names that the page's style
-//! colours.
+//! Renders charts as SVG: standalone files through plotters' own backend, and inline elements with CSS classes for the
+//! HTML report.
 
 use super::draw::{SCALE, describe, draw_chart, draw_figure, figure_size, margins};
 use super::paint::{Lettering, Paint, STYLES};
@@ -13,7 +13,7 @@ use plotters_backend::{BackendColor, BackendCoord, BackendStyle, BackendTextStyl
 use std::convert::Infallible;
 use std::fmt::Write;
 
-/// A figure as an SVG file that stands alone.
+/// Renders a figure as a standalone SVG file.
 pub fn svg(figure: &Figure) -> String {
     let mut drawn = String::new();
     let (width, height) = figure_size(figure);
@@ -22,30 +22,30 @@ pub fn svg(figure: &Figure) -> String {
 }
 
 impl Diagram {
-    /// As an SVG file that stands alone.
+    /// Renders the diagram as a standalone SVG file.
     pub fn svg(&self) -> String {
         picture_svg(self)
     }
 
-    /// As an SVG element of a page, whose style colours it.
+    /// Renders the diagram as an inline SVG element, colored by the page's style sheet.
     pub(crate) fn inline_svg(&self) -> String {
         inline_picture(self)
     }
 }
 
-/// A picture as an SVG file that stands alone.
+/// Renders an image as a standalone SVG file.
 pub(crate) fn picture_svg(picture: &impl Picture) -> String {
     let mut drawn = String::new();
     picture.draw(SVGBackend::with_string(&mut drawn, picture.size())).expect("a string takes every shape");
     standalone(drawn, picture.title(), picture.size())
 }
 
-/// A picture as an SVG element of a page, whose style colours it.
+/// Renders an image as an inline SVG element, colored by the page's style sheet.
 pub(crate) fn inline_picture(picture: &impl Picture) -> String {
     inline_element(picture, picture.title(), "", "")
 }
 
-/// A Gantt chart as an SVG element of a page. With `has_cursor` it has the cursor of [`inline_svg`].
+/// Renders a Gantt chart as an inline SVG element. `has_cursor` adds the cursor of [`inline_svg`].
 pub(crate) fn inline_gantt(chart: &Gantt, has_cursor: bool) -> String {
     if !has_cursor {
         return inline_element(chart, &chart.description(), "", "");
@@ -66,9 +66,9 @@ fn inline_element(picture: &impl Picture, description: &str, attributes: &str, o
     )
 }
 
-/// What plotters has drawn, with dashes, a title and the size of a page.
+/// Post-processes plotters' output: adds dash patterns and a title, and sets the size in CSS pixels.
 fn standalone(mut drawn: String, title: &str, (width, height): (u32, u32)) -> String {
-    // Plotters' backend draws no dashes; the colour of a line stands for them.
+    // Plotters' backend draws no dashes, so derive them from each line's color.
     for (paint, dashes) in Paint::all().map(|paint| (paint, paint.dashes())).filter(|(_, dashes)| !dashes.is_empty()) {
         let (r, g, b) = paint.colour().rgb();
         let stroke = format!("stroke=\"#{r:02X}{g:02X}{b:02X}\"");
@@ -85,9 +85,9 @@ fn standalone(mut drawn: String, title: &str, (width, height): (u32, u32)) -> St
     )
 }
 
-/// A chart of so many pixels as an SVG element of a page. Its shapes have class names (`ink`, `grid`, `s0` ...) and no
-/// colours; the element names the place of its plot in `data-` attributes, and its last path, of class `cursor`, is
-/// empty.
+/// Renders a chart of `width` by `height` CSS pixels as an inline SVG element. Its shapes have CSS classes (`ink`,
+/// `grid`, `s0` ...) instead of colors. The `data-` attributes give the position of the plot area, and the last path,
+/// of class `cursor`, is empty.
 pub fn inline_svg(chart: &Chart, [width, height]: [u32; 2], id: usize) -> String {
     let mut shapes = String::new();
     let area = Page { out: &mut shapes, size: (width * SCALE, height * SCALE) }.into_drawing_area();
@@ -102,7 +102,7 @@ pub fn inline_svg(chart: &Chart, [width, height]: [u32; 2], id: usize) -> String
     )
 }
 
-/// The backend for the page: it writes purposes, not colours.
+/// The plotters backend for inline SVG, which writes CSS classes instead of colors.
 struct Page<'a> {
     out: &'a mut String,
     size: (u32, u32),
@@ -179,7 +179,7 @@ impl DrawingBackend for Page<'_> {
     }
 }
 
-/// The class of a shape in the page.
+/// Returns the CSS class for a paint.
 fn class(paint: Paint) -> String {
     match paint {
         Paint::Ink => "ink".to_owned(),
@@ -197,16 +197,16 @@ fn class(paint: Paint) -> String {
     }
 }
 
-/// A path through points, with the short forms for level and upright stretches.
+/// Returns SVG path data for `points`, using the short forms for horizontal and vertical segments.
 fn path(points: impl IntoIterator<Item = BackendCoord>) -> String {
     let mut out = String::new();
     let mut last: Option<BackendCoord> = None;
     let mut points = points.into_iter().peekable();
     while let Some((x, y)) = points.next() {
-        let is_passed =
+        let is_redundant =
             |(from, to): (BackendCoord, &BackendCoord)| from.1 == y && to.1 == y && (x - from.0) * (to.0 - x) >= 0;
-        // A point within a horizontal stretch adds nothing.
-        if last.zip(points.peek()).is_some_and(is_passed) {
+        // Skip points in the middle of a horizontal segment.
+        if last.zip(points.peek()).is_some_and(is_redundant) {
             continue;
         }
         match last {
@@ -221,11 +221,11 @@ fn path(points: impl IntoIterator<Item = BackendCoord>) -> String {
     out
 }
 
-/// A length of the picture in pixels of the page.
+/// Converts a length from image pixels to CSS pixels.
 fn number(value: i32) -> String {
     (f64::from(value) / f64::from(SCALE)).to_string()
 }
 
-fn joined(dashes: &[u32], written: impl Fn(u32) -> String) -> String {
-    dashes.iter().map(|dash| written(*dash)).collect::<Vec<_>>().join(" ")
+fn joined(dashes: &[u32], format_dash: impl Fn(u32) -> String) -> String {
+    dashes.iter().map(|dash| format_dash(*dash)).collect::<Vec<_>>().join(" ")
 }

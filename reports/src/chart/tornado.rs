@@ -1,4 +1,4 @@
-//! A tornado chart: one bar for each assumption, from the original figure to those at the ends of its range.
+//! A tornado chart: one bar for each assumption, from the original value to the values at the ends of its range.
 
 use super::Picture;
 use super::diagram::draw_mark;
@@ -14,7 +14,7 @@ use plotters::style::text_anchor::{HPos, VPos};
 use plotters_backend::DrawingBackend;
 use sim_study::{Judged, Unit};
 
-/// Lengths in pixels of the picture.
+/// Lengths in image pixels.
 const WIDTH: i32 = 1_800;
 const MARGIN: i32 = 28;
 const TOP: i32 = 150;
@@ -25,19 +25,19 @@ const RIGHT: i32 = WIDTH - 70;
 const TITLE: f64 = 28.0;
 const TEXT: f64 = 22.0;
 const SMALL: f64 = 19.0;
-/// The most bars that are drawn. The table has the others.
+/// The maximum number of bars that are drawn. The table lists the rest.
 const BARS_MAX: usize = 14;
 
-/// How one figure depends on each assumption.
+/// The sensitivity of one metric to each assumption.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Tornado {
     pub title: String,
     pub unit: Unit,
-    /// The figure with every value as assumed, and its label.
+    /// The metric's value under the original assumptions, and its label.
     pub original: (f64, String),
     /// The objective's threshold, and its label.
     pub threshold: (f64, String),
-    /// The widest first.
+    /// The bars, widest first.
     pub bars: Vec<Bar>,
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct BarEnd {
 }
 
 impl Bar {
-    /// The span of its ends and the original figure.
+    /// Returns the range that covers the bar's ends and the original value.
     pub fn width(&self, original: f64) -> f64 {
         let values = || self.ends.iter().map(|end| end.value);
         values().fold(original, f64::max) - values().fold(original, f64::min)
@@ -94,7 +94,7 @@ impl Tornado {
         Ok(())
     }
 
-    /// The bar, with the labels of its ends above it: that of the lower figure first.
+    /// Draws a bar with the labels of its ends above it, the lower value first.
     fn draw_bar<B: DrawingBackend>(&self, bar: &Bar, top: i32, scale: &Scale, area: &Area<B>) -> Drawn<B> {
         let (middle, origin) = (top + 50, position(scale, self.original.0));
         let name = font::cut(&harmless(&bar.name), TEXT, false, f64::from(NAMES - MARGIN - 24));
@@ -153,7 +153,7 @@ impl Picture for Tornado {
     }
 }
 
-/// The horizontal position of a value.
+/// Returns the x coordinate of a value.
 fn position(scale: &Scale, value: f64) -> i32 {
     let fraction = ((value - scale.low) / (scale.high - scale.low)).clamp(0.0, 1.0);
     NAMES + (fraction * f64::from(RIGHT - NAMES)) as i32

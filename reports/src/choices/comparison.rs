@@ -1,20 +1,21 @@
-//! What `ekssim compare` says of alternatives: what differs most comes first, and every measure that differs is named.
+//! The result of `ekssim compare`: the largest differences come first, and every metric that differs is named.
 
 use super::{against, beside, columns};
 use crate::answer::{Answer, Cell, Column, Detail, Row, Sentence};
 use crate::{Document, Judged, Report, RunWarning, variants};
 use sim_study::{Unit, paired_among};
 
-/// Further measures that the terminal shows with their figures; it names the others.
+/// The maximum number of additional metrics whose values the terminal shows. The rest are only named.
 const SHOWN: usize = 12;
 
 impl Report {
-    /// A plan and its variants: the alternative whose objectives differ most first, then the other measures that differ.
+    /// Compares a plan with its variants, ordered by how much their objectives differ, and lists the other metrics that
+    /// differ.
     pub fn compared(&self) -> Answer {
         let mut order: Vec<usize> = (0..self.variants.len()).collect();
         let distance_of = |at: usize| {
-            let of = |measure: &str| distance(&beside(self, std::iter::once(&self.variants[at]), measure));
-            self.plan.objectives.iter().map(|objective| of(&objective.measure)).fold(0.0, f64::max)
+            let metric_distance = |measure: &str| distance(&beside(self, std::iter::once(&self.variants[at]), measure));
+            self.plan.objectives.iter().map(|objective| metric_distance(&objective.measure)).fold(0.0, f64::max)
         };
         order.sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
         let mut answer = Answer { study: "compare".to_owned(), ..self.choices(&order) };
@@ -32,7 +33,7 @@ impl Report {
         answer.with_run_warnings(&self.run_warnings_by_row()).with_warnings(&self.plans())
     }
 
-    /// The warnings from the runs, each with the name of its row.
+    /// Returns the run warnings, each attributed to its row.
     fn run_warnings_by_row(&self) -> Vec<RunWarning> {
         let named = |warning: RunWarning| match warning.configuration {
             Some(_) => warning,
@@ -42,18 +43,18 @@ impl Report {
     }
 }
 
-/// Every alternative against every other, the plan itself included. All these differences share the 5 %.
+/// Compares all pairs of alternatives, including the base plan. The 5 % error rate is divided among all comparisons.
 pub fn pairs(document: &Document) -> Detail {
     let objectives = &document.plan.objectives;
-    let findings = std::iter::once(&document.findings).chain(document.variants.iter().map(|of| &of.findings));
+    let findings = std::iter::once(&document.findings).chain(document.variants.iter().map(|variant| &variant.findings));
     let all: Vec<_> = variants::names(document).into_iter().zip(findings).collect();
-    let questions = all.len() * (all.len() - 1) / 2 * objectives.len();
+    let comparisons = all.len() * (all.len() - 1) / 2 * objectives.len();
     let mut rows = Vec::new();
     for (at, (first, base)) in all.iter().enumerate() {
         rows.extend(all[at + 1..].iter().map(|(second, other)| Row {
             name: format!("{second} against {first}"),
             outcome: None,
-            ..against(objectives, base, other, &paired_among(base, other, questions as u32))
+            ..against(objectives, base, other, &paired_among(base, other, comparisons as u32))
         }));
     }
     Detail { heading: "each against each".to_owned(), columns: columns(objectives, &[]), rows }
@@ -61,21 +62,21 @@ pub fn pairs(document: &Document) -> Detail {
 
 fn sentences(rows: &[Row], others: &Detail) -> Vec<Sentence> {
     let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
-        let most = others.rows.first().map(|row| format!("the largest difference is in {}", row.name));
-        return vec![Sentence::answer(None, most.unwrap_or_else(|| "no difference found".to_owned()))];
+        let largest = others.rows.first().map(|row| format!("the largest difference is in {}", row.name));
+        return vec![Sentence::answer(None, largest.unwrap_or_else(|| "no difference found".to_owned()))];
     };
     let usd = |row: &Row| row.cells.last().and_then(|cell| cell.value).unwrap_or(0.0).round();
     let meeting: Vec<&Row> = rows.iter().filter(|row| row.outcome == Some(Judged::Met)).collect();
     let first = match meeting.iter().min_by(|a, b| usd(a).total_cmp(&usd(b))) {
         Some(best) => {
-            let which = match meeting.len() {
+            let qualifier = match meeting.len() {
                 1 => format!("the only one of {} alternatives that is shown to meet", rows.len()),
-                some => format!("the cheapest of {some} alternatives that meet"),
+                count => format!("the cheapest of {count} alternatives that meet"),
             };
             let price = Cell::usd(usd(best)).text;
             Sentence::answer(
                 Some(Judged::Met),
-                format!("{}, at {price} a month, is {which} every objective", best.name),
+                format!("{}, at {price} a month, is {qualifier} every objective", best.name),
             )
         }
         None => Sentence::answer(
@@ -87,10 +88,12 @@ fn sentences(rows: &[Row], others: &Detail) -> Vec<Sentence> {
     std::iter::once(first).chain(why.map(|why| Sentence::why(format!("\"{}\" misses: {why}", base.name)))).collect()
 }
 
-/// The measures without an objective that differ in some alternative: those of the summary first, by how much they differ.
+/// Returns a table of the differing metrics that have no objective: summary metrics first, then by the size of the
+/// difference.
 fn other_measures(document: &Document, order: &[usize]) -> Detail {
     let variants = || order.iter().map(|at| &document.variants[*at]);
-    let has_column = |name: &str| name == super::MONTH || document.plan.objectives.iter().any(|of| of.measure == name);
+    let has_column =
+        |name: &str| name == super::MONTH || document.plan.objectives.iter().any(|objective| objective.measure == name);
     let mut names: Vec<&str> = Vec::new();
     for estimate in document.findings.total.iter().chain(variants().flat_map(|variant| &variant.findings.total)) {
         if !has_column(&estimate.name) && !names.contains(&estimate.name.as_str()) {
@@ -100,9 +103,13 @@ fn other_measures(document: &Document, order: &[usize]) -> Detail {
     let mut found: Vec<(bool, f64, Row)> = Vec::new();
     for name in names {
         let cells = beside(document, variants(), name);
-        let (is_told, distance) = (variants::is_told(&document.plan, name), distance(&cells));
+        let (is_in_summary, distance) = (variants::is_told(&document.plan, name), distance(&cells));
         if distance > 0.0 {
-            found.push((is_told, distance, Row { name: Column::of_measure(name).heading, cells, ..Row::default() }));
+            found.push((
+                is_in_summary,
+                distance,
+                Row { name: Column::of_measure(name).heading, cells, ..Row::default() },
+            ));
         }
     }
     found.sort_by(|a, b| b.0.cmp(&a.0).then(b.1.total_cmp(&a.1)));
@@ -114,11 +121,11 @@ fn other_measures(document: &Document, order: &[usize]) -> Detail {
     }
 }
 
-/// How far the farthest cell is from the first, 0 to 1; 0 if chance explains all differences. An availability is measured by
-/// what it lacks.
+/// Returns the largest relative distance of any cell from the first, from 0 to 1, or 0 if no difference is significant.
+/// Availabilities are compared by their distance from 100 %.
 fn distance(cells: &[Cell]) -> f64 {
     let Some((base, others)) = cells.split_first() else { return 0.0 };
-    let of = |other: &Cell| match (base.value, other.value, &other.difference) {
+    let distance_to = |other: &Cell| match (base.value, other.value, &other.difference) {
         _ if base.brief() == other.brief() => 0.0,
         (_, _, Some(difference)) if difference.interval.is_some() && !difference.is_significant => 0.0,
         (Some(a), Some(b), _) if base.unit == Some(Unit::Share) && a.min(b) > 0.5 && a.max(b) <= 1.0 => {
@@ -127,5 +134,5 @@ fn distance(cells: &[Cell]) -> f64 {
         (Some(a), Some(b), _) => (a - b).abs() / a.abs().max(b.abs()),
         _ => 1.0,
     };
-    others.iter().map(of).fold(0.0, f64::max)
+    others.iter().map(distance_to).fold(0.0, f64::max)
 }

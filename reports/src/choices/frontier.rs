@@ -1,25 +1,27 @@
-//! The picture of alternatives: each objective's measure against the price of a month.
+//! Pareto frontier charts of alternatives: each objective's metric against the monthly cost.
 
 use crate::answer::{Column, Row};
 use crate::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use sim_study::{Judged, Objective, Unit};
 
-/// Rows that are all named in a picture; of more, only the major ones are.
+/// The maximum number of rows for which all points are labeled. Above it, only major rows are.
 const NAMED: usize = 12;
 
-/// A picture for each objective of rows made by [`diagnosed_row`](super::diagnosed_row), the most telling first. A line joins the rows
-/// that no cheaper one beats.
+/// Returns a chart for each objective, the most informative first, from rows made by
+/// [`diagnosed_row`](super::diagnosed_row). A line joins the rows that no cheaper row beats.
 pub fn frontiers(objectives: &[Objective], rows: &[Row]) -> Vec<Diagram> {
     let order = by_interest(objectives.len(), rows.iter());
     order.into_iter().filter_map(|at| frontier(&objectives[at], [at, objectives.len()], rows)).collect()
 }
 
-/// The first so many columns of some rows, the most telling first: those whose verdicts differ, then times, and prices last.
+/// Orders the first `columns` column indices by how informative they are: those whose verdicts differ, then durations,
+/// and prices last.
 pub fn by_interest<'r>(columns: usize, rows: impl Iterator<Item = &'r Row> + Clone) -> Vec<usize> {
     let mut order: Vec<usize> = (0..columns).collect();
     order.sort_by_key(|&column| {
         let cells = || rows.clone().map(move |row| &row.cells[column]);
-        let [met, missed] = [Judged::Met, Judged::Missed].map(|of| cells().any(|cell| cell.outcome == Some(of)));
+        let [met, missed] =
+            [Judged::Met, Judged::Missed].map(|outcome| cells().any(|cell| cell.outcome == Some(outcome)));
         let [is_time, is_price] = [Unit::Seconds, Unit::Usd].map(|unit| cells().any(|cell| cell.unit == Some(unit)));
         (!(met && missed), !missed, !is_time, is_price)
     });
@@ -35,7 +37,7 @@ fn frontier(objective: &Objective, [column, price]: [usize; 2], rows: &[Row]) ->
     let badness = |dot: &Dot| dot.y.map_or(f64::INFINITY, |y| if objective.is_upper() { y } else { -y });
     dots.sort_by(|a, b| a.x.round().total_cmp(&b.x.round()).then(badness(a).total_cmp(&badness(b))));
     let mut best = f64::INFINITY;
-    let (front, beaten) = dots.into_iter().partition(|dot| {
+    let (front, dominated) = dots.into_iter().partition(|dot| {
         let is_best = badness(dot) < best;
         best = best.min(badness(dot));
         is_best
@@ -45,6 +47,6 @@ fn frontier(objective: &Objective, [column, price]: [usize; 2], rows: &[Row]) ->
         title: format!("{heading} by monthly cost"),
         x: Axis::new("monthly cost", Unit::Usd),
         y: Axis::of_objective(objective, rows.iter().find_map(|row| row.cells[column].unit)?),
-        curves: vec![Curve::line("frontier", front), Curve { label: String::new(), is_joined: false, dots: beaten }],
+        curves: vec![Curve::line("frontier", front), Curve { label: String::new(), is_joined: false, dots: dominated }],
     }))
 }

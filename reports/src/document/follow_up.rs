@@ -1,4 +1,5 @@
-//! What a few more runs found once the verdict stood. It is stored, so that a report says it again without a run.
+//! The results of extra runs after the verdict. They are stored so that a report can be rendered again without
+//! rerunning.
 
 use crate::diagnosis::Diagnosis;
 use crate::judge_all;
@@ -6,15 +7,16 @@ use serde::{Deserialize, Serialize};
 use sim_eks::{Plan, Record};
 use sim_study::{Estimate, Findings, Judged};
 
-/// What a few more runs found once the verdict stood.
+/// The results of extra runs that were made after the verdict was known.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FollowUp {
-    /// For each missed objective that the records of all cases keep: its worst run, without series.
+    /// The worst run, without series, for each missed objective that none of the per-case records misses.
     pub missed_runs: Vec<Record>,
-    /// The same faults in each other zone of the cluster; empty if they strike no single zone, or the runs would take too long.
+    /// The results of the same faults in each other zone. Empty if the faults do not target a single zone, or the runs
+    /// would take too long.
     pub other_zones: Vec<Tried>,
-    /// What would help a missed objective; `None` if nothing was tried.
+    /// The result of the search for a fix; `None` if there was no search.
     pub fix: Option<Fix>,
 }
 
@@ -24,59 +26,61 @@ pub struct FollowUp {
 pub enum Fix {
     /// The best change.
     Found {
-        /// Its name, and the objectives that it improves.
+        /// The change's name, and the objectives that it improves.
         change: Tried,
-        /// The arguments of `--set` that make it.
+        /// The `--set` arguments that apply the change.
         sets: Vec<String>,
-        /// What a month costs more with it, US dollars.
+        /// The additional monthly cost, in US dollars.
         usd_a_month: f64,
     },
     /// No change helped.
     NotFound {
-        /// How many were tried.
+        /// The number of changes that were tried.
         tried: usize,
     },
 }
 
-/// Another plan, in short.
+/// A summary of the runs of a modified plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Tried {
-    /// A zone, or a change.
+    /// The name of the zone or of the change.
     pub name: String,
-    /// How often it was run.
+    /// The number of runs.
     pub runs: u32,
-    /// What became of its objectives.
+    /// The results of the objectives.
     pub figures: Vec<Figure>,
-    /// The cause behind the objective that decides its verdict.
+    /// The main cause for the objective that decides the verdict.
     pub why: Option<String>,
 }
 
-/// What became of one objective.
+/// The result of one objective.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Figure {
     /// The verdict.
     pub outcome: Judged,
-    /// The measure.
+    /// The estimate of the objective's metric.
     pub estimate: Estimate,
 }
 
 impl FollowUp {
-    /// Whether nothing was looked into.
+    /// Returns whether no extra runs were made.
     pub fn is_empty(&self) -> bool {
         *self == FollowUp::default()
     }
 }
 
 impl Tried {
-    /// Sums up the runs of a plan, with the main cause of its verdict.
+    /// Summarizes the runs of a plan, with the main cause of its verdict.
     pub fn diagnosed(name: &str, plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis]) -> Tried {
         let judged = judge_all(&plan.objectives, findings).into_iter();
-        let figures = judged.filter_map(|of| Some(Figure { outcome: of.outcome, estimate: of.estimate? })).collect();
+        let figures = judged
+            .filter_map(|judgement| Some(Figure { outcome: judgement.outcome, estimate: judgement.estimate? }))
+            .collect();
         let why = Diagnosis::of_verdict(diagnoses, plan, findings).and_then(Diagnosis::summary);
         Tried { name: name.to_owned(), runs: findings.replications, figures, why }
     }
 
-    /// What became of the objective on a measure.
+    /// Returns the result of the objective on a metric.
     pub(crate) fn figure(&self, measure: &str) -> Option<&Figure> {
         self.figures.iter().find(|figure| figure.estimate.name == measure)
     }

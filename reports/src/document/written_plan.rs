@@ -1,4 +1,4 @@
-//! A plan as a record holds it: of each variant only what it has in another way than the scenario itself.
+//! The stored form of a plan, in which each variant holds only the fields that differ from the base scenario.
 
 use serde::de::Error as _;
 use serde::ser::Error as _;
@@ -9,7 +9,7 @@ use sim_eks::Plan;
 /// A JSON object.
 type Fields = Map<String, Value>;
 
-/// Writes a plan.
+/// Serializes a plan.
 pub fn serialize<S: Serializer>(plan: &Plan, serializer: S) -> Result<S::Ok, S::Error> {
     if plan.variants.is_empty() {
         return plan.serialize(serializer);
@@ -18,35 +18,35 @@ pub fn serialize<S: Serializer>(plan: &Plan, serializer: S) -> Result<S::Ok, S::
     each_variant(whole, leave_out).serialize(serializer)
 }
 
-/// Reads a plan.
+/// Deserializes a plan.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Plan, D::Error> {
-    let written = Value::deserialize(deserializer)?;
-    serde_json::from_value(each_variant(written, fill_in)).map_err(D::Error::custom)
+    let stored = Value::deserialize(deserializer)?;
+    serde_json::from_value(each_variant(stored, fill_in)).map_err(D::Error::custom)
 }
 
-/// The plan after a change of the plan of each variant, which is told the fields of the scenario.
+/// Applies `change` to each variant's plan, passing it the base scenario's fields.
 fn each_variant(mut plan: Value, change: fn(&Fields, &mut Fields)) -> Value {
     let Some(scenario) = plan.as_object_mut() else { return plan };
     let Some(mut variants) = scenario.remove("variants") else { return plan };
-    let own =
+    let variant_plan =
         variants.as_array_mut().into_iter().flatten().filter_map(|variant| variant.get_mut("plan")?.as_object_mut());
-    own.for_each(|own| change(scenario, own));
+    variant_plan.for_each(|variant_plan| change(scenario, variant_plan));
     scenario.insert("variants".to_owned(), variants);
     plan
 }
 
-/// Leaves out what the scenario has as well. `null` stands for what the scenario has and the variant lacks.
+/// Removes the fields that equal the scenario's. A field that only the scenario has becomes `null`.
 fn leave_out(scenario: &Fields, variant: &mut Fields) {
     for (key, value) in scenario {
         match variant.get(key) {
             None => drop(variant.insert(key.clone(), Value::Null)),
-            Some(own) if own == value => drop(variant.remove(key)),
+            Some(variant_value) if variant_value == value => drop(variant.remove(key)),
             Some(_) => {}
         }
     }
 }
 
-/// Undoes [`leave_out`].
+/// Reverses [`leave_out`].
 fn fill_in(scenario: &Fields, variant: &mut Fields) {
     for (key, value) in scenario {
         match variant.get(key) {

@@ -1,4 +1,4 @@
-//! The likely reason for a poor fit. Causes are tried in the order in which they lead to each other: pods, requests, CPU, latency.
+//! Finds the likely reason for a poor fit. Candidates are checked in causal order: pods, request rate, CPU, latency.
 
 use super::{Comparison, Quality, Quantity, WorkloadFit};
 use crate::numbers::{show, significant};
@@ -9,7 +9,7 @@ use sim_eks::{Model, WorkloadUsage};
 use sim_study::Unit;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The share of failed requests, and of delayed time, from which it is named as the reason. Assumed.
+/// The fractions of failed requests and of delayed time above which each is named as the reason. Assumed.
 const NOTABLE_FAILURES: f64 = 0.01;
 const NOTABLE_DELAY: f64 = 0.2;
 
@@ -18,17 +18,17 @@ struct Case<'c> {
     fit: &'c WorkloadFit,
     measured: &'c MeasuredWorkload,
     usage: &'c WorkloadUsage,
-    /// The replicas that it should have in the run, unless it is a DaemonSet.
+    /// The desired replicas in the run; `None` for a DaemonSet.
     replicas: Option<u32>,
-    /// Whether the model states CPU usage for it other than that of requests.
+    /// Whether the model specifies CPU usage other than that of requests.
     has_cpu_use: bool,
-    /// How it serves requests, if any reach it.
+    /// The workload's server settings, if any requests reach it.
     server: Option<&'c Server>,
     /// The workloads that it calls, the worst fit first.
     callees: Vec<&'c WorkloadFit>,
 }
 
-/// Gives each poor fit its reason. `workloads` begins with the worst.
+/// Sets the reason of each poor fit. `workloads` must be sorted with the worst first.
 pub(super) fn explain(workloads: &mut [WorkloadFit], model: &Model, usage: &BTreeMap<String, WorkloadUsage>) {
     let indices: BTreeMap<String, usize> =
         (0..model.workload_count()).map(|at| (model.workload_full_name(at), at)).collect();
@@ -44,9 +44,9 @@ pub(super) fn explain(workloads: &mut [WorkloadFit], model: &Model, usage: &BTre
             fit,
             measured: model.objects.measured.workloads.get(&fit.workload)?,
             usage: usage.get(&fit.workload).unwrap_or(&idle),
-            replicas: model.deployments.get(index).map(|it| it.replicas),
+            replicas: model.deployments.get(index).map(|planned| planned.replicas),
             has_cpu_use: steady.is_some_and(|uses| uses.main_milli > 0 || !uses.sidecar_milli.is_empty())
-                || model.deployments.get(index).is_some_and(|it| it.control.load_milli_cpu.is_some()),
+                || model.deployments.get(index).is_some_and(|planned| planned.control.load_milli_cpu.is_some()),
             server,
             callees: workloads.iter().filter(|other| called.contains(&other.workload)).collect(),
         };
@@ -58,10 +58,10 @@ pub(super) fn explain(workloads: &mut [WorkloadFit], model: &Model, usage: &BTre
 
 impl Case<'_> {
     fn poor(&self, quantity: Quantity) -> Option<&Comparison> {
-        self.fit.poor_values().find(|(own, _)| *own == quantity).map(|(_, value)| value)
+        self.fit.poor_values().find(|(candidate, _)| *candidate == quantity).map(|(_, value)| value)
     }
 
-    /// What goes wrong in the run although nothing fails.
+    /// Describes missing pods or failed requests in the simulation, although no fault is injected.
     fn unhealthy(&self) -> Option<String> {
         // Only the pods that use CPU are counted.
         let is_counted = self.server.is_some() || self.has_cpu_use;
@@ -115,9 +115,9 @@ impl Case<'_> {
 
     fn latency(&self) -> Option<String> {
         let is_too_fast = self.fit.poor_values().find(|(quantity, _)| quantity.is_latency())?.1.is_too_low();
-        let is_alike =
+        let is_same_direction =
             |(quantity, value): (Quantity, &Comparison)| quantity.is_latency() && value.is_too_low() == is_too_fast;
-        let callee = self.callees.iter().find(|callee| callee.poor_values().any(is_alike));
+        let callee = self.callees.iter().find(|callee| callee.poor_values().any(is_same_direction));
         let waits_for_worker =
             self.usage.queued_s >= NOTABLE_DELAY * self.usage.latency.mean_s.unwrap_or(f64::INFINITY);
         let wait = waits_for_worker.then_some("its simulated requests wait for a worker; set workers");
@@ -126,7 +126,7 @@ impl Case<'_> {
             self.measured.notes.first().cloned(),
             wait.or(self.cpu_delay()).filter(|_| !is_too_fast).map(str::to_owned),
             self.server
-                .filter(|it| it.service_time.is_none())
+                .filter(|planned| planned.service_time.is_none())
                 .map(|_| "its service_time is a default; add traces, or set it".to_owned()),
             callee.map(|callee| format!("it calls {}, which is {direction} than measured", callee.workload)),
         ];

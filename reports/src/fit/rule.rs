@@ -1,27 +1,26 @@
-//! When a simulated value is too far from the measured one.
+//! The rule that decides whether a simulated value fits the measured one.
 
 use super::{Quality, Quantity};
 use sim_eks::objects::LatencySummary;
 
-/// A value fits if it differs from the measured one by at most this fraction. Assumed: about what separates two hours
-/// of one service.
+/// The largest relative difference that counts as a good fit. Assumed: about the hour-to-hour variation of one service.
 pub(super) const TOLERANCE: f64 = 0.25;
-/// Differences that decide nothing, whatever their fraction: requests a second, cores, seconds. Assumed: about what
-/// health checks, an idle runtime and a hop between zones add.
+/// Absolute differences that are always negligible, in requests per second, cores and seconds. Assumed: about what
+/// health checks, an idle runtime and a cross-zone hop add.
 const NEGLIGIBLE_RATE: f64 = 0.1;
 const NEGLIGIBLE_CORES: f64 = 0.01;
 const NEGLIGIBLE_LATENCY_S: f64 = 0.001;
 /// The 97.5th and 95th percentiles of the standard normal distribution.
 const Z_975: f64 = 1.96;
 const Z_95: f64 = 1.645;
-/// The largest standard deviation of the logarithm of a latency that excuses a difference.
+/// The cap on the standard deviation of the log latency, which limits how much difference sampling error can excuse.
 const SIGMA_MAX: f64 = 1.5;
 
-/// What the sampling error of a workload's values depends on.
+/// The inputs to the sampling error of a workload's values.
 pub(super) struct Spread {
-    /// The standard deviation of the logarithm of its latency, as if that were lognormal.
+    /// The standard deviation of the log latency, assuming a lognormal distribution.
     sigma: f64,
-    /// One over the number of measured requests, and of simulated ones; 0 where that is unknown.
+    /// The reciprocals of the numbers of measured and simulated requests; 0 if unknown.
     inverse_samples: [f64; 2],
 }
 
@@ -38,10 +37,11 @@ impl Spread {
         }
     }
 
-    /// The standard error of the logarithm of the ratio of the two values.
+    /// Returns the standard error of the log ratio of the two values.
     ///
-    /// That of a sample quantile is `sqrt(p (1 - p) / n)` over the density there, which gives the constants. Measured rates
-    /// and CPU usage come from counters, so only the run's Poisson count adds to their error.
+    /// The standard error of a sample quantile is `sqrt(p (1 - p) / n)` divided by the density at the quantile, which
+    /// gives the constants. Measured rates and CPU usage come from counters, so only the run's Poisson count adds to
+    /// their error.
     fn error(&self, quantity: Quantity) -> f64 {
         let [measured, simulated] = self.inverse_samples;
         let per_sample = match quantity {
@@ -55,7 +55,7 @@ impl Spread {
     }
 }
 
-/// A value fits poorly if it is beyond the tolerance, and further off than sampling error explains at 95 % confidence.
+/// Rates a simulated value. It fits poorly if it is outside both the tolerance and the 95 % sampling error.
 pub(super) fn judge(quantity: Quantity, measured: f64, simulated: Option<f64>, spread: &Spread) -> Quality {
     let Some(simulated) = simulated else { return Quality::Poor };
     let negligible = match quantity {

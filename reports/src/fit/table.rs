@@ -12,22 +12,22 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use sim_study::Unit;
 
-/// The heading above the names of the workloads.
+/// The heading of the column of workload names.
 const HEADING: &str = "measured / simulated";
-/// The rows that Markdown shows.
+/// The maximum number of rows that Markdown shows.
 const MARKDOWN_ROWS: usize = 20;
-/// The sources of measurements that are named.
+/// The maximum number of measurement sources that are named.
 const SOURCES: usize = 3;
 
-/// The table as harmless text.
+/// The table as sanitized text.
 #[derive(Serialize)]
 pub(crate) struct FitTable {
-    /// How many workloads fit, as a sentence.
+    /// A sentence that counts the workloads that fit.
     pub summary: String,
     pub heading: &'static str,
     pub columns: Vec<&'static str>,
     pub rows: Vec<FitRow>,
-    /// What was compared, and by which rule.
+    /// A description of the data and the method of comparison.
     pub method: String,
 }
 
@@ -35,9 +35,9 @@ pub(crate) struct FitTable {
 pub(crate) struct FitRow {
     pub workload: String,
     pub fit: Quality,
-    /// The text of each cell, and how its value fits.
+    /// The text of each cell, and the quality of its fit.
     pub cells: Vec<(String, Quality)>,
-    /// Why it does not fit; empty if it does.
+    /// The reason for a poor fit; empty for a good one.
     pub remark: String,
 }
 
@@ -65,7 +65,7 @@ impl Fit {
         }
     }
 
-    /// The table of an answer. The value of a cell is the simulated one.
+    /// Returns the comparison as a result table. Each cell's numeric value is the simulated one.
     pub(crate) fn detail(&self) -> Detail {
         let quantities = self.quantities();
         let row = |(at, workload): (usize, &WorkloadFit)| {
@@ -82,16 +82,17 @@ impl Fit {
         };
         Detail {
             heading: HEADING.to_owned(),
-            columns: quantities.iter().map(|it| Column::new(names(*it).0, names(*it).1)).collect(),
+            columns: quantities.iter().map(|item| Column::new(names(*item).0, names(*item).1)).collect(),
             rows: self.workloads.iter().enumerate().map(row).collect(),
         }
     }
 
-    /// The quantities that are judged of any workload.
+    /// Returns the quantities that are evaluated for at least one workload.
     fn quantities(&self) -> Vec<Quantity> {
         let all = [Quantity::Rate, Quantity::Cpu, Quantity::Mean, Quantity::P50, Quantity::P95, Quantity::P99];
-        let is_judged = |own: &WorkloadFit, quantity| own.values.get(quantity).is_some_and(|it| it.fit.is_some());
-        all.iter().filter(|quantity| self.workloads.iter().any(|own| is_judged(own, *quantity))).copied().collect()
+        let is_judged =
+            |entry: &WorkloadFit, quantity| entry.values.get(quantity).is_some_and(|item| item.fit.is_some());
+        all.iter().filter(|quantity| self.workloads.iter().any(|entry| is_judged(entry, *quantity))).copied().collect()
     }
 
     pub(crate) fn summary(&self) -> String {
@@ -122,7 +123,7 @@ impl Fit {
             span(self.simulated_s)
         );
         let serves = |workload: &&WorkloadFit| workload.values.keys().any(|quantity| *quantity != Quantity::Cpu);
-        let count = |basis| self.workloads.iter().filter(serves).filter(|own| own.cpu_basis == basis).count();
+        let count = |basis| self.workloads.iter().filter(serves).filter(|entry| entry.cpu_basis == basis).count();
         for (basis, words) in [(CpuBasis::UpperBound, "an upper bound"), (CpuBasis::Assumed, "assumed")] {
             let count = Some(count(basis) as u64).filter(|count| *count > 0);
             text.extend(count.map(|count| format!(" CPU per request is {words} for {}.", counted(count, "workload"))));
@@ -134,12 +135,12 @@ impl Fit {
     }
 }
 
-/// `7d`, `2m30s`.
+/// Formats a duration: `7d`, `2m30s`.
 fn span(seconds: f64) -> String {
     show_duration(SimDuration::from_secs(seconds.ceil().min(f64::from(u32::MAX)) as u64))
 }
 
-/// A quantity's name for programs, its heading and its unit.
+/// Returns a quantity's machine-readable name, heading and unit.
 fn names(quantity: Quantity) -> (&'static str, &'static str, Unit) {
     match quantity {
         Quantity::Rate => ("requests_per_s", "requests/s", Unit::PerSecond),
@@ -151,7 +152,7 @@ fn names(quantity: Quantity) -> (&'static str, &'static str, Unit) {
     }
 }
 
-/// The measured and the simulated figure, and the unit that they share.
+/// Formats the measured and the simulated value, and returns them with their common unit.
 fn figures(quantity: Quantity, value: &Comparison) -> ([String; 2], &'static str) {
     let is_long = value.measured.min(value.simulated.unwrap_or(f64::INFINITY)) >= 10.0;
     let (scale, unit) = match quantity.is_latency() {
@@ -159,12 +160,12 @@ fn figures(quantity: Quantity, value: &Comparison) -> ([String; 2], &'static str
         true => (1e3, " ms"),
         false => (1.0, ""),
     };
-    let figure =
+    let format_value =
         |amount: f64| significant((amount * scale * 1e3).round() / 1e3, if amount * scale < 10.0 { 2 } else { 3 });
-    ([figure(value.measured), value.simulated.map_or_else(|| NONE.to_owned(), figure)], unit)
+    ([format_value(value.measured), value.simulated.map_or_else(|| NONE.to_owned(), format_value)], unit)
 }
 
-/// `310 / 280 ms`, with a mark if it does not fit.
+/// Formats a cell as `310 / 280 ms`, with a marker if the fit is not good.
 fn cell_text(quantity: Quantity, value: &Comparison) -> String {
     let mark = match value.fit {
         Some(Quality::Poor) => "✗ ",
@@ -175,12 +176,12 @@ fn cell_text(quantity: Quantity, value: &Comparison) -> String {
     format!("{mark}{measured} / {simulated}{unit}")
 }
 
-/// `p95: 90 ms measured, 35 ms simulated`.
+/// Describes a comparison: `p95: 90 ms measured, 35 ms simulated`.
 pub(super) fn in_words(quantity: Quantity, value: &Comparison) -> String {
     let ([measured, simulated], unit) = figures(quantity, value);
     let simulated = value.simulated.map_or_else(|| "none".to_owned(), |_| format!("{simulated}{unit}"));
-    let what = if quantity == Quantity::Mean { "mean latency" } else { names(quantity).1 };
-    format!("{what}: {measured}{unit} measured, {simulated} simulated")
+    let name = if quantity == Quantity::Mean { "mean latency" } else { names(quantity).1 };
+    format!("{name}: {measured}{unit} measured, {simulated} simulated")
 }
 
 fn remark(workload: &WorkloadFit) -> Option<String> {

@@ -1,4 +1,4 @@
-//! The top of both pages: the answer of a run or a study, from the same view as the short summary.
+//! The top section of the run and study reports, rendered from the same view as the short summary.
 
 use super::render;
 use crate::text::{harmless, width};
@@ -6,16 +6,17 @@ use crate::view::{self, Importance, TableKind, ViewRow, ViewTable, prose};
 use crate::{Judged, View};
 use serde::Serialize;
 
-/// Rows of a table that are shown before the others are folded.
+/// The number of table rows that are shown before the rest are collapsed.
 const ROWS: usize = 4;
-/// The same for objectives and alternatives.
+/// The row limit for tables of objectives and alternatives.
 const JUDGED_ROWS: usize = 8;
-/// Characters of a service's cause beyond which its last clauses are left to the full table further down.
+/// The maximum length of a service's cause, in characters. Further clauses appear only in the full table.
 const CAUSE_LENGTH: usize = 72;
-/// Characters of a note that are shown before its further sentences are folded. The first sentence always is.
+/// The length of a note, in characters, after which further sentences are collapsed. The first sentence is always
+/// shown.
 const NOTE_LENGTH: usize = 200;
 const CAVEAT_LENGTH: usize = 320;
-/// Characters of a table that fit on a phone.
+/// The widest table that fits on a phone, in characters.
 const PHONE_WIDTH: usize = 42;
 
 #[derive(Serialize)]
@@ -29,7 +30,7 @@ struct Section {
 
 #[derive(Serialize)]
 struct Table {
-    /// The rows of objectives explain themselves.
+    /// False for objectives, whose rows are self-explanatory.
     has_headings: bool,
     has_verdicts: bool,
     /// Whether a phone shows each row as a paragraph.
@@ -55,10 +56,10 @@ struct Note {
     folded_text: String,
 }
 
-/// The HTML of the answer.
+/// Renders the section as HTML.
 pub fn section(view: &View) -> String {
     let notes = |is_context: bool| {
-        view.notes.iter().filter(|it| (it.importance == Importance::Context) == is_context).map(note).collect()
+        view.notes.iter().filter(|entry| (entry.importance == Importance::Context) == is_context).map(note).collect()
     };
     let section = Section {
         verdict: view.verdict.map_or("", Judged::word),
@@ -71,18 +72,18 @@ pub fn section(view: &View) -> String {
 }
 
 fn table(table: &ViewTable) -> Table {
-    let most = if matches!(table.kind, TableKind::Alternatives | TableKind::Objectives) { JUDGED_ROWS } else { ROWS };
+    let limit = if matches!(table.kind, TableKind::Alternatives | TableKind::Objectives) { JUDGED_ROWS } else { ROWS };
     let mut shown: Vec<usize> = (0..table.rows.len()).collect();
     shown.sort_by_key(|index| table.rows[*index].rank);
-    // Folding a single row would save no space.
-    shown.truncate(if shown.len() > most + 1 { most } else { most + 1 });
+    // Collapsing a single row would save no space.
+    shown.truncate(if shown.len() > limit + 1 { limit } else { limit + 1 });
     let rows = |is_shown: bool| {
         table
             .rows
             .iter()
             .enumerate()
             .filter(|(index, _)| shown.contains(index) == is_shown)
-            .map(|(_, it)| row(table.kind, it))
+            .map(|(_, entry)| row(table.kind, entry))
             .collect()
     };
     let column_width = |column: usize| {
@@ -119,8 +120,8 @@ fn note(note: &view::Note) -> Note {
         Importance::Context => usize::MAX,
     };
     let text = harmless(&note.text);
-    let beginnings = prose::whole_sentences(&text);
-    let shown = beginnings.iter().rfind(|beginning| width(beginning) <= length).unwrap_or(&beginnings[0]);
+    let prefixes = prose::whole_sentences(&text);
+    let shown = prefixes.iter().rfind(|prefix| width(prefix) <= length).unwrap_or(&prefixes[0]);
     Note {
         label: harmless(&note.label),
         is_caveat: note.importance == Importance::Caveat,

@@ -1,4 +1,4 @@
-//! What was assumed, filled in, not modelled, and what the reader should be warned of.
+//! The assumptions section: parameters, applied defaults, features that are not modeled, and warnings.
 
 use crate::text::harmless;
 use crate::{Document, story};
@@ -40,7 +40,7 @@ struct Note {
     text: String,
 }
 
-/// Everything that a document's results rest on besides its model.
+/// Builds the assumptions section of a document.
 pub fn assumptions(document: &Document) -> Assumptions {
     let plan = &document.plan;
     let defaults = Parameters::default();
@@ -104,8 +104,8 @@ fn word(confidence: Confidence) -> &'static str {
 }
 
 fn notes(plan: &Plan, kind: NoteKind) -> Vec<Note> {
-    let of_kind = plan.notes.iter().filter(|note| note.kind == kind);
-    of_kind
+    let matching = plan.notes.iter().filter(|note| note.kind == kind);
+    matching
         .map(|note| Note { place: harmless(&note.place), field: harmless(&note.field), text: harmless(&note.text) })
         .collect()
 }

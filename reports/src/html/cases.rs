@@ -1,4 +1,4 @@
-//! The cases of the mixture with their probabilities, then the total; and every measure in every case.
+//! The cases section: each initial placement with its probability, and every metric by case and in total.
 
 use crate::numbers::{NONE, no_interval, probability, show, show_estimate};
 use crate::text::harmless;
@@ -26,7 +26,7 @@ struct Row {
     note: Option<String>,
 }
 
-/// One measure in every case and in total.
+/// One metric, in every case and in total.
 #[derive(Serialize)]
 struct Measure {
     name: String,
@@ -38,7 +38,7 @@ struct Measure {
     n: u32,
 }
 
-/// The cases of a document.
+/// Builds the cases section of a document.
 pub fn cases(document: &Document) -> Cases {
     let findings = &document.findings;
     let keys = story::key_measures(findings);

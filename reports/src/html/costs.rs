@@ -1,4 +1,4 @@
-//! What the cluster costs: the parts over all replications, and the bill of one run, line by line.
+//! The cost section: the mean cost items over all replications, and the itemized bill of one run.
 
 use super::case_name;
 use crate::cost::{heading, parts, with_interval};
@@ -13,7 +13,7 @@ use sim_study::Unit;
 pub struct Costs {
     parts: Vec<Part>,
     total: Part,
-    /// Whose bill is listed.
+    /// The name of the run whose bill is listed.
     run: String,
     lines: Vec<Line>,
 }
@@ -37,7 +37,7 @@ struct Line {
     source: String,
 }
 
-/// The costs of a document; `None` where its model tells none.
+/// Builds the cost section of a document; `None` if its model reports no costs.
 pub fn costs(document: &Document) -> Option<Costs> {
     let findings = &document.findings;
     let part = |name: &str| {
@@ -51,19 +51,19 @@ pub fn costs(document: &Document) -> Option<Costs> {
             month: month.map_or_else(|| NONE.to_owned(), with_interval),
         })
     };
-    let is_there = |usd: Option<f64>| usd != Some(0.0);
-    let listed = parts(findings).filter(|(_, month)| is_there(month.mean)).filter_map(|(name, _)| part(name));
-    let happens = |name: &&str| {
+    let is_nonzero = |usd: Option<f64>| usd != Some(0.0);
+    let listed = parts(findings).filter(|(_, month)| is_nonzero(month.mean)).filter_map(|(name, _)| part(name));
+    let has_cost = |name: &&str| {
         let cost = story::measure(&findings.total, &format!("cost.{name}"));
         cost.is_some_and(|cost| cost.mean.is_some_and(|usd| usd != 0.0))
     };
-    let incident = ["incident", "incident.saved"].into_iter().filter(happens);
-    let telling = story::telling_case(findings);
-    let record = document.records.get(telling);
+    let incident = ["incident", "incident.saved"].into_iter().filter(has_cost);
+    let worst_case = story::telling_case(findings);
+    let record = document.records.get(worst_case);
     Some(Costs {
         parts: listed.chain(incident.filter_map(part)).collect(),
         total: part("total")?,
-        run: record.map_or_else(String::new, |_| case_name(document, telling)),
+        run: record.map_or_else(String::new, |_| case_name(document, worst_case)),
         lines: record.map_or(&[][..], |record| &record.bill).iter().map(line).collect(),
     })
 }

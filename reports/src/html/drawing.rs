@@ -1,9 +1,9 @@
-//! A drawing of the VPC at one moment: zones as columns, API servers and the load balancer above, clients between, and the
-//! subnets below; the ways to the API endpoint in force as lines, public ones plain, private ones double, closed ones
-//! dashed with a number that the list under the drawing explains.
+//! Draws the VPC at one point in time. Zones are columns, with the API servers and load balancer at the top, external
+//! clients in the middle, and subnets at the bottom. Paths to the API endpoint are lines: solid for public, double for
+//! private, and dashed for blocked paths, whose numbers refer to a list below the drawing.
 //!
-//! Lines have lanes of their own: in each column two at the left for ways out of the VPC and one at the right for ways to
-//! the interfaces of EKS; and a bus between each two rows. So no line crosses a box.
+//! Lines run in reserved lanes, so that none crosses a box. Each column has two lanes on the left for egress paths and
+//! one on the right for paths to the EKS ENIs, and a horizontal bus runs between adjacent rows.
 
 use crate::text::{cut, xml};
 use sim_eks::plan::{ClientPlace, Family, Network, Plan, ZoneId};
@@ -16,15 +16,15 @@ const BOX: f64 = 22.0;
 const GAP: f64 = 6.0;
 const CLIENT_WIDTH: f64 = 176.0;
 
-/// A drawing, and what its numbers mean.
+/// A VPC drawing with its footnotes.
 pub struct Drawing {
     /// The SVG element.
     pub svg: String,
-    /// The closed ways, in the order of their numbers.
+    /// Descriptions of the blocked paths, in the order of their numbers.
     pub closed: Vec<String>,
 }
 
-/// Draws the VPC of a plan as it stood at a moment.
+/// Draws the VPC of a plan in its state at `moment`.
 pub fn draw(plan: &Plan, moment: &NetworkMoment) -> Drawing {
     let mut sheet = Sheet::new(plan, moment);
     sheet.control_plane();
@@ -34,12 +34,12 @@ pub fn draw(plan: &Plan, moment: &NetworkMoment) -> Drawing {
     sheet.finish()
 }
 
-/// The name of the zone that a path's nodes are in, as the model writes it.
+/// Returns the name of a zone.
 fn zone_name(plan: &Plan, zone: ZoneId) -> &str {
     plan.cluster.zones.get(zone.index()).map_or("?", |zone| zone.name.as_str())
 }
 
-/// Where lines meet things.
+/// The bounding box of a drawn element, to which lines attach.
 #[derive(Clone, Copy, Default)]
 struct Spot {
     left: f64,
@@ -57,11 +57,11 @@ impl Spot {
     }
 }
 
-/// Who a way begins at.
+/// The origin of network paths: a client or a group of nodes.
 struct Source {
     name: String,
     at: Spot,
-    /// Its zone; `None` outside the VPC.
+    /// The source's zone; `None` outside the VPC.
     zone: Option<ZoneId>,
     /// Whether it is in a connected network.
     connected: bool,
@@ -76,7 +76,7 @@ struct Sheet<'a> {
     back: String,
     lines: Vec<(&'static str, String)>,
     front: String,
-    /// Those that live: no way in force ends at a dead one.
+    /// The running API servers. No open path ends at a failed one.
     servers: Vec<(ZoneId, Spot)>,
     balancers: Vec<(ZoneId, Spot)>,
     interfaces: Vec<(usize, Spot)>,
@@ -84,8 +84,8 @@ struct Sheet<'a> {
     igw: Spot,
     sources: Vec<Source>,
     closed: Vec<String>,
-    /// The bus under the load balancer, that under the VPC's upper edge, that over and that under the interfaces, and that
-    /// between the rows of subnets.
+    /// The y coordinates of the buses: below the load balancer, below the VPC's top edge, above the ENIs, below the
+    /// ENIs, and between the subnet rows.
     buses: [f64; 5],
     y: f64,
 }
@@ -130,26 +130,26 @@ impl<'a> Sheet<'a> {
         );
     }
 
-    /// A text that fits into so many pixels; its whole in the tooltip where it was cut.
+    /// Draws text truncated to `width` pixels, with the full text as a tooltip if it was shortened.
     fn text(&mut self, class: &str, x: f64, y: f64, width: f64, text: &str) {
         let shown = cut(text, (width / 6.1).max(3.0) as usize);
         let title = if shown == text { String::new() } else { format!("<title>{}</title>", xml(text)) };
         let _ = write!(self.front, "<text class=\"{class}\" x=\"{x:.0}\" y=\"{y:.0}\">{title}{}</text>", xml(&shown));
     }
 
-    /// A box with a text; a dead one is dashed and struck.
-    fn boxed(&mut self, class: &str, x: f64, y: f64, width: f64, text: &str, lives: bool) -> Spot {
-        let class = if lives { class.to_owned() } else { format!("{class} dead") };
+    /// Draws a labeled box. A failed component is dashed and marked with a cross.
+    fn boxed(&mut self, class: &str, x: f64, y: f64, width: f64, text: &str, is_up: bool) -> Spot {
+        let class = if is_up { class.to_owned() } else { format!("{class} dead") };
         let _ = write!(
             self.front,
             "<rect class=\"{class}\" x=\"{x:.0}\" y=\"{y:.0}\" width=\"{width:.0}\" height=\"{BOX:.0}\" rx=\"3\"/>"
         );
-        let text = if lives { text.to_owned() } else { format!("✕ {text}") };
+        let text = if is_up { text.to_owned() } else { format!("✕ {text}") };
         self.text("label", x + 6.0, y + 15.0, width - 10.0, &text);
         Spot { left: x, right: x + width, top: y, bottom: y + BOX }
     }
 
-    /// The API servers and the addresses of the load balancer, which AWS owns.
+    /// Draws the AWS-managed API servers and load balancer addresses.
     fn control_plane(&mut self) {
         let top = self.y;
         self.area("owned", [2.0, top, WIDTH - 4.0, 112.0]);
@@ -160,26 +160,27 @@ impl<'a> Sheet<'a> {
             let name = if self.moment.dark.contains(&zone) { format!("{name}: down") } else { name };
             self.text("zone", x + 10.0, top + 31.0, width - 20.0, &name);
             let here: Vec<bool> =
-                self.moment.servers.iter().filter(|(at, _)| *at == zone).map(|(_, lives)| *lives).collect();
-            for (n, lives) in here.iter().enumerate() {
+                self.moment.servers.iter().filter(|(at, _)| *at == zone).map(|(_, is_up)| *is_up).collect();
+            for (n, is_up) in here.iter().enumerate() {
                 let share = (width - 20.0) / here.len() as f64;
-                let spot =
-                    self.boxed("server", x + 10.0 + n as f64 * share, top + 40.0, share - 4.0, "API server", *lives);
-                if *lives {
-                    self.servers.push((zone, spot));
+                let bounds =
+                    self.boxed("server", x + 10.0 + n as f64 * share, top + 40.0, share - 4.0, "API server", *is_up);
+                if *is_up {
+                    self.servers.push((zone, bounds));
                 }
             }
             if self.moment.balancer.contains(&zone) {
-                let dark = self.moment.dark.contains(&zone);
-                let spot = self.boxed("balancer", x + 10.0, top + 82.0, width * 0.52, "NLB, public address", !dark);
-                self.balancers.push((zone, spot));
+                let is_zone_down = self.moment.dark.contains(&zone);
+                let bounds =
+                    self.boxed("balancer", x + 10.0, top + 82.0, width * 0.52, "NLB, public address", !is_zone_down);
+                self.balancers.push((zone, bounds));
             }
         }
         self.y = top + 112.0 + 14.0;
         self.buses[0] = top + 112.0 + 8.0;
     }
 
-    /// Clients on the internet and in connected networks.
+    /// Draws the clients on the internet and in connected networks.
     fn outside(&mut self) {
         let top = self.y + 6.0;
         let clients = self.plan.clients.iter();
@@ -205,12 +206,12 @@ impl<'a> Sheet<'a> {
     }
 
     fn add_source(&mut self, name: &str, at: Spot, zone: Option<ZoneId>, connected: bool) {
-        let of = |path: &&Path| path.from == name && path.flow == Flow::Endpoint;
-        let ways: Vec<Path> = self.moment.paths.iter().filter(of).cloned().collect();
-        self.sources.push(Source { name: name.to_owned(), at, zone, connected, ways });
+        let is_from_source = |path: &&Path| path.from == name && path.flow == Flow::Endpoint;
+        let paths: Vec<Path> = self.moment.paths.iter().filter(is_from_source).cloned().collect();
+        self.sources.push(Source { name: name.to_owned(), at, zone, connected, ways: paths });
     }
 
-    /// The VPC: its gateway, the interfaces of EKS, and its subnets.
+    /// Draws the VPC with its internet gateway, EKS ENIs and subnets.
     fn vpc(&mut self) {
         let top = self.y;
         self.buses[1] = top + 22.0;
@@ -224,8 +225,8 @@ impl<'a> Sheet<'a> {
             let share = (width - 44.0) / here as f64;
             let x = x + 22.0 + before as f64 * share;
             let text = format!("EKS ENI {}", interface.address);
-            let spot = self.boxed("interface", x, strip, share - 4.0, &text, interface.works);
-            self.interfaces.push((n, spot));
+            let bounds = self.boxed("interface", x, strip, share - 4.0, &text, interface.works);
+            self.interfaces.push((n, bounds));
         }
         let public = self.row(true, self.buses[3] + 10.0);
         self.buses[4] = public + 7.0;
@@ -267,7 +268,7 @@ impl<'a> Sheet<'a> {
         self.y = top + height + 6.0;
     }
 
-    /// A row of subnets, public or private ones: its lower edge.
+    /// Draws the row of public or private subnets, and returns its bottom edge.
     fn row(&mut self, public: bool, top: f64) -> f64 {
         let mut lowest = top;
         for zone in self.zones.clone() {
@@ -296,10 +297,10 @@ impl<'a> Sheet<'a> {
         for (nat, gateway) in network.nat_gateways.iter().enumerate() {
             let here = gateway.subnet.map_or(subnet.public && gateway.zone == subnet.zone, |at| at == index);
             if here {
-                let lives = self.moment.nat_lives.get(nat).copied().unwrap_or(true);
+                let is_up = self.moment.nat_lives.get(nat).copied().unwrap_or(true);
                 let text = format!("NAT gateway {}", gateway.address);
-                let spot = self.boxed("gateway", x + 6.0, y, width - 12.0, &text, lives);
-                self.gateways.push((nat, spot));
+                let bounds = self.boxed("gateway", x + 6.0, y, width - 12.0, &text, is_up);
+                self.gateways.push((nat, bounds));
                 y += BOX + GAP;
             }
         }
@@ -308,11 +309,11 @@ impl<'a> Sheet<'a> {
         y
     }
 
-    /// The nodes and clients in a subnet: the lower edge of the last.
+    /// Draws the nodes and clients in a subnet, and returns the bottom edge of the last one.
     fn hosts(&mut self, index: usize, [x, mut y, width]: [f64; 3]) -> f64 {
         let plan = self.plan;
         let zone = self.network.subnets[index].zone;
-        let dark = self.moment.dark.contains(&zone);
+        let is_zone_down = self.moment.dark.contains(&zone);
         let groups: Vec<&str> = plan
             .cluster
             .node_groups
@@ -325,20 +326,20 @@ impl<'a> Sheet<'a> {
                 1..=2 => format!("{} nodes", groups.join(", ")),
                 many => format!("{many} node groups"),
             };
-            let at = self.boxed("nodes", x, y, width, &text, !dark);
+            let at = self.boxed("nodes", x, y, width, &text, !is_zone_down);
             y += BOX + GAP;
             let here = |path: &&Path| {
                 let nodes = path.nodes.as_ref();
                 nodes.is_some_and(|nodes| nodes.zone == zone && groups.contains(&nodes.group.as_str()))
             };
             let to_api = |path: &&Path| matches!(path.flow, Flow::Endpoint | Flow::Service);
-            let ways: Vec<Path> = self.moment.paths.iter().filter(here).filter(to_api).cloned().collect();
+            let paths: Vec<Path> = self.moment.paths.iter().filter(here).filter(to_api).cloned().collect();
             let name = format!("nodes in {}", zone_name(plan, zone));
-            self.sources.push(Source { name, at, zone: Some(zone), connected: false, ways });
+            self.sources.push(Source { name, at, zone: Some(zone), connected: false, ways: paths });
         }
         for client in &plan.clients {
             if matches!(&client.place, ClientPlace::Subnet { subnet, .. } if *subnet == index) {
-                let at = self.boxed("client", x, y, width, &client.name, !dark);
+                let at = self.boxed("client", x, y, width, &client.name, !is_zone_down);
                 self.add_source(&client.name, at, Some(zone), false);
                 y += BOX + GAP;
             }
@@ -346,7 +347,7 @@ impl<'a> Sheet<'a> {
         y
     }
 
-    /// The ways of all sources to the API.
+    /// Draws the paths from all sources to the API server.
     fn ways(&mut self) {
         for source in std::mem::take(&mut self.sources) {
             for path in &source.ways {
@@ -362,8 +363,8 @@ impl<'a> Sheet<'a> {
     fn private_way(&mut self, source: &Source) {
         let working: Vec<(usize, Spot)> =
             self.interfaces.iter().copied().filter(|(n, _)| self.moment.interfaces[*n].works).collect();
-        for (n, spot) in working {
-            let to = spot.left + (spot.right - spot.left) * 0.62;
+        for (n, bounds) in working {
+            let to = bounds.left + (bounds.right - bounds.left) * 0.62;
             match source.zone {
                 Some(zone) => {
                     let (x, width) = self.column(zone);
@@ -376,38 +377,42 @@ impl<'a> Sheet<'a> {
                             (lane, from.middle()),
                             (lane, bus),
                             (to, bus),
-                            (to, spot.bottom),
+                            (to, bounds.bottom),
                         ],
                     );
                 }
                 None => {
-                    let (from, bus, to) = (source.at, self.buses[2], spot.left + 12.0);
+                    let (from, bus, to) = (source.at, self.buses[2], bounds.left + 12.0);
                     self.line(
                         "private",
-                        &[(from.centre(), from.bottom), (from.centre(), bus), (to, bus), (to, spot.top)],
+                        &[(from.centre(), from.bottom), (from.centre(), bus), (to, bus), (to, bounds.top)],
                     );
                 }
             }
-            self.lead_to_server(n, (to, spot.top));
+            self.lead_to_server(n, (to, bounds.top));
         }
     }
 
-    /// From the upper edge of an interface to its API server, past the address of the load balancer.
+    /// Draws the line from the top of an ENI to its API server, around the load balancer's address.
     fn lead_to_server(&mut self, interface: usize, (x, top): (f64, f64)) {
         let interface = &self.moment.interfaces[interface];
         let (column, width) = self.column(interface.zone);
         let lane = x.max(column + width * 0.66);
-        let Some((foot, server)) = self.living_server(interface.leads_to, lane) else { return };
+        let Some((anchor, server)) = self.living_server(interface.leads_to, lane) else { return };
         let (over, below) = (top - 2.0, server.bottom + 6.0);
-        self.line("private", &[(x, top), (x, over), (lane, over), (lane, below), (foot, below), (foot, server.bottom)]);
+        self.line(
+            "private",
+            &[(x, top), (x, over), (lane, over), (lane, below), (anchor, below), (anchor, server.bottom)],
+        );
     }
 
-    /// The living API server of a zone that is nearest to an x, and where at its lower edge a line from there ends.
+    /// Returns the running API server in `zone` that is nearest to `x`, and the point on its bottom edge where a line
+    /// ends.
     fn living_server(&self, zone: ZoneId, x: f64) -> Option<(f64, Spot)> {
         let here = self.servers.iter().filter(|(at, _)| *at == zone);
-        // A spot among very many is narrower than its margins.
-        let feet = here.map(|(_, spot)| (x.min(spot.right - 8.0).max(spot.left + 8.0), *spot));
-        feet.min_by(|(one, _), (other, _)| (one - x).abs().total_cmp(&(other - x).abs()))
+        // With very many servers, a box is narrower than its margins, so `clamp` would panic.
+        let anchors = here.map(|(_, bounds)| (x.min(bounds.right - 8.0).max(bounds.left + 8.0), *bounds));
+        anchors.min_by(|(one, _), (other, _)| (one - x).abs().total_cmp(&(other - x).abs()))
     }
 
     fn public_way(&mut self, source: &Source, path: &Path) {
@@ -424,37 +429,37 @@ impl<'a> Sheet<'a> {
             }
         }
         let start = if source.zone.is_some() { self.igw.centre() } else { source.at.centre() };
-        for (zone, spot) in self.balancers.clone() {
+        for (zone, bounds) in self.balancers.clone() {
             if self.moment.dark.contains(&zone) {
                 continue;
             }
-            self.line("public", &[(start, bus), (spot.centre(), bus), (spot.centre(), spot.bottom)]);
-            let live = |server: &&(ZoneId, bool)| server.1;
-            let near = self.moment.servers.iter().filter(live).find(|(at, _)| *at == zone);
-            let Some((target, _)) = near.or_else(|| self.moment.servers.iter().find(live)) else { continue };
+            self.line("public", &[(start, bus), (bounds.centre(), bus), (bounds.centre(), bounds.bottom)]);
+            let is_running = |server: &&(ZoneId, bool)| server.1;
+            let near = self.moment.servers.iter().filter(is_running).find(|(at, _)| *at == zone);
+            let Some((target, _)) = near.or_else(|| self.moment.servers.iter().find(is_running)) else { continue };
             let (x, width) = self.column(*target);
-            let towards = if *target == zone { spot.centre() } else { x + width / 2.0 + 20.0 };
+            let towards = if *target == zone { bounds.centre() } else { x + width / 2.0 + 20.0 };
             if let Some((to, server)) = self.living_server(*target, towards) {
-                let between = spot.top - 9.0;
+                let between = bounds.top - 9.0;
                 self.line(
                     "public",
-                    &[(spot.centre(), spot.top), (spot.centre(), between), (to, between), (to, server.bottom)],
+                    &[(bounds.centre(), bounds.top), (bounds.centre(), between), (to, between), (to, server.bottom)],
                 );
             }
         }
     }
 
-    /// From a host in a subnet to the internet gateway, through its NAT gateway if it has one.
+    /// Draws the egress path from a host in a subnet to the internet gateway, through its NAT gateway if it has one.
     fn way_out(&mut self, source: &Source, zone: ZoneId, path: &Path) {
         let (column, _) = self.column(zone);
         let (from, bus) = (source.at, self.buses[1]);
         let gate = (self.igw.centre(), self.igw.bottom);
         let nat = path.way.iter().find(|hop| hop.name.contains("NAT")).and_then(|hop| {
             let at = self.network.nat_gateways.iter().position(|nat| nat.address.to_string() == hop.address)?;
-            let (_, spot) = self.gateways.iter().find(|(nat, _)| *nat == at)?;
-            Some((hop.zone?, *spot))
+            let (_, bounds) = self.gateways.iter().find(|(nat, _)| *nat == at)?;
+            Some((hop.zone?, *bounds))
         });
-        let Some((nat_zone, spot)) = nat else {
+        let Some((nat_zone, bounds)) = nat else {
             let lane = column + 14.0;
             return self.line(
                 "public",
@@ -462,9 +467,9 @@ impl<'a> Sheet<'a> {
             );
         };
         let lane = column + 6.0;
-        let low = spot.bottom - 6.0;
+        let low = bounds.bottom - 6.0;
         if nat_zone == zone {
-            self.line("public", &[(from.left, from.middle()), (lane, from.middle()), (lane, low), (spot.left, low)]);
+            self.line("public", &[(from.left, from.middle()), (lane, from.middle()), (lane, low), (bounds.left, low)]);
         } else {
             let (there, across) = (self.column(nat_zone).0 + 6.0, self.buses[4]);
             self.line(
@@ -475,21 +480,21 @@ impl<'a> Sheet<'a> {
                     (lane, across),
                     (there, across),
                     (there, low),
-                    (spot.left, low),
+                    (bounds.left, low),
                 ],
             );
         }
-        let (out, high) = (self.column(nat_zone).0 + 14.0, spot.top + 6.0);
-        self.line("public", &[(spot.left, high), (out, high), (out, bus), (gate.0, bus), gate]);
+        let (out, high) = (self.column(nat_zone).0 + 14.0, bounds.top + 6.0);
+        self.line("public", &[(bounds.left, high), (out, high), (out, bus), (gate.0, bus), gate]);
     }
 
-    /// A closed way: a dashed stub with a number, where the line would begin.
+    /// Draws a blocked path as a numbered, dashed stub at its source.
     fn closed_way(&mut self, source: &Source, path: &Path) {
-        let what = match path.flow {
+        let origin = match path.flow {
             Flow::Service => format!("pods on {}", source.name),
             _ => source.name.clone(),
         };
-        let text = format!("The API server is unreachable from {what}: {}. Fix: {}", path.decided_by, path.opened_by);
+        let text = format!("The API server is unreachable from {origin}: {}. Fix: {}", path.decided_by, path.opened_by);
         let number = match self.closed.iter().position(|known| *known == text) {
             Some(at) => at + 1,
             None => {
@@ -517,7 +522,7 @@ impl<'a> Sheet<'a> {
         );
     }
 
-    /// A line through points; one that is there already is not drawn again.
+    /// Adds a polyline, unless an identical one exists.
     fn line(&mut self, class: &'static str, points: &[(f64, f64)]) {
         let points: Vec<String> = points.iter().map(|(x, y)| format!("{x:.0},{y:.0}")).collect();
         let line = (class, points.join(" "));
@@ -526,9 +531,9 @@ impl<'a> Sheet<'a> {
         }
     }
 
-    /// All lines of a class; a double one is a wide line with a thin one of the background's colour in it.
+    /// Renders all lines of a class. A double line is a wide line overlaid with a thin one in the background color.
     fn lines_of(&self, class: &str, drawn_as: &str) -> String {
-        let lines = self.lines.iter().filter(|(of, _)| *of == class);
+        let lines = self.lines.iter().filter(|(line_class, _)| *line_class == class);
         lines.map(|(_, points)| format!("<polyline class=\"way {drawn_as}\" points=\"{points}\"/>")).collect()
     }
 

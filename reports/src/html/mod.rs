@@ -1,7 +1,7 @@
-//! The page: one self-contained HTML file that opens offline, loads nothing, and can be printed.
+//! The HTML report: one self-contained, printable file that works offline and loads no external resources.
 //!
-//! Each section is a plain value, made by a module of its own and laid out by `templates/report.html`. Every text is
-//! made harmless when it enters a section, and escaped when the template writes it.
+//! Each section is plain data, built by its own module and laid out by `templates/report.html`. All text is sanitized
+//! when it enters a section, and escaped by the template.
 
 mod answer;
 mod assumptions;
@@ -28,7 +28,7 @@ use serde::Serialize;
 
 const STYLE: &str = include_str!("../../templates/report.css");
 
-/// Everything that the template lays out.
+/// The data for the report template.
 #[derive(Serialize)]
 struct Page {
     style: &'static str,
@@ -49,7 +49,7 @@ struct Page {
     reproduce: Reproduce,
 }
 
-/// How to get the same page again.
+/// The information needed to reproduce the report.
 #[derive(Serialize)]
 struct Reproduce {
     command: String,
@@ -60,7 +60,7 @@ struct Reproduce {
 }
 
 impl Report {
-    /// The page of a document.
+    /// Renders the HTML report.
     pub fn to_html(&self) -> String {
         let pictures = pictures::pictures(self);
         let page = Page {
@@ -95,7 +95,7 @@ impl Report {
     }
 }
 
-/// Fills a template. The ending of its name says how texts are escaped.
+/// Renders a template. The extension of `name` selects the escaping rules.
 pub(crate) fn render(name: &str, template: &str, page: &impl Serialize) -> String {
     let mut environment = Environment::new();
     let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).build();
@@ -104,7 +104,7 @@ pub(crate) fn render(name: &str, template: &str, page: &impl Serialize) -> Strin
     environment.render_named_str(name, template, Value::from(Serde(page))).expect("the template fits the page (tested)")
 }
 
-/// The name of a record's case, as it is told where there are several.
+/// Returns the display name of a record's case, or "this run" if there is only one.
 fn case_name(document: &Document, at: usize) -> String {
     let case = &document.records[at].case;
     match document.findings.cases.len() {

@@ -1,5 +1,5 @@
-//! The network: a drawing of the VPC at the moments that matter, each client with its place and its way, and whose way was
-//! closed for how long.
+//! The network section: VPC drawings at key moments, each client's location and path, and the periods in which paths
+//! were blocked.
 
 use super::{case_name, drawing};
 use crate::Document;
@@ -32,10 +32,10 @@ struct Places {
     closed: Vec<String>,
 }
 
-/// The network of a document; `None` where no run tells of it.
+/// Builds the network section of a document; `None` if no run recorded network data.
 pub fn network(document: &Document) -> Option<NetworkPage> {
-    let told = document.records.iter().any(|record| !record.places.is_empty() || record.network.is_some());
-    told.then(|| NetworkPage {
+    let has_data = document.records.iter().any(|record| !record.places.is_empty() || record.network.is_some());
+    has_data.then(|| NetworkPage {
         facts: paths::network_facts(&document.plan),
         drawings: drawings(document),
         places: places_of(document),
@@ -45,7 +45,7 @@ pub fn network(document: &Document) -> Option<NetworkPage> {
 fn drawings(document: &Document) -> Vec<Moment> {
     let plan = &document.plan;
     let moments = document.records.iter().find_map(|record| record.network.as_ref()).map(|network| &network.moments);
-    let of = |moment: &sim_eks::record::NetworkMoment| {
+    let to_moment = |moment: &sim_eks::record::NetworkMoment| {
         let drawn = drawing::draw(plan, moment);
         Moment {
             title: harmless(&format!(
@@ -58,20 +58,20 @@ fn drawings(document: &Document) -> Vec<Moment> {
             closed: drawn.closed.iter().map(|text| harmless(text)).collect(),
         }
     };
-    // Before its creation is over there is nothing to draw.
+    // During cluster creation, only the final state is worth drawing.
     let skipped =
         if plan.creation.is_some() { moments.map_or(0, |moments| moments.len().saturating_sub(1)) } else { 0 };
-    moments.into_iter().flatten().skip(skipped).map(of).collect()
+    moments.into_iter().flatten().skip(skipped).map(to_moment).collect()
 }
 
 fn places_of(document: &Document) -> Vec<Places> {
-    let telling = crate::story::telling_case(&document.findings);
-    let of = |(at, record): (usize, &sim_eks::Record)| Places {
+    let worst_case = crate::story::telling_case(&document.findings);
+    let to_table = |(at, record): (usize, &sim_eks::Record)| Places {
         label: case_name(document, at),
-        open: at == telling,
+        open: at == worst_case,
         heads: places::HEADS,
         rows: record.places.iter().map(places::cells).collect(),
         closed: places::closed_ways(&document.plan, record),
     };
-    document.records.iter().enumerate().map(of).collect()
+    document.records.iter().enumerate().map(to_table).collect()
 }

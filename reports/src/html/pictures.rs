@@ -1,5 +1,5 @@
-//! The charts of the page, in tabs: over all replications, and for one run of each case; and the values behind them,
-//! for the read-out under the pointer.
+//! The charts of the HTML report, in tabs for all replications and for one run of each case, with the data for their
+//! tooltips.
 
 use super::case_name;
 use crate::chart::{Chart, Figure, Gantt, inline_gantt, inline_svg};
@@ -9,22 +9,22 @@ use crate::{Report, figures};
 use serde::Serialize;
 use sim_study::{Band, Findings};
 
-/// The size of a chart in the page, before it is scaled to its column.
+/// The size of a chart in CSS pixels, before it is scaled to its column.
 const SIZE: [u32; 2] = [540, 165];
-/// The size on a phone, where scaling the other down would make its texts unreadable.
+/// The size on a phone, where scaling down the wide chart would make its text unreadable.
 const NARROW_SIZE: [u32; 2] = [350, 165];
-/// Charts below the answer.
+/// The number of charts directly below the headline.
 const FIRST: usize = 4;
 
 #[derive(Serialize)]
 pub struct Pictures {
-    /// The outage bars, and their replication if they show a single run.
+    /// The outage chart, and its replication if it shows a single run.
     outages: Option<(Responsive, Option<u32>)>,
     stages: Option<Responsive>,
-    /// The charts over time that are shown without unfolding.
+    /// The time series charts that are visible without expanding a section.
     first: Vec<Responsive>,
     tabs: Vec<Tab>,
-    /// JSON that may stand in a script element: a list of [`Values`].
+    /// A list of [`Values`] as JSON that is safe to embed in a script element.
     values: String,
 }
 
@@ -67,7 +67,7 @@ struct LineValues {
     high: Vec<serde_json::Value>,
 }
 
-/// The charts of a document.
+/// Builds the charts of a report.
 pub fn pictures(document: &Report) -> Pictures {
     let mut values = Vec::new();
     let findings = &document.findings;
@@ -99,7 +99,7 @@ pub fn pictures(document: &Report) -> Pictures {
         Responsive { wide, narrow: inline_svg(chart, NARROW_SIZE, values.len() - 1) }
     };
     let first = telling(document).iter().map(responsive).collect();
-    // A script element ends at `</script`, wherever it stands.
+    // A script element ends at any `</script`, even inside a string.
     let values = serde_json::to_string(&values).expect("plain numbers and names").replace('<', "\\u003c");
     let outages = figures::outages(document).map(|(chart, replication)| (gantt(&chart, true), replication));
     Pictures { outages, stages: figures::stages(document).map(|chart| gantt(&chart, false)), first, tabs, values }
@@ -111,23 +111,25 @@ fn gantt(chart: &Gantt, has_cursor: bool) -> Responsive {
     Responsive { wide, narrow }
 }
 
-/// The charts of the series that show most: those that vary, and of these the nearest by name to an objective's measure.
+/// Returns the most informative charts: series that vary, ranked by how closely their names match an objective's
+/// metric.
 fn telling(document: &Report) -> Vec<Chart> {
-    let nearness = |band: &Band| {
+    let relevance = |band: &Band| {
         let shared = |measure: &str| measure.split('.').zip(band.name.split('.')).take_while(|(a, b)| a == b).count();
         let objectives = document.plan.objectives.iter();
         let is_measured = objectives.clone().any(|objective| objective.measure == band.name);
-        let is_of_pods = ["traffic.", "pods.", "workload.", "nodes."].iter().any(|area| band.name.starts_with(area));
-        (is_measured, is_of_pods, objectives.map(|objective| shared(&objective.measure)).max())
+        let is_about_workloads =
+            ["traffic.", "pods.", "workload.", "nodes."].iter().any(|area| band.name.starts_with(area));
+        (is_measured, is_about_workloads, objectives.map(|objective| shared(&objective.measure)).max())
     };
     let varies =
         |band: &&Band| band.mean.iter().flatten().any(|value| Some(value) != band.mean.iter().flatten().next());
     let mut bands: Vec<Band> = document.findings.bands.iter().filter(varies).cloned().collect();
-    bands.sort_by_key(|band| std::cmp::Reverse(nearness(band)));
+    bands.sort_by_key(|band| std::cmp::Reverse(relevance(band)));
     bands.truncate(FIRST + 1);
     let figures = figures::of_all(document, &Findings { bands, ..document.findings.clone() });
     let mut charts: Vec<Chart> = figures.into_iter().flat_map(|figure| figure.charts).collect();
-    // Latencies vary in every run, so they say least about what happened.
+    // Latencies vary in every run, so they are the least informative.
     charts.sort_by_key(|chart| chart.log);
     charts.truncate(FIRST);
     charts
@@ -147,7 +149,8 @@ fn tab((label, note): (String, String), figures: Vec<Figure>, values: &mut Vec<V
     Tab { label, note, groups: paired(groups.collect()) }
 }
 
-/// Availability and latency of one class side by side; figures of one chart side by side.
+/// Arranges charts in pairs: each client class's availability next to its latency, and the remaining charts in one
+/// group.
 fn paired(groups: Vec<(&str, Group)>) -> Vec<Group> {
     let mut paired: Vec<Group> = Vec::new();
     let mut small = Group { title: "Nodes, pods and other metrics".to_owned(), charts: Vec::new() };
@@ -183,7 +186,7 @@ fn values_of(chart: &Chart) -> Values {
     Values { unit: chart.unit, end_s: chart.end_s, lines: lines.collect() }
 }
 
-/// The values in JSON, with a repeated one as `[value, count]`. Most series are flat most of the time.
+/// Run-length encodes values as JSON, with repeats as `[value, count]`. Most series are flat most of the time.
 fn compacted(values: &[Option<f64>]) -> Vec<serde_json::Value> {
     let rounded = values.chunk_by(|one, next| one == next).flat_map(|equal| vec![short(equal[0]); equal.len()]);
     let rounded: Vec<_> = rounded.collect();
@@ -194,7 +197,7 @@ fn compacted(values: &[Option<f64>]) -> Vec<serde_json::Value> {
     rounded.chunk_by(|one, next| one == next).map(entry).collect()
 }
 
-/// A value with five significant digits, the most that the read-out shows.
+/// Rounds a value to five significant digits, the most that a tooltip shows.
 fn short(value: Option<f64>) -> serde_json::Value {
     let shown = value.filter(|value| value.is_finite()).map(|value| significant(value, 5).replace(',', ""));
     shown.and_then(|shown| shown.parse::<serde_json::Number>().ok()).map_or(serde_json::Value::Null, Into::into)

@@ -1,4 +1,5 @@
-//! The replay: an architecture diagram that plays a run. This module embeds the data, and `templates/replay/` draws it.
+//! The replay: an animated architecture diagram of a run. This module embeds the data, and `templates/replay/` draws
+//! it.
 
 use crate::numbers::show;
 use crate::text::harmless;
@@ -35,13 +36,13 @@ struct Section {
 #[derive(Serialize)]
 struct Run {
     label: String,
-    /// The value of the metric by which the run was chosen, in words.
+    /// The formatted value of the metric by which the run was chosen.
     result: Option<String>,
     steps: Vec<Step>,
     replay: Replay,
 }
 
-/// A fault or planned change, as the slider marks it.
+/// A fault or planned change, as marked on the time slider.
 #[derive(Serialize)]
 struct Step {
     at_ms: u64,
@@ -49,7 +50,7 @@ struct Step {
     is_fault: bool,
 }
 
-/// The HTML of the replay, with its style, data and script. It is empty if the record has no replay.
+/// Renders the replay with its style, data and script. Returns an empty string if the record has no replay.
 pub fn section(report: &Report) -> String {
     if report.replays.is_empty() {
         return String::new();
@@ -64,7 +65,7 @@ pub fn section(report: &Report) -> String {
 
 fn run(report: &Report, replay: &Replay) -> Run {
     let mut replay = replay.clone();
-    // The replay shows success rates. The page's charts bring their own values.
+    // The replay needs only success rates. The report's charts embed their own data.
     replay
         .series
         .retain(|series| series.name == "traffic.availability" || series.name.starts_with("api.availability."));
@@ -76,7 +77,7 @@ fn run(report: &Report, replay: &Replay) -> Run {
     }
 }
 
-/// The faults and changes of the run's own plan, which a variant may replace.
+/// Returns the faults and changes of the run's own plan, which may be a variant.
 fn schedule(report: &Report, run: &RunLabel) -> Vec<ScheduledStep> {
     let position = report.plan.variants.iter().position(|variant| Some(&variant.name) == run.variant.as_ref());
     match position.and_then(|position| report.model().variant_models().nth(position)) {
@@ -103,7 +104,7 @@ fn step(step: &ScheduledStep) -> Step {
     let millis = |time: SimTime| time.as_nanos() / 1_000_000;
     Step {
         at_ms: millis(step.at),
-        until_ms: step.lasts.map(|lasts| millis(step.at).saturating_add(lasts.as_nanos() / 1_000_000)),
+        until_ms: step.lasts.map(|duration| millis(step.at).saturating_add(duration.as_nanos() / 1_000_000)),
         is_fault: step.is_fault,
     }
 }

@@ -1,4 +1,4 @@
-//! What each client class sent, and how it ended, for one run of each case.
+//! The API requests section: request counts and outcomes by client class, for one run of each case.
 
 use super::case_name;
 use crate::numbers::{NONE, show};
@@ -26,16 +26,16 @@ struct Row {
     errors: Vec<String>,
     abandoned: String,
     inside: String,
-    /// Mean, median, 99th percentile, largest.
+    /// The mean, median, 99th percentile and maximum.
     latency: [String; 4],
 }
 
-/// The requests of a document, one table per record; that of the most telling case is open.
+/// Builds one table per record. The table of the worst case starts expanded.
 pub fn requests(document: &Document) -> Vec<Requests> {
-    let telling = story::telling_case(&document.findings);
+    let worst_case = story::telling_case(&document.findings);
     let requests = document.records.iter().enumerate().map(|(at, record)| Requests {
         label: case_name(document, at),
-        open: at == telling,
+        open: at == worst_case,
         rows: record
             .clients
             .iter()

@@ -1,4 +1,4 @@
-//! The test of the verdict's assumptions: the tornado charts, and every assumption with the result at each end.
+//! The sensitivity section: the tornado charts, and the result at each end of every assumption's range.
 
 use crate::chart::inline_picture;
 use crate::sensitivity::{Conclusion, Sensitivity, TestedAssumption, TestedEnd};
@@ -11,7 +11,7 @@ pub struct Section {
     is_full: bool,
     zone: String,
     charts: Vec<String>,
-    /// The heading of each objective, and its original figure.
+    /// The heading of each objective, and its original value.
     objectives: Vec<(String, String)>,
     assumptions: Vec<Assumption>,
 }
@@ -32,7 +32,7 @@ struct Assumption {
 struct End {
     value: String,
     runs: u32,
-    /// The figure of each objective, and the verdict on it.
+    /// The value of each objective, and its verdict.
     figures: Vec<(String, &'static str)>,
 }
 
@@ -45,7 +45,12 @@ pub fn section(sensitivity: &Sensitivity) -> Section {
         zone: harmless(sensitivity.zone.as_deref().unwrap_or_default()),
         charts: sensitivity.tornadoes().iter().map(inline_picture).collect(),
         objectives: objectives
-            .map(|of| (harmless(&format!("{} {}", of.heading(), of.objective.text)), of.show(&of.result)))
+            .map(|reference| {
+                (
+                    harmless(&format!("{} {}", reference.heading(), reference.objective.text)),
+                    reference.show(&reference.result),
+                )
+            })
             .collect(),
         assumptions: assumptions.into_iter().map(|tested| assumption(sensitivity, tested)).collect(),
     }
@@ -71,8 +76,8 @@ fn end(sensitivity: &Sensitivity, tested: &TestedEnd) -> End {
         Judged::Missed => "✗",
         Judged::Open | Judged::Unknown => "?",
     };
-    let figures = sensitivity.objectives.iter().enumerate().map(|(index, of)| match tested.effects.get(index) {
-        Some(effect) => (format!("{} {}", mark(effect.outcome), of.show(effect)), effect.outcome.word()),
+    let figures = sensitivity.objectives.iter().enumerate().map(|(index, reference)| match tested.effects.get(index) {
+        Some(effect) => (format!("{} {}", mark(effect.outcome), reference.show(effect)), effect.outcome.word()),
         None => (String::new(), ""),
     });
     End { value: harmless(&tested.value), runs: tested.runs, figures: figures.collect() }

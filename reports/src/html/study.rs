@@ -1,4 +1,4 @@
-//! The page of a study: the answer, its pictures, and every cell that was run, with a control for each thing that was varied.
+//! The HTML report of a study: the result, its charts, and all table cells, with a control for each varied setting.
 
 use super::{STYLE, render};
 use crate::answer::{Answer, Cell, Row, Sheet};
@@ -22,7 +22,7 @@ struct Page {
     notes: Vec<String>,
 }
 
-/// Something that was varied, and its values.
+/// A varied setting and its values, shown as a control.
 #[derive(Serialize)]
 struct Knob {
     path: String,
@@ -34,7 +34,7 @@ struct Table {
     heading: String,
     is_judged: bool,
     has_reasons: bool,
-    /// Headings, and whether figures stand below them.
+    /// Each heading, and whether its column is numeric.
     columns: Vec<(String, bool)>,
     rows: Vec<Line>,
 }
@@ -42,7 +42,7 @@ struct Table {
 #[derive(Serialize)]
 struct Line {
     name: String,
-    /// The position of each knob at which this row is shown.
+    /// The position of each control at which this row is shown.
     key: String,
     verdict: &'static str,
     is_chosen: bool,
@@ -60,7 +60,7 @@ struct Figure {
 }
 
 impl Answer {
-    /// The answer as one page that opens offline.
+    /// Renders the result as a single HTML page that works offline.
     pub fn to_html(&self) -> String {
         let knobs = knobs(&self.rows);
         let page = Page {
@@ -81,7 +81,7 @@ impl Answer {
     }
 }
 
-/// What tells a row from the others: its settings, or else the name of a plan.
+/// Returns the settings that identify a row, or else the name of its plan.
 fn settings(row: &Row) -> Vec<(String, String)> {
     match &row.settings[..] {
         [] if row.outcome.is_some() => vec![("alternative".to_owned(), harmless(&row.name))],
@@ -122,7 +122,7 @@ fn table(sheet: Sheet<'_>, knobs: &[Knob]) -> Table {
             .columns
             .iter()
             .enumerate()
-            .map(|(at, of)| (harmless(&of.heading), !sheet.has_words(at)))
+            .map(|(at, column)| (harmless(&column.heading), !sheet.has_words(at)))
             .collect(),
         rows: sheet.rows.iter().map(line).collect(),
     }

@@ -1,4 +1,5 @@
-//! The question, what was run, and the full tables of objectives, services, requests and API clients.
+//! The summary section: the scenario's question and setup, and the full tables of objectives, services, requests and
+//! API clients.
 
 use crate::numbers::{NONE, no_interval, probability, show_estimate};
 use crate::story::{self, CLASS_FAMILIES};
@@ -44,16 +45,16 @@ struct Objective {
     remarks: Vec<String>,
 }
 
-/// Sources of traffic, and called services, that have a row; the section of all measures has the others.
+/// The maximum number of traffic sources, and of called services, that get a row. The metrics section has the rest.
 const SERVICES: usize = 6;
 
-/// The summary of a report.
+/// Builds the summary section of a report.
 pub fn summary(report: &Report) -> Summary {
     let document = &report.document;
     let plan = &document.plan;
     let findings = &document.findings;
     let verdict = verdict(document);
-    let cell = |figure: Option<&Estimate>| figure.map_or_else(|| NONE.to_owned(), show_estimate);
+    let cell = |estimate: Option<&Estimate>| estimate.map_or_else(|| NONE.to_owned(), show_estimate);
     Summary {
         title: harmless(&plan.title),
         question: harmless(&plan.question),
@@ -73,7 +74,7 @@ pub fn summary(report: &Report) -> Summary {
             .map(|step| harmless(&format!("At {} {}.", story::clock(step.at), step.description)))
             .collect(),
         since: if report.schedule().is_empty() { "Since the start" } else { "Since the first fault or change" },
-        services: [true, false].map(|is_first_screen| report.blast_radius.text_table(is_first_screen)),
+        services: [true, false].map(|is_summary| report.blast_radius.text_table(is_summary)),
         month: month(findings).map(|usd| Cell::usd(usd).text),
         objectives: verdict.objectives.iter().map(|judgement| objective(judgement, document)).collect(),
         traffic: crate::traffic::rows(document, SERVICES),
@@ -86,7 +87,7 @@ pub fn summary(report: &Report) -> Summary {
         class_heads: CLASS_FAMILIES.iter().map(|(_, heading)| *heading).collect(),
         classes: story::client_rows(&document.plan, &findings.total)
             .into_iter()
-            .map(|(who, figures)| (who, figures.map(cell).to_vec()))
+            .map(|(client, estimates)| (client, estimates.map(cell).to_vec()))
             .collect(),
     }
 }

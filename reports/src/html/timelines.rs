@@ -1,4 +1,4 @@
-//! What happened and why, for one run of each case.
+//! The timeline section: the events and their causes, for one run of each case.
 
 use super::case_name;
 use crate::numbers::show;
@@ -9,7 +9,7 @@ use sim_eks::record::{Fact, Record, Weight};
 use sim_study::Unit;
 use std::collections::BTreeSet;
 
-/// Most lines of all timelines of a page together.
+/// The maximum total number of rows in all timelines of a report.
 const LINES_MAX: usize = 2_000;
 
 #[derive(Serialize)]
@@ -30,7 +30,7 @@ pub struct Timeline {
 struct Row {
     id: u32,
     weight: &'static str,
-    /// When it first happened, in seconds since the start of the run.
+    /// The time of the first occurrence, in seconds since the start of the run.
     at_s: f64,
     clock: String,
     since: String,
@@ -43,38 +43,39 @@ struct Row {
 struct Cause {
     id: u32,
     text: String,
-    /// The weight of the cause, so that a reader who hides it sees its name, not a dead link.
+    /// The weight of the cause. If the reader hides that weight, the page shows the cause's text instead of a dead
+    /// link.
     weight: &'static str,
 }
 
-/// The timelines of a document, one per record; that of the most telling case is open.
+/// Builds one timeline per record. The timeline of the worst case starts expanded.
 pub fn timelines(document: &Report) -> Vec<Timeline> {
-    let telling = story::telling_case(&document.findings);
-    let rooms = rooms(document, telling);
-    (0..document.records.len()).map(|at| timeline(document, at, rooms[at], at == telling)).collect()
+    let worst_case = story::telling_case(&document.findings);
+    let rooms = rooms(document, worst_case);
+    (0..document.records.len()).map(|at| timeline(document, at, rooms[at], at == worst_case)).collect()
 }
 
-/// How many lines each timeline may have: equal parts, and what others leave unused goes to the most telling one.
-fn rooms(document: &Report, telling: usize) -> Vec<usize> {
+/// Returns each timeline's row budget: equal shares, with the unused rows going to the worst case.
+fn rooms(document: &Report, worst_case: usize) -> Vec<usize> {
     let part = LINES_MAX / document.records.len().max(1);
     let mut rooms: Vec<usize> = document.records.iter().map(|record| record.timeline.len().min(part)).collect();
     let unused = LINES_MAX.saturating_sub(rooms.iter().sum());
-    if let Some(room) = rooms.get_mut(telling) {
-        *room += unused;
+    if let Some(budget) = rooms.get_mut(worst_case) {
+        *budget += unused;
     }
     rooms
 }
 
-fn timeline(document: &Report, at: usize, room: usize, open: bool) -> Timeline {
+fn timeline(document: &Report, at: usize, budget: usize, open: bool) -> Timeline {
     let record = &document.records[at];
-    let shown = heaviest(&record.timeline, room);
+    let shown = heaviest(&record.timeline, budget);
     let rows: Vec<Row> = record
         .timeline
         .iter()
-        .filter(|fact| shown.contains(&fact.id))
-        .map(|fact| row(document, at, fact, &shown))
+        .filter(|event| shown.contains(&event.id))
+        .map(|event| row(document, at, event, &shown))
         .collect();
-    let of = |weight: &str| rows.iter().filter(|row| row.weight == weight).count();
+    let count_with = |weight: &str| rows.iter().filter(|row| row.weight == weight).count();
     let left_out = (record.timeline.len() - rows.len()) as u64;
     Timeline {
         number: at + 1,
@@ -82,46 +83,46 @@ fn timeline(document: &Report, at: usize, room: usize, open: bool) -> Timeline {
         label: case_name(document, at),
         placement: placement(&document.records[at]),
         open,
-        turns: of("turn"),
-        steps: of("step"),
-        details: of("detail"),
+        turns: count_with("turn"),
+        steps: count_with("step"),
+        details: count_with("detail"),
         left_out: (left_out > 0)
             .then(|| format!("See record.json for {}", story::counted(left_out, "less important event"))),
         rows,
     }
 }
 
-/// The ids of the facts that matter most, at most `room`; of equal weight the earlier ones.
-fn heaviest(timeline: &[Fact], room: usize) -> BTreeSet<u32> {
+/// Returns the ids of the `budget` most important events. Ties go to the earlier event.
+fn heaviest(timeline: &[Fact], budget: usize) -> BTreeSet<u32> {
     let mut ranked: Vec<&Fact> = timeline.iter().collect();
     ranked.sort_by(|a, b| b.weight.cmp(&a.weight).then(a.id.cmp(&b.id)));
-    ranked.into_iter().take(room).map(|fact| fact.id).collect()
+    ranked.into_iter().take(budget).map(|event| event.id).collect()
 }
 
-fn row(document: &Report, at: usize, fact: &Fact, shown: &BTreeSet<u32>) -> Row {
+fn row(document: &Report, at: usize, event: &Fact, shown: &BTreeSet<u32>) -> Row {
     let timeline = &document.records[at].timeline;
-    let cause = story::shown_cause(timeline, fact, |cause| shown.contains(&cause.id));
+    let cause = story::shown_cause(timeline, event, |cause| shown.contains(&cause.id));
     Row {
-        id: fact.id,
-        weight: weight(fact),
-        at_s: fact.first.as_secs_f64(),
-        clock: story::clock(fact.first),
-        since: story::since_the_first_step(&document.plan, document.objects(), fact),
-        count: (fact.count > 1).then(|| show(Unit::Count, fact.count as f64)),
-        text: harmless(&fact.text),
+        id: event.id,
+        weight: weight(event),
+        at_s: event.first.as_secs_f64(),
+        clock: story::clock(event.first),
+        since: story::since_the_first_step(&document.plan, document.objects(), event),
+        count: (event.count > 1).then(|| show(Unit::Count, event.count as f64)),
+        text: harmless(&event.text),
         cause: cause.map(|cause| Cause { id: cause.id, text: harmless(&cause.text), weight: weight(cause) }),
     }
 }
 
-fn weight(fact: &Fact) -> &'static str {
-    match fact.weight {
+fn weight(event: &Fact) -> &'static str {
+    match event.weight {
         Weight::Turn | Weight::Outcome => "turn",
         Weight::Step => "step",
         Weight::Detail => "detail",
     }
 }
 
-/// Which replication it was, and where things stood when it began.
+/// Describes the replication and its initial control plane placement.
 fn placement(record: &Record) -> String {
     let placed = &record.placement;
     harmless(&format!(

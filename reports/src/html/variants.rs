@@ -1,4 +1,4 @@
-//! The plan and its variants side by side: every measure, and how each variant differs.
+//! The variants section: every metric for the plan and its variants, with the differences.
 
 use crate::document::VariantFindings;
 use crate::text::harmless;
@@ -33,7 +33,7 @@ struct Cell {
     change: &'static str,
 }
 
-/// What makes a variant, and what happened in it.
+/// A variant's settings and timeline milestones.
 #[derive(Serialize)]
 struct Detail {
     name: String,
@@ -41,12 +41,12 @@ struct Detail {
     points: Vec<(String, String)>,
 }
 
-/// Rows that are told first.
+/// The maximum number of rows in the table of key metrics.
 const TELLING: usize = 12;
-/// Turning points of a variant that are told.
+/// The maximum number of milestones per variant.
 const POINTS: usize = 12;
 
-/// The plan and its variants; `None` where it has none.
+/// Builds the variants section; `None` if the plan has no variants.
 pub fn variants(report: &Report) -> Option<Variants> {
     let document = &report.document;
     (!document.variants.is_empty()).then(|| Variants {
@@ -80,15 +80,20 @@ fn measure(row: Row) -> Measure {
 
 fn details(report: &Report) -> Vec<Detail> {
     let model = report.model();
-    report.variants.iter().zip(model.variant_models()).map(|(told, planned)| detail(&model, told, &planned)).collect()
+    report
+        .variants
+        .iter()
+        .zip(model.variant_models())
+        .map(|(results, planned)| detail(&model, results, &planned))
+        .collect()
 }
 
-fn detail(base: &Model, told: &VariantFindings, planned: &Model) -> Detail {
+fn detail(base: &Model, results: &VariantFindings, planned: &Model) -> Detail {
     let point =
-        |fact: &Fact| (story::since_the_first_step(&planned.plan, &planned.objects, fact), harmless(&fact.text));
+        |event: &Fact| (story::since_the_first_step(&planned.plan, &planned.objects, event), harmless(&event.text));
     Detail {
-        name: harmless(&told.name),
+        name: harmless(&results.name),
         settings: base.differences(planned).iter().map(|text| harmless(text)).collect(),
-        points: story::turning_points(&told.timeline, POINTS).iter().map(point).collect(),
+        points: story::turning_points(&results.timeline, POINTS).iter().map(point).collect(),
     }
 }

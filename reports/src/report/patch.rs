@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-/// The patch that turns `base` into `other`.
+/// Returns the patch that turns `base` into `other`.
 pub(super) fn between(base: &Value, other: Value) -> Value {
     let (base, other) = match (base, other) {
         (Value::Object(base), Value::Object(other)) => (base, other),
@@ -19,7 +19,7 @@ pub(super) fn between(base: &Value, other: Value) -> Value {
     Value::Object(patch)
 }
 
-/// `base` with a patch applied.
+/// Applies `patch` to `base`.
 pub(super) fn apply(base: Value, patch: Value) -> Value {
     let (mut base, patch) = match (base, patch) {
         (Value::Object(base), Value::Object(patch)) => (base, patch),

@@ -1,20 +1,20 @@
-//! Estimates an objective's figure at one end of a range from a few paired reruns, and judges it.
+//! Estimates and evaluates an objective's value at one end of a range, from a few paired reruns.
 //!
-//! Two estimators are available. Adding the mean paired difference to the original figure is precise when the end shifts
-//! every run alike. The plain mean of the reruns is precise when the end removes or swamps what made the runs differ. The
-//! one with the narrower 95 % interval is used.
+//! Two estimators are available. Adding the mean paired difference to the original value is precise when the end shifts
+//! all runs equally. The plain mean of the reruns is precise when the end removes or dominates the variation between
+//! runs. The one with the narrower 95 % interval is used.
 
 use super::Reference;
 use crate::{Judged, Judgement};
 use serde::{Deserialize, Serialize};
 use sim_study::{Mean, Point, Unit};
 
-/// The fewest reruns that confirm a verdict, and the fewest that overturn one.
+/// The minimum number of reruns to confirm a verdict, and to overturn one.
 const RUNS_TO_CONFIRM: usize = 2;
 const RUNS_TO_OVERTURN: usize = 3;
 const ERROR: f64 = 0.05;
 
-/// The figure of one objective, and the verdict on it.
+/// The value of one objective, and its verdict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Effect {
@@ -41,11 +41,11 @@ pub struct Reading {
     pub is_unfinished: bool,
 }
 
-/// The readings of one replication: the original one, and the rerun.
+/// The values of one replication: from the original run, and from the rerun.
 pub type Pair = [Option<Reading>; 2];
 
 impl Reading {
-    /// A reading.
+    /// Creates a reading.
     pub fn new(value: f64, is_unfinished: bool) -> Reading {
         Reading { value, is_unfinished }
     }
@@ -53,18 +53,18 @@ impl Reading {
 
 impl Effect {
     pub(super) fn of_judgement(judgement: &Judgement) -> Effect {
-        let is_of_mean = judgement.objective.share_of_runs.is_none();
+        let is_on_mean = judgement.objective.share_of_runs.is_none();
         Effect {
             value: judgement.decision.value,
             interval: judgement.decision.interval,
-            is_unfinished: is_of_mean && judgement.estimate.as_ref().is_some_and(|estimate| estimate.unfinished > 0),
+            is_unfinished: is_on_mean && judgement.estimate.as_ref().is_some_and(|estimate| estimate.unfinished > 0),
             outcome: judgement.outcome,
         }
     }
 }
 
 impl Reference {
-    /// Whether a single run that breaks the bound misses the objective, as with `traffic.failed <= 0`.
+    /// Returns whether a single run that violates the threshold misses the objective, as with `traffic.failed <= 0`.
     pub fn allows_no_exception(&self) -> bool {
         match self.unit {
             Unit::Share if self.keeps(1.0) => self.threshold() >= 1.0,
@@ -73,7 +73,7 @@ impl Reference {
         }
     }
 
-    /// The objective's figure and verdict at one end of a range.
+    /// Returns the objective's value and verdict at one end of a range.
     pub fn effect(&self, pairs: &[Pair]) -> Effect {
         let pairs: Vec<Pair> = pairs.iter().map(|pair| pair.map(|run| run.map(|run| self.scored(run)))).collect();
         let reruns: Vec<Reading> = pairs.iter().filter_map(|[_, rerun]| *rerun).collect();
@@ -104,8 +104,8 @@ impl Reference {
         Effect { value: Some(value), interval, is_unfinished: unfinished > 0, outcome }
     }
 
-    /// A miss that few replications show may be absent from a few reruns by chance. It takes so many reruns that one of
-    /// them would most likely show it, or all replications.
+    /// Returns the number of reruns needed to overturn the verdict. A rare miss can be absent from a few reruns by
+    /// chance, so this is enough reruns to show it with 95 % probability, or else all replications.
     fn runs_to_overturn(&self) -> usize {
         let (missed, all) = self.missed_runs;
         if self.result.outcome != Judged::Missed || missed == 0 {
@@ -116,18 +116,18 @@ impl Reference {
         RUNS_TO_OVERTURN.max(enough as usize)
     }
 
-    /// A reading on the scale of the figures: 1 or 0 for an objective on a share of the runs.
+    /// Converts a reading to the objective's scale, which is 1 or 0 for an objective on a fraction of the runs.
     fn scored(&self, run: Reading) -> Reading {
         if self.objective.share_of_runs.is_none() {
             return run;
         }
-        let is_kept = self.objective.keeps(run.value) && !(run.is_unfinished && self.objective.is_upper());
-        Reading::new(f64::from(u8::from(is_kept)), false)
+        let is_met = self.objective.keeps(run.value) && !(run.is_unfinished && self.objective.is_upper());
+        Reading::new(f64::from(u8::from(is_met)), false)
     }
 
-    /// The better of the two estimates, with its interval.
+    /// Returns the more precise of the two estimates, with its interval.
     fn estimate(&self, pairs: &[Pair]) -> Option<(f64, Option<[f64; 2]>)> {
-        // A single rerun is of the worst replication, so it only tells by which factor the figure changes.
+        // A single rerun uses the worst replication, so it gives only the factor by which the value changes.
         if let ([[Some(original), Some(rerun)]], Some(mean)) = (pairs, self.result.value)
             && original.value > 0.0
             && self.objective.share_of_runs.is_none()
@@ -142,15 +142,15 @@ impl Reference {
             Some(shifted) if !self.is_representative(pairs) || width(shifted.1) < width(plain.1) => shifted,
             _ => plain,
         };
-        let [least, most] = match self.unit {
+        let [min, max] = match self.unit {
             Unit::Share => [0.0, 1.0],
             Unit::Usd => [f64::NEG_INFINITY, f64::INFINITY],
             _ => [0.0, f64::INFINITY],
         };
-        Some((value.clamp(least, most), interval.map(|ends| ends.map(|end| end.clamp(least, most)))))
+        Some((value.clamp(min, max), interval.map(|ends| ends.map(|end| end.clamp(min, max)))))
     }
 
-    /// The original figure plus the mean paired difference. Its interval has the uncertainty of both.
+    /// Returns the original value plus the mean paired difference. The interval combines the uncertainty of both.
     fn shifted(&self, pairs: &[Pair]) -> Option<(f64, Option<[f64; 2]>)> {
         let differences = pairs.iter().map(|[original, rerun]| Some((*rerun)?.value - (*original)?.value));
         let difference = mean(differences.collect::<Option<Vec<f64>>>()?.into_iter())?;
@@ -162,14 +162,14 @@ impl Reference {
         Some((value, difference.half_width(ERROR).map(around)))
     }
 
-    /// Whether the replications that were rerun show the original verdict by themselves. If they do not, their plain mean
-    /// at the end could differ from that verdict only because of which replications they are.
+    /// Returns whether the rerun replications alone reproduce the original verdict. If not, their plain mean could
+    /// differ from that verdict merely because of which replications were selected.
     fn is_representative(&self, pairs: &[Pair]) -> bool {
         let originals = || pairs.iter().filter_map(|[original, _]| *original);
-        let is_kept = mean(originals().map(|run| run.value)).is_some_and(|mean| self.keeps(mean.value));
+        let is_met = mean(originals().map(|run| run.value)).is_some_and(|mean| self.keeps(mean.value));
         match self.result.outcome {
-            Judged::Met => is_kept,
-            Judged::Missed => !is_kept || originals().any(|run| run.is_unfinished),
+            Judged::Met => is_met,
+            Judged::Missed => !is_met || originals().any(|run| run.is_unfinished),
             Judged::Open | Judged::Unknown => false,
         }
     }
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
     use sim_study::{Bound, Objective};
 
-    /// A time of at most `threshold`, with an original mean that is known to within 20 s.
+    /// Creates an objective of at most `threshold` seconds, whose original mean is known to within 20 s.
     fn reference(threshold: f64, mean: f64) -> Reference {
         let (measure, text) = ("workload.recovery".to_owned(), String::new());
         let objective =
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn noisy_differences_settle_nothing() {
+    fn noisy_differences_leave_the_verdict_open() {
         let found = effect(&reference(600.0, 500.0), &[[550.0, 900.0], [450.0, 400.0], [500.0, 700.0]]);
         assert_eq!(found.outcome, Judged::Open);
     }

@@ -1,4 +1,4 @@
-//! The `check` sentences: which assumption decides the verdict, for which it holds, and which were not tested.
+//! The `check` sentences, which list the assumptions that decide the verdict, those that do not, and those not tested.
 
 use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
 use crate::story::{counted, shell_word};
@@ -7,13 +7,13 @@ use crate::{Judged, Sentence};
 
 /// The label of these sentences.
 const LABEL: &str = "check";
-/// The most assumptions that one list names.
+/// The maximum number of assumptions that one list names.
 const NAMED: usize = 3;
-/// The relative change of the deciding figure that is worth telling although the verdict holds.
+/// The relative change in the deciding value that is worth reporting even though the verdict holds.
 const NOTABLE: f64 = 0.25;
 
 impl Sensitivity {
-    /// At most two sentences: the assumption that decides the verdict, if one does, and what is known of the others.
+    /// Returns at most two sentences: one on the assumption that decides the verdict, if any, and one on the others.
     pub fn sentences(&self) -> Vec<Sentence> {
         let mut deciding = self.with_conclusion(Conclusion::Decides);
         deciding.extend(self.with_conclusion(Conclusion::MayDecide));
@@ -23,18 +23,18 @@ impl Sensitivity {
         first.into_iter().chain(others).map(|text| Sentence { label: Some(LABEL), text, outcome: None }).collect()
     }
 
-    /// The end of an assumption that says most against the verdict.
+    /// Returns the end of an assumption's range that most contradicts the verdict.
     fn deciding_end<'a>(&self, assumption: &'a TestedAssumption) -> Option<&'a TestedEnd> {
         assumption.ends.iter().min_by_key(|end| self.conclusion_at(end))
     }
 
-    /// The objective that explains the verdict at an end, with its figure there.
+    /// Returns the objective that explains the verdict at an end, with its value there.
     fn deciding_figure<'a>(&'a self, end: &'a TestedEnd) -> Option<(&'a Reference, &'a Effect)> {
-        let figures = || self.objectives.iter().zip(&end.effects);
-        let missed = figures().find(|(_, effect)| effect.outcome == Judged::Missed);
-        let broken = || figures().find(|(reference, effect)| !reference.is_kept_by(effect));
-        let open = || figures().find(|(_, effect)| effect.outcome == Judged::Open);
-        missed.or_else(broken).or_else(open).or(figures().next())
+        let values = || self.objectives.iter().zip(&end.effects);
+        let missed = values().find(|(_, effect)| effect.outcome == Judged::Missed);
+        let broken = || values().find(|(reference, effect)| !reference.is_kept_by(effect));
+        let open = || values().find(|(_, effect)| effect.outcome == Judged::Open);
+        missed.or_else(broken).or_else(open).or(values().next())
     }
 
     fn deciding(&self, assumption: &TestedAssumption) -> Option<String> {
@@ -45,16 +45,17 @@ impl Sensitivity {
             _ => "is too close to call".to_owned(),
         };
         let TestedAssumption { title, assumed, look_up, .. } = assumption;
-        let figure = format!("{} is {} ({})", reference.heading(), reference.show(effect), reruns(end.runs, end.runs));
+        let value_text =
+            format!("{} is {} ({})", reference.heading(), reference.show(effect), reruns(end.runs, end.runs));
         Some(format!(
-            "if {title} is {} (assumed: {assumed}), the verdict {result}. In that case, {figure}. To find the \
+            "if {title} is {} (assumed: {assumed}), the verdict {result}. In that case, {value_text}. To find the \
             real value, {look_up}. Then pass --set {}",
             end.value,
             shell_word(&format!("{}=VALUE", key_to_set(assumption, end))),
         ))
     }
 
-    /// `is MISSED`. Only one zone is rerun, which is enough for MISSED but not for MET.
+    /// Formats the verdict at an end: `is MISSED`. Only one zone is rerun, which is enough to prove MISSED but not MET.
     fn verdict_at(&self, end: &TestedEnd) -> Option<String> {
         let verdict = end.verdict()?;
         let zone = self.zone.as_ref().filter(|_| verdict == Judged::Met);
@@ -64,18 +65,19 @@ impl Sensitivity {
 
     fn also_deciding(&self, deciding: &[&TestedAssumption]) -> Option<String> {
         let others = deciding.get(1..).filter(|others| !others.is_empty())?;
-        let are_sure = others.iter().all(|other| self.conclusion(other) == Conclusion::Decides);
-        let named = others.iter().filter_map(|it| Some(format!("{} (at {})", it.title, self.deciding_end(it)?.value)));
+        let all_decide = others.iter().all(|other| self.conclusion(other) == Conclusion::Decides);
+        let named =
+            others.iter().filter_map(|entry| Some(format!("{} (at {})", entry.title, self.deciding_end(entry)?.value)));
         Some(format!(
             "the verdict {} on {}",
-            if are_sure { "also depends" } else { "may also depend" },
+            if all_decide { "also depends" } else { "may also depend" },
             list(named.collect())
         ))
     }
 
     fn holding(&self) -> Option<String> {
         let holding = self.with_conclusion(Conclusion::Holds);
-        let runs = || holding.iter().flat_map(|it| &it.ends).map(|end| end.runs).filter(|runs| *runs > 0);
+        let runs = || holding.iter().flat_map(|entry| &entry.ends).map(|end| end.runs).filter(|runs| *runs > 0);
         let each = reruns(runs().min()?, runs().max()?) + if runs().count() > 1 { " each" } else { "" };
         let zone = self.zone.as_ref().map_or_else(String::new, |zone| format!(", with {zone} failing"));
         let verb = if self.verdict == Judged::Open { "stays OPEN" } else { "holds" };
@@ -83,7 +85,7 @@ impl Sensitivity {
         Some(self.largest_change(&holding).map_or(text.clone(), |change| format!("{text}. {change}")))
     }
 
-    /// The assumption that moves the deciding figure most, if it moves it by much.
+    /// Describes the assumption that moves the deciding value most, if the change is notable.
     fn largest_change(&self, assumptions: &[&TestedAssumption]) -> Option<String> {
         let reference = self.objectives.first()?;
         let change = |assumption: &TestedAssumption| {
@@ -93,25 +95,25 @@ impl Sensitivity {
         };
         let largest = assumptions.iter().rev().max_by(|one, other| change(one).total_cmp(&change(other)))?;
         let at_end = |end: &TestedEnd| Some(format!("{} with {}", reference.show(end.effects.first()?), end.value));
-        let figures = largest.ends.iter().filter_map(at_end).collect::<Vec<_>>().join(", ");
-        let text = format!("The result depends most on {} ({}: {figures})", largest.title, reference.heading());
+        let values = largest.ends.iter().filter_map(at_end).collect::<Vec<_>>().join(", ");
+        let text = format!("The result depends most on {} ({}: {values})", largest.title, reference.heading());
         (change(largest) >= NOTABLE).then_some(text)
     }
 
-    /// The assumptions of which the reruns say nothing, although they may bear on the verdict.
+    /// Lists the assumptions that may affect the verdict but were inconclusive or not tested.
     fn unknown(&self) -> Option<String> {
         let inconclusive = self.with_conclusion(Conclusion::Inconclusive);
         let mut untested = self.with_conclusion(Conclusion::NotTested);
-        untested.retain(|it| self.is_full || it.is_relevant && it.ends.iter().any(|end| end.could_flip));
+        untested.retain(|entry| self.is_full || entry.is_relevant && entry.ends.iter().any(|end| end.could_flip));
         let lists = [("the reruns are inconclusive for", inconclusive), ("no reruns tested", untested)];
         let lists =
-            lists.iter().filter(|(_, all)| !all.is_empty()).map(|(what, all)| format!("{what} {}", titles(all)));
+            lists.iter().filter(|(_, all)| !all.is_empty()).map(|(prefix, all)| format!("{prefix} {}", titles(all)));
         let text = lists.reduce(|first, second| format!("{first}. {}", capitalized(&second)))?;
         Some(if self.is_full { text } else { format!("{text} (see run --sensitivity full)") })
     }
 }
 
-/// The key with the object's own name, if only one object has it.
+/// Returns the `--set` key, with the object's name filled in if only one object has the setting.
 fn key_to_set<'a>(assumption: &'a TestedAssumption, end: &'a TestedEnd) -> &'a str {
     match &end.sets[..] {
         [only] => only.split_once('=').map_or(only.as_str(), |(key, _)| key),
@@ -119,9 +121,9 @@ fn key_to_set<'a>(assumption: &'a TestedAssumption, end: &'a TestedEnd) -> &'a s
     }
 }
 
-fn reruns(fewest: u32, most: u32) -> String {
-    let most_runs = counted(u64::from(most), "rerun");
-    if fewest == most { most_runs } else { format!("{fewest} to {most_runs}") }
+fn reruns(min: u32, max: u32) -> String {
+    let max_runs = counted(u64::from(max), "rerun");
+    if min == max { max_runs } else { format!("{min} to {max_runs}") }
 }
 
 fn titles(assumptions: &[&TestedAssumption]) -> String {

@@ -1,4 +1,4 @@
-//! The reruns as a table of an answer, as JSON, and as tornado charts.
+//! Renders the reruns as a result table, as JSON, and as tornado charts.
 
 use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
 use crate::chart::{Bar, BarEnd, Tornado};
@@ -6,13 +6,13 @@ use crate::{Answer, Cell, Column, Detail, Row};
 use serde_json::{Value, json};
 use sim_study::Unit;
 
-/// The relative change of a figure below which only the page and the files list an end.
+/// The relative change below which an end is listed only in the HTML report and the data files.
 const NEGLIGIBLE: f64 = 0.05;
-/// The same for a bar of a tornado chart.
+/// The relative change below which an assumption gets no bar in a tornado chart.
 const INVISIBLE: f64 = 0.01;
 
 impl Answer {
-    /// Adds the test of the assumptions behind a study's recommendation: its sentences, its table and its JSON.
+    /// Adds the sensitivity analysis of a study's recommendation: its sentences, table and JSON.
     #[must_use]
     pub fn with_sensitivity(mut self, sensitivity: &Sensitivity) -> Answer {
         let mut sentences = sensitivity.sentences();
@@ -32,18 +32,25 @@ impl Answer {
 }
 
 impl Sensitivity {
-    /// A row for the original run, and one for each end that was run. The rows of a short check are all minor.
+    /// Returns a table with a row for the original run and for each end that was rerun. After a short check, all rows
+    /// are minor.
     pub(crate) fn table(&self) -> Detail {
-        let column =
-            |of: &Reference| Column::new(&of.objective.measure, format!("{} {}", of.heading(), of.objective.text));
+        let column = |reference: &Reference| {
+            Column::new(&reference.objective.measure, format!("{} {}", reference.heading(), reference.objective.text))
+        };
         let original = Row {
             name: "as assumed".to_owned(),
             outcome: Some(self.verdict),
-            cells: self.objectives.iter().map(|of| of.cell(&of.result)).chain([Cell::words("")]).collect(),
+            cells: self
+                .objectives
+                .iter()
+                .map(|reference| reference.cell(&reference.result))
+                .chain([Cell::words("")])
+                .collect(),
             is_minor: !self.is_full,
             ..Row::default()
         };
-        let ends = self.by_importance().into_iter().flat_map(|it| it.ends.iter().map(move |end| (it, end)));
+        let ends = self.by_importance().into_iter().flat_map(|tested| tested.ends.iter().map(move |end| (tested, end)));
         let rows = ends.filter(|(_, end)| end.runs > 0).map(|(assumption, end)| self.row(assumption, end));
         Detail {
             heading: "assumption".to_owned(),
@@ -53,31 +60,36 @@ impl Sensitivity {
     }
 
     fn row(&self, assumption: &TestedAssumption, end: &TestedEnd) -> Row {
-        let figures = self.objectives.iter().zip(&end.effects).map(|(reference, effect)| reference.cell(effect));
+        let values = self.objectives.iter().zip(&end.effects).map(|(reference, effect)| reference.cell(effect));
         let is_negligible = self.conclusion_at(end) == Conclusion::Holds && self.change_at(end) < NEGLIGIBLE;
         Row {
             name: format!("{} = {}", assumption.key, end.value),
             outcome: end.verdict(),
-            cells: figures.chain([Cell::figure(Unit::Count, f64::from(end.runs), end.runs.to_string())]).collect(),
+            cells: values.chain([Cell::figure(Unit::Count, f64::from(end.runs), end.runs.to_string())]).collect(),
             is_minor: !self.is_full || is_negligible,
             ..Row::default()
         }
     }
 
-    /// The largest relative change of any objective's figure at an end.
+    /// Returns the largest relative change in any objective's value at an end.
     fn change_at(&self, end: &TestedEnd) -> f64 {
-        self.objectives.iter().zip(&end.effects).map(|(of, effect)| of.relative_change(effect)).fold(0.0, f64::max)
+        self.objectives
+            .iter()
+            .zip(&end.effects)
+            .map(|(reference, effect)| reference.relative_change(effect))
+            .fold(0.0, f64::max)
     }
 
-    /// The assumptions by their conclusion, and then by how far they move a figure.
+    /// Returns the assumptions ordered by conclusion, then by the size of their effect.
     pub(crate) fn by_importance(&self) -> Vec<&TestedAssumption> {
-        let change = |of: &TestedAssumption| of.ends.iter().map(|end| self.change_at(end)).fold(0.0, f64::max);
+        let change =
+            |assumption: &TestedAssumption| assumption.ends.iter().map(|end| self.change_at(end)).fold(0.0, f64::max);
         let mut all: Vec<&TestedAssumption> = self.assumptions.iter().collect();
         all.sort_by(|a, b| self.conclusion(a).cmp(&self.conclusion(b)).then(change(b).total_cmp(&change(a))));
         all
     }
 
-    /// What `record.json` holds, with the conclusion on each assumption.
+    /// Returns the JSON of `record.json`, extended with the conclusion on each assumption.
     fn to_json(&self) -> Value {
         let mut all = json!(self);
         for (index, assumption) in self.assumptions.iter().enumerate() {
@@ -86,7 +98,8 @@ impl Sensitivity {
         all
     }
 
-    /// After a full analysis: a chart for the deciding objective, and for each other one that an assumption moves.
+    /// Returns charts for the deciding objective and for each other objective that an assumption affects. Empty unless
+    /// the analysis was full.
     pub(crate) fn tornadoes(&self) -> Vec<Tornado> {
         let charts = (0..self.objectives.len()).filter(|_| self.is_full).filter_map(|index| self.tornado(index));
         charts.filter(|chart| !chart.bars.is_empty()).collect()
@@ -100,15 +113,17 @@ impl Sensitivity {
             let label = format!("{} → {}", end.value, reference.show(effect));
             Some(BarEnd { value: effect.value?, label, verdict: effect.outcome })
         };
-        let bar =
-            |of: &TestedAssumption| Bar { name: of.key.clone(), ends: of.ends.iter().filter_map(bar_end).collect() };
-        let moves = |of: &&TestedAssumption| {
-            let mut effects = of.ends.iter().filter_map(|end| end.effects.get(objective));
+        let bar = |assumption: &TestedAssumption| Bar {
+            name: assumption.key.clone(),
+            ends: assumption.ends.iter().filter_map(bar_end).collect(),
+        };
+        let moves = |assumption: &&TestedAssumption| {
+            let mut effects = assumption.ends.iter().filter_map(|end| end.effects.get(objective));
             effects.any(|effect| reference.relative_change(effect) >= INVISIBLE)
         };
         let mut bars: Vec<Bar> = self.assumptions.iter().filter(moves).map(bar).collect();
         if bars.is_empty() && objective == 0 {
-            // That nothing moves the deciding figure is a result too.
+            // Draw the chart anyway, to show that no assumption affects the deciding value.
             bars = self.assumptions.iter().map(bar).collect();
         }
         bars.sort_by(|one, other| other.width(original).total_cmp(&one.width(original)));

@@ -1,4 +1,4 @@
-//! The view of a run.
+//! Builds the view of a run.
 
 use super::question::{Question, Topic};
 use super::{Importance, Note, View, ViewTable, answer, notes, tables};
@@ -7,7 +7,7 @@ use crate::sensitivity::Conclusion;
 use crate::{Judged, Report, Sentence, Verdict, blast_radius, story, verdict, warnings};
 
 impl Report {
-    /// What a reader sees first of this run.
+    /// Returns the key results of this run, for the short summary and the top of the HTML report.
     pub fn view(&self) -> View {
         let verdict = verdict(self);
         let question = Question::of(self, &verdict);
@@ -19,7 +19,8 @@ impl Report {
         }
     }
 
-    /// The services if any goes down, the table that suits the question, and the objectives.
+    /// Returns the services table if any service goes down, the table that suits the scenario's question, and the
+    /// objectives.
     fn tables(&self, verdict: &Verdict, question: &Question<'_>) -> Vec<ViewTable> {
         let radius = &self.blast_radius;
         let has_outage = radius.down.iter().chain(&radius.dependencies).any(|service| !service.is_brief());
@@ -35,12 +36,13 @@ impl Report {
         [services, main, last].into_iter().flatten().collect()
     }
 
-    /// The sentences of the headline that the answer and the tables do not cover, and what else qualifies the verdict.
+    /// Returns notes for the headline sentences that the view does not otherwise cover, and for other caveats on the
+    /// verdict.
     fn notes(&self, question: &Question<'_>) -> Vec<Note> {
-        let own_outages = self.blast_radius.sentence();
+        let base_outages = self.blast_radius.sentence();
         let mut sentences = self.headline();
         sentences.retain(|it| !matches!(it.label, None | Some("also missed" | "effects" | "variant" | "zones")));
-        sentences.retain(|it| Some(it) != own_outages.as_ref());
+        sentences.retain(|it| Some(it) != base_outages.as_ref());
         let labeled = |label, text| Sentence { label: Some(label), text, outcome: None };
         sentences.extend(story::result_warnings(self).into_iter().map(|text| labeled(warnings::LABEL, text)));
         let evidence = question.deciding.and_then(|first| match first.outcome {
@@ -51,23 +53,23 @@ impl Report {
         sentences.extend(evidence.clone().map(|text| labeled("check", text)));
         let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
         let mut notes = notes::of_sentences(&sentences, &self.measurement_warnings(), |label, text| match label {
-            // The answer and the table of services show what it warns of.
+            // The headline and the services table already show the effect of single replicas.
             warnings::LABEL if shows_single_replicas && warnings::lists_single_replicas(&self.plan, text) => {
                 Some(Importance::Context)
             }
             "check" if [&deciding, &evidence].iter().all(|it| it.as_deref() != Some(text)) => Some(Importance::Main),
-            // Only the outages in variants are left, which say nothing about this verdict.
+            // The remaining `down` sentences are about variants, so they do not affect this verdict.
             blast_radius::LABEL => Some(Importance::Context),
             _ => None,
         });
-        // Where nothing went wrong, there is no cause to name.
+        // If nothing went wrong, "Cause" would be the wrong heading.
         if question.met.first().is_some_and(|estimate| clause::is_at_best(estimate)) {
             notes.iter_mut().filter(|note| note.label == notes::CAUSE).for_each(|note| note.label = "Why".to_owned());
         }
         notes
     }
 
-    /// The text of the sentence that names an assumption on which the verdict depends.
+    /// Returns the text of the sentence that names an assumption on which the verdict depends.
     fn deciding_assumption(&self) -> Option<String> {
         let sensitivity = self.sensitivity.as_ref()?;
         let decides =

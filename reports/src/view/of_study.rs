@@ -1,11 +1,11 @@
-//! The view of a study.
+//! Builds the view of a study.
 
 use super::{Importance, Note, TableKind, View, ViewColumn, ViewRow, ViewTable, notes, prose};
 use crate::answer::Sheet;
 use crate::{Answer, Cell, Judged, Row};
 
 impl Answer {
-    /// What a reader sees first of this answer.
+    /// Returns the key results, for the short summary and the top of the HTML report.
     pub fn view(&self) -> View {
         let Some((first, others)) = self.sentences.split_first() else { return View::default() };
         // A study without objectives, such as a calibration, has no verdict word.
@@ -37,20 +37,20 @@ impl Answer {
     }
 }
 
-/// A first sentence without its opening verdict word, which the view shows by itself.
+/// Strips the leading verdict word from the first sentence, because the view shows it separately.
 fn without_verdict(text: &str, verdict: Option<Judged>) -> &str {
     let rest = verdict.and_then(|verdict| text.strip_prefix(&verdict.word().to_uppercase()));
     rest.map_or(text, |rest| rest.trim_start_matches([':', ',', ' ']))
 }
 
-/// The major rows of a table, without their intervals.
+/// Converts the major rows of a table, without their intervals.
 fn table(sheet: Sheet<'_>, is_diff: bool) -> Option<ViewTable> {
     let major: Vec<&Row> = sheet.major().collect();
     let column = |at: usize| {
         let cells = || major.iter().filter_map(|row| row.cells.get(at));
         let has = |outcome| cells().any(|cell| cell.outcome == Some(outcome));
         let rank = match () {
-            // A note repeats the causes, and no figure means anything without the others.
+            // A note repeats the causes, and the other columns make sense only together.
             () if is_diff => 1 + usize::from(sheet.columns[at].name == "cause"),
             () if has(Judged::Missed) || has(Judged::Open) => 1,
             () if has(Judged::Met) => 3,
@@ -68,14 +68,14 @@ fn table(sheet: Sheet<'_>, is_diff: bool) -> Option<ViewTable> {
     ViewTable::new(TableKind::Alternatives, columns.collect(), (0..major.len()).map(row).collect())
 }
 
-/// A value with the mark of its verdict and without its interval.
+/// Formats a cell's value with its verdict mark and without its interval.
 pub(super) fn cell(cell: &Cell) -> String {
     // A latency must not lose the remark that it leaves out more failures.
     let is_biased = cell.difference.as_ref().is_some_and(|difference| difference.text.ends_with(" fail"));
     if is_biased { cell.shown() } else { format!("{}{}", cell.mark(), cell.brief()) }
 }
 
-/// The chosen row comes first, then the rows between which the verdict changes, then those with a miss.
+/// Ranks the chosen row first, then the rows at which the verdict changes, then those with a missed objective.
 fn rank(rows: &[&Row], at: usize) -> usize {
     let row = rows[at];
     let neighbors = &rows[at.saturating_sub(1)..rows.len().min(at + 2)];

@@ -1,11 +1,11 @@
-//! Sentences for the view: lists, capitals and periods, and the places at which a text can be shortened.
+//! Text helpers for sentences: capitalization, punctuation, and the points at which a text can be shortened.
 
 use crate::text::{cut, width};
 
-/// Columns of a name within a sentence.
+/// The maximum width of a name within a sentence, in columns.
 const NAME_WIDTH: usize = 40;
 
-/// Words that are capitalized at the start of a sentence. Any other may be a name, whose case must not change.
+/// Words that are capitalized at the start of a sentence. Any other word may be a name, whose case must not change.
 const COMMON_WORDS: &str = "a add after all already also an another application as at because before both calls \
     change clients containers control controllers create delete detection disk drop each enable every exclude fewer \
     for from give healthy if images in instance it its keep larger latency load longest lower monthly more most new \
@@ -16,7 +16,7 @@ const COMMON_WORDS: &str = "a add after all already also an another application 
 /// Terms that are never capitalized.
 const LOWERCASE_TERMS: [&str; 2] = ["eksctl ", "p99 "];
 
-/// The text as a sentence: capitalized unless it starts with a name, and with a period unless it ends in a command.
+/// Formats text as a sentence: capitalized unless it starts with a name, and with a period unless it ends in a command.
 pub(crate) fn sentence(text: &str) -> String {
     let text = text.trim();
     let first = text.split([' ', ',']).next().unwrap_or_default();
@@ -29,7 +29,7 @@ pub(crate) fn sentence(text: &str) -> String {
     sentence
 }
 
-/// Clauses as sentences, without the first capital and the last period; `None` if there are none.
+/// Joins clauses as sentences, without the first capital and the last period; `None` if there are none.
 pub(crate) fn joined(clauses: impl IntoIterator<Item = String>) -> Option<String> {
     clauses.into_iter().reduce(|text, next| format!("{text}. {}", capitalized(&next)))
 }
@@ -53,12 +53,13 @@ pub(crate) fn list(items: impl IntoIterator<Item = String>, most: usize) -> Stri
     if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
 }
 
-/// A name that leaves space for the rest of its sentence.
+/// Shortens a name so that it leaves space for the rest of its sentence.
 pub(crate) fn name(name: &str) -> String {
     without_middle(name, NAME_WIDTH)
 }
 
-/// A text within `columns`. It keeps both ends, since generated names often differ only in their last characters.
+/// Shortens `text` to `columns` by eliding its middle, because generated names often differ only in their last
+/// characters.
 pub(crate) fn without_middle(text: &str, columns: usize) -> String {
     if width(text) <= columns {
         return text.to_owned();
@@ -67,24 +68,24 @@ pub(crate) fn without_middle(text: &str, columns: usize) -> String {
     cut(text, columns - width(end)) + end
 }
 
-/// The longest end of a text that fits `columns`.
+/// Returns the longest suffix of `text` that fits in `columns`.
 pub(crate) fn last_columns(text: &str, columns: usize) -> &str {
     let ends = text.char_indices().rev().map(|(at, _)| &text[at..]);
     ends.take_while(|end| width(end) <= columns).last().unwrap_or_default()
 }
 
-/// The beginnings of a text that end with a whole sentence, the shortest first. The last is the whole text.
+/// Returns the prefixes of `text` that end with a whole sentence, the shortest first. The last is the whole text.
 pub(crate) fn whole_sentences(text: &str) -> Vec<&str> {
     let ends = separators(text, ". ").into_iter().map(|at| &text[..=at]);
     ends.chain([text]).collect()
 }
 
-/// The beginnings of a sentence that end with a whole clause, the shortest first.
+/// Returns the prefixes of a sentence that end with a whole clause, the shortest first.
 pub(crate) fn whole_clauses(sentence: &str) -> Vec<&str> {
     separators(sentence, "; ").into_iter().map(|at| &sentence[..at]).collect()
 }
 
-/// The positions of a separator outside brackets and quotes.
+/// Returns the positions of `separator` outside brackets and quotes.
 fn separators(text: &str, separator: &str) -> Vec<usize> {
     let (mut depth, mut is_quoted, mut found) = (0_u32, false, Vec::new());
     for (at, letter) in text.char_indices() {

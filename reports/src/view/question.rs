@@ -1,4 +1,5 @@
-//! What a scenario asks about, judged from its faults, changes and objectives, never from the text of its question.
+//! Infers a scenario's topic and key metrics from its faults, changes and objectives, never from the text of its
+//! question.
 
 use crate::headline::{self, clause};
 use crate::numbers::amount;
@@ -7,7 +8,7 @@ use crate::{Judged, Judgement, Report, Verdict, story};
 use sim_eks::record::is_about_requests;
 use sim_study::{Estimate, Findings};
 
-/// The subject of a question. It decides which table explains the answer.
+/// The topic of a scenario. It determines which table the view shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Topic {
     /// Workloads, their replicas and the time to capacity.
@@ -22,7 +23,7 @@ pub(super) enum Topic {
 pub(super) struct Question<'r> {
     /// The objective that decides the verdict.
     pub deciding: Option<&'r Judgement>,
-    /// The metric that shows best what the faults and changes do.
+    /// The metric that best shows the effect of the faults and changes.
     pub effect: Option<&'r Estimate>,
     /// The metrics of the objectives if all are met, the most important first.
     pub met: Vec<&'r Estimate>,
@@ -32,35 +33,35 @@ pub(super) struct Question<'r> {
 impl<'r> Question<'r> {
     pub fn of(report: &'r Report, verdict: &'r Verdict) -> Question<'r> {
         let deciding = verdict.deciding().first().copied();
-        let is_eventful = !report.schedule().is_empty();
-        let effect = headline::main_effects(report).into_iter().next().filter(|_| is_eventful || deciding.is_none());
-        let own = deciding.map(|first| first.objective.measure.as_str());
-        let of_effect = effect.map(|effect| effect.name.as_str());
+        let has_steps = !report.schedule().is_empty();
+        let effect = headline::main_effects(report).into_iter().next().filter(|_| has_steps || deciding.is_none());
+        let objective_metric = deciding.map(|first| first.objective.measure.as_str());
+        let effect_metric = effect.map(|effect| effect.name.as_str());
         let is_met = deciding.is_none_or(|first| first.outcome == Judged::Met);
-        let lead = if is_met { of_effect.or(own) } else { own };
+        let lead = if is_met { effect_metric.or(objective_metric) } else { objective_metric };
         let topic = match lead.map(topic_of) {
-            Some(Topic::Services) | None if of_effect.map(topic_of) == Some(Topic::Api) => Topic::Api,
+            Some(Topic::Services) | None if effect_metric.map(topic_of) == Some(Topic::Api) => Topic::Api,
             Some(Topic::Services) | None if report.plan.has_traffic() => Topic::Requests,
             topic => topic.unwrap_or(Topic::Services),
         };
-        let met = verdict.deciding().into_iter().filter(|it| is_met && it.objective.variant.is_none());
-        Question { deciding, effect, met: met.filter_map(|it| it.estimate.as_ref()).collect(), topic }
+        let met = verdict.deciding().into_iter().filter(|entry| is_met && entry.objective.variant.is_none());
+        Question { deciding, effect, met: met.filter_map(|entry| entry.estimate.as_ref()).collect(), topic }
     }
 
-    /// The objective that decides the verdict, unless it is met.
+    /// Returns the objective that decides the verdict, unless it is met.
     pub fn unmet(&self) -> Option<&'r Judgement> {
         self.deciding.filter(|first| first.outcome != Judged::Met)
     }
 
-    /// The metrics by which the variants are compared, the most telling first: an objective that is not met, then those in
-    /// which a variant differs.
+    /// Returns the metrics on which to compare the variants: an unmet objective first, then those in which a variant
+    /// differs.
     pub fn compared(&self, report: &'r Report) -> Vec<&'r str> {
         let objectives = &report.plan.objectives;
         let is_missed = |findings: &Findings| {
             let judgements = crate::judge_all(objectives, findings).into_iter().zip(objectives);
             judgements
-                .filter(|(it, _)| it.outcome == Judged::Missed)
-                .map(|(_, it)| it.measure.as_str())
+                .filter(|(entry, _)| entry.outcome == Judged::Missed)
+                .map(|(_, entry)| entry.measure.as_str())
                 .collect::<Vec<_>>()
         };
         let deciding = self.deciding.map(|first| first.objective.measure.as_str());
@@ -80,7 +81,7 @@ impl<'r> Question<'r> {
         names.retain(|name| differs(report, name));
         names.splice(..0, self.unmet().map(|unmet| unmet.objective.measure.as_str()));
         if names.is_empty() {
-            // That clients fare the same in every variant is an answer too.
+            // It is also worth reporting that clients are affected equally in every variant.
             names.push(first);
             names.extend(worst_client(report).filter(|_| affects_clients(report)));
             names.extend(objectives.iter().map(|objective| objective.measure.as_str()));
@@ -92,10 +93,10 @@ impl<'r> Question<'r> {
 }
 
 fn topic_of(metric: &str) -> Topic {
-    let of_api = ["api.", "client.", "etcd.", "slo.", "controllers.", "control_plane.", "ci.", "exec."];
+    let api_prefixes = ["api.", "client.", "etcd.", "slo.", "controllers.", "control_plane.", "ci.", "exec."];
     match () {
         () if is_about_requests(metric) => Topic::Requests,
-        () if of_api.iter().any(|family| metric.starts_with(family)) => Topic::Api,
+        () if api_prefixes.iter().any(|family| metric.starts_with(family)) => Topic::Api,
         () => Topic::Services,
     }
 }
@@ -104,12 +105,12 @@ pub(super) fn is_client_outage(metric: &str) -> bool {
     metric.starts_with("api.outage.") || metric.starts_with("client.") && metric.ends_with(".outage")
 }
 
-/// Whether the faults and changes of a run bear on the clients of the API.
+/// Returns whether a run's faults and changes affect API clients.
 pub(super) fn affects_clients(report: &Report) -> bool {
     headline::main_effects(report).iter().any(|effect| is_client_outage(&effect.name))
 }
 
-/// Each API client with its longest outage, the longest first.
+/// Returns each API client with its longest outage, the longest first.
 pub(super) fn client_outages(findings: &Findings) -> Vec<(&str, &Estimate)> {
     let mut clients: Vec<(&str, &Estimate)> = Vec::new();
     for estimate in findings.total.iter().filter(|estimate| estimate.mean.is_some()) {
@@ -119,21 +120,23 @@ pub(super) fn client_outages(findings: &Findings) -> Vec<(&str, &Estimate)> {
     clients
 }
 
-/// The outage metric of the client that fares worst in the plan or in any variant.
+/// Returns the outage metric of the worst-affected client in the plan or in any variant.
 fn worst_client(report: &Report) -> Option<&str> {
     let all = std::iter::once(&report.findings).chain(report.variants.iter().map(|variant| &variant.findings));
     let worst = all.filter_map(|findings| Some(client_outages(findings).first()?.1));
     worst.max_by(|a, b| a.mean.unwrap_or(0.0).total_cmp(&b.mean.unwrap_or(0.0))).map(|estimate| estimate.name.as_str())
 }
 
-/// Whether a variant differs visibly and beyond chance, and not only because more of its requests fail.
+/// Returns whether a variant differs significantly and visibly in a metric, and not only because of survivor bias.
 pub(super) fn differs(report: &Report, metric: &str) -> bool {
-    let Some(own) = story::measure(&report.findings.total, metric) else { return false };
+    let Some(base) = story::measure(&report.findings.total, metric) else { return false };
     report.variants.iter().any(|variant| {
-        let (there, change) =
+        let (in_variant, change) =
             (story::measure(&variant.findings.total, metric), story::measure(&variant.differences, metric));
-        let is_clear = change.is_some_and(|it| it.mean.is_some_and(|mean| mean.abs() > it.half_width.unwrap_or(0.0)));
-        let is_visible = there.is_some_and(|there| amount(&clause::mean(there)) != amount(&clause::mean(own)));
-        is_clear && is_visible && !survivors::is_biased(metric, &report.findings, &variant.findings)
+        let is_significant =
+            change.is_some_and(|entry| entry.mean.is_some_and(|mean| mean.abs() > entry.half_width.unwrap_or(0.0)));
+        let is_visible =
+            in_variant.is_some_and(|in_variant| amount(&clause::mean(in_variant)) != amount(&clause::mean(base)));
+        is_significant && is_visible && !survivors::is_biased(metric, &report.findings, &variant.findings)
     })
 }

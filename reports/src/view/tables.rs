@@ -8,21 +8,21 @@ use crate::numbers::{NONE, amount, show_estimate};
 use crate::{Cell, Judged, Judgement, Report, Row, Verdict, story, variants};
 use sim_study::{Estimate, Findings};
 
-/// Metrics by which variants are compared.
+/// The maximum number of metrics on which variants are compared.
 const COMPARED: usize = 3;
-/// Sources of traffic, and called services.
+/// The maximum number of traffic sources, and of called services.
 const REQUESTS: usize = 6;
 
 fn row(cells: Vec<String>) -> ViewRow {
     ViewRow { cells, ..ViewRow::default() }
 }
 
-/// A mean without its interval.
+/// Formats a mean without its interval.
 fn mean(estimate: Option<&Estimate>) -> String {
     estimate.map_or_else(|| NONE.to_owned(), |estimate| amount(&show_estimate(estimate)).to_owned())
 }
 
-/// Every service and dependency that goes down or loses replicas.
+/// Returns the table of services and dependencies that go down or lose replicas.
 pub(super) fn services(report: &Report) -> Option<ViewTable> {
     let detail = report.blast_radius.detail()?;
     let column = |column: &crate::Column| {
@@ -37,14 +37,16 @@ pub(super) fn services(report: &Report) -> Option<ViewTable> {
         }
     };
     let columns = std::iter::once(ViewColumn::words(&detail.heading, 0)).chain(detail.columns.iter().map(column));
-    // The rows that sum up others have no number of replicas.
-    let own = detail.rows.iter().filter(|row| row.cells.first().is_some_and(|replicas| !replicas.text.is_empty()));
-    let texts =
-        |of: &Row| std::iter::once(of.name.clone()).chain(of.cells.iter().map(|cell| cell.text.clone())).collect();
-    ViewTable::new(TableKind::Services, columns.collect(), own.map(|of| row(texts(of))).collect())
+    // Skip the aggregate rows, which have no replica count.
+    let service_rows =
+        detail.rows.iter().filter(|row| row.cells.first().is_some_and(|replicas| !replicas.text.is_empty()));
+    let texts = |source: &Row| {
+        std::iter::once(source.name.clone()).chain(source.cells.iter().map(|cell| cell.text.clone())).collect()
+    };
+    ViewTable::new(TableKind::Services, columns.collect(), service_rows.map(|source| row(texts(source))).collect())
 }
 
-/// The application requests, by source.
+/// Returns the table of application requests, by source.
 pub(super) fn requests(report: &Report) -> Option<ViewTable> {
     let (headings, rows) = crate::traffic::rows(report, REQUESTS);
     let column = |(at, heading): (usize, String)| match at {
@@ -55,15 +57,15 @@ pub(super) fn requests(report: &Report) -> Option<ViewTable> {
     ViewTable::new(TableKind::Requests, columns, rows.into_iter().map(row).collect())
 }
 
-/// The API clients, the one with the longest outage first.
+/// Returns the table of API clients, the one with the longest outage first.
 pub(super) fn clients(report: &Report) -> Option<ViewTable> {
     let places = deciding_run(report).map_or(&[][..], |(record, _)| &record.places);
-    let of_client = |(name, outage): (&str, &Estimate)| {
-        let metric = |what: &str| match outage.name.strip_prefix("api.outage.") {
-            Some(class) => format!("api.{what}.{class}"),
-            None => format!("client.{name}.{what}"),
+    let client_row = |(name, outage): (&str, &Estimate)| {
+        let metric = |suffix: &str| match outage.name.strip_prefix("api.outage.") {
+            Some(class) => format!("api.{suffix}.{class}"),
+            None => format!("client.{name}.{suffix}"),
         };
-        let value = |what| mean(story::measure(&report.findings.total, &metric(what)));
+        let value = |suffix| mean(story::measure(&report.findings.total, &metric(suffix)));
         let place = places.iter().find(|client| client.name == name);
         let access = place.map_or("", |client| match (client.way_at_start.open, client.way_at_end.open) {
             (_, true) => "",
@@ -79,27 +81,28 @@ pub(super) fn clients(report: &Report) -> Option<ViewTable> {
         ViewColumn::numbers("latency p99", 4),
         ViewColumn::words("at the end", 2),
     ];
-    ViewTable::new(TableKind::Clients, columns, client_outages(&report.findings).into_iter().map(of_client).collect())
+    ViewTable::new(TableKind::Clients, columns, client_outages(&report.findings).into_iter().map(client_row).collect())
 }
 
-/// The metrics that show what the faults and changes do.
+/// Returns the table of metrics that show the effects of the faults and changes.
 pub(super) fn effects(report: &Report) -> Option<ViewTable> {
-    let rows =
-        headline::main_effects(report).into_iter().map(|it| row(vec![headline::heading(&it.name), show_estimate(it)]));
+    let rows = headline::main_effects(report)
+        .into_iter()
+        .map(|estimate| row(vec![headline::heading(&estimate.name), show_estimate(estimate)]));
     let columns = vec![ViewColumn::words("metric", 0), ViewColumn::numbers("result", 1)];
     ViewTable::new(TableKind::Metrics, columns, rows.collect())
 }
 
-/// The plan and each variant, with its verdict, the metrics that tell them apart and its price.
+/// Returns the table of the plan and its variants, with their verdicts, distinguishing metrics and prices.
 pub(super) fn variants(report: &Report, question: &Question<'_>) -> Option<ViewTable> {
     let all: Vec<&Findings> =
         std::iter::once(&report.findings).chain(report.variants.iter().map(|variant| &variant.findings)).collect();
-    let own = |(name, findings): (String, &&Findings)| {
+    let variant_row = |(name, findings): (String, &&Findings)| {
         let verdict = Verdict::of(&report.plan.objectives, findings).outcome();
         ViewRow { verdict, ..row(vec![name]) }
     };
-    let mut rows: Vec<ViewRow> = variants::names(report).into_iter().zip(&all).map(own).collect();
-    // The plan itself is always shown, and then the variants with another verdict.
+    let mut rows: Vec<ViewRow> = variants::names(report).into_iter().zip(&all).map(variant_row).collect();
+    // Always show the base plan, and prefer variants with a different verdict.
     let base = rows[0].verdict;
     rows.iter_mut().skip(1).for_each(|row| row.rank = 1 + usize::from(row.verdict == base));
     let mut columns = vec![ViewColumn::words("variant", 0)];
@@ -118,10 +121,10 @@ pub(super) fn variants(report: &Report, question: &Question<'_>) -> Option<ViewT
     ViewTable::new(TableKind::Alternatives, columns, rows)
 }
 
-/// The objectives, those that are not met first.
+/// Returns the table of objectives, the unmet ones first.
 pub(super) fn objectives(verdict: &Verdict) -> Option<ViewTable> {
     let first = verdict.deciding().first().copied();
-    let of_objective = |judgement: &Judgement| {
+    let objective_row = |judgement: &Judgement| {
         let (objective, figure) = (&judgement.objective, judgement.figure());
         let variant = objective.variant.as_ref().map_or_else(String::new, |name| format!("{name}: "));
         let (value, interval) = figure.split_at(figure.find(" (").unwrap_or(figure.len()));
@@ -141,7 +144,7 @@ pub(super) fn objectives(verdict: &Verdict) -> Option<ViewTable> {
         };
         ViewRow { verdict: Some(judgement.outcome), rank, ..row(cells) }
     };
-    let mut rows: Vec<ViewRow> = verdict.objectives.iter().map(of_objective).collect();
+    let mut rows: Vec<ViewRow> = verdict.objectives.iter().map(objective_row).collect();
     rows.sort_by_key(|row| row.rank);
     let columns = vec![
         ViewColumn::words("objective", 0),

@@ -1,21 +1,21 @@
-//! The place of an output: it is filled aside and then put there, so that what a reader finds is whole.
+//! Replaces an output directory atomically: files are written to a staging directory, which is then renamed.
 
 use super::WriteError;
 use std::fs;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-/// What a run leaves in its output directory.
+/// The entries that a run writes to its output directory.
 const OURS: [&str; 6] = ["record.json", "result.json", "report.html", "summary.txt", "plots", "run.log"];
-/// What our directory within a place begins with.
+/// The name prefix of a staging directory inside the output directory.
 const WITHIN: &str = ".ekssim-";
-/// Runs that may put their output into one place at once before one of them gives up.
+/// The maximum number of attempts to swap in the output while other runs write to the same directory.
 const ATTEMPTS: usize = 100;
 
-/// Whether an output may go to `out`: nothing is there, or an empty directory, or what an earlier run wrote.
+/// Checks that `out` can be replaced: it must be absent, empty, or the output of an earlier run.
 ///
 /// # Errors
-/// `WriteError` if anything else is there, or if a file stands where a directory is wanted.
+/// `WriteError` if it contains anything else, or if a file exists where a directory is expected.
 pub fn check_place(out: &Path) -> Result<(), WriteError> {
     let ancestors = out.ancestors().filter(|path| !path.as_os_str().is_empty());
     if let Some(file) = ancestors.into_iter().find(|path| path.exists()).filter(|path| !path.is_dir()) {
@@ -24,11 +24,11 @@ pub fn check_place(out: &Path) -> Result<(), WriteError> {
     refuse_what_is_not_ours(&settled(out))
 }
 
-/// Fills a new directory, then puts it in the place of `out`. The paths that `fill` names are those of the new
-/// directory's files; they are handed out as they are in `out`.
+/// Calls `fill` on a staging directory, then replaces `out` with it. `fill` returns relative paths, which are returned
+/// joined to `out`.
 ///
-/// The new directory stands beside `out` and takes its name at the end. Where that cannot be, because `out` is a mount
-/// point or its parent is not ours, it stands within `out`, and its files take their names one by one.
+/// The staging directory is a sibling of `out` and is renamed at the end. If that is impossible because `out` is a
+/// mount point or its parent is not writable, it is created inside `out`, and its files are moved one by one.
 pub(super) fn replace_directory(
     out: &Path,
     fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
@@ -44,12 +44,12 @@ pub(super) fn replace_directory(
     Ok(written.into_iter().map(|name| out.join(name)).collect())
 }
 
-/// A link to a directory stays a link: what it points to is replaced.
+/// Resolves symbolic links, so that a link to a directory is preserved and its target is replaced.
 fn settled(out: &Path) -> PathBuf {
     fs::canonicalize(out).unwrap_or_else(|_| out.to_owned())
 }
 
-/// Whether a problem comes of where a directory stands, not of what is written into it.
+/// Returns whether an error is caused by the directory's location rather than by its contents.
 fn is_of_the_place(problem: &io::Error) -> bool {
     use ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
     matches!(problem.kind(), ResourceBusy | CrossesDevices | PermissionDenied | ReadOnlyFilesystem)
@@ -63,18 +63,18 @@ fn beside(
     let name =
         place.file_name().ok_or_else(|| WriteError::at(out)(io::Error::other("the directory must have a name")))?;
     let parent = place.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    // Dropped after what is aside.
-    let _made = MadeParent::of(parent)?;
-    let beginning = |what: &str| format!(".{}.{what}-", name.to_string_lossy());
-    let sibling = |what: &str| parent.join(format!("{}{}", beginning(what), std::process::id()));
-    clear_leftovers(parent, &[beginning("writing"), beginning("old")]);
-    let aside = Aside::new(sibling("writing"), out)?;
-    let written = fill(&aside.path).map_err(|error| error.seen_from(&aside.path, out))?;
-    exchange(&aside.path, place, &sibling("old")).map_err(|error| error.seen_from(place, out))?;
+    // Declared first, so that it is dropped after the staging directory.
+    let _parents = MadeParent::of(parent)?;
+    let prefix = |role: &str| format!(".{}.{role}-", name.to_string_lossy());
+    let sibling = |role: &str| parent.join(format!("{}{}", prefix(role), std::process::id()));
+    clear_leftovers(parent, &[prefix("writing"), prefix("old")]);
+    let staging = Aside::new(sibling("writing"), out)?;
+    let written = fill(&staging.path).map_err(|error| error.seen_from(&staging.path, out))?;
+    exchange(&staging.path, place, &sibling("old")).map_err(|error| error.seen_from(place, out))?;
     Ok(written)
 }
 
-/// The directories above a place, of which those that were made for it are removed again if they stay empty.
+/// A guard for newly created parent directories, which removes them again if they are still empty.
 struct MadeParent(Vec<PathBuf>);
 
 impl MadeParent {
@@ -88,15 +88,15 @@ impl MadeParent {
 
 impl Drop for MadeParent {
     fn drop(&mut self) {
-        // Directories that hold anything stay: the output, or what others put there meanwhile.
+        // Non-empty directories stay, whether they hold the output or files that others added meanwhile.
         let _ = self.0.iter().try_for_each(fs::remove_dir);
     }
 }
 
-/// Puts the directory `new` in the place of whatever output is there, which is removed.
+/// Renames `new` to `place`, and removes the previous output by way of the temporary name `old`.
 fn exchange(new: &Path, place: &Path, old: &Path) -> Result<(), WriteError> {
     for _ in 0..ATTEMPTS {
-        // Another run may have put its output here meanwhile.
+        // Another run may have written its output here meanwhile.
         refuse_what_is_not_ours(place)?;
         let had_old = match fs::rename(place, old) {
             Ok(()) => true,
@@ -105,18 +105,18 @@ fn exchange(new: &Path, place: &Path, old: &Path) -> Result<(), WriteError> {
         };
         let _held = hold(old);
         let Err(problem) = fs::rename(new, place) else {
-            // The new output stands; what is left of the old one hurts nobody.
+            // The new output is in place, so a failure to remove the old one is harmless.
             let _ = fs::remove_dir_all(old);
             return Ok(());
         };
-        let overtaken = matches!(problem.kind(), ErrorKind::DirectoryNotEmpty | ErrorKind::AlreadyExists);
-        if had_old && overtaken {
+        let lost_race = matches!(problem.kind(), ErrorKind::DirectoryNotEmpty | ErrorKind::AlreadyExists);
+        if had_old && lost_race {
             let _ = fs::remove_dir_all(old);
         } else if had_old {
-            // The earlier output goes back; if even that fails, it is still whole in its sibling directory.
+            // Restore the earlier output. If that fails too, it is still intact in its sibling directory.
             let _ = fs::rename(old, place);
         }
-        if !overtaken {
+        if !lost_race {
             return Err(WriteError::at(place)(problem));
         }
     }
@@ -129,13 +129,13 @@ fn within(
     fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
 ) -> Result<Vec<PathBuf>, WriteError> {
     clear_leftovers(place, &[WITHIN.to_owned()]);
-    let aside = Aside::new(place.join(format!("{WITHIN}{}", std::process::id())), out)?;
-    let written = fill(&aside.path).map_err(|error| error.seen_from(&aside.path, out))?;
+    let staging = Aside::new(place.join(format!("{WITHIN}{}", std::process::id())), out)?;
+    let written = fill(&staging.path).map_err(|error| error.seen_from(&staging.path, out))?;
     for name in OURS {
-        let (new, old) = (aside.path.join(name), place.join(name));
+        let (new, old) = (staging.path.join(name), place.join(name));
         let removed = match () {
             () if old.is_dir() => fs::remove_dir_all(&old),
-            // A file is replaced in one step.
+            // An existing file needs no removal, because the rename replaces it atomically.
             () if old.exists() && !new.exists() => fs::remove_file(&old),
             () => Ok(()),
         };
@@ -145,16 +145,15 @@ fn within(
     Ok(written)
 }
 
-/// Marks a directory as one that a living process works with; the mark goes with the process. `None` where the system has
-/// no such marks.
+/// Locks a directory to mark it as in use until the process exits. Returns `None` if file locks are not supported.
 fn hold(directory: &Path) -> Option<fs::File> {
     fs::File::open(directory).ok().filter(|directory| directory.lock().is_ok())
 }
 
-/// Removes what killed runs have left in a directory: ours by their beginnings and the number of a process, held by none.
-fn clear_leftovers(directory: &Path, beginnings: &[String]) {
+/// Removes the staging directories of killed runs: unlocked entries named with one of `prefixes` and a process ID.
+fn clear_leftovers(directory: &Path, prefixes: &[String]) {
     let is_number = |rest: &str| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_digit());
-    let is_ours = |name: &str| beginnings.iter().any(|ours| name.strip_prefix(ours.as_str()).is_some_and(is_number));
+    let is_ours = |name: &str| prefixes.iter().any(|ours| name.strip_prefix(ours.as_str()).is_some_and(is_number));
     for name in entries(directory).unwrap_or_default() {
         let path = directory.join(&name);
         if is_ours(&name.to_string_lossy())
@@ -166,21 +165,21 @@ fn clear_leftovers(directory: &Path, beginnings: &[String]) {
     }
 }
 
-/// A directory that is removed unless it was renamed.
+/// A staging directory, which is removed on drop unless it was renamed.
 struct Aside {
     path: PathBuf,
     _held: Option<fs::File>,
 }
 
 impl Aside {
-    /// `out` is what the user knows it as.
+    /// Creates and locks the directory. `out` is the path to report in errors.
     fn new(path: PathBuf, out: &Path) -> Result<Aside, WriteError> {
         loop {
-            // What lies there was left by a killed process that had the same number.
+            // An existing directory was left by a killed process with the same ID.
             let _ = fs::remove_dir_all(&path);
             fs::create_dir(&path).map_err(WriteError::at(out))?;
             let _held = hold(&path);
-            // Another run may have taken it for a leftover before it was held.
+            // Another run may have removed it as a leftover before it was locked.
             if path.is_dir() {
                 return Ok(Aside { path, _held });
             }
@@ -194,7 +193,7 @@ impl Drop for Aside {
     }
 }
 
-/// Refuses a place that holds anything that no run of this program wrote.
+/// Returns an error if `place` contains anything that this program did not write.
 fn refuse_what_is_not_ours(place: &Path) -> Result<(), WriteError> {
     let foreign = |entry: PathBuf| WriteError::NotOurs { directory: place.to_owned(), entry };
     if !place.exists() {
@@ -213,21 +212,21 @@ fn refuse_what_is_not_ours(place: &Path) -> Result<(), WriteError> {
             .find(|path| path.exists())
             .is_some_and(|path| is_ours(&path))
     };
-    // Another run may have replaced it between two looks.
+    // Check twice, because another run may replace the directory during the first check.
     if !names.is_empty() && !ours() && place.exists() && !ours() {
         return Err(foreign(names[0].clone()));
     }
     if !place.join("plots").is_dir() {
         return Ok(());
     }
-    let picture = |name: &PathBuf| name.extension().is_some_and(|extension| extension == "svg" || extension == "png");
-    match entries(&place.join("plots"))?.into_iter().find(|name| !picture(name)) {
+    let is_image = |name: &PathBuf| name.extension().is_some_and(|extension| extension == "svg" || extension == "png");
+    match entries(&place.join("plots"))?.into_iter().find(|name| !is_image(name)) {
         Some(name) => Err(foreign(Path::new("plots").join(name))),
         None => Ok(()),
     }
 }
 
-/// Names in a directory, sorted; none if another run has just moved it away.
+/// Returns the sorted names in a directory, or none if another run has just moved it away.
 fn entries(directory: &Path) -> Result<Vec<PathBuf>, WriteError> {
     let names = || -> io::Result<Vec<PathBuf>> {
         let mut names =
@@ -241,7 +240,7 @@ fn entries(directory: &Path) -> Result<Vec<PathBuf>, WriteError> {
     }
 }
 
-/// Whether a file begins as a record or a result of any schema does.
+/// Returns whether a file starts like a record or a result of any schema.
 fn is_ours(path: &Path) -> bool {
     let mut head = [0u8; 64];
     let read = fs::File::open(path).and_then(|mut file| file.read(&mut head));
@@ -261,20 +260,20 @@ mod tests {
         entries(directory).expect("readable")
     }
 
-    fn record(aside: &Path) -> Result<Vec<PathBuf>, WriteError> {
-        fs::write(aside.join("record.json"), RECORD).expect("writable");
-        fs::create_dir(aside.join("plots")).expect("writable");
-        fs::write(aside.join("plots/a.png"), "a").expect("writable");
+    fn record(staging: &Path) -> Result<Vec<PathBuf>, WriteError> {
+        fs::write(staging.join("record.json"), RECORD).expect("writable");
+        fs::create_dir(staging.join("plots")).expect("writable");
+        fs::write(staging.join("plots/a.png"), "a").expect("writable");
         Ok(vec!["record.json".into()])
     }
 
     #[test]
-    fn a_failure_leaves_the_earlier_output_and_nothing_else() {
+    fn failed_write_leaves_only_the_earlier_output() {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let out = parent.path().join("out");
         replace_directory(&out, record).expect("nothing stands in the way");
-        let error = replace_directory(&out, |aside| {
-            let path = aside.join("report.html");
+        let error = replace_directory(&out, |staging| {
+            let path = staging.join("report.html");
             fs::write(&path, "half").expect("writable");
             Err(WriteError::File { path, problem: ErrorKind::StorageFull.into() })
         })
@@ -288,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_wrote_is_never_replaced() {
+    fn foreign_files_are_never_replaced() {
         let parent = tempfile::tempdir().expect("a temporary directory");
         for name in ["notes.md", "record.json", "report.html"] {
             let out = parent.path().join(format!("with-{name}"));
@@ -307,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_directory_and_a_missing_parent_are_fine() {
+    fn empty_directory_and_missing_parent_are_accepted() {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let out = parent.path().join("a/b/out");
         replace_directory(&out, |_| Ok(vec![])).expect("parents are made");
@@ -315,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn within_a_mount_point_an_output_is_replaced_file_by_file() {
+    fn output_in_a_mount_point_is_replaced_file_by_file() {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let out = parent.path().join("out");
         fs::create_dir_all(out.join(format!("{WITHIN}0"))).expect("writable");
@@ -330,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn what_killed_runs_have_left_is_cleared_and_what_others_write_is_not() {
+    fn cleanup_removes_only_leftovers_of_killed_runs() {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let left = [".out.writing-1", ".out.old-1", ".out.writing-2", ".out.writing-x", ".other.writing-1"];
         for name in left {
@@ -344,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_that_write_to_one_place_at_once_leave_the_output_of_one() {
+    fn concurrent_writers_leave_one_complete_output() {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let out = parent.path().join("out");
         std::thread::scope(|scope| {
@@ -352,7 +351,7 @@ mod tests {
                 let (parent, out) = (parent.path(), &out);
                 scope.spawn(move || {
                     for _ in 0..20 {
-                        let [new, old] = ["new", "old"].map(|what| parent.join(format!("{what}-{run}")));
+                        let [new, old] = ["new", "old"].map(|role| parent.join(format!("{role}-{run}")));
                         fs::create_dir(&new).expect("writable");
                         record(&new).expect("writable");
                         exchange(&new, out, &old).expect("each has its turn");

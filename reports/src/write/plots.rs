@@ -1,4 +1,4 @@
-//! The charts in `plots/`. They take longest of all files, so they are drawn on the other cores while the rest is written.
+//! The charts in `plots/`. They are the slowest files to produce, so other cores draw them while the rest is written.
 
 use super::WriteError;
 use crate::chart::{Figure, Picture, PngError, picture_png, picture_svg, png, svg};
@@ -9,7 +9,7 @@ use std::thread;
 
 /// A chart that is yet to be drawn.
 pub(super) struct Plot<'a> {
-    /// The name of its files, without an extension.
+    /// The base name of the chart's files, without an extension.
     pub name: String,
     draw: Box<dyn Fn() -> Result<Drawn, PngError> + Sync + 'a>,
     drawn: OnceLock<Result<Drawn, PngError>>,
@@ -33,7 +33,7 @@ impl<'a> Plot<'a> {
         Plot::new(name.to_owned(), move || Drawn::of(&picture))
     }
 
-    /// What [`draw_beside`] has made of it.
+    /// Takes the images that [`draw_beside`] rendered.
     pub fn take_drawn(&mut self) -> Result<Drawn, WriteError> {
         let drawn = self.drawn.take().ok_or(WriteError::Stopped)?;
         drawn.map_err(|problem| WriteError::Picture { name: self.name.clone(), problem })
@@ -46,21 +46,22 @@ impl Drawn {
     }
 }
 
-/// Those over all replications, those of the most telling case if there are several, and the charts of the causes.
+/// Returns a run's charts: those over all replications, those of the worst case if there are several, and the outage,
+/// stage and tornado charts.
 pub(super) fn of_report(report: &Report) -> Vec<Plot<'_>> {
     let side_by_side = if report.variants.is_empty() { Vec::new() } else { figures::side_by_side(report) };
-    let of_all = figures::of_all(report, &report.findings).into_iter().chain(side_by_side);
-    let mut plots: Vec<_> = of_all.map(|figure| Plot::of_figure(figure.name.clone(), figure)).collect();
-    let telling = story::telling_case(&report.findings);
-    let record = report.records.get(telling).filter(|_| report.findings.cases.len() > 1);
+    let overall = figures::of_all(report, &report.findings).into_iter().chain(side_by_side);
+    let mut plots: Vec<_> = overall.map(|figure| Plot::of_figure(figure.name.clone(), figure)).collect();
+    let worst_case = story::telling_case(&report.findings);
+    let record = report.records.get(worst_case).filter(|_| report.findings.cases.len() > 1);
     for figure in record.map(|record| figures::of_run(report, record)).unwrap_or_default() {
-        let case = telling + 1;
+        let case = worst_case + 1;
         let title = format!("{}, case {case}", figure.title);
         plots.push(Plot::of_figure(format!("case-{case}-{}", figure.name), Figure { title, ..figure }));
     }
     plots.extend(figures::outages(report).map(|(chart, _)| Plot::of_picture("outages", chart)));
     plots.extend(figures::stages(report).map(|chart| Plot::of_picture("recovery-stages", chart)));
-    // The first is that of the deciding objective.
+    // The first chart is for the deciding objective.
     for (number, chart) in (1..).zip(report.sensitivity.iter().flat_map(|sensitivity| sensitivity.tornadoes())) {
         let name = if number == 1 { "tornado".to_owned() } else { format!("tornado-{number}") };
         plots.push(Plot::of_picture(&name, chart));
@@ -73,7 +74,8 @@ pub(super) fn of_study(answer: &Answer) -> Vec<Plot<'_>> {
     numbered.map(|(number, picture)| Plot::new(format!("picture-{number}"), || Drawn::of(picture))).collect()
 }
 
-/// Draws the plots while this thread does other work, and then helps. None is begun after `stop` was raised.
+/// Draws the plots on other threads while this one runs `work` and then joins in. No plot is started after `stop` is
+/// set.
 pub(super) fn draw_beside<T>(plots: &[Plot<'_>], stop: Option<&AtomicBool>, work: impl FnOnce() -> T) -> T {
     let next = AtomicUsize::new(0);
     let draw = || {

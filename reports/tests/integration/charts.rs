@@ -1,4 +1,4 @@
-//! Charts of awkward data: whatever a model gives, there is a picture.
+//! Charts of edge-case data: any model output must produce an image.
 
 use reports::chart::{Band, Chart, Figure, Line, Mark, MarkKind, png, svg};
 use sim_study::Unit;
@@ -24,13 +24,13 @@ fn drawn(chart: Chart) -> String {
     text
 }
 
-/// A whole text, as the SVG has it.
+/// Returns the SVG markup of a text element with exactly this content.
 fn written(text: &str) -> String {
     format!(">\n{text}\n</text>")
 }
 
 #[test]
-fn awkward_values_still_make_a_picture() {
+fn edge_case_values_still_render() {
     let awkward: [Vec<Option<f64>>; 8] = [
         vec![],
         vec![None; 5],
@@ -65,7 +65,7 @@ fn axes_have_round_ticks_with_units() {
 }
 
 #[test]
-fn a_band_beyond_all_or_nothing_does_not_stretch_the_axis() {
+fn band_outside_0_to_100_percent_does_not_stretch_the_axis() {
     let mut availability = chart(Unit::Share, false, vec![Some(0.9), Some(0.5)]);
     availability.lines[0].band = Some(Band { low: vec![Some(0.7), Some(-0.2)], high: vec![Some(1.1), Some(1.2)] });
     let text = drawn(availability);
@@ -73,7 +73,7 @@ fn a_band_beyond_all_or_nothing_does_not_stretch_the_axis() {
 }
 
 #[test]
-fn lines_differ_in_grey_and_carry_their_names() {
+fn lines_have_distinct_dashes_and_labels() {
     let mut two = chart(Unit::Seconds, true, vec![Some(0.004), Some(0.005)]);
     two.lines.push(Line { label: "p50".into(), values: vec![Some(0.002); 2], ..two.lines[0].clone() });
     let text = drawn(two);

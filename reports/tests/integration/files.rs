@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 #[test]
-fn a_record_that_is_read_back_gives_the_same_bytes_and_the_same_page() {
+fn record_round_trip_preserves_json_and_html() {
     let document = common::document(8);
     let json = document.to_json();
     let again = Document::from_json(&json).expect("our own record");
@@ -18,7 +18,7 @@ fn a_record_that_is_read_back_gives_the_same_bytes_and_the_same_page() {
 }
 
 #[test]
-fn another_schema_is_refused_by_name_and_damage_is_said() {
+fn other_schemas_and_corrupt_records_are_rejected() {
     let json = common::document(1).to_json();
     let newer = json.replacen("\"schema\":2", "\"schema\":7", 1).replacen("ekssim 0.1.0", "ekssim 3.0.0", 1);
     let error = Document::from_json(&newer).expect_err("schema 7").to_string();
@@ -37,7 +37,7 @@ fn another_schema_is_refused_by_name_and_damage_is_said() {
 }
 
 #[test]
-fn a_record_that_is_too_large_is_thinned_and_says_so() {
+fn oversized_record_is_reduced_and_lists_what_was_dropped() {
     let mut document = common::document(8);
     let row = document.findings.runs[0].clone();
     document.findings.runs = vec![row; 60_000];
@@ -49,14 +49,14 @@ fn a_record_that_is_too_large_is_thinned_and_says_so() {
 }
 
 #[test]
-fn whatever_the_runs_recorded_the_limit_holds() {
+fn size_limit_holds_for_large_series_and_timelines() {
     let mut document = common::document(8);
     let series = document.records[0].series[0].clone();
-    let fact = document.records[0].timeline[0].clone();
+    let event = document.records[0].timeline[0].clone();
     for record in &mut document.records {
         record.series = vec![series.clone(); 4_000];
         record.timeline =
-            (0..2_000).map(|id| sim_eks::record::Fact { id, text: "x".repeat(4_000), ..fact.clone() }).collect();
+            (0..2_000).map(|id| sim_eks::record::Fact { id, text: "x".repeat(4_000), ..event.clone() }).collect();
     }
     let (fitted, json) = document.fitted();
     assert!(json.len() <= Document::BYTES_MAX, "{} bytes", json.len());
@@ -82,7 +82,7 @@ fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
 }
 
 #[test]
-fn all_files_are_written_and_an_earlier_output_is_replaced_as_a_whole() {
+fn write_creates_all_files_and_replaces_earlier_output() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("az-failure-1");
     let written = write_all(&common::document(8), &out).expect("nothing stands in the way");
@@ -101,7 +101,7 @@ fn all_files_are_written_and_an_earlier_output_is_replaced_as_a_whole() {
 }
 
 #[test]
-fn a_strange_file_among_the_output_stops_its_replacement() {
+fn foreign_file_prevents_replacing_the_output() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("out");
     write_all(&common::document(1), &out).expect("nothing stands in the way");
@@ -115,7 +115,7 @@ fn a_strange_file_among_the_output_stops_its_replacement() {
 }
 
 #[test]
-fn a_place_that_cannot_be_written_is_named() {
+fn write_error_names_the_unwritable_path() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let file = parent.path().join("file");
     fs::write(&file, "").expect("writable");
@@ -124,7 +124,7 @@ fn a_place_that_cannot_be_written_is_named() {
 }
 
 #[test]
-fn the_log_is_asked_for_last_and_stands_beside_the_rest() {
+fn run_log_is_written_last() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("out");
     let log = || "took 1 s".to_owned();
@@ -134,7 +134,7 @@ fn the_log_is_asked_for_last_and_stands_beside_the_rest() {
 }
 
 #[test]
-fn a_raised_stop_ends_the_writing_and_leaves_nothing() {
+fn stop_flag_cancels_writing_and_leaves_no_files() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let stop = AtomicBool::new(false);
     let raise = || {

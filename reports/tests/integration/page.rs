@@ -1,4 +1,4 @@
-//! The page: complete, self-contained, and harmless whatever names it shows.
+//! The HTML report is complete, self-contained, and safe for any input names.
 
 use crate::common;
 
@@ -7,7 +7,7 @@ use sim_eks::record::{Fact, Weight};
 use sim_kernel::SimTime;
 
 #[test]
-fn every_section_is_there_in_its_order() {
+fn sections_appear_in_order() {
     let page = html(&common::document(8));
     let sections = [
         "verdict",
@@ -21,16 +21,17 @@ fn every_section_is_there_in_its_order() {
         "filled",
         "not-modelled",
     ];
-    let places: Vec<_> = sections.iter().map(|id| page.find(&format!("<section id=\"{id}\""))).collect();
-    assert!(places.iter().all(Option::is_some), "{places:?}");
-    assert!(places.is_sorted(), "{places:?}");
-    for told in ["44.4 %", "ekssim run az-failure --seed 1 --replications 8 --set dns.ttl=30s", "iam.withOIDC", "±"] {
-        assert!(page.contains(told), "{told}");
+    let positions: Vec<_> = sections.iter().map(|id| page.find(&format!("<section id=\"{id}\""))).collect();
+    assert!(positions.iter().all(Option::is_some), "{positions:?}");
+    assert!(positions.is_sorted(), "{positions:?}");
+    for expected in ["44.4 %", "ekssim run az-failure --seed 1 --replications 8 --set dns.ttl=30s", "iam.withOIDC", "±"]
+    {
+        assert!(page.contains(expected), "{expected}");
     }
 }
 
 #[test]
-fn the_page_loads_nothing() {
+fn page_loads_no_external_resources() {
     // A link to a source loads nothing until a reader follows it.
     let page = html(&common::document(8)).replace("<a href=\"https:", "<a href=\"");
     for loads in ["http://", "https://", "src=", "@import", "url(", "<link", "fetch(", "XMLHttpRequest"] {
@@ -47,7 +48,7 @@ fn sources_are_links() {
 }
 
 #[test]
-fn what_goes_by_an_old_version_is_named() {
+fn page_lists_behaviors_of_an_old_kubernetes_version() {
     let mut document = common::document(8);
     document.plan.cluster.version.minor = 30;
     let page = html(&document);
@@ -60,7 +61,7 @@ fn what_goes_by_an_old_version_is_named() {
 }
 
 #[test]
-fn what_is_not_modelled_is_told_first_where_it_matters() {
+fn relevant_omissions_are_listed_first() {
     let page = html(&common::document(8));
     let [matters, others, fargate] =
         ["application requests", "more that do not affect this run", "On Fargate: "].map(|text| page.find(text));
@@ -68,7 +69,7 @@ fn what_is_not_modelled_is_told_first_where_it_matters() {
 }
 
 #[test]
-fn hostile_names_stay_text() {
+fn hostile_names_are_escaped() {
     let hostile = "</script><script>alert(1)</script>\"'&\u{0}\u{202e}<b>東京";
     let mut document = common::document(8);
     let plan = &mut document.plan;
@@ -104,18 +105,19 @@ fn hostile_names_stay_text() {
 }
 
 #[test]
-fn one_replication_says_that_it_has_no_interval() {
+fn single_replication_is_marked_as_having_no_interval() {
     let page = html(&common::document(1));
     assert!(page.contains("n=1: no interval"));
     assert!(page.contains("Cases with a total probability of 55.6 % occurred in no replication"));
 }
 
 #[test]
-fn a_long_timeline_keeps_its_turning_points_and_says_what_is_left_out() {
+fn long_timeline_keeps_milestones_and_counts_omitted_events() {
     let mut document = common::document(8);
     for record in &mut document.records {
-        let turn = Fact { id: 1_999, weight: Weight::Turn, text: "the last turn".into(), ..record.timeline[0].clone() };
-        record.timeline = (0..1_999).map(|id| detail(id, &turn)).chain([turn.clone()]).collect();
+        let milestone =
+            Fact { id: 1_999, weight: Weight::Turn, text: "the last turn".into(), ..record.timeline[0].clone() };
+        record.timeline = (0..1_999).map(|id| detail(id, &milestone)).chain([milestone.clone()]).collect();
     }
     let page = html(&document);
     assert_eq!(page.matches("class=\"what\"").count(), 2_000);
@@ -123,19 +125,19 @@ fn a_long_timeline_keeps_its_turning_points_and_says_what_is_left_out() {
     assert!(page.contains(" less important events."));
 }
 
-fn detail(id: u32, like: &Fact) -> Fact {
+fn detail(id: u32, template: &Fact) -> Fact {
     Fact {
         id,
         cause: id.checked_sub(1),
         first: SimTime::ZERO,
         weight: Weight::Detail,
         text: "detail".into(),
-        ..like.clone()
+        ..template.clone()
     }
 }
 
 #[test]
-fn an_empty_document_is_a_page_too() {
+fn empty_document_renders() {
     let mut document: Document = common::document(1);
     document.findings.total.clear();
     document.findings.cases.clear();

@@ -30,10 +30,11 @@ const FAILED: &str = "traffic.failed";
 const P99: &str = "traffic.latency.p99";
 const ROLLOUT: &str = "changes+=deployment.update,deployment=web,at=1m";
 const ZONE_OUTAGE: &str = "faults+=zone.power_loss,zone=b,at=1m";
-/// Three pods of cart serve 15 requests a second, and get 20.
+/// Three cart pods can serve 15 requests per second, but receive 20.
 const SLOW_CART: &str = "cart.workers=1; cart.service_time=200ms";
 
-/// One run with `--set` arguments that are separated by semicolons. `web.` and `cart.` stand for the Deployments.
+/// Runs the scenario once with semicolon-separated `--set` arguments. `web.` and `cart.` are short for the Deployments'
+/// paths.
 fn run(sets: &str) -> (Arc<Model>, DetailedRecord) {
     let full = |set: &str| match set.starts_with("web.") || set.starts_with("cart.") {
         true => format!("deployments.{set}"),
@@ -83,7 +84,7 @@ fn client(name: &str) -> Subject {
 }
 
 #[test]
-fn a_healthy_cluster_has_only_ordinary_causes() {
+fn healthy_cluster_has_only_ordinary_causes() {
     let (model, record) = run(ROLLOUT);
     for metric in [FAILED, "traffic.error_burst", P99, "service.cart.latency.p50", "api.availability", "slo.mutating"] {
         let found = Diagnosis::of_metric(&model, &record, metric).expect("a value");
@@ -93,7 +94,7 @@ fn a_healthy_cluster_has_only_ordinary_causes() {
 }
 
 #[test]
-fn the_stages_add_up_to_the_metric() {
+fn stages_add_up_to_the_metric() {
     let (model, record) = run(&format!("{ZONE_OUTAGE}; cart.workers=1; cart.service_time=120ms"));
     let metrics = [FAILED, "traffic.failed.during", "traffic.failed.timeout", "traffic.error_burst", P99];
     for metric in metrics.into_iter().chain(["service.cart.failed"]) {
@@ -104,44 +105,44 @@ fn the_stages_add_up_to_the_metric() {
 }
 
 #[test]
-fn a_rollout_names_what_its_pods_lack() {
-    let named = (Cause::PreStop, workload("web"), "web has no preStop hook, and ALB web keeps sending");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=0s"), named, "web.pre_stop=15s");
-    let named = (Cause::PreStop, workload("web"), "the preStop hook of web takes only 2s");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=2s"), named, "web.pre_stop=15s");
-    let named = (Cause::TerminationGracePeriod, workload("web"), "terminationGracePeriodSeconds of web is 3s");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.termination_grace=3s"), named, "web.termination_grace=30s");
+fn rollout_failures_name_the_missing_pod_setting() {
+    let expected = (Cause::PreStop, workload("web"), "web has no preStop hook, and ALB web keeps sending");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=0s"), expected, "web.pre_stop=15s");
+    let expected = (Cause::PreStop, workload("web"), "the preStop hook of web takes only 2s");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=2s"), expected, "web.pre_stop=15s");
+    let expected = (Cause::TerminationGracePeriod, workload("web"), "terminationGracePeriodSeconds of web is 3s");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.termination_grace=3s"), expected, "web.termination_grace=30s");
     let ungated = "load_balancers.web.readiness_gate=false; alb.registration_time=60s; web.max_unavailable=0";
-    let named = (Cause::ReadinessGate, balancer(), "web has no readiness gate");
-    assert_named(FAILED, &format!("{ROLLOUT}; {ungated}"), named, "load_balancers.web.readiness_gate=true");
+    let expected = (Cause::ReadinessGate, balancer(), "web has no readiness gate");
+    assert_named(FAILED, &format!("{ROLLOUT}; {ungated}"), expected, "load_balancers.web.readiness_gate=true");
 }
 
 #[test]
-fn the_callee_is_named_instead_of_the_caller_that_passes_its_errors_on() {
+fn callee_is_blamed_instead_of_the_caller_that_propagates_errors() {
     let rollout = "changes+=deployment.update,deployment=cart,at=1m; cart.pre_stop=0s";
     assert_named(FAILED, rollout, (Cause::PreStop, workload("cart"), "kube-proxy keeps sending"), "cart.pre_stop=10s");
-    let named = (Cause::TooFewReplicas, workload("cart"), "cart has 3 replicas with 1 worker each");
-    assert_named(FAILED, SLOW_CART, named.clone(), "cart.replicas=9");
+    let expected = (Cause::TooFewReplicas, workload("cart"), "cart has 3 replicas with 1 worker each");
+    assert_named(FAILED, SLOW_CART, expected.clone(), "cart.replicas=9");
     assert_named(
         FAILED,
         &format!("{SLOW_CART}; web.blocking=true; web.workers=4; web.queue=4"),
-        named,
+        expected,
         "cart.workers=8",
     );
 }
 
 #[test]
-fn dead_pods_are_traced_to_whatever_keeps_sending_to_them() {
+fn requests_to_dead_pods_are_traced_to_the_stale_routing() {
     let node = "faults+=node.stop,count=1,at=1m; calls.0.retries=3; calls.0.timeout=300ms";
-    let named = (Cause::HealthCheck, balancer(), "health check runs every 1m and must fail 2 times");
+    let expected = (Cause::HealthCheck, balancer(), "health check runs every 1m and must fail 2 times");
     let checks = "load_balancers.web.check_interval";
-    assert_named(FAILED, &format!("{node}; {checks}=60s"), named, &format!("{checks}=6s"));
+    assert_named(FAILED, &format!("{node}; {checks}=60s"), expected, &format!("{checks}=6s"));
     let cached = format!("{ZONE_OUTAGE}; duration=8m; elb.zone_detection=10s");
-    let named = (Cause::ZoneInDns, balancer(), "cache it for 1h");
+    let expected = (Cause::ZoneInDns, balancer(), "cache it for 1h");
     assert_named(
         "traffic.error_burst",
         &format!("{cached}; app_client.dns_cache=1h"),
-        named,
+        expected,
         "app_client.dns_cache=0s",
     );
     let grpc = "faults+=node.stop,count=1,at=1m; duration=8m; web.replicas=9; calls.0.connections=multiplexed";
@@ -149,96 +150,97 @@ fn dead_pods_are_traced_to_whatever_keeps_sending_to_them() {
 }
 
 #[test]
-fn a_short_keep_alive_is_compared_with_the_load_balancer() {
-    let named = (Cause::IdleTimeout, workload("web"), "of web is 100ms, below the 1m of ALB web");
-    assert_named(FAILED, "web.keep_alive=100ms; traffic.web.rate=100/s", named, "web.keep_alive=75s");
+fn short_keep_alive_is_compared_with_the_load_balancer_timeout() {
+    let expected = (Cause::IdleTimeout, workload("web"), "of web is 100ms, below the 1m of ALB web");
+    assert_named(FAILED, "web.keep_alive=100ms; traffic.web.rate=100/s", expected, "web.keep_alive=75s");
 }
 
 #[test]
-fn an_overload_names_what_would_have_been_enough() {
+fn overload_names_pinned_connections_retries_or_missing_headroom() {
     let pinned = format!("{SLOW_CART}; web.replicas=1; cart.replicas=8; calls.0.connections=multiplexed");
-    let named = (Cause::PinnedConnections, call(), "at most 1 of 8 pods");
-    assert_named(FAILED, &pinned, named, "calls.0.connections=per-request");
+    let expected = (Cause::PinnedConnections, call(), "at most 1 of 8 pods");
+    assert_named(FAILED, &pinned, expected, "calls.0.connections=per-request");
     let storm = "cart.workers=1; cart.service_time=120ms; calls.0.timeout=1s; calls.0.retries=3";
     assert_named(FAILED, storm, (Cause::RetryStorm, call(), "retry up to 3 times"), "calls.0.retries=0");
     let missing = "cart.workers=1; cart.service_time=110ms; faults+=node.stop,count=1,at=1m; duration=6m";
-    let named = (Cause::TooFewReplicas, workload("cart"), "while some are missing");
-    assert_named(FAILED, missing, named, "cart.replicas=9");
+    let expected = (Cause::TooFewReplicas, workload("cart"), "while some are missing");
+    assert_named(FAILED, missing, expected, "cart.replicas=9");
 }
 
 #[test]
-fn an_autoscaler_is_at_its_maximum_or_late_or_blind() {
+fn hpa_overload_names_max_replicas_delay_or_wrong_metric() {
     let scaled = format!("{SLOW_CART}; cart.hpa_min=3; cart.hpa_max=12; cart.hpa_target=300%");
     let by_cpu = format!("{scaled}; cart.cpu_per_request=190ms");
-    let named = (Cause::HpaMaximum, workload("cart"), "maxReplicas 3");
-    assert_named(FAILED, &format!("{by_cpu}; cart.hpa_max=3"), named, "cart.hpa_max=12");
-    let named = (Cause::HpaDelay, workload("cart"), "minReplicas 3");
-    assert_named(FAILED, &by_cpu, named, "cart.hpa_min=9; cart.replicas=9");
-    let named = (Cause::TooFewReplicas, workload("cart"), "no metric of its HPA");
-    assert_named(FAILED, &scaled, named, "cart.workers=4");
+    let expected = (Cause::HpaMaximum, workload("cart"), "maxReplicas 3");
+    assert_named(FAILED, &format!("{by_cpu}; cart.hpa_max=3"), expected, "cart.hpa_max=12");
+    let expected = (Cause::HpaDelay, workload("cart"), "minReplicas 3");
+    assert_named(FAILED, &by_cpu, expected, "cart.hpa_min=9; cart.replicas=9");
+    let expected = (Cause::TooFewReplicas, workload("cart"), "no metric of its HPA");
+    assert_named(FAILED, &scaled, expected, "cart.workers=4");
 }
 
 #[test]
-fn a_lack_of_cpu_names_the_limit_the_neighbour_or_the_credits() {
+fn cpu_shortage_names_the_limit_noisy_neighbor_or_credits() {
     let limited = "cart.cpu_limit=200m; cart.cpu_per_request=28ms; cart.service_time=30ms";
     assert_named(P99, limited, (Cause::CpuLimit, workload("cart"), "CPU limit of 200m"), "cart.cpu_limit=1");
     let crowded = "cart.cpu=10m; cart.cpu_per_request=20ms; cart.service_time=25ms; web.cpu=1; web.load=12";
-    let named = (Cause::NodeCpu, workload("cart"), "web, which requests 1000m of CPU and has no limit");
-    assert_named(FAILED, crowded, named, "cart.cpu=500m");
+    let expected = (Cause::NodeCpu, workload("cart"), "web, which requests 1000m of CPU and has no limit");
+    assert_named(FAILED, crowded, expected, "cart.cpu=500m");
     let group = "cluster.node_groups.general";
     let burstable = format!("{group}.instance_type=t3.medium; {group}.cpu_credits=standard");
     let busy = format!("{burstable}; cart.cpu_per_request=70ms; cart.service_time=75ms");
-    let named = (Cause::CpuCredits, workload("cart"), "throttled to 400m");
-    assert_named(P99, &busy, named, &format!("{group}.cpu_credits=unlimited"));
+    let expected = (Cause::CpuCredits, workload("cart"), "throttled to 400m");
+    assert_named(P99, &busy, expected, &format!("{group}.cpu_credits=unlimited"));
 }
 
 #[test]
 fn failed_health_checks_are_only_a_symptom_of_saturated_nodes() {
     let crowded =
         "duration=90s; traffic.web.rate=100/s; web.replicas=12; web.cpu_per_request=80ms; web.service_time=80ms";
-    let named = (Cause::NodeCpu, workload("web"), "web requests 200m of CPU");
-    assert_named(FAILED, crowded, named, "cluster.node_groups.general.instance_type=m5.2xlarge");
+    let expected = (Cause::NodeCpu, workload("web"), "web requests 200m of CPU");
+    assert_named(FAILED, crowded, expected, "cluster.node_groups.general.instance_type=m5.2xlarge");
 }
 
 #[test]
 fn pinned_connections_are_not_blamed_while_their_pod_is_idle() {
     let pinned = "web.replicas=1; calls.0.connections=multiplexed; traffic.web.rate=1/s";
     let limited = format!("{pinned}; cart.cpu_limit=200m; cart.cpu_per_request=60ms; cart.service_time=60ms");
-    let named = (Cause::CpuLimit, workload("cart"), "CPU limit of 200m");
-    assert_named("traffic.latency.p50", &limited, named, "cart.cpu_limit=2");
+    let expected = (Cause::CpuLimit, workload("cart"), "CPU limit of 200m");
+    assert_named("traffic.latency.p50", &limited, expected, "cart.cpu_limit=2");
 }
 
 #[test]
-fn a_probe_is_the_cause_only_if_the_pods_could_serve_the_load() {
+fn probe_is_blamed_only_if_the_pods_could_serve_the_load() {
     let probed = r#"cart.workers=1; cart.liveness_probe={ period = "2s", timeout = "1s", failures = 2 }"#;
-    let named = (Cause::LivenessProbe, workload("cart"), "times out after 1s under load");
+    let expected = (Cause::LivenessProbe, workload("cart"), "times out after 1s under load");
     let busy = format!("{probed}; cart.service_time=exponential(115ms); calls.0.timeout=10s");
-    assert_named(FAILED, &busy, named, "cart.liveness_probe.timeout=30s");
-    let named = (Cause::TooFewReplicas, workload("cart"), "too few for its load");
-    assert_named(FAILED, &format!("{probed}; {SLOW_CART}"), named, "cart.replicas=12");
+    assert_named(FAILED, &busy, expected, "cart.liveness_probe.timeout=30s");
+    let expected = (Cause::TooFewReplicas, workload("cart"), "too few for its load");
+    assert_named(FAILED, &format!("{probed}; {SLOW_CART}"), expected, "cart.replicas=12");
 }
 
 #[test]
-fn a_service_without_pods_is_explained_by_its_pods() {
-    let named = (Cause::RolloutStrategy, workload("web"), "Recreate");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.strategy=Recreate"), named, "web.strategy=RollingUpdate");
+fn service_without_endpoints_names_the_cause_of_the_pod_loss() {
+    let expected = (Cause::RolloutStrategy, workload("web"), "Recreate");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.strategy=Recreate"), expected, "web.strategy=RollingUpdate");
     let leak = "faults+=workload.leak,deployment=cart,per_minute=200Mi,up_to=800Mi,at=40s; cart.memory=512Mi";
-    let named = (Cause::MemoryLimit, workload("cart"), "limit");
-    assert_named(FAILED, &format!("{leak}; cart.memory_limit=512Mi"), named, "cart.memory_limit=2Gi");
+    let expected = (Cause::MemoryLimit, workload("cart"), "limit");
+    assert_named(FAILED, &format!("{leak}; cart.memory_limit=512Mi"), expected, "cart.memory_limit=2Gi");
 }
 
 #[test]
-fn a_database_without_a_standby_is_named_through_two_calls() {
+fn database_without_standby_is_traced_through_two_calls() {
     let calls = r#"calls=[{ from = "web", to = "cart" }, { from = "cart", to = "db", timeout = "1s" }]"#;
     let single =
         format!(r#"{ZONE_OUTAGE}; duration=8m; dependencies=[{{ name = "db", type = "rds", zone = "b" }}]; {calls}"#);
-    let named = (Cause::DependencyOutage, Subject::Dependency("db".to_owned()), "no standby outside the failed zone");
-    assert_named(FAILED, &single, named.clone(), "dependencies.db.type=rds-multi-az");
-    assert_named("dependency.downtime", &single, named, "dependencies.db.type=rds-multi-az");
+    let expected =
+        (Cause::DependencyOutage, Subject::Dependency("db".to_owned()), "no standby outside the failed zone");
+    assert_named(FAILED, &single, expected.clone(), "dependencies.db.type=rds-multi-az");
+    assert_named("dependency.downtime", &single, expected, "dependencies.db.type=rds-multi-az");
 }
 
 #[test]
-fn a_phase_counts_only_its_own_failures() {
+fn phase_metric_counts_only_failures_in_that_phase() {
     let impaired =
         "faults+=deployment.impair,deployment=cart,errors=100%,at=1m,lasts=1m; cart.service_time=exponential(500ms)";
     let (model, record) = run(impaired);
@@ -248,32 +250,32 @@ fn a_phase_counts_only_its_own_failures() {
 }
 
 #[test]
-fn a_blocked_client_of_the_api_gets_the_rule_that_it_lacks() {
+fn blocked_api_client_names_the_missing_network_rule() {
     let bastion = r#"network.access=private; clients=[{ name = "bastion", class = "admin", place = "vpc" }]"#;
-    let named =
+    let expected =
         (Cause::SecurityGroup, client("bastion"), "no inbound rule of ControlPlaneSecurityGroup allows TCP 443");
-    assert_named("api.availability.admin", bastion, named, r#"clients.bastion.security_groups=["eks-cluster-sg"]"#);
+    assert_named("api.availability.admin", bastion, expected, r#"clients.bastion.security_groups=["eks-cluster-sg"]"#);
     let listed = r#"network.public_access_cidrs=["198.51.100.0/24"]"#;
-    let named = (Cause::EndpointAccess, Subject::Cluster, "publicAccessCidrs does not include");
-    assert_named("api.availability.kubelet", listed, named.clone(), "network.access=public-and-private");
-    assert_named(FAILED, listed, named, "network.access=public-and-private");
+    let expected = (Cause::EndpointAccess, Subject::Cluster, "publicAccessCidrs does not include");
+    assert_named("api.availability.kubelet", listed, expected.clone(), "network.access=public-and-private");
+    assert_named(FAILED, listed, expected, "network.access=public-and-private");
     let single = "network.nat=Single; faults+=zone.power_loss,zone=a,at=1m";
-    let named = (Cause::SingleNatGateway, Subject::Cluster, "the only NAT gateway, in eu-west-1a");
-    assert_named("api.availability.kubelet", single, named.clone(), "network.nat=HighlyAvailable");
+    let expected = (Cause::SingleNatGateway, Subject::Cluster, "the only NAT gateway, in eu-west-1a");
+    assert_named("api.availability.kubelet", single, expected.clone(), "network.nat=HighlyAvailable");
     let cut_off = "network.nat=Single; faults+=zone.cut_off,zone=a,at=1m";
-    assert_named("api.availability.kubelet", cut_off, named, "network.nat=HighlyAvailable");
+    assert_named("api.availability.kubelet", cut_off, expected, "network.nat=HighlyAvailable");
 }
 
 #[test]
-fn a_webhook_that_fails_closed_is_named() {
+fn fail_closed_webhook_is_named() {
     let webhooks = r#"webhooks=[{ name = "other" }, { name = "policy", reviews = "all", timeout = "1s" }]"#;
     let down = format!(r#"clients=[{{ class = "ci" }}]; {webhooks}; faults+=webhook.down,webhook=policy,at=40s"#);
-    let named = (Cause::AdmissionWebhook, Subject::Webhook("policy".to_owned()), "failurePolicy is Fail");
-    assert_named("api.availability", &down, named, "webhooks.policy.failure_policy=Ignore");
+    let expected = (Cause::AdmissionWebhook, Subject::Webhook("policy".to_owned()), "failurePolicy is Fail");
+    assert_named("api.availability", &down, expected, "webhooks.policy.failure_policy=Ignore");
 }
 
 #[test]
-fn a_full_etcd_database_names_its_quota() {
+fn full_etcd_database_names_its_quota() {
     let filled = "etcd.quota_gb=0.05; faults+=etcd.fill,per_second=20,object_bytes=500000,at=1m";
     assert_named(
         "api.availability",
@@ -284,13 +286,13 @@ fn a_full_etcd_database_names_its_quota() {
 }
 
 #[test]
-fn an_overloaded_api_names_the_client_and_its_priority_level() {
+fn api_overload_names_the_client_and_its_priority_level() {
     let quiet = r#"{ class = "operator", name = "quiet", does = "get", interval = "1s" }"#;
     let hot = r#"{ class = "operator", name = "hot", does = "apply", workers = 1000, qps = 5000, burst = 5000, back_off = false }"#;
     let flood = format!(
         "duration=40s; flow_control.seats=10; flow_control.workload_low_queues=1; flow_control.workload_low_hand_size=1; clients=[{quiet}, {hot}]"
     );
-    let named = (Cause::ApiClientLoad, client("hot"), "priority level workload-low");
-    assert_named("api.rejected", &flood, named, "clients.hot.workers=1");
+    let expected = (Cause::ApiClientLoad, client("hot"), "priority level workload-low");
+    assert_named("api.rejected", &flood, expected, "clients.hot.workers=1");
     assert_eq!(diagnose("api.rejected", &flood).stages()[0].0, Stage::Queueing);
 }

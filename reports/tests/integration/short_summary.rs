@@ -27,7 +27,7 @@ fn study(sentences: Vec<Sentence>) -> Answer {
 }
 
 #[test]
-fn run_with_hundreds_of_objectives_and_warnings_counts_what_it_leaves_out() {
+fn run_with_hundreds_of_objectives_and_warnings_counts_omitted_items() {
     let mut document = common::document(8);
     document.plan.objectives = document.plan.objectives.iter().cycle().take(400).cloned().collect();
     let warning = |number| Note {
@@ -98,7 +98,7 @@ fn each_kind_of_caveat_comes_before_a_second_warning_and_before_context() {
 }
 
 #[test]
-fn long_note_loses_whole_sentences() {
+fn long_note_is_shortened_at_sentence_boundaries() {
     let sentence = format!("The zone is down{}.", " and stays down".repeat(14));
     let notes = (0..6).map(|_| labeled("why", [sentence.as_str(); 5].join(" ")));
     let text = one_line(&brief(&study(notes.collect()).view(), 100));

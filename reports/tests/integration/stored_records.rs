@@ -1,4 +1,4 @@
-//! Records that earlier releases wrote open whole: nothing that they hold is lost or changed.
+//! Records from earlier releases can be read without losing or changing any data.
 
 use flate2::read::GzDecoder;
 use reports::{Document, html};
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 /// The records of `tests/records/schema-2` were written by commit fbe1bcc, the first released state, with
 /// `ekssim run NAME --replications 1`.
 #[test]
-fn a_record_of_every_earlier_schema_opens_whole() {
+fn records_of_earlier_schemas_round_trip_without_loss() {
     let files = stored_records();
     assert!(files.len() >= 4, "{files:?}");
     for file in files {
@@ -33,20 +33,20 @@ fn stored_records() -> Vec<PathBuf> {
     files.map(|file| file.expect("readable").path()).collect()
 }
 
-/// Notes the place of each value of `before` that `after` does not hold. What `after` has besides is new, not lost.
-fn look_for_losses(place: &str, before: &Value, after: &Value, lost: &mut Vec<String>) {
+/// Collects the path of each value in `before` that `after` lacks or changes. Additional values in `after` are allowed.
+fn look_for_losses(path: &str, before: &Value, after: &Value, lost: &mut Vec<String>) {
     match (before, after) {
         (Value::Object(before), Value::Object(after)) => {
             for (key, value) in before {
-                look_for_losses(&format!("{place}/{key}"), value, after.get(key).unwrap_or(&Value::Null), lost);
+                look_for_losses(&format!("{path}/{key}"), value, after.get(key).unwrap_or(&Value::Null), lost);
             }
         }
         (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
             for (index, (before, after)) in before.iter().zip(after).enumerate() {
-                look_for_losses(&format!("{place}/{index}"), before, after, lost);
+                look_for_losses(&format!("{path}/{index}"), before, after, lost);
             }
         }
         _ if before == after => {}
-        _ => lost.push(format!("{place}: {before:.80} is {after:.80}")),
+        _ => lost.push(format!("{path}: {before:.80} is {after:.80}")),
     }
 }

@@ -1,4 +1,4 @@
-//! The terminal summary, as a reader sees it.
+//! The detailed terminal summary.
 
 use crate::common;
 
@@ -7,8 +7,8 @@ use sim_eks::OMISSIONS;
 
 const PLAIN: Style = Style { colour: false, width: 100 };
 
-/// The summary of a made-up document, with the numbers of parameters and of what the model leaves out left open: new ones
-/// are no change of this story.
+/// Renders the summary of a synthetic document. The counts of parameters and omissions are masked, so that adding one
+/// does not change the snapshots.
 fn summary(replications: u32) -> String {
     let document = common::document(replications);
     let parameters = format!("Assumed: {} parameters", sim_eks::DECLARATIONS.len());
@@ -18,7 +18,7 @@ fn summary(replications: u32) -> String {
         .replace(&format!("Not modeled: {}.", left_out + 1), "Not modeled: N.")
 }
 
-/// Lines below the title and the answer, which take at most six.
+/// Returns the number of lines below the title and headline, which must take at most six lines.
 fn below_the_answer(text: &str) -> usize {
     let answer = text.lines().take_while(|line| !line.is_empty()).count();
     assert!(answer <= 6, "{text}");
@@ -26,17 +26,17 @@ fn below_the_answer(text: &str) -> usize {
 }
 
 #[test]
-fn one_run_is_told_on_one_screen() {
+fn single_run_summary() {
     insta::assert_snapshot!(summary(1));
 }
 
 #[test]
-fn replications_are_told_by_case_and_then_in_total() {
+fn replicated_summary_lists_cases_and_total() {
     insta::assert_snapshot!(summary(8));
 }
 
 #[test]
-fn a_summary_fits_its_screen() {
+fn summary_fits_the_screen() {
     for replications in [1, 2, 8] {
         let text = terminal(&common::document(replications), PLAIN);
         assert!(below_the_answer(&text) <= 42, "{} lines", text.lines().count());
@@ -49,7 +49,7 @@ fn a_summary_fits_its_screen() {
 }
 
 #[test]
-fn long_names_and_many_objectives_add_no_more_than_some_lines() {
+fn long_names_and_many_objectives_add_few_lines() {
     let mut document = common::document(8);
     document.plan.title = "a very long title ".repeat(20);
     document.plan.question = "What would a reader want to know of this, and of that? ".repeat(10);
@@ -61,8 +61,8 @@ fn long_names_and_many_objectives_add_no_more_than_some_lines() {
     for (case, other) in document.findings.cases.iter_mut().zip(others.into_iter().cycle()) {
         case.case.label = format!("the zone held {other}, an API server, and the scheduler's leader");
     }
-    for fact in document.records.iter_mut().flat_map(|record| &mut record.timeline) {
-        fact.text = format!("{} {}", fact.text, "and what came of it ".repeat(8));
+    for event in document.records.iter_mut().flat_map(|record| &mut record.timeline) {
+        event.text = format!("{} {}", event.text, "and what came of it ".repeat(8));
     }
     let text = terminal(&document, PLAIN);
     assert!(below_the_answer(&text) <= 42 + 14, "{} lines:\n{text}", text.lines().count());
@@ -75,7 +75,7 @@ fn long_names_and_many_objectives_add_no_more_than_some_lines() {
 }
 
 #[test]
-fn colour_changes_nothing_but_colour() {
+fn color_adds_only_escape_codes() {
     let document = common::document(8);
     let coloured = terminal(&document, Style { colour: true, ..PLAIN });
     let mut bare = String::new();
@@ -90,7 +90,7 @@ fn colour_changes_nothing_but_colour() {
 }
 
 #[test]
-fn a_name_cannot_steer_the_terminal() {
+fn names_cannot_inject_escape_codes() {
     let mut document = common::document(1);
     document.plan.title = "\u{1b}]0;owned\u{7}\u{1b}[2J".into();
     document.plan.cluster.name = "a\nb\u{9b}31m".into();
@@ -111,7 +111,7 @@ fn objectives_are_judged_by_the_interval() {
 }
 
 #[test]
-fn a_threshold_within_the_interval_leaves_an_objective_open() {
+fn threshold_within_the_interval_leaves_the_objective_open() {
     let mut document = common::document(8);
     document.plan.objectives.drain(2..);
     document.plan.objectives.remove(0);
@@ -123,7 +123,7 @@ fn a_threshold_within_the_interval_leaves_an_objective_open() {
 }
 
 #[test]
-fn what_cannot_be_judged_is_unknown_not_missed() {
+fn objective_on_a_missing_metric_is_unknown() {
     let mut document = common::document(1);
     document.plan.objectives.retain(|objective| objective.measure == "api.no-such-thing");
     let judged = verdict(&document);
@@ -133,7 +133,7 @@ fn what_cannot_be_judged_is_unknown_not_missed() {
 }
 
 #[test]
-fn unknown_measures_and_an_empty_record_are_told_without_failing() {
+fn unknown_metrics_and_empty_records_render() {
     let mut document = common::document(1);
     document.findings.total.truncate(1);
     document.findings.total[0].name = "brand.new".into();

@@ -1,7 +1,7 @@
-//! Whole timelines of built-in scenarios, to be read: what happens in a run, when, and because of what.
+//! Snapshots of the timelines of built-in scenarios, with each event's time and cause.
 //!
-//! After a change of the model, `INSTA_UPDATE=always cargo test -p reports --test integration timelines` rewrites them; the difference is
-//! then read in review.
+//! After a model change, `INSTA_UPDATE=always cargo test -p reports --test integration timelines` updates them. Review
+//! the diff before committing it.
 
 use scenarios::{Request, load};
 use sim_eks::record::{Fact, Weight};
@@ -11,7 +11,8 @@ use sim_study::Subject;
 use std::fmt::Write;
 use std::sync::Arc;
 
-/// Scenarios of all kinds: lost zones and leaders, updates, scaling, access to the API, memory, a creation.
+/// A sample of all kinds of scenarios: zone and leader failures, updates, scaling, API access, memory, and cluster
+/// creation.
 const TOLD: [&str; 12] = [
     "az-failure",
     "apiserver-crash",
@@ -28,7 +29,7 @@ const TOLD: [&str; 12] = [
 ];
 
 #[test]
-fn timelines_of_built_in_scenarios_read_as_they_did() {
+fn built_in_scenario_timelines_match_snapshots() {
     for scenario in TOLD {
         let request = Request { scenario, cluster: None, sets: &[], still: false };
         let plan = Arc::new(load(&request).unwrap_or_else(|errors| panic!("{scenario}: {errors}")));
@@ -39,7 +40,7 @@ fn timelines_of_built_in_scenarios_read_as_they_did() {
     }
 }
 
-/// A line for each fact that is part of the story, with its kind, its cause and how often it happened.
+/// Returns a line for each event that is not a mere detail, with its kind, cause and count.
 fn transcript(record: &Record) -> String {
     let placement = &record.placement;
     let mut text = format!(
@@ -48,22 +49,22 @@ fn transcript(record: &Record) -> String {
         placement.etcd_leader,
         placement.controllers
     );
-    for fact in record.timeline.iter().filter(|fact| fact.weight >= Weight::Step) {
-        let cause = fact.cause.map_or_else(String::new, |cause| format!("<- {cause}"));
-        writeln!(text, "{:>4} {cause:<7} {}  {}  [{}]", fact.id, when(fact), fact.text, fact.kind)
+    for event in record.timeline.iter().filter(|event| event.weight >= Weight::Step) {
+        let cause = event.cause.map_or_else(String::new, |cause| format!("<- {cause}"));
+        writeln!(text, "{:>4} {cause:<7} {}  {}  [{}]", event.id, when(event), event.text, event.kind)
             .expect("a String takes all");
     }
     text
 }
 
-/// `0:10:00.000`, and up to when and how often for what came again.
-fn when(fact: &Fact) -> String {
+/// Formats an event's time as `0:10:00.000`, adding the last occurrence and the count if it repeated.
+fn when(event: &Fact) -> String {
     let clock = |time: SimTime| {
         let ms = time.as_nanos() / 1_000_000;
         format!("{}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000)
     };
-    match fact.count {
-        1 => clock(fact.first),
-        count => format!("{} to {}, {count} times", clock(fact.first), clock(fact.last)),
+    match event.count {
+        1 => clock(event.first),
+        count => format!("{} to {}, {count} times", clock(event.first), clock(event.last)),
     }
 }

@@ -11,14 +11,14 @@ use plotters::style::text_anchor::{HPos, VPos};
 use plotters_backend::DrawingBackend;
 use sim_study::Judged;
 
-/// Height of a row, in pixels of the picture.
+/// The height of a row, in image pixels.
 const ROW: i32 = 52;
-/// Rows that are drawn, at most.
+/// The maximum number of rows that are drawn.
 const ROWS_MAX: usize = 500;
-/// Room for the names of the rows, at most, and for the mark in a tile.
+/// The maximum width of the row names, and the width of a tile's marker.
 const NAMES: f64 = 620.0;
 const MARK: f64 = 36.0;
-/// Layers of tint on the hottest tile.
+/// The number of translucent layers on a tile of full intensity.
 const LAYERS: f64 = 5.0;
 
 pub(super) fn height(grid: &Grid) -> u32 {
@@ -26,12 +26,13 @@ pub(super) fn height(grid: &Grid) -> u32 {
 }
 
 pub(super) fn draw<B: DrawingBackend>(grid: &Grid, area: &Area<B>) -> Drawn<B> {
-    let widest =
-        |names: &mut dyn Iterator<Item = &String>| names.map(|of| font::width(of, TEXT, false)).fold(0.0, f64::max);
+    let widest = |names: &mut dyn Iterator<Item = &String>| {
+        names.map(|label| font::width(label, TEXT, false)).fold(0.0, f64::max)
+    };
     let left = widest(&mut grid.rows.iter().map(|(name, _)| name)).min(NAMES) + 20.0;
     let width = (f64::from(area.dim_in_pixel().0) - left) / grid.columns.len().max(1) as f64;
     let edge = |column: usize| (left + width * column as f64) as i32;
-    // Narrow columns are named in turns.
+    // If the columns are narrow, label only every n-th one.
     let stride = if width < 100.0 { ((widest(&mut grid.columns.iter()) + 16.0) / width).ceil() } else { 1.0 };
     for (column, name) in grid.columns.iter().enumerate().step_by(stride as usize) {
         let name = font::cut(&harmless(name), TEXT, false, width * stride - 6.0);
@@ -58,12 +59,12 @@ fn draw_tile<B: DrawingBackend>(tile: &Tile, corners: [(i32, i32); 2], area: &Ar
     for _ in 0..=(tile.heat.clamp(0.0, 1.0) * (LAYERS - 1.0)).round() as u32 {
         area.draw(&Rectangle::new(corners, tint.colour().filled()))?;
     }
-    let (room, middle, text) = (f64::from(right - left), top.midpoint(bottom), harmless(&tile.text));
-    if let Some(verdict) = tile.verdict.filter(|_| room >= MARK) {
+    let (available, middle, text) = (f64::from(right - left), top.midpoint(bottom), harmless(&tile.text));
+    if let Some(verdict) = tile.verdict.filter(|_| available >= MARK) {
         draw_mark(area, (left + MARK as i32 / 2, middle), verdict)?;
     }
-    let room = room - 8.0 - if tile.verdict.is_some() { MARK } else { 0.0 };
-    match [TEXT, 18.0, 14.0].into_iter().find(|size| font::width(&text, *size, false) <= room) {
+    let available = available - 8.0 - if tile.verdict.is_some() { MARK } else { 0.0 };
+    match [TEXT, 18.0, 14.0].into_iter().find(|size| font::width(&text, *size, false) <= available) {
         Some(size) => {
             area.draw_text(&text, &Paint::Ink.text(size, false, HPos::Right, VPos::Center), (right - 8, middle + 2))
         }

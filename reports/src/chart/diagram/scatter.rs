@@ -12,28 +12,28 @@ use plotters::style::text_anchor::{HPos, VPos};
 use plotters_backend::DrawingBackend;
 use sim_study::{Judged, Unit};
 
-/// Lengths in pixels of the picture.
+/// Lengths in image pixels.
 pub(super) const HEIGHT: u32 = 640;
 const LEGEND: i32 = 76;
 const LINE: i32 = 28;
-/// Named ticks that fit on the horizontal axis.
+/// The maximum number of labeled ticks on the horizontal axis.
 const TICKS: usize = 16;
 
 pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> Drawn<B> {
     let dots: Vec<&Dot> = scatter.curves.iter().flat_map(|curve| &curve.dots).collect();
-    let up = vertical(&scatter.y, &dots);
-    let left = up.ticks.iter().map(|(_, text)| font::width(text, TEXT, false)).fold(0.0, f64::max);
+    let y_axis = vertical(&scatter.y, &dots);
+    let left = y_axis.ticks.iter().map(|(_, text)| font::width(text, TEXT, false)).fold(0.0, f64::max);
     let mut plot: Plot<'_, B> = ChartBuilder::on(area)
         .margin_top(LEGEND)
         .margin_right(60)
         .y_label_area_size(left as i32 + 12)
         .x_label_area_size(76)
-        .build_cartesian_2d(horizontal(&scatter.x, &dots), up)?;
+        .build_cartesian_2d(horizontal(&scatter.x, &dots), y_axis)?;
     draw_axes(&mut plot)?;
-    let (across, up) = (plot.x_range(), plot.y_range());
+    let (x_axis, y_axis) = (plot.x_range(), plot.y_range());
     let (x0, y0) = area.get_base_pixel();
     let at = |x: f64, y: Option<f64>| {
-        let (x, y) = plot.backend_coord(&(x, y.unwrap_or(up.end)));
+        let (x, y) = plot.backend_coord(&(x, y.unwrap_or(y_axis.end)));
         (x - x0, y - y0)
     };
     let mut labels = Labels { area, taken: Vec::new() };
@@ -41,9 +41,11 @@ pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> Draw
         draw_curve(curve, Paint::Series(n), at, area)?;
     }
     dots.iter().for_each(|dot| labels.keep_clear(at(dot.x, dot.y)));
-    let level = scatter.y.limit.iter().map(|(y, name)| ([across.start, across.end].map(|x| at(x, Some(*y))), name));
-    let upright = scatter.x.limit.iter().map(|(x, name)| ([up.end, up.start].map(|y| at(*x, Some(y))), name));
-    for (ends, name) in level.chain(upright) {
+    let horizontal_limits =
+        scatter.y.limit.iter().map(|(y, name)| ([x_axis.start, x_axis.end].map(|x| at(x, Some(*y))), name));
+    let vertical_limits =
+        scatter.x.limit.iter().map(|(x, name)| ([y_axis.end, y_axis.start].map(|y| at(*x, Some(y))), name));
+    for (ends, name) in horizontal_limits.chain(vertical_limits) {
         area.draw(&PathElement::new(ends, Paint::FaultEdge.line(2)))?;
         labels.write(name, ends[1], Paint::FaultEdge)?;
     }
@@ -62,13 +64,14 @@ fn horizontal(axis: &Axis, dots: &[&Dot]) -> Scale {
     }
     let (low, high) = axis.ticks.iter().fold((f64::MAX, f64::MIN), |(low, high), (x, _)| (low.min(*x), high.max(*x)));
     let ticks = axis.ticks.iter().step_by(axis.ticks.len().div_ceil(TICKS));
-    let room = 1_500.0 / ticks.len() as f64;
-    let ticks = ticks.map(|(x, name)| (*x, font::cut(&harmless(name), TEXT, false, room))).collect();
+    let available = 1_500.0 / ticks.len() as f64;
+    let ticks = ticks.map(|(x, name)| (*x, font::cut(&harmless(name), TEXT, false, available))).collect();
     let margin = if high > low { (high - low) / (2 * axis.ticks.len()) as f64 } else { 1.0 };
     Scale { low: low - margin, high: high + margin, log: false, ticks }
 }
 
-/// From zero, but for shares; "never" has a tick of its own above all values.
+/// Builds the vertical scale, which includes zero unless the unit is a fraction. "never" gets its own tick above all
+/// values.
 fn vertical(axis: &Axis, dots: &[&Dot]) -> Scale {
     let values = dots.iter().filter_map(|dot| dot.y).chain(axis.limit.iter().map(|(value, _)| *value));
     let mut scale = spanning(axis.unit, values.chain((axis.unit != Unit::Share).then_some(0.0)));
@@ -117,10 +120,10 @@ fn draw_legend<B: DrawingBackend>(curves: &[Curve], dots: &[&Dot], area: &Area<B
     Ok(())
 }
 
-/// Writes names beside points, so that none covers another or a point.
+/// Places point labels so that they overlap neither each other nor a point.
 struct Labels<'a, B: DrawingBackend> {
     area: &'a Area<B>,
-    /// Left and right end, and the middle height, of what is there.
+    /// The occupied boxes, each as its left edge, right edge and vertical center.
     taken: Vec<[i32; 3]>,
 }
 
@@ -129,15 +132,15 @@ impl<B: DrawingBackend> Labels<'_, B> {
         self.taken.push([x - 10, x + 10, y]);
     }
 
-    /// A name without room near its point is left out: the table has it.
+    /// Draws a label near its point, or omits it if there is no space. The table still lists it.
     fn write(&mut self, text: &str, (x, y): (i32, i32), paint: Paint) -> Drawn<B> {
         let text = font::cut(&harmless(text), TEXT, false, 560.0);
-        let (width, room) = (font::width(&text, TEXT, false) as i32, self.area.dim_in_pixel().0 as i32);
+        let (width, available) = (font::width(&text, TEXT, false) as i32, self.area.dim_in_pixel().0 as i32);
         let places = [-1, 1, -2, 2]
             .into_iter()
             .flat_map(|lines| [x + 12, x - 12 - width].map(|x| [x, x + width, y + lines * LINE]));
         let is_free = |[left, right, y]: &[i32; 3]| {
-            let is_inside = *left >= 100 && *right <= room && (LEGEND - LINE..HEIGHT as i32 - 86).contains(y);
+            let is_inside = *left >= 100 && *right <= available && (LEGEND - LINE..HEIGHT as i32 - 86).contains(y);
             is_inside && self.taken.iter().all(|[from, to, at]| right < from || left > to || (y - at).abs() >= LINE - 6)
         };
         let Some(place) = places.into_iter().find(is_free) else { return Ok(()) };
