@@ -7,6 +7,7 @@ mod comment;
 mod csv;
 mod json;
 mod junit;
+pub(crate) mod label;
 mod markdown;
 mod of_run;
 mod sentence;

@@ -7,7 +7,6 @@ mod sentence;
 mod table;
 
 pub use impacts::Impacts;
-pub(crate) use sentence::LABEL;
 pub(crate) use table::{CAUSE, TextTable, duration};
 
 use crate::diagnosis::{Diagnosis, outage_cause};

@@ -99,7 +99,7 @@ pub(crate) fn beside<'v>(
 fn difference(metric: &str, base: &Findings, other: &Findings, differences: &[Estimate]) -> Option<Difference> {
     let mut difference = Difference::of(story::measure(differences, metric)?)?;
     if difference.is_significant && survivors::is_biased(metric, base, other) {
-        difference.text.push_str(if difference.value < 0.0 { ", but more fail" } else { ", but fewer fail" });
+        difference.mark_survivor_bias();
     }
     Some(difference)
 }

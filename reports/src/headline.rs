@@ -13,7 +13,7 @@ pub use fix::set_flags;
 pub(crate) use why::deciding_run;
 pub(crate) use zones::scope as zone_scope;
 
-use crate::numbers::{show, show_estimate};
+use crate::numbers::{show, show_compact_estimate};
 use crate::{Judgement, Report, Sentence, story, verdict, warnings};
 use sim_study::{Estimate, Objective, Unit};
 
@@ -92,7 +92,7 @@ pub(crate) fn heading(measure: &str) -> String {
 
 /// Formats an estimate, omitting the interval if all runs are equal.
 fn figure(estimate: &Estimate) -> String {
-    show_estimate(estimate).trim_end_matches(" ±0").to_owned()
+    show_compact_estimate(estimate)
 }
 
 /// Formats a change in the monthly cost.
@@ -103,8 +103,4 @@ fn price(usd: f64) -> String {
         usd if usd > 0.0 => format!("for {amount} USD a month more"),
         _ => format!("for {amount} USD a month less"),
     }
-}
-
-fn labelled(label: &'static str, text: String) -> Sentence {
-    Sentence { label: Some(label), text, outcome: None }
 }

@@ -19,6 +19,8 @@ mod figures;
 pub mod fit;
 mod headline;
 mod html;
+#[doc(hidden)]
+pub mod internal;
 mod numbers;
 mod paths;
 mod places;

@@ -23,6 +23,15 @@ pub fn show(unit: Unit, value: f64) -> String {
 /// outlasted some runs is `> 7m`. One that outlasted all runs is `never`, or `> 7m, ongoing` if the metric is the
 /// length of an outage.
 pub fn show_estimate(estimate: &Estimate) -> String {
+    estimate_text(estimate, true)
+}
+
+/// Like [`show_estimate`], but omits the `±0` of runs that all agree.
+pub(crate) fn show_compact_estimate(estimate: &Estimate) -> String {
+    estimate_text(estimate, false)
+}
+
+fn estimate_text(estimate: &Estimate, shows_zero_width: bool) -> String {
     if estimate.unfinished > 0 && estimate.unfinished >= estimate.n {
         return show_unfinished(estimate, estimate.mean);
     }
@@ -33,8 +42,8 @@ pub fn show_estimate(estimate: &Estimate) -> String {
         (Some(half), Some(range)) if range[0] < range[1] && (mean - half < min || mean + half > max) => {
             with_range(estimate.unit, mean, range)
         }
-        (Some(half), _) => with_interval(estimate.unit, mean, half),
-        (None, _) => show(estimate.unit, mean),
+        (Some(half), _) if half != 0.0 || shows_zero_width => with_interval(estimate.unit, mean, half),
+        _ => show(estimate.unit, mean),
     };
     format!("{at_least}{shown}")
 }
@@ -109,17 +118,19 @@ pub(crate) fn without_range(shown: &str) -> String {
     }
 }
 
-/// Formats a value and the ends of its interval, with a precision that suits the interval's width: `5m25s (4m50s to
-/// 6m01s)`, `99.983 % (99.973 to 99.989 %)`.
-pub fn show_between(unit: Unit, value: f64, [low, high]: [f64; 2]) -> String {
+/// Formats a value and its interval, with a precision that suits the interval's width: `5m25s` and `(4m50s to 6m01s)`,
+/// or `99.983 %` and `(99.973 to 99.989 %)`. A duration has no interval if both ends round to the same text.
+pub fn show_between(unit: Unit, value: f64, [low, high]: [f64; 2]) -> (String, Option<String>) {
     let (scale, suffix) = match unit {
-        _ if show(unit, low) == show(unit, high) && unit == Unit::Seconds => return show(unit, value),
-        Unit::Seconds if high >= 120.0 => return format!("{} ({} to {})", seconds(value), seconds(low), seconds(high)),
+        _ if show(unit, low) == show(unit, high) && unit == Unit::Seconds => return (show(unit, value), None),
+        Unit::Seconds if high >= 120.0 => {
+            return (seconds(value), Some(format!("({} to {})", seconds(low), seconds(high))));
+        }
         _ => scale(unit, high),
     };
     let decimals = deserved((high - low) / 2.0 * scale).min(6);
     let [value, low, high] = [value, low, high].map(|number| fixed(number * scale, decimals));
-    format!("{value}{suffix} ({low} to {high}{suffix})")
+    (format!("{value}{suffix}"), Some(format!("({low} to {high}{suffix})")))
 }
 
 /// Formats a number of runs: `1 run`, `1,300 runs`.
@@ -363,7 +374,8 @@ mod tests {
             (Unit::Seconds, 0.81, [0.25, 1.71], "0.8 s (0.2 to 1.7 s)"),
             (Unit::Count, 3.0, [0.0, 12.4], "3 (0 to 12)"),
         ] {
-            assert_eq!(show_between(unit, value, ends), shown);
+            let (value, interval) = show_between(unit, value, ends);
+            assert_eq!(format!("{value} {}", interval.expect("the ends differ")), shown);
         }
         assert_eq!(no_interval(1).as_deref(), Some("n=1: no interval"));
         assert_eq!(no_interval(2), None);

@@ -192,6 +192,7 @@ impl Row {
     fn of(plan: &Plan, path: &Path) -> Row {
         let zones: Vec<ZoneId> = path.nodes.iter().map(|nodes| nodes.zone).collect();
         let is_same_zone = |zone: Option<ZoneId>| zone.is_some() && zones.first().copied() == zone;
+        // A path names its AWS service only in its text.
         let service = path.to.strip_prefix("AWS ").filter(|_| path.flow == Flow::Aws).map(str::to_owned);
         let bare = |text: &str| without_names(plan, path, service.as_deref(), text);
         let route = path.way.iter().map(|hop| Hop { name: bare(&hop.name), ..hop.clone() });

@@ -381,6 +381,7 @@ pub fn notes(plan: &Plan, kind: NoteKind) -> usize {
 pub fn older_rules(plan: &Plan) -> Vec<&'static str> {
     let follows_version = |path: &str| {
         let set = plan.settings.iter().find(|setting| setting.path == path);
+        // A stored setting has its origin only as text.
         set.is_none_or(|setting| setting.origin.starts_with("Kubernetes "))
     };
     let missing = VersionRule::missing_in(plan.cluster.version.minor);

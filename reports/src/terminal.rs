@@ -7,6 +7,7 @@ mod sensitivity;
 mod services;
 mod study;
 
+use crate::answer::label::Label;
 use crate::headline::deciding_run;
 use crate::numbers::{NONE, never_in, no_interval, probability, show_estimate};
 use crate::places;
@@ -233,7 +234,7 @@ impl Screen {
     fn warnings(&mut self, document: &Document) {
         let all = story::warnings(document);
         for warning in all.iter().take(WARNINGS) {
-            for line in first_lines(&harmless(&format!("Warning: {warning}")), self.style.width, WARNING) {
+            for line in first_lines(&harmless(&Label::Warning.sentence(warning).told()), self.style.width, WARNING) {
                 self.line(Tone::Doubtful, &line);
             }
         }
@@ -509,6 +510,7 @@ fn turning_point_table(document: &Report, record: &Record, points: &[Fact]) -> O
 /// Shortens a case's label by removing articles and "and": `an API server and the etcd leader` becomes `API server,
 /// etcd leader`.
 fn brief(label: &str) -> String {
+    // A record stores a case only as its label.
     let label = label.replace(", and ", ", ").replace(" and ", ", ");
     let articles = ["an ", "a ", "the "];
     let bare = |part: &str| articles.iter().find_map(|article| part.strip_prefix(article)).unwrap_or(part).to_owned();

@@ -143,29 +143,35 @@ impl Judgement {
 
     /// Formats the deciding value with its interval: `5m25s (4m50s to 6m01s)`, `97.2 % of runs (90 to 99 %)`, `never`.
     pub fn figure(&self) -> String {
-        let Some(estimate) = &self.estimate else { return "unknown metric".to_owned() };
+        match self.value_and_interval() {
+            (value, Some(interval)) => format!("{value} {interval}"),
+            (value, None) => value,
+        }
+    }
+
+    /// Returns the two parts of [`Judgement::figure`]: the value, and the interval or range in parentheses, if any.
+    pub(crate) fn value_and_interval(&self) -> (String, Option<String>) {
+        let Some(estimate) = &self.estimate else { return ("unknown metric".to_owned(), None) };
         let is_share_of_runs = self.objective.share_of_runs.is_some();
         let unit = if is_share_of_runs { Unit::Share } else { estimate.unit };
         let suffix = if is_share_of_runs { " of runs" } else { "" };
         let is_never = estimate.unfinished > 0 && estimate.unfinished >= estimate.n;
         let at_least = if estimate.unfinished > 0 && !is_share_of_runs { "> " } else { "" };
         match (self.decision.value, self.decision.interval) {
-            (None, _) => "no value in any run".to_owned(),
-            _ if is_never && !is_share_of_runs => show_unfinished(estimate, estimate.mean),
-            _ if self.objective.share_of_runs == Some(1.0) => self.worst(estimate),
+            (None, _) => ("no value in any run".to_owned(), None),
+            _ if is_never && !is_share_of_runs => (show_unfinished(estimate, estimate.mean), None),
+            _ if self.objective.share_of_runs == Some(1.0) => (self.worst(estimate), None),
             (Some(value), _) if self.deciding_range().is_some() => {
                 let [low, high] = self.deciding_range().unwrap_or([value; 2]).map(|end| show(unit, end));
                 let low = low.strip_suffix(" %").unwrap_or(&low);
-                format!("{at_least}{} (range {low} to {high})", self.against_threshold(unit, value))
+                (format!("{at_least}{}", self.against_threshold(unit, value)), Some(format!("(range {low} to {high})")))
             }
             (Some(value), Some([low, high])) if low < high => {
-                format!(
-                    "{at_least}{}",
-                    show_between(unit, value, [low, high]).replacen(" (", &format!("{suffix} ("), 1)
-                )
+                let (value, interval) = show_between(unit, value, [low, high]);
+                (format!("{at_least}{value}{suffix}"), interval)
             }
-            (Some(value), _) if is_share_of_runs => format!("{}{suffix}", show(unit, value)),
-            (Some(value), _) => format!("{at_least}{}", self.against_threshold(unit, value)),
+            (Some(value), _) if is_share_of_runs => (format!("{}{suffix}", show(unit, value)), None),
+            (Some(value), _) => (format!("{at_least}{}", self.against_threshold(unit, value)), None),
         }
     }
 

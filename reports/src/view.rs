@@ -15,6 +15,7 @@ mod tables;
 pub(crate) use notes::importance_of;
 
 use crate::Judged;
+use crate::answer::label::Label;
 
 /// The key results of a run or a study, as the short summary and the top of the HTML report show them.
 ///
@@ -91,7 +92,9 @@ pub(crate) enum Importance {
 /// A labeled paragraph below the tables.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Note {
-    /// One capitalized word: `Cause`, `Fix`, `Check`, `Warning`.
+    /// The label of the sentence that the note was made from, if any.
+    pub source: Option<Label>,
+    /// The heading, one capitalized word: `Cause`, `Fix`, `Check`, `Warning`.
     pub label: String,
     /// Whole sentences, the most important first.
     pub text: String,

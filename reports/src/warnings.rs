@@ -4,6 +4,7 @@ mod of_runs;
 
 pub use of_runs::RunWarning;
 
+use crate::answer::label::Label;
 use crate::fit::Fit;
 use crate::story::counted;
 use crate::{Answer, Report, Sentence};
@@ -13,8 +14,6 @@ use sim_eks::plan::{Note, NoteKind};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// The label of a warning's sentence.
-pub(crate) const LABEL: &str = "Warning";
 /// The suffix of the sentence that counts the hidden warnings.
 const ALL_LISTED: &str = "; result.json lists them all";
 /// The key of all warnings in `result.json`.
@@ -52,7 +51,12 @@ pub(crate) fn has_only_example_pods(plan: &Plan) -> bool {
     warnings_of(plan).any(|note| note.field == NO_WORKLOADS)
 }
 
-/// The number of warnings, if `text` is the sentence that counts those which are not shown. A stored answer has only the text.
+/// Returns the text of the sentence that counts the hidden warnings. [`counted_in`] reverses it.
+fn hidden_count_text(count: u64) -> String {
+    counted(count, "more warning") + ALL_LISTED
+}
+
+/// Returns the count if `text` is a [`hidden_count_text`]. Neither [`Sentence`] nor `result.json` has a field for it.
 pub(crate) fn counted_in(text: &str) -> Option<usize> {
     text.strip_suffix(ALL_LISTED)?.split(' ').next()?.replace(',', "").parse().ok()
 }
@@ -151,8 +155,8 @@ fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
             false => text,
         }
     });
-    let rest = (not_shown > 0).then(|| counted(not_shown, "more warning") + ALL_LISTED);
-    shown.chain(rest).map(|text| Sentence { label: Some(LABEL), text, outcome: None }).collect()
+    let rest = (not_shown > 0).then(|| hidden_count_text(not_shown));
+    shown.chain(rest).map(|text| Label::Warning.sentence(text)).collect()
 }
 
 /// Returns a sentence for each run warning of a single plan, or one per kind of warning if there are several
@@ -162,8 +166,8 @@ fn sentences_of_runs(warnings: &[RunWarning]) -> Vec<Sentence> {
     for (at, warning) in warnings.iter().enumerate() {
         let is_same_kind = |other: &&RunWarning| other.kind == warning.kind && other.configuration.is_some();
         let Some(first) = &warning.configuration else {
-            let label = if warning.is_about_verdict() { "but" } else { LABEL };
-            sentences.push(Sentence { label: Some(label), text: warning.text.clone(), outcome: None });
+            let label = if warning.is_about_verdict() { Label::But } else { Label::Warning };
+            sentences.push(label.sentence(&warning.text));
             continue;
         };
         if warnings[..at].iter().any(|earlier| is_same_kind(&earlier)) {
@@ -178,7 +182,7 @@ fn sentences_of_runs(warnings: &[RunWarning]) -> Vec<Sentence> {
             count => format!(" (likewise in {count} more configurations)"),
         };
         let text = format!("with \"{first}\", {}{likewise}", warning.text);
-        sentences.push(Sentence { label: Some(LABEL), text, outcome: None });
+        sentences.push(Label::Warning.sentence(text));
     }
     sentences
 }
@@ -230,7 +234,8 @@ impl Answer {
     #[must_use]
     pub fn with_fit(mut self, fit: &Fit) -> Answer {
         let warning = Vec::from_iter(fit.warning());
-        let first = self.sentences.iter().position(|it| it.label == Some(LABEL)).unwrap_or(self.sentences.len());
+        let is_warning = |sentence: &Sentence| sentence.label == Some(Label::Warning.name());
+        let first = self.sentences.iter().position(is_warning).unwrap_or(self.sentences.len());
         self.sentences.splice(first..first, sentences_of_runs(&warning));
         self.list(warning.iter().map(entry_of_run));
         self
@@ -259,9 +264,9 @@ impl Answer {
         self.list(new.into_iter());
     }
 
-    /// The sentences that are warnings. In a stored answer the label is part of the text.
+    /// Returns the sentences that are warnings.
     pub(crate) fn warning_sentences(&self) -> impl Iterator<Item = &Sentence> {
-        self.sentences.iter().filter(|it| it.told().split_once(": ").is_some_and(|(label, _)| label == LABEL))
+        self.sentences.iter().filter(|sentence| Label::of(sentence) == Some(Label::Warning))
     }
 
     /// Returns the location, field and text of every warning.
@@ -271,9 +276,12 @@ impl Answer {
 
     /// Returns the warnings that the sentences only count, for formats with space to list them.
     pub(crate) fn further_warnings(&self) -> impl Iterator<Item = String> {
+        // A stored sentence does not refer to its entry in the list, so match their texts.
         let is_shown = |text: &str| self.sentences.iter().any(|sentence| sentence.text.contains(text));
         let further = self.all_warnings().filter(move |[_, _, text]| !is_shown(text));
-        further.map(|parts| [LABEL].into_iter().chain(parts).filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": "))
+        further.map(|parts| {
+            [Label::Warning.name()].into_iter().chain(parts).filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": ")
+        })
     }
 
     fn listed(&self) -> &[Value] {

@@ -1,5 +1,6 @@
 //! A cell of a result table: a value with its confidence interval, its verdict, and its difference from a baseline.
 
+use super::label::Label;
 use crate::Judgement;
 use crate::numbers::{NONE, amount, fixed, possible_values, show_estimate};
 use crate::variants::show_difference;
@@ -112,7 +113,8 @@ impl Cell {
         Cell { wanted: Some(objective.text.clone()), outcome: Some(*outcome), ..cell }
     }
 
-    /// Returns the display text without the interval.
+    /// Returns the display text without the interval. It is cut from the text, because a stored cell does not record
+    /// the precision with which its value was shown.
     pub fn brief(&self) -> &str {
         match self.unit {
             Some(_) => amount(&self.text),
@@ -140,7 +142,7 @@ impl Cell {
 
     /// Returns the explanation and the fix on one line.
     pub(crate) fn remark(&self) -> Option<String> {
-        let fix = self.fix.as_ref().map(|fix| format!("fix: {fix}"));
+        let fix = self.fix.as_ref().map(|fix| Label::Fix.sentence(fix).told());
         self.why.clone().into_iter().chain(fix).reduce(|why, fix| format!("{why}; {fix}"))
     }
 }
@@ -156,6 +158,22 @@ impl Difference {
             _ => show_difference(estimate),
         };
         Some(Difference { text, value, interval, is_significant })
+    }
+
+    /// Notes that survivor bias may explain this difference between two latencies.
+    pub(crate) fn mark_survivor_bias(&mut self) {
+        self.text.push_str(self.survivor_remark());
+    }
+
+    /// Returns whether [`Difference::mark_survivor_bias`] was called. Neither this released struct nor `result.json` has
+    /// a field for that, so the remark is the only record.
+    pub(crate) fn has_survivor_bias(&self) -> bool {
+        self.text.ends_with(self.survivor_remark())
+    }
+
+    /// Returns the suffix that marks survivor bias. Stored results contain it, so its wording must not change.
+    fn survivor_remark(&self) -> &'static str {
+        if self.value < 0.0 { ", but more fail" } else { ", but fewer fail" }
     }
 
     /// Creates a price difference, shown in whole US dollars.

@@ -1,5 +1,6 @@
 //! Renders the result of `ekssim diff` as a pull request comment.
 
+use super::label::Label;
 use super::markdown::escaped;
 use super::{Answer, Row, Sheet};
 use crate::text::{cut, harmless};
@@ -46,9 +47,10 @@ impl Answer {
         let mut blocks = vec![MARKER.to_owned(), format!("**{mark}{first}.**")];
         let sheet = Sheet { heading: &self.heading, columns: &self.columns, rows: &self.rows };
         blocks.extend([table(sheet, max_items), list(sheet.reasons(), max_items)]);
-        // The table has the causes.
-        let others = self.sentences.iter().skip(1).map(|it| it.told()).filter(|told| !told.starts_with("why: "));
-        blocks.push(list(others.map(|told| crate::view::prose::capitalized(&told)).collect(), max_items));
+        // The table already lists the causes.
+        let others = self.sentences.iter().skip(1).filter(|sentence| Label::of(sentence) != Some(Label::Why));
+        blocks
+            .push(list(others.map(|sentence| crate::view::prose::capitalized(&sentence.told())).collect(), max_items));
         blocks.push("<details><summary>Details</summary>".to_owned());
         for changes in self.details.iter().filter(|detail| !detail.rows.is_empty()) {
             blocks.push("Changes to the model:".to_owned());

@@ -1,5 +1,6 @@
 //! Renders a result as long-format CSV: one line for each cell of each table, then one for each warning.
 
+use super::label::Label;
 use super::{Answer, Cell, Row};
 use crate::text::harmless;
 
@@ -21,7 +22,7 @@ const OF_A_CELL: [&str; 13] = [
 ];
 
 /// The labels of the sentences, other than warnings, that qualify a verdict.
-const QUALIFYING: [&str; 5] = ["but", "unhealthy", "check", "down", "remains"];
+const QUALIFYING: [Label; 5] = [Label::But, Label::Unhealthy, Label::Check, Label::Down, Label::Remains];
 
 impl Answer {
     /// Renders the result as CSV with a header line.
@@ -50,12 +51,10 @@ impl Answer {
     fn caveats(&self) -> Vec<(&str, &str, String)> {
         let mut caveats: Vec<_> =
             self.all_warnings().map(|[place, field, text]| (field, place, text.to_owned())).collect();
-        for sentence in &self.sentences {
-            let told = sentence.told();
-            let Some((label, said)) = told.split_once(": ") else { continue };
-            let label = QUALIFYING.into_iter().find(|known| known.eq_ignore_ascii_case(label));
-            let label = label.filter(|_| caveats.iter().all(|(_, _, listed)| listed != said));
-            caveats.extend(label.map(|label| (label, "", said.to_owned())));
+        for (label, message) in self.sentences.iter().filter_map(Label::split_ignoring_case) {
+            if QUALIFYING.contains(&label) && caveats.iter().all(|(_, _, listed)| listed != message) {
+                caveats.push((label.name(), "", message.to_owned()));
+            }
         }
         caveats
     }

@@ -1,5 +1,6 @@
 //! Builds the result of a run: its objectives, and its metrics next to those of its variants.
 
+use super::label::Label;
 use super::{Answer, Cell, Column, Detail, Row};
 use crate::choices::{beside, month};
 use crate::{Document, Judgement, Report, story, variants, verdict};
@@ -44,7 +45,9 @@ impl Report {
             answer.notes.push(format!("{} {}", fit.summary(), fit.method()));
             answer.named.insert("fit".to_owned(), json!(fit));
         }
-        answer.notes.extend(story::warnings(document).iter().map(|warning| format!("Warning: {warning}.")));
+        answer
+            .notes
+            .extend(story::warnings(document).into_iter().map(|text| Label::Warning.sentence(text).told() + "."));
         answer.list_warnings_of(self);
         self.sensitivity.iter().for_each(|sensitivity| answer.list_sensitivity(sensitivity));
         answer

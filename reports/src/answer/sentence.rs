@@ -1,5 +1,6 @@
 //! A labeled sentence of a result.
 
+use super::label::Label;
 use serde::{Deserialize, Serialize};
 use sim_study::Judged;
 
@@ -22,17 +23,17 @@ impl Sentence {
 
     /// Creates a `why` sentence, which explains the conclusion.
     pub fn why(text: impl Into<String>) -> Sentence {
-        Sentence { label: Some("why"), text: text.into(), outcome: None }
+        Label::Why.sentence(text)
     }
 
     /// Creates a `fix` sentence, which suggests a remedy.
     pub fn fix(text: impl Into<String>) -> Sentence {
-        Sentence { label: Some("fix"), text: text.into(), outcome: None }
+        Label::Fix.sentence(text)
     }
 
     /// Creates a `change` sentence, which says how to apply the recommendation to the input files.
     pub fn change(text: impl Into<String>) -> Sentence {
-        Sentence { label: Some("change"), text: text.into(), outcome: None }
+        Label::Change.sentence(text)
     }
 
     /// Returns the text with its label as a prefix: `why: no node has free capacity`.
@@ -41,7 +42,7 @@ impl Sentence {
     }
 }
 
-/// A sentence in `result.json`: the label is part of its text.
+/// A sentence as `result.json` stores it, with the label as a prefix of its text.
 #[derive(Serialize, Deserialize)]
 struct Stored {
     text: String,

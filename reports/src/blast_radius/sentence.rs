@@ -2,13 +2,12 @@
 
 use super::table::duration;
 use super::{BlastRadius, DownService};
+use crate::answer::label::Label;
 use crate::story::counted;
 use crate::view::prose;
 use crate::{Report, Sentence, VariantFindings};
 use std::collections::BTreeSet;
 
-/// The label of the sentence.
-pub(crate) const LABEL: &str = "down";
 /// The maximum number of services or variants that the sentence lists by name.
 const NAMED: usize = 3;
 
@@ -44,7 +43,7 @@ impl BlastRadius {
             let names = list(&never, NAMED, |service| service.name.clone());
             clauses.push(format!("{names} {verb} not running even before the fault"));
         }
-        (!clauses.is_empty()).then(|| labelled(clauses.join("; ")))
+        (!clauses.is_empty()).then(|| Label::Down.sentence(clauses.join("; ")))
     }
 }
 
@@ -72,13 +71,9 @@ impl Report {
             let variants = prose::list(unaffected.iter().map(|(variant, _)| format!("\"{}\"", variant.name)), NAMED);
             clauses.push(format!("with {variants}, no service goes down{limit}"));
         }
-        let variant_sentence = (!clauses.is_empty()).then(|| labelled(clauses.join("; ")));
+        let variant_sentence = (!clauses.is_empty()).then(|| Label::Down.sentence(clauses.join("; ")));
         self.blast_radius.sentence().into_iter().chain(variant_sentence).collect()
     }
-}
-
-fn labelled(text: String) -> Sentence {
-    Sentence { label: Some(LABEL), text, outcome: None }
 }
 
 fn with_downtime(service: &DownService) -> String {

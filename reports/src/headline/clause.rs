@@ -107,6 +107,7 @@ pub(crate) fn exact(estimate: &Estimate) -> String {
 pub(crate) fn with_value(estimate: &Estimate, value: &str) -> String {
     let Some((clause, _)) = clauses(&estimate.name) else {
         let label = heading(&estimate.name);
+        // The metric catalog provides a heading only as text, with any qualifier after a comma.
         let label = label.split_once(", ").map_or(label.clone(), |(quantity, owner)| format!("{quantity} ({owner})"));
         let subject = if estimate.unit == Unit::Count { "the value of" } else { "the" };
         return format!("{subject} {label} is {value}");

@@ -1,7 +1,8 @@
 //! Sentences on external dependencies. They report outages that the verdict would hide because no objective covers
 //! them.
 
-use super::{figure, labelled};
+use super::figure;
+use crate::answer::label::Label;
 use crate::diagnosis::Subject;
 use crate::diagnosis::dependencies::of_outage;
 use crate::numbers::show;
@@ -53,8 +54,8 @@ pub(super) fn sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Senten
 
 fn sentence(report: &Report, is_covered: bool, text: String) -> Sentence {
     match is_covered || report.plan.objectives.is_empty() {
-        true => labelled("dependency", text),
-        false => Sentence { outcome: Some(Judged::Open), ..labelled("but", text) },
+        true => Label::Dependency.sentence(text),
+        false => Sentence { outcome: Some(Judged::Open), ..Label::But.sentence(text) },
     }
 }
 

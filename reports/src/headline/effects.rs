@@ -1,6 +1,7 @@
 //! Sentences on the effects of a run's faults and changes, with or without objectives, and on how each variant differs.
 
-use super::{clause, deciding_run, figure, heading, labelled, price, why};
+use super::{clause, deciding_run, figure, heading, price, why};
+use crate::answer::label::Label;
 use crate::numbers::amount;
 use crate::variants::survivors;
 use crate::view::prose;
@@ -49,7 +50,7 @@ pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
     let deciding = verdict.deciding();
     let reported = deciding.iter().take(if verdict.missed { usize::MAX } else { 1 });
     let reported: Vec<&str> = reported.map(|judgement| judgement.objective.measure.as_str()).collect();
-    let effects = effects(report, &reported).map(|text| labelled("effects", text));
+    let effects = effects(report, &reported).map(|text| Label::Effects.sentence(text));
     effects
         .into_iter()
         .chain(outcome(report))
@@ -114,7 +115,7 @@ fn outcome(report: &Report) -> Option<Sentence> {
         .take(OUTCOMES)
         .map(|event| format!("at {}: {}", story::clock(event.first), event.text))
         .collect();
-    (!descriptions.is_empty()).then(|| labelled("outcome", format!("in one run, {}", descriptions.join(". Then "))))
+    (!descriptions.is_empty()).then(|| Label::Outcome.sentence(format!("in one run, {}", descriptions.join(". Then "))))
 }
 
 /// Returns the metrics that show the effects of a plan's steps. Those that kept their best value come last.
@@ -262,7 +263,7 @@ fn variant(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Sen
     let more = story::measure(&variant.differences, "cost.month.total").and_then(|found| found.mean);
     let price = more.filter(|usd| usd.abs() >= 0.5).map_or_else(String::new, |usd| format!(", {}", price(usd)));
     let first = format!("\"{}\" {judged}{price}", variant.name);
-    labelled("variant", prose::joined(std::iter::once(first).chain(values)).unwrap_or_default())
+    Label::Variant.sentence(prose::joined(std::iter::once(first).chain(values)).unwrap_or_default())
 }
 
 /// Describes a variant's metric if its difference from the base plan is statistically significant and visible after

@@ -1,6 +1,7 @@
 //! The headline sentences that come from the diagnoses: `why`, `stages`, `also missed` and `unhealthy`.
 
-use super::{against_threshold, labelled};
+use super::against_threshold;
+use crate::answer::label::Label;
 use crate::diagnosis::{Diagnosis, Subject, baseline};
 use crate::numbers::show;
 use crate::{Judged, Judgement, Report, Sentence, Verdict, story};
@@ -74,7 +75,7 @@ pub(super) fn of_metric(report: &Report, metric: &str) -> Vec<Sentence> {
     let (Some(diagnosis), estimate) = (report.diagnosis(metric), story::measure(&report.findings.total, metric)) else {
         return Vec::new();
     };
-    let stages = diagnosis.stages_in_words(estimate).map(|text| labelled("stages", text));
+    let stages = diagnosis.stages_in_words(estimate).map(|text| Label::Stages.sentence(text));
     diagnosis.sentence(estimate).map(Sentence::why).into_iter().chain(stages).collect()
 }
 
@@ -88,7 +89,7 @@ pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sen
     let estimate = story::measure(&report.findings.total, &first.objective.measure);
     let stages = report.diagnosis_of(&first.objective).and_then(|diagnosis| diagnosis.stages_in_words(estimate));
     let mut sentences: Vec<Sentence> =
-        why.map(Sentence::why).into_iter().chain(stages.map(|found| labelled("stages", found))).collect();
+        why.map(Sentence::why).into_iter().chain(stages.map(|found| Label::Stages.sentence(found))).collect();
     let main_of = |objective| {
         report.diagnosis_of(objective)?.main_cause().map(|found| (found.cause, found.parts[0].subject.clone()))
     };
@@ -109,7 +110,7 @@ pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sen
             true => ", for the same reason".to_owned(),
             false => report.why(&other.objective).map_or_else(String::new, |why| format!(": {why}")),
         };
-        sentences.push(labelled("also missed", against_threshold(other) + &because));
+        sentences.push(Label::AlsoMissed.sentence(against_threshold(other) + &because));
     }
     sentences
 }
@@ -127,7 +128,7 @@ pub(super) fn unhealthy_baseline(report: &Report, explained: Option<&Objective>)
         return None;
     }
     let unhealthy = |record: &Record| baseline::unhealthy(&report.plan, record, report.details_of(record)?);
-    report.records.iter().find_map(unhealthy).map(|text| labelled("unhealthy", text))
+    report.records.iter().find_map(unhealthy).map(|text| Label::Unhealthy.sentence(text))
 }
 
 /// Returns the run that the summary shows, and the ids of its events that decide the verdict.

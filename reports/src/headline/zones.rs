@@ -1,6 +1,7 @@
 //! Sentences that compare the effect of a zonal fault across the cluster's zones.
 
-use super::{clause, figure, heading, labelled};
+use super::{clause, figure, heading};
+use crate::answer::label::Label;
 use crate::numbers::number_of_runs;
 use crate::{Document, Judged, Judgement, Report, Sentence, Tried, Verdict, warnings};
 use sim_eks::Plan;
@@ -98,7 +99,7 @@ pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence>
             "{} is {word} if {} fails, so its values are for that zone",
             judgement.objective.measure, other.name
         );
-        Some(labelled("zones", text))
+        Some(Label::Zones.sentence(text))
     };
     let deciding = verdict.deciding();
     let is_from_this_zone =
@@ -116,7 +117,7 @@ pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence>
                 format!("the results are for {zone}. In the other zones, {}: {}", heading(metric), values.join(", "));
         }
     }
-    std::iter::once(labelled("zones", text)).chain(base_judgements().filter_map(elsewhere)).collect()
+    std::iter::once(Label::Zones.sentence(text)).chain(base_judgements().filter_map(elsewhere)).collect()
 }
 
 /// Returns the sentences for a scenario whose fault targets one named zone.
@@ -147,7 +148,7 @@ fn of_one_zone(document: &Document, verdict: &Verdict) -> Vec<Sentence> {
             values.join(", "),
             number_of_runs(runs)
         );
-        sentences.push(labelled("zones", text));
+        sentences.push(Label::Zones.sentence(text));
     }
     sentences
 }
@@ -180,7 +181,7 @@ fn worse(verdict: &Verdict, other: &Tried, affected: &str) -> Option<Sentence> {
         other.name,
         clause::exact(&there.estimate)
     );
-    Some(Sentence { outcome: Some(there.outcome), ..labelled("but", text) })
+    Some(Sentence { outcome: Some(there.outcome), ..Label::But.sentence(text) })
 }
 
 /// Names a zone whose failure the plan suggests would be worse. Used when no other zone was simulated.
@@ -207,7 +208,7 @@ fn not_run(plan: &Plan, affected: ZoneId) -> Option<Sentence> {
         name(plan, affected),
         name(plan, zone)
     );
-    Some(Sentence { outcome: Some(Judged::Open), ..labelled("but", text) })
+    Some(Sentence { outcome: Some(Judged::Open), ..Label::But.sentence(text) })
 }
 
 fn name(plan: &Plan, zone: ZoneId) -> &str {

@@ -351,6 +351,7 @@ impl<'a> Sheet<'a> {
     fn ways(&mut self) {
         for source in std::mem::take(&mut self.sources) {
             for path in &source.ways {
+                // A stored hop has no kind, so its name identifies it.
                 match path.open {
                     true if path.way.iter().any(|hop| hop.name.contains("interface")) => self.private_way(&source),
                     true => self.public_way(&source, path),
@@ -454,6 +455,7 @@ impl<'a> Sheet<'a> {
         let (column, _) = self.column(zone);
         let (from, bus) = (source.at, self.buses[1]);
         let gate = (self.igw.centre(), self.igw.bottom);
+        // A stored hop has no kind, so its name identifies it.
         let nat = path.way.iter().find(|hop| hop.name.contains("NAT")).and_then(|hop| {
             let at = self.network.nat_gateways.iter().position(|nat| nat.address.to_string() == hop.address)?;
             let (_, bounds) = self.gateways.iter().find(|(nat, _)| *nat == at)?;

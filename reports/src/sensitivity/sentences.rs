@@ -1,12 +1,11 @@
 //! The `check` sentences, which list the assumptions that decide the verdict, those that do not, and those not tested.
 
 use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
+use crate::answer::label::Label;
 use crate::story::{counted, shell_word};
 use crate::view::prose::capitalized;
 use crate::{Judged, Sentence};
 
-/// The label of these sentences.
-const LABEL: &str = "check";
 /// The maximum number of assumptions that one list names.
 const NAMED: usize = 3;
 /// The relative change in the deciding value that is worth reporting even though the verdict holds.
@@ -20,7 +19,7 @@ impl Sensitivity {
         let first = deciding.first().and_then(|assumption| self.deciding(assumption));
         let others = [self.also_deciding(&deciding), self.holding(), self.unknown()];
         let others = others.into_iter().flatten().reduce(|text, next| format!("{text}. {}", capitalized(&next)));
-        first.into_iter().chain(others).map(|text| Sentence { label: Some(LABEL), text, outcome: None }).collect()
+        first.into_iter().chain(others).map(|text| Label::Check.sentence(text)).collect()
     }
 
     /// Returns the end of an assumption's range that most contradicts the verdict.

@@ -7,6 +7,7 @@ mod grid;
 
 use super::{Style, tone_of};
 use crate::View;
+use crate::answer::label::Label;
 use crate::story::counted;
 use crate::table::Tone;
 use crate::text::{cut, harmless, width, wrap_within};
@@ -142,7 +143,7 @@ impl Layout<'_> {
         }
         if caveats > 0 {
             let text = format!("{} not shown.", counted(caveats as u64, "more warning"));
-            lines.extend(self.labeled("Warning", Tone::Doubtful, &[text]));
+            lines.extend(self.labeled(Label::Warning.name(), Tone::Doubtful, &[text]));
         }
         lines.extend(self.last_lines(omitted));
         lines

@@ -1,69 +1,78 @@
-//! Turns the labeled sentences of an answer into the notes of a view.
+//! Converts the labeled sentences of a result into the notes of a view.
 
 use super::{Importance, Note, prose};
+use crate::answer::label::Label;
 use crate::{Sentence, warnings};
 
-/// The label of the note that explains the verdict.
-pub(super) const CAUSE: &str = "Cause";
-
-/// The label of a sentence in `result.json`, and the label and importance of its note. Notes are shown in this order.
-const LABELS: [(&str, &str, Importance); 21] = [
-    ("but", "But", Importance::Caveat),
-    ("unhealthy", "Warning", Importance::Caveat),
-    ("", "Also", Importance::Main),
-    ("why", CAUSE, Importance::Main),
-    ("outcome", "Outcome", Importance::Context),
-    ("stages", "Stages", Importance::Context),
-    ("also missed", "Missed", Importance::Context),
-    ("down", "Down", Importance::Caveat),
-    ("as it is", "Today", Importance::Context),
-    ("dependency", "Down", Importance::Main),
-    ("fix", "Fix", Importance::Main),
-    ("change", "Change", Importance::Main),
-    ("next", "Next", Importance::Main),
-    ("load", "Load", Importance::Main),
-    ("remains", "Remains", Importance::Caveat),
-    ("headroom", "Margin", Importance::Context),
-    ("nodes", "Nodes", Importance::Context),
-    ("Fargate", "Fargate", Importance::Context),
-    ("zones", "Zones", Importance::Context),
-    ("check", "Check", Importance::Caveat),
-    (warnings::LABEL, "Warning", Importance::Caveat),
+/// The heading and importance of the note for each label, in display order. `None` is an unlabeled sentence.
+const NOTE_KINDS: [(Option<Label>, &str, Importance); 21] = [
+    (Some(Label::But), "But", Importance::Caveat),
+    (Some(Label::Unhealthy), Label::Warning.name(), Importance::Caveat),
+    (None, "Also", Importance::Main),
+    (Some(Label::Why), "Cause", Importance::Main),
+    (Some(Label::Outcome), "Outcome", Importance::Context),
+    (Some(Label::Stages), "Stages", Importance::Context),
+    (Some(Label::AlsoMissed), "Missed", Importance::Context),
+    (Some(Label::Down), "Down", Importance::Caveat),
+    (Some(Label::AsItIs), "Today", Importance::Context),
+    (Some(Label::Dependency), "Down", Importance::Main),
+    (Some(Label::Fix), "Fix", Importance::Main),
+    (Some(Label::Change), "Change", Importance::Main),
+    (Some(Label::Next), "Next", Importance::Main),
+    (Some(Label::Load), "Load", Importance::Main),
+    (Some(Label::Remains), "Remains", Importance::Caveat),
+    (Some(Label::Headroom), "Margin", Importance::Context),
+    (Some(Label::Nodes), "Nodes", Importance::Context),
+    (Some(Label::Fargate), Label::Fargate.name(), Importance::Context),
+    (Some(Label::Zones), "Zones", Importance::Context),
+    (Some(Label::Check), "Check", Importance::Caveat),
+    (Some(Label::Warning), Label::Warning.name(), Importance::Caveat),
 ];
 
-/// The label and the text of a sentence. In a stored answer the label is part of the text.
-fn label_and_text(sentence: &Sentence) -> (&str, &str) {
-    let stored = || sentence.text.split_once(": ").filter(|(label, _)| LABELS.iter().any(|known| known.0 == *label));
-    sentence.label.map(|label| (label, sentence.text.as_str())).or_else(stored).unwrap_or(("", &sentence.text))
+/// Returns a sentence's index in [`NOTE_KINDS`] and its text. The index is `None` for a label that is not listed.
+fn kind_and_text(sentence: &Sentence) -> (Option<usize>, &str) {
+    let index_of = |label| NOTE_KINDS.iter().position(|(listed, ..)| *listed == label);
+    match Label::split(sentence).and_then(|(label, text)| Some((index_of(Some(label))?, text))) {
+        Some((index, text)) => (Some(index), text),
+        None if sentence.label.is_some() => (None, &sentence.text),
+        // This includes a stored sentence with an unlisted label, which stays part of its text.
+        None => (index_of(None), &sentence.text),
+    }
 }
 
-/// The importance that goes with a sentence's label.
+/// Returns the default importance for a sentence's label.
 pub(crate) fn importance_of(sentence: &Sentence) -> Importance {
-    let (label, _) = label_and_text(sentence);
-    LABELS.iter().find(|known| known.0 == label).map_or(Importance::Context, |known| known.2)
+    kind_and_text(sentence).0.map_or(Importance::Context, |index| NOTE_KINDS[index].2)
 }
 
-/// The notes for some sentences. `importance` may overrule the importance that goes with a sentence's label. The notes
-/// that hold one of the `pinned` warnings are pinned.
+/// Converts sentences to notes, in display order. `importance` may override the default for a label and text. Notes
+/// that contain one of the `pinned` warnings are pinned; a stored sentence has only its text to identify it.
 pub(super) fn of_sentences<'s>(
     sentences: impl IntoIterator<Item = &'s Sentence>,
     pinned: &[String],
-    importance: impl Fn(&str, &str) -> Option<Importance>,
+    importance: impl Fn(Label, &str) -> Option<Importance>,
 ) -> Vec<Note> {
     let note = |sentence: &Sentence| {
-        let (label, text) = label_and_text(sentence);
-        let position = LABELS.iter().position(|known| known.0 == label);
+        let (index, text) = kind_and_text(sentence);
+        let (source, heading, default) = match index {
+            Some(index) => NOTE_KINDS[index],
+            None => (None, sentence.label.unwrap_or_default(), Importance::Context),
+        };
         let note = Note {
-            label: prose::capitalized(position.map_or(label, |at| LABELS[at].1)),
-            // A stage is never a name.
-            text: if label == "stages" { prose::capitalized(&prose::sentence(text)) } else { prose::sentence(text) },
-            importance: importance(label, text).unwrap_or_else(|| importance_of(sentence)),
+            source,
+            label: prose::capitalized(heading),
+            text: match source {
+                // The first word is a stage, never a name whose case must be kept.
+                Some(Label::Stages) => prose::capitalized(&prose::sentence(text)),
+                _ => prose::sentence(text),
+            },
+            importance: source.and_then(|label| importance(label, text)).unwrap_or(default),
             count: warnings::counted_in(text).unwrap_or(1),
             is_pinned: pinned.iter().any(|warning| text.contains(warning)),
         };
-        (position.unwrap_or(LABELS.len()), note)
+        (index.unwrap_or(NOTE_KINDS.len()), note)
     };
     let mut notes: Vec<(usize, Note)> = sentences.into_iter().map(note).collect();
-    notes.sort_by_key(|(position, note)| (*position, !note.is_pinned));
+    notes.sort_by_key(|(index, note)| (*index, !note.is_pinned));
     notes.into_iter().map(|(_, note)| note).collect()
 }

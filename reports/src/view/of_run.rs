@@ -2,9 +2,10 @@
 
 use super::question::{Question, Topic};
 use super::{Importance, Note, View, ViewTable, answer, notes, tables};
+use crate::answer::label::Label;
 use crate::headline::clause;
 use crate::sensitivity::Conclusion;
-use crate::{Judged, Report, Sentence, Verdict, blast_radius, story, verdict, warnings};
+use crate::{Judged, Report, Verdict, story, verdict, warnings};
 
 impl Report {
     /// Returns the key results of this run, for the short summary and the top of the HTML report.
@@ -41,30 +42,42 @@ impl Report {
     fn notes(&self, question: &Question<'_>) -> Vec<Note> {
         let base_outages = self.blast_radius.sentence();
         let mut sentences = self.headline();
-        sentences.retain(|it| !matches!(it.label, None | Some("also missed" | "effects" | "variant" | "zones")));
-        sentences.retain(|it| Some(it) != base_outages.as_ref());
-        let labeled = |label, text| Sentence { label: Some(label), text, outcome: None };
-        sentences.extend(story::result_warnings(self).into_iter().map(|text| labeled(warnings::LABEL, text)));
+        // The view's own headline and its tables replace these.
+        sentences.retain(|sentence| {
+            sentence.label.is_some()
+                && !matches!(
+                    Label::of(sentence),
+                    Some(Label::AlsoMissed | Label::Effects | Label::Variant | Label::Zones)
+                )
+        });
+        sentences.retain(|sentence| Some(sentence) != base_outages.as_ref());
+        sentences.extend(story::result_warnings(self).into_iter().map(|text| Label::Warning.sentence(text)));
         let evidence = question.deciding.and_then(|first| match first.outcome {
             Judged::Open => first.caveats().pop().map(|text| format!("the verdict is open: {text}")),
             _ => (first.decision.runs == 1).then(|| "the verdict rests on a single run".to_owned()),
         });
         let deciding = self.deciding_assumption();
-        sentences.extend(evidence.clone().map(|text| labeled("check", text)));
+        sentences.extend(evidence.clone().map(|text| Label::Check.sentence(text)));
         let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
         let mut notes = notes::of_sentences(&sentences, &self.measurement_warnings(), |label, text| match label {
             // The headline and the services table already show the effect of single replicas.
-            warnings::LABEL if shows_single_replicas && warnings::lists_single_replicas(&self.plan, text) => {
+            Label::Warning if shows_single_replicas && warnings::lists_single_replicas(&self.plan, text) => {
                 Some(Importance::Context)
             }
-            "check" if [&deciding, &evidence].iter().all(|it| it.as_deref() != Some(text)) => Some(Importance::Main),
+            // A check that confirms the verdict is not a caveat.
+            Label::Check if [&deciding, &evidence].iter().all(|it| it.as_deref() != Some(text)) => {
+                Some(Importance::Main)
+            }
             // The remaining `down` sentences are about variants, so they do not affect this verdict.
-            blast_radius::LABEL => Some(Importance::Context),
+            Label::Down => Some(Importance::Context),
             _ => None,
         });
         // If nothing went wrong, "Cause" would be the wrong heading.
         if question.met.first().is_some_and(|estimate| clause::is_at_best(estimate)) {
-            notes.iter_mut().filter(|note| note.label == notes::CAUSE).for_each(|note| note.label = "Why".to_owned());
+            notes
+                .iter_mut()
+                .filter(|note| note.source == Some(Label::Why))
+                .for_each(|note| note.label = "Why".to_owned());
         }
         notes
     }

@@ -2,7 +2,7 @@
 
 use super::{Importance, Note, TableKind, View, ViewColumn, ViewRow, ViewTable, notes, prose};
 use crate::answer::Sheet;
-use crate::{Answer, Cell, Judged, Row};
+use crate::{Answer, Cell, Difference, Judged, Row};
 
 impl Answer {
     /// Returns the key results, for the short summary and the top of the HTML report.
@@ -23,11 +23,13 @@ impl Answer {
         }
     }
 
-    /// The note that lists how the input of a stored run differs from that of the first. It begins with the run's name.
+    /// Converts `note` if it lists how a stored run's input differs from that of the first. [`Answer::notes`] holds only
+    /// text, so such a note is recognized by the run's name at its start.
     fn differences(&self, note: &str) -> Option<Note> {
         let lists_some = |row: &Row| note.strip_prefix(&format!("{}: ", row.name)).is_some_and(|rest| !rest.is_empty());
         let (label, text) = ("Input".to_owned(), note.to_owned());
         self.rows.iter().any(lists_some).then_some(Note {
+            source: None,
             label,
             text,
             importance: Importance::Main,
@@ -37,7 +39,8 @@ impl Answer {
     }
 }
 
-/// Strips the leading verdict word from the first sentence, because the view shows it separately.
+/// Strips the leading verdict word from the first sentence, because the view shows it separately. A stored
+/// sentence has that word only as part of its text.
 fn without_verdict(text: &str, verdict: Option<Judged>) -> &str {
     let rest = verdict.and_then(|verdict| text.strip_prefix(&verdict.word().to_uppercase()));
     rest.map_or(text, |rest| rest.trim_start_matches([':', ',', ' ']))
@@ -70,8 +73,8 @@ fn table(sheet: Sheet<'_>, is_diff: bool) -> Option<ViewTable> {
 
 /// Formats a cell's value with its verdict mark and without its interval.
 pub(super) fn cell(cell: &Cell) -> String {
-    // A latency must not lose the remark that it leaves out more failures.
-    let is_biased = cell.difference.as_ref().is_some_and(|difference| difference.text.ends_with(" fail"));
+    // A latency with survivor bias is misleading without its remark.
+    let is_biased = cell.difference.as_ref().is_some_and(Difference::has_survivor_bias);
     if is_biased { cell.shown() } else { format!("{}{}", cell.mark(), cell.brief()) }
 }
 

@@ -125,17 +125,16 @@ pub(super) fn variants(report: &Report, question: &Question<'_>) -> Option<ViewT
 pub(super) fn objectives(verdict: &Verdict) -> Option<ViewTable> {
     let first = verdict.deciding().first().copied();
     let objective_row = |judgement: &Judgement| {
-        let (objective, figure) = (&judgement.objective, judgement.figure());
+        let objective = &judgement.objective;
         let variant = objective.variant.as_ref().map_or_else(String::new, |name| format!("{name}: "));
-        let (value, interval) = figure.split_at(figure.find(" (").unwrap_or(figure.len()));
+        let (value, interval) = judgement.value_and_interval();
         let remark = match judgement.missed_runs {
             (1, runs) if runs > 1 => format!("1 of {runs} runs misses it"),
             (missed, runs) if (1..runs).contains(&missed) => format!("{missed} of {runs} runs miss it"),
             _ => String::new(),
         };
         let name = variant + &headline::heading(&objective.measure);
-        let cells =
-            vec![name, value.to_owned(), interval.trim().to_owned(), format!("target {}", objective.text), remark];
+        let cells = vec![name, value, interval.unwrap_or_default(), format!("target {}", objective.text), remark];
         let rank = match judgement.outcome {
             _ if first.is_some_and(|first| std::ptr::eq(first, judgement)) => 0,
             Judged::Missed => 1,

@@ -6,6 +6,7 @@ use super::sample::outages;
 use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
+use reports::internal::{Label, deciding_value};
 use reports::{
     Answer, Cell, Column, Difference, Fix, Judged, Judgement, Row, RunWarning, Sentence, judge_all, set_flags,
 };
@@ -48,10 +49,6 @@ fn report(assessment: &Assessment) -> Report {
     report
 }
 
-fn labelled(label: &'static str, text: String) -> Sentence {
-    Sentence { label: Some(label), text, outcome: None }
-}
-
 fn judgements(assessment: &Assessment) -> Vec<Judgement> {
     judge_all(&assessment.model.objectives, &assessment.findings)
 }
@@ -83,7 +80,9 @@ fn first_sentence(advice: &Advice) -> String {
     let pairs = judgements(&advice.before).into_iter().zip(judgements(after)).zip(goals);
     let decided = advice.before.verdict;
     let moved = pairs.filter(|((was, _), is_affected)| *is_affected && Some(was.outcome) == decided);
-    let moved = moved.map(|((was, is), _)| (heading(&is), brief(&is), brief(&was))).filter(|(_, is, was)| is != was);
+    let moved = moved
+        .map(|((was, is), _)| (heading(&is), deciding_value(&is), deciding_value(&was)))
+        .filter(|(_, is, was)| is != was);
     let mut results: Vec<String> = moved.map(|(metric, is, was)| format!("{metric} {is} instead of {was}")).collect();
     if !advice.kept_up.is_empty() {
         let verb = if advice.kept_up.len() == 1 { "stays" } else { "stay" };
@@ -97,8 +96,9 @@ fn first_sentence(advice: &Advice) -> String {
 fn new_misses(before: &Assessment, after: &Assessment) -> Option<String> {
     let pairs = judgements(before).into_iter().zip(judgements(after));
     let lost = pairs.filter(|(was, is)| (was.outcome, is.outcome) == (Judged::Met, Judged::Missed));
-    let lost: Vec<String> =
-        lost.map(|(was, is)| format!("{} {} instead of {}", heading(&is), brief(&is), brief(&was))).collect();
+    let lost: Vec<String> = lost
+        .map(|(was, is)| format!("{} {} instead of {}", heading(&is), deciding_value(&is), deciding_value(&was)))
+        .collect();
     (!lost.is_empty()).then(|| format!(". Newly missed: {}", lost.join("; ")))
 }
 
@@ -108,12 +108,6 @@ fn price(usd_a_month: f64, has_other_costs: bool) -> String {
         true => format!("{}, plus a cost that is not simulated", Fix::price(usd_a_month)),
         false => Fix::price(usd_a_month),
     }
-}
-
-/// Formats a metric value without its confidence interval.
-fn brief(judgement: &Judgement) -> String {
-    let figure = judgement.figure();
-    figure.split(" (").next().unwrap_or_default().to_owned()
 }
 
 fn without_changes(advice: &Advice) -> String {
@@ -159,13 +153,14 @@ fn settings(advice: &Advice) -> Option<Sentence> {
 fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
     let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == Judged::Missed);
     let sentence = |judgement: Judgement| {
-        let mut text = format!("{}: {}, target {}", heading(&judgement), brief(&judgement), judgement.objective.text);
+        let mut text =
+            format!("{}: {}, target {}", heading(&judgement), deciding_value(&judgement), judgement.objective.text);
         let diagnosis = Diagnosis::find(&result.diagnoses, &judgement.objective.measure);
         if let Some(main) = diagnosis.and_then(Diagnosis::main_cause) {
             text += &format!(", because {}", main.text());
             text.extend(obstacle(main.cause).map(|obstacle| format!(". {obstacle}")));
         }
-        labelled("remains", text)
+        Label::Remains.sentence(text)
     };
     missed.map(sentence).collect()
 }
@@ -196,7 +191,7 @@ fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
         let obstacle = fixed_cause.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
         let was_down = |name: &String| outages(&advice.before.blast_radius).any(|service| service.name == *name);
         let still = if names.iter().all(was_down) { " still" } else { "" };
-        labelled("remains", format!("{}{still} {verb} down ({cause}){obstacle}", list(&names)))
+        Label::Remains.sentence(format!("{}{still} {verb} down ({cause}){obstacle}", list(&names)))
     };
     groups.into_iter().map(sentence).collect()
 }
@@ -233,10 +228,12 @@ fn obstacle(cause: Cause) -> Option<&'static str> {
 
 /// Returns the sentences on the unchanged cluster's verdict and its cause.
 pub(super) fn as_it_is(report: &Report) -> impl Iterator<Item = Sentence> {
-    report.headline().into_iter().filter_map(|sentence| match sentence.label {
-        None => Some(Sentence { label: Some("as it is"), ..sentence }),
-        Some("unhealthy" | "why" | "but") => Some(sentence),
-        Some(_) => None,
+    report.headline().into_iter().filter_map(|sentence| match Label::of(&sentence) {
+        _ if sentence.label.is_none() => {
+            Some(Sentence { outcome: sentence.outcome, ..Label::AsItIs.sentence(sentence.text) })
+        }
+        Some(Label::Unhealthy | Label::Why | Label::But) => Some(sentence),
+        _ => None,
     })
 }
 

@@ -2,6 +2,7 @@
 
 use super::{Availability, Incident};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
+use reports::internal::Label;
 use reports::{Answer, Cell, Column, Row, Sentence, show_value, significant};
 use serde_json::json;
 use sim_study::Unit;
@@ -54,7 +55,7 @@ pub(super) fn answer(availability: &Availability, causes: &[Cause], empty: Answe
     if availability.measure == CONNECTIONS {
         let text = "no requests were simulated, so downtime counts failed connections between pods, not what users see. Add \
              --traffic NAME=RATE to simulate requests";
-        sentences.push(Sentence { label: Some("but"), text: text.to_owned(), outcome: None });
+        sentences.push(Label::But.sentence(text));
     }
     let named = [
         ("chance", json!(chance)),

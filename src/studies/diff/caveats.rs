@@ -5,6 +5,7 @@ use super::headline::some_of;
 use super::incidents::{Incident, Kind};
 use super::row::Row;
 use super::statistics::FEW_RUNS;
+use reports::internal::Label;
 use reports::{Sentence, show_value};
 use sim_eks::Model;
 use sim_eks::plan::{Note, NoteKind};
@@ -58,10 +59,10 @@ impl Diff<'_> {
         }
         let assumed = self.comparison.transitions().iter().filter_map(|transition| transition.assumption.clone());
         texts.extend(assumed.collect::<BTreeSet<String>>());
-        let but = texts.into_iter().map(|text| Sentence { label: Some("but"), text, outcome: None });
+        let but = texts.into_iter().map(|text| Label::But.sentence(text));
         let warnings = self.new_warnings().into_iter().map(|note| format!("new with this change: {}", told(note)));
         let warnings = first_few(warnings.collect(), "new warning", "new warnings").into_iter();
-        but.chain(warnings.map(|text| Sentence { label: Some("Warning"), text, outcome: None })).collect()
+        but.chain(warnings.map(|text| Label::Warning.sentence(text))).collect()
     }
 
     /// Returns the warnings about the new side's files that the old side does not have.

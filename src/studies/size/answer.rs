@@ -10,6 +10,7 @@ use super::requests::MissingRequests;
 use super::running::Running;
 use super::search::{Choice, Comparisons, Entry, Fargate, Search, Searcher};
 use crate::trial::Trial;
+use reports::internal::Label;
 use reports::{Answer, Cell, Column, Detail, Row, Sentence};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
@@ -138,10 +139,6 @@ fn effort(entries: &[Entry<'_>]) -> String {
     )
 }
 
-pub(super) fn labelled(label: &'static str, text: String) -> Sentence {
-    Sentence { label: Some(label), text, outcome: None }
-}
-
 pub(super) fn usd(amount: Option<f64>) -> String {
     Cell::usd(amount.unwrap_or(0.0)).text
 }
@@ -171,8 +168,8 @@ impl Chosen<'_> {
             comparisons.zones.iter().filter(|zone| self.searcher.is_met() && zone.outcome == Some(Judged::Missed))
         {
             let why = zone.why.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
-            let text = format!("but: this size misses an objective if the fault is in {}{why}", zone.name);
-            sentences.push(Sentence::answer(zone.outcome, text));
+            let text = format!("this size misses an objective if the fault is in {}{why}", zone.name);
+            sentences.push(Sentence { outcome: zone.outcome, ..Label::But.sentence(text) });
         }
         sentences
     }
@@ -246,11 +243,11 @@ impl Chosen<'_> {
         let smaller = before.filter(|entry| entry.choice.family == chosen.family && entry.choice.nodes <= chosen.nodes);
         // Of the candidates with fewer nodes, the one without reserves comes first.
         let nearest = smaller.min_by_key(|entry| chosen.nodes - entry.choice.nodes);
-        let label = if self.searcher.is_met() { "why" } else { "limit" };
+        let label = if self.searcher.is_met() { Label::Why } else { Label::Limit };
         match nearest {
-            Some(entry) => misses(entry).map(|why| labelled(label, why.text)),
+            Some(entry) => misses(entry).map(|why| label.sentence(why.text)),
             None if chosen.nodes > 1 && self.searcher.search.is_range_given => {
-                Some(Sentence::answer(None, "but: a smaller size may be enough. Widen --nodes to test it"))
+                Some(Label::But.sentence("a smaller size may be enough. Widen --nodes to test it"))
             }
             None => None,
         }
@@ -263,7 +260,7 @@ impl Chosen<'_> {
         let today = today.map(|(nodes, price)| {
             format!(". The cluster currently has {}, at {} a month", counted(nodes as usize, "node"), usd(price))
         });
-        (running.peak > 0).then(|| labelled("nodes", running.text() + &today.unwrap_or_default()))
+        (running.peak > 0).then(|| Label::Nodes.sentence(running.text() + &today.unwrap_or_default()))
     }
 
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.
@@ -293,7 +290,7 @@ impl Chosen<'_> {
         } else if loses_a_zone(&chosen.model) && !has_pools {
             text.push_str(". The other zones have enough free capacity for the pods of a failed zone");
         }
-        Some(labelled("headroom", text))
+        Some(Label::Headroom.sentence(text))
     }
 
     /// Describes the services that go down although the size is sufficient.
@@ -317,7 +314,7 @@ impl Chosen<'_> {
             let verb = if single.len() == 1 { "has one replica and goes" } else { "have one replica each and go" };
             texts.push(format!("{} {verb} down at any size", listed(&single)));
         }
-        texts.into_iter().map(|text| labelled("down", text)).collect()
+        texts.into_iter().map(|text| Label::Down.sentence(text)).collect()
     }
 
     fn json(&self) -> Value {
@@ -349,7 +346,7 @@ fn missing_requests(search: &Search) -> Option<Sentence> {
         (true, true) => "Such pods fit on any node, so a size below the current one may not be safe",
         (false, _) => "The size reserves no capacity for them, so check their usage before you remove nodes",
     };
-    Some(labelled("check", format!("{}. {consequence}", missing.text())))
+    Some(Label::Check.sentence(format!("{}. {consequence}", missing.text())))
 }
 
 fn held_back(search: &Search) -> Option<Sentence> {
@@ -358,7 +355,7 @@ fn held_back(search: &Search) -> Option<Sentence> {
          maxReplicas. If you need more pods, raise maxReplicas and run this again",
         listed(&search.held_back)
     );
-    (!search.held_back.is_empty()).then(|| labelled("check", text))
+    (!search.held_back.is_empty()).then(|| Label::Check.sentence(text))
 }
 
 fn none_meets(searcher: &Searcher<'_>) -> Vec<Sentence> {
@@ -386,7 +383,7 @@ fn none_meets(searcher: &Searcher<'_>) -> Vec<Sentence> {
         (_, true) => "run `ekssim advise` to find other fixes".to_owned(),
         (_, false) => "widen --nodes or --types, or run `ekssim advise` to find other fixes".to_owned(),
     };
-    let why = entries.last().and_then(misses).map(|why| [why, Sentence::answer(None, format!("next: {next}"))]);
+    let why = entries.last().and_then(misses).map(|why| [why, Label::Next.sentence(next)]);
     let checks = missing_requests(searcher.search).into_iter().chain(held_back(searcher.search));
     std::iter::once(first).chain(checks).chain(why.into_iter().flatten()).collect()
 }
@@ -408,7 +405,7 @@ fn too_close(cheaper: &[Entry<'_>]) -> Option<Sentence> {
 fn add_fargate(sentences: &mut Vec<Sentence>, search: &Search, comparisons: &Comparisons<'_>) {
     match (&search.fargate, &comparisons.fargate) {
         (Some(Fargate::Impossible(reason)), _) => {
-            sentences.push(labelled("Fargate", format!("not a candidate, because {reason}")));
+            sentences.push(Label::Fargate.sentence(format!("not a candidate, because {reason}")));
         }
         (_, Some(fargate)) if fargate.wins() => {
             sentences[0].text.push_str(&format!(". {}", fargate.headline()));

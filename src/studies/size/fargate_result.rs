@@ -1,12 +1,13 @@
 //! Compares Fargate with nodes. Fargate is never reported as `best`, because moving to it takes more than changing a
 //! number.
 
-use super::answer::{labelled, usd};
+use super::answer::usd;
 use super::causes;
 use super::pricing::price;
 use super::search::Choice;
 use crate::trial::Trial;
 use reports::Sentence;
+use reports::internal::Label;
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_study::Judged;
@@ -52,7 +53,7 @@ impl FargateResult<'_> {
             None if self.could_win() => format!("{cost} a month, but inconclusive after {runs}. {REQUIREMENTS}"),
             None => format!("{cost} a month, and it misses no objective in {runs}"),
         };
-        labelled("Fargate", text)
+        Label::Fargate.sentence(text)
     }
 
     pub fn json(&self) -> Value {

@@ -1,8 +1,8 @@
 //! Sizing for the measured peak: the pods' peak usage, and its description in the result.
 
-use super::answer::labelled;
 use super::limit::{Resource, listed};
 use crate::studies::Growth;
+use reports::internal::Label;
 use reports::{Answer, significant};
 use scenarios::measured::{PodUsage, peak_usage_per_pod};
 use serde_json::json;
@@ -125,7 +125,7 @@ impl PeakLoad {
             let initial = letters.next().map(|letter| letter.to_lowercase().to_string()).unwrap_or_default();
             first.text = format!("At {times}{load}, {initial}{}", letters.as_str());
         }
-        answer.sentences.extend(self.text().map(|text| labelled("load", text)));
+        answer.sentences.extend(self.text().map(|text| Label::Load.sentence(text)));
         let [milli_cpu, memory_mib] = self.usage;
         let fields = json!({
             "is_peak": self.has_peaks,

@@ -61,9 +61,13 @@ pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Leve
     let client = users.iter().find_map(|user| planned(user).filter(|client| is_to_blame(user, *client)));
     // Records of earlier versions do not list the users.
     let client = client.or_else(|| model.workloads.first().filter(|_| users.is_empty() && model.workloads.len() == 1));
-    let target =
-        if has_run_out_of_memory(record) { "exhaust the memory of the API servers" } else { "load the API servers" };
-    let target = if is_overloaded(record) { target.replace("load", "overload") } else { target.to_owned() };
+    let target = if has_run_out_of_memory(record) {
+        "exhaust the memory of the API servers"
+    } else if is_overloaded(record) {
+        "overload the API servers"
+    } else {
+        "load the API servers"
+    };
     let part = match client {
         Some(client) => {
             let level = match model.parameters.flow_control.enabled {
