@@ -20,6 +20,7 @@ pub use sentence::Sentence;
 use crate::chart::Diagram;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_study::Judged;
 use std::collections::BTreeMap;
 use std::ops::Not;
@@ -168,7 +169,7 @@ fn shared<'n>(texts: impl Iterator<Item = (&'n str, String)>) -> Vec<String> {
     }
     let named = |names: &[&str]| match names.join(", ") {
         all if all.len() <= NAMES_MAX || names.len() < 4 => all,
-        _ => format!("{}, {} and {} more", names[0], names[1], names.len() - 2),
+        _ => short_list(names, 2, ListStyle::Commas),
     };
     groups.into_iter().map(|(names, text)| format!("{}: {text}", named(&names))).collect()
 }

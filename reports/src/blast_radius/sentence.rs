@@ -4,8 +4,8 @@ use super::table::duration;
 use super::{BlastRadius, DownService};
 use crate::answer::label::Label;
 use crate::story::counted;
-use crate::view::prose;
 use crate::{Report, Sentence, VariantFindings};
+use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeSet;
 
 /// The maximum number of services or variants that the sentence lists by name.
@@ -15,7 +15,7 @@ impl BlastRadius {
     /// Lists up to `limit` services that go down, with their downtimes: `shop/db (31m), shop/web (6m20s in 5 of 18 runs)
     /// and 2 more`. Returns an empty string if none goes down.
     pub fn names(&self, limit: usize) -> String {
-        list(&self.down.iter().collect::<Vec<_>>(), limit, with_downtime)
+        short_list(self.down.iter().map(with_downtime), limit, ListStyle::Commas)
     }
 
     /// Returns a sentence on the services that go down completely; `None` if none does.
@@ -29,18 +29,17 @@ impl BlastRadius {
                 peak if peak < down.len() => format!(", up to {peak} in one run"),
                 _ => String::new(),
             };
-            let (all, names) = (counted(self.services.into(), "service"), list(&down, NAMED, with_downtime));
+            let (all, names) = (counted(self.services.into(), "service"), with_downtimes(&down));
             clauses.push(format!("{} of {all} {verb} down completely{at_once}: {names}", down.len()));
         }
         if !brief.is_empty() {
             let verb = if brief.len() == 1 { "is" } else { "are" };
-            let subject =
-                if down.is_empty() { list(&brief, NAMED, with_downtime) } else { format!("{} more", brief.len()) };
+            let subject = if down.is_empty() { with_downtimes(&brief) } else { format!("{} more", brief.len()) };
             clauses.push(format!("{subject} {verb} down only briefly"));
         }
         if !never.is_empty() {
             let verb = if never.len() == 1 { "is" } else { "are" };
-            let names = list(&never, NAMED, |service| service.name.clone());
+            let names = short_list(never.iter().map(|service| &service.name), NAMED, ListStyle::Commas);
             clauses.push(format!("{names} {verb} not running even before the fault"));
         }
         (!clauses.is_empty()).then(|| Label::Down.sentence(clauses.join("; ")))
@@ -68,12 +67,17 @@ impl Report {
         if !unaffected.is_empty() {
             let has_brief = unaffected.iter().any(|(_, radius)| !radius.down.is_empty());
             let limit = if has_brief { " for more than a few seconds" } else { "" };
-            let variants = prose::list(unaffected.iter().map(|(variant, _)| format!("\"{}\"", variant.name)), NAMED);
+            let names = unaffected.iter().map(|(variant, _)| format!("\"{}\"", variant.name));
+            let variants = short_list(names, NAMED, ListStyle::And);
             clauses.push(format!("with {variants}, no service goes down{limit}"));
         }
         let variant_sentence = (!clauses.is_empty()).then(|| Label::Down.sentence(clauses.join("; ")));
         self.blast_radius.sentence().into_iter().chain(variant_sentence).collect()
     }
+}
+
+fn with_downtimes(services: &[&DownService]) -> String {
+    short_list(services.iter().copied().map(with_downtime), NAMED, ListStyle::Commas)
 }
 
 fn with_downtime(service: &DownService) -> String {
@@ -82,12 +86,4 @@ fn with_downtime(service: &DownService) -> String {
     }
     let runs = service.share_of_runs().map_or_else(String::new, |runs| format!(" in {runs} runs"));
     format!("{} ({}{runs})", service.name, duration(service.downtime_s, service.is_unfinished))
-}
-
-fn list(services: &[&DownService], limit: usize, show: impl Fn(&DownService) -> String) -> String {
-    let named: Vec<String> = services.iter().take(limit).map(|service| show(service)).collect();
-    match services.len() - named.len() {
-        0 => named.join(", "),
-        more => format!("{} and {more} more", named.join(", ")),
-    }
 }

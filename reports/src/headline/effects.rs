@@ -7,6 +7,7 @@ use crate::variants::survivors;
 use crate::view::prose;
 use crate::{Judged, Report, Sentence, VariantFindings, Verdict, story};
 use sim_eks::Plan;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Change, Disturbance as Fault, StorageChange};
 use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, is_about_dependencies};
 use sim_study::{Better, Estimate, Objective, Unit};
@@ -89,7 +90,7 @@ fn outages(estimates: &[&Estimate]) -> String {
         estimates.iter().filter_map(|found| Some((client_of_outage(&found.name)?, *found))).collect();
     clients.sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
     let entries = clients.iter().map(|(name, outage)| format!("{} for {name}", figure(outage)));
-    format!("the longest API outage is {}", prose::list(entries, CLIENTS))
+    format!("the longest API outage is {}", short_list(entries, CLIENTS, ListStyle::And))
 }
 
 /// Returns the client or component name if `metric` is a longest API outage.

@@ -3,8 +3,8 @@
 use super::{clause, price};
 use crate::numbers::number_of_runs;
 use crate::story::{counted, shell_word};
-use crate::view::prose;
 use crate::{Document, Figure, Fix, Judged, Sentence};
+use sim_eks::internal::{ListStyle, short_list};
 
 /// The maximum number of settings that a summary spells out. `ekssim advise` lists all of them.
 const SETS: usize = 3;
@@ -46,7 +46,7 @@ impl Fix {
                 match change.figures.is_empty() {
                     true => first,
                     false => {
-                        let results = prose::list(change.figures.iter().map(result), usize::MAX);
+                        let results = short_list(change.figures.iter().map(result), usize::MAX, ListStyle::And);
                         format!("{first}. In {} with this change, {results}", number_of_runs(change.runs))
                     }
                 }

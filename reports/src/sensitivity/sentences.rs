@@ -5,6 +5,7 @@ use crate::answer::label::Label;
 use crate::story::{counted, shell_word};
 use crate::view::prose::capitalized;
 use crate::{Judged, Sentence};
+use sim_eks::internal::{ListStyle, short_list};
 
 /// The maximum number of assumptions that one list names.
 const NAMED: usize = 3;
@@ -70,7 +71,7 @@ impl Sensitivity {
         Some(format!(
             "the verdict {} on {}",
             if all_decide { "also depends" } else { "may also depend" },
-            list(named.collect())
+            short_list(named, NAMED, ListStyle::And)
         ))
     }
 
@@ -126,15 +127,5 @@ fn reruns(min: u32, max: u32) -> String {
 }
 
 fn titles(assumptions: &[&TestedAssumption]) -> String {
-    list(assumptions.iter().map(|assumption| assumption.title.clone()).collect())
-}
-
-/// `a`, `a and b`, `a, b, c and 2 more`.
-fn list(mut names: Vec<String>) -> String {
-    if names.len() > NAMED {
-        let more = names.split_off(NAMED).len();
-        names.push(format!("{more} more"));
-    }
-    let last = names.pop().unwrap_or_default();
-    if names.is_empty() { last } else { format!("{} and {last}", names.join(", ")) }
+    short_list(assumptions.iter().map(|assumption| &assumption.title), NAMED, ListStyle::And)
 }

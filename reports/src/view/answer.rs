@@ -7,6 +7,7 @@ use crate::headline::{self, clause};
 use crate::numbers::show;
 use crate::variants::survivors;
 use crate::{Judged, Judgement, Report, VariantFindings, story, warnings};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_study::{Estimate, Findings, Unit};
 
 /// The minimum fraction of the monthly bill for a variant's price difference to be mentioned.
@@ -147,8 +148,11 @@ fn clients(findings: &Findings) -> Option<String> {
         0 => format!("clients lose API access for at most {time} on average"),
         count => {
             let bound = if count > 1 && longest.unfinished == 0 { "up to " } else { "" };
-            let client_names =
-                if count == all.len() && count > 1 { "all clients".to_owned() } else { prose::list(names, NAMED) };
+            let client_names = if count == all.len() && count > 1 {
+                "all clients".to_owned()
+            } else {
+                short_list(names, NAMED, ListStyle::And)
+            };
             format!("the API is unavailable to {client_names} for {bound}{time}")
         }
     })
@@ -260,7 +264,7 @@ fn values(mut variants: Vec<(&Estimate, &str)>) -> String {
     if variants.len() < NAMED {
         let entries =
             variants.iter().map(|(estimate, name)| format!("{} {}", clause::mean(estimate), in_variant(name)));
-        return prose::list(entries, NAMED);
+        return short_list(entries, NAMED, ListStyle::And);
     }
     variants.sort_by(|(a, _), (b, _)| a.mean.unwrap_or(0.0).total_cmp(&b.mean.unwrap_or(0.0)));
     let (low, high) = (clause::mean(variants[0].0), clause::mean(variants[variants.len() - 1].0));

@@ -42,17 +42,6 @@ pub(crate) fn capitalized(text: &str) -> String {
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
 
-/// `a`, `a and b`, `a, b and 3 more`, with at most `most` items spelled out.
-pub(crate) fn list(items: impl IntoIterator<Item = String>, most: usize) -> String {
-    let mut items: Vec<String> = items.into_iter().collect();
-    if items.len() > most {
-        let more = items.split_off(most).len();
-        items.push(format!("{more} more"));
-    }
-    let last = items.pop().unwrap_or_default();
-    if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
-}
-
 /// Shortens a name so that it leaves space for the rest of its sentence.
 pub(crate) fn name(name: &str) -> String {
     without_middle(name, NAME_WIDTH)

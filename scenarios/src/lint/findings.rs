@@ -1,6 +1,6 @@
 //! Groups equal notes and ranks the groups.
 
-use crate::problem::some_of;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ impl Finding<'_> {
     /// Merges the notes into one, at the position of the first. It lists at most `max_names` of their subjects.
     pub fn summary(&self, max_names: usize) -> Note {
         let subjects: Vec<&str> = self.notes.iter().map(|note| note.field.as_str()).collect();
-        Note { field: some_of(&subjects, max_names), ..self.notes[0].clone() }
+        Note { field: short_list(&subjects, max_names, ListStyle::Commas), ..self.notes[0].clone() }
     }
 }
 

@@ -1,9 +1,9 @@
 //! Workloads that block node drains or do not survive the loss of a node.
 
 use super::{limited, warning};
-use crate::problem::some_of;
 use crate::scenario::Places;
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Amount, Deployment, DisruptionBudget, Note};
 
 /// Whether a workload has pods on nodes when the run starts. Fargate replaces its own nodes.
@@ -77,7 +77,7 @@ pub(super) fn single_replicas(model: &Model) -> Vec<Note> {
     let warn = |indices: &[usize], rest: &str| {
         let names: Vec<String> = indices.iter().map(|index| model.workload_full_name(*index)).collect();
         let verb = if names.len() == 1 { "has" } else { "each have" };
-        let text = format!("{} {verb} a single replica{rest}", some_of(&names, 4));
+        let text = format!("{} {verb} a single replica{rest}", short_list(&names, 4, ListStyle::Commas));
         (!names.is_empty()).then(|| warning(String::new(), "deployments", text))
     };
     let until_replaced =

@@ -2,9 +2,9 @@
 
 use super::rates::Flows;
 use super::{AT_PEAK, workloads};
-use crate::problem::some_of;
 use crate::quantity::show_memory;
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::{CpuBasis, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::{Change, Disturbance, Note, NoteKind, Victims};
 use sim_eks::quantity::show_duration;
@@ -72,7 +72,7 @@ fn extrapolation(model: &Model, rates: &BTreeMap<usize, f64>) -> Option<String> 
     Some(format!(
         "the scenario {how}, but CPU per request was not measured for {}, so latency and capacity may be worse than \
          shown. Add CPU metrics with `ekssim snapshot --prometheus`",
-        some_of(&names, NAMED)
+        short_list(&names, NAMED, ListStyle::Commas)
     ))
 }
 
@@ -119,7 +119,11 @@ fn memory_above_limit(model: &Model) -> Option<String> {
     let above: Vec<(&str, u64, u64)> = above.collect();
     let &(name, used, limit) = above.first()?;
     let others: Vec<&str> = above[1..].iter().map(|(name, ..)| *name).collect();
-    let likewise = if others.is_empty() { String::new() } else { format!(" (likewise {})", some_of(&others, NAMED)) };
+    let likewise = if others.is_empty() {
+        String::new()
+    } else {
+        format!(" (likewise {})", short_list(&others, NAMED, ListStyle::Commas))
+    };
     Some(format!(
         "{name} used {} of memory, more than its limit of {}{likewise}. The resulting OOM kills are not simulated",
         show_memory(used),
@@ -154,7 +158,7 @@ fn averaged_peaks(model: &Model) -> Option<String> {
         return Some(format!(
             "the load of {} is a mean or a single sample, not a peak, so the real peak may need more capacity. Measure a \
              busy week with `ekssim snapshot --prometheus URL --window 7d`",
-            some_of(&names, NAMED)
+            short_list(&names, NAMED, ListStyle::Commas)
         ));
     }
     let interval = workloads(model).filter_map(|(_, measured)| measured.peak_interval).max()?;

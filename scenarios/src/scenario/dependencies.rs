@@ -5,6 +5,7 @@ use super::settings::zone_names;
 use super::traffic::values::{HOUR, MONTH, law, refuse, time};
 use crate::problem::{did_you_mean, quoted, shortened};
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::{Dependency, DependencyKind, InstanceZone};
 use sim_eks::plan::{Cluster, Note, NoteKind};
 use sim_eks::quantity::show_duration;
@@ -190,8 +191,8 @@ fn note_assumptions(tables: &[Fields], model: &mut Model, errors: &Errors) {
     let mut note = |kind, key: &str, applies: &dyn Fn(&Fields, &Dependency) -> bool, text: &str| {
         let mut concerned = tables.iter().zip(all).filter(|(fields, dependency)| applies(fields, dependency));
         let Some((fields, first)) = concerned.next() else { return };
-        let more = Some(concerned.count()).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
-        let text = text.replace("NAME", &format!("{}{}", first.name, more.unwrap_or_default()));
+        let names = std::iter::once(&first.name).chain(concerned.map(|(_, dependency)| &dependency.name));
+        let text = text.replace("NAME", &short_list(names, 1, ListStyle::Commas));
         notes.push(Note { kind, place: errors.place(fields.line), field: format!("dependencies.{key}"), text });
     };
     note(

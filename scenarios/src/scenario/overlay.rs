@@ -3,6 +3,7 @@
 
 use super::sets::related::changed_by;
 use super::tree::{Entry, Item, Line, Node};
+use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeMap;
 
 /// The lists that are merged by name. Any other list in a variant replaces the scenario's.
@@ -87,8 +88,7 @@ pub(crate) fn left_out(variant: &Item, scenario: &Item) -> Vec<LeftOut> {
 fn names<'i>(items: impl Iterator<Item = &'i Item>) -> Option<String> {
     const SHOWN: usize = 5;
     let names: Vec<&str> = items.filter_map(|item| item.text("name")).collect();
-    let more = if names.len() > SHOWN { format!(" and {} more", names.len() - SHOWN) } else { String::new() };
-    (!names.is_empty()).then(|| names[..names.len().min(SHOWN)].join(", ") + &more)
+    (!names.is_empty()).then(|| short_list(names, SHOWN, ListStyle::Commas))
 }
 
 /// An index of a list's tables by name, because a list may be long.

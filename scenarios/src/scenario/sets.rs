@@ -10,6 +10,7 @@ use super::format::{Key, Kind, SCENARIO, Shape};
 use super::tree::{self, Entry, Item, Line, Node};
 use crate::problem::{did_you_mean, nearest, quoted};
 pub(crate) use path::segments;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::parameters::declaration;
 
 /// One `--set` of a key.
@@ -307,8 +308,7 @@ fn listed<'t, 'p>(table: &'t mut Item, list: &str, path: &'p [String]) -> Result
             let hint = match names.len() {
                 _ if !hint.is_empty() => hint,
                 0 => format!("; expected an index below {}", items.len()),
-                1..=12 => format!("; expected one of {}", names.join(", ")),
-                _ => format!("; expected one of {} and {} more", names[..12].join(", "), names.len() - 12),
+                _ => format!("; expected one of {}", short_list(names, 12, ListStyle::Commas)),
             };
             Err(format!("{} not found in {list}{hint}", quoted(selector)))
         }

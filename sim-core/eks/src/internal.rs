@@ -18,3 +18,4 @@ pub use crate::engine::network::trace::{Closure, Hop};
 pub use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, max_pods, pods_recommended};
 pub use crate::engine::network::zones::{Place, Zones};
 pub use crate::engine::scheduler::framework::{Placement, disk_pressure};
+pub use crate::list::{ListStyle, short_list};

@@ -43,6 +43,7 @@ mod fault;
 pub mod ids;
 #[doc(hidden)]
 pub mod internal;
+mod list;
 pub mod measures;
 mod model;
 pub mod objects;

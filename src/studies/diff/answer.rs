@@ -2,7 +2,6 @@
 
 use super::Diff;
 use super::finding::Finding;
-use super::headline::some_of;
 use super::incidents::Incident;
 use super::limits::percent;
 use super::lines::Line;
@@ -10,6 +9,7 @@ use super::row::Row;
 use crate::Study;
 use reports::{Answer, Cell, Column, Detail, RunWarning, Sentence};
 use serde_json::{Value, json};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use std::collections::BTreeMap;
 
@@ -80,7 +80,8 @@ impl Diff<'_> {
         let mut table_rows: Vec<reports::Row> = row.lines.iter().map(of_line).collect();
         let further: Vec<String> = row.lines.iter().filter(|it| it.is_minor).map(|it| it.heading.clone()).collect();
         if row.finding() == Finding::Worse && !further.is_empty() {
-            let also = format!("Also worse: {}", some_of(further.into_iter().map(|it| format!("\"{it}\"")), NAMED));
+            let quoted = further.into_iter().map(|name| format!("\"{name}\""));
+            let also = format!("Also worse: {}", short_list(quoted, NAMED, ListStyle::AndWithSlack));
             table_rows[0].why = Some(table_rows[0].why.take().map_or(also.clone(), |why| format!("{why}. {also}")));
         }
         table_rows

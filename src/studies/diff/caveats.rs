@@ -1,13 +1,13 @@
 //! Caveats to the verdict of a diff: the parts that were not compared, and the warnings that the change introduces.
 
 use super::Diff;
-use super::headline::some_of;
 use super::incidents::{Incident, Kind};
 use super::row::Row;
 use super::statistics::FEW_RUNS;
 use reports::internal::Label;
 use reports::{Sentence, show_value};
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
 use sim_study::Unit;
@@ -96,8 +96,12 @@ impl Diff<'_> {
         let names = |model: &Model| model.monitored_services().into_iter().map(|it| it.name).collect::<BTreeSet<_>>();
         let removed: Vec<String> = names(before).difference(&names(after)).cloned().collect();
         let verb = if removed.len() == 1 { "is" } else { "are" };
-        (!removed.is_empty())
-            .then(|| format!("{} {verb} removed or renamed, and not compared", some_of(removed, SHOWN)))
+        (!removed.is_empty()).then(|| {
+            format!(
+                "{} {verb} removed or renamed, and not compared",
+                short_list(removed, SHOWN, ListStyle::AndWithSlack)
+            )
+        })
     }
 }
 

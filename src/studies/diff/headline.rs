@@ -5,6 +5,7 @@ use super::finding::Finding;
 use super::incidents::Kind;
 use super::row::Row;
 use reports::{Cell, Sentence};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_study::Judged;
 
@@ -118,18 +119,5 @@ impl Diff<'_> {
 
 /// Formats items as `a`, `a and b`, or `a, b and c`.
 pub(super) fn listed(items: &[String]) -> String {
-    match items.split_last() {
-        Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
-        _ => items.concat(),
-    }
-}
-
-/// Formats items like [`listed`], but lists only the first `limit` and counts the rest.
-pub(super) fn some_of(items: impl IntoIterator<Item = String>, limit: usize) -> String {
-    let mut items: Vec<String> = items.into_iter().collect();
-    if items.len() > limit + 1 {
-        let more = items.split_off(limit).len();
-        items.push(format!("{more} more"));
-    }
-    listed(&items)
+    short_list(items, usize::MAX, ListStyle::And)
 }

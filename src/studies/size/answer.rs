@@ -13,6 +13,7 @@ use crate::trial::Trial;
 use reports::internal::Label;
 use reports::{Answer, Cell, Column, Detail, Row, Sentence};
 use serde_json::{Value, json};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_study::{Judged, Unit};
 use std::collections::BTreeMap;
@@ -395,9 +396,8 @@ fn misses(entry: &Entry<'_>) -> Option<Sentence> {
 fn too_close(cheaper: &[Entry<'_>]) -> Option<Sentence> {
     let open: Vec<&Entry<'_>> = cheaper.iter().filter(|entry| entry.outcome() == Some(Judged::Open)).collect();
     let runs = counted(open.first()?.runs as usize, "run");
-    let names: Vec<&str> = open.iter().take(NAMED).map(|entry| &*entry.choice.name).collect();
-    let more = if open.len() > NAMED { format!(" and {} more", open.len() - NAMED) } else { String::new() };
-    let text = format!("Inconclusive after {runs}: {}{more}. Raise --max-replications to decide", names.join(", "));
+    let names = short_list(open.iter().map(|entry| &entry.choice.name), NAMED, ListStyle::Commas);
+    let text = format!("Inconclusive after {runs}: {names}. Raise --max-replications to decide");
     Some(Sentence::answer(Some(Judged::Open), text))
 }
 

@@ -3,8 +3,8 @@
 //! Source: awsdocs/amazon-eks-user-guide, latest/ug/nodes/fargate.adoc, "AWS Fargate considerations".
 
 use super::changes::group_set;
-use super::limit::listed;
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::Deployment;
 use sim_eks::stations::services::fargate_size::fargate_size;
 
@@ -93,8 +93,5 @@ fn selects_nodes(workload: &Deployment, model: &Model, index: usize) -> bool {
 }
 
 fn first_of(names: &[impl AsRef<str>]) -> String {
-    match names {
-        [first, _, _, ..] => format!("{} and {} more", first.as_ref(), names.len() - 1),
-        _ => listed(names),
-    }
+    short_list(names, 1, ListStyle::AndWithSlack)
 }

@@ -1,5 +1,6 @@
 //! The resource that limits a size, and the formatting of its amounts.
 
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 
 /// A node resource, in the order of the scheduler's resource vector.
@@ -75,11 +76,5 @@ pub(super) fn percent(fraction: f64) -> String {
 
 /// Formats names as `a, b and c`, or `a, b, c and 5 more`.
 pub(super) fn listed(names: &[impl AsRef<str>]) -> String {
-    let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
-    match &names[..] {
-        [] => String::new(),
-        [name] => (*name).to_owned(),
-        [first @ .., last] if names.len() <= NAMED + 1 => format!("{} and {last}", first.join(", ")),
-        _ => format!("{} and {} more", names[..NAMED].join(", "), names.len() - NAMED),
-    }
+    short_list(names, NAMED, ListStyle::AndWithSlack)
 }

@@ -6,8 +6,9 @@ use super::groups::{Topic, topics};
 use super::sides::{AFTER, BEFORE, Sides};
 use super::trees::{EKSCTL, Trees, WORKLOADS};
 use crate::import::terraform::{Action, ResourceChange};
-use crate::problem::{shortened, some_of};
+use crate::problem::shortened;
 use crate::scenario::tree::{Item, Node};
+use sim_eks::internal::{ListStyle, short_list};
 
 /// The most values or names in one sentence.
 const SHOWN_MAX: usize = 3;
@@ -104,7 +105,7 @@ fn of_resources(topic: &Topic, resources: &[ResourceChange]) -> Vec<String> {
             sentences.push(match addresses[..] {
                 [one] => format!("{one} {}", alike[0].verb()),
                 [first, second] => format!("{first} and {second} {plural}"),
-                _ => format!("{} {plural}", some_of(&addresses, 2)),
+                _ => format!("{} {plural}", short_list(&addresses, 2, ListStyle::Commas)),
             });
         }
     }
@@ -132,7 +133,7 @@ fn sentence(subject: &str, phrases: Vec<Phrase>, resources: &[ResourceChange]) -
     format!(
         "{subject}{}: {}",
         if is_replaced { " is replaced" } else { "" },
-        some_of(&values.collect::<Vec<_>>(), SHOWN_MAX)
+        short_list(values, SHOWN_MAX, ListStyle::Commas)
     )
 }
 

@@ -5,9 +5,9 @@ use super::network;
 use super::observed::Observed;
 use super::output::Output;
 use crate::catalogue::{self, Region};
-use crate::problem::some_of;
 use crate::yaml::documents_of_part;
 use serde_json::json;
+use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -23,7 +23,7 @@ pub(super) struct Chosen<'i> {
 pub(super) fn choose<'i>(inventory: &'i Inventory, observed: &Observed) -> Result<Chosen<'i>, (u32, String)> {
     let has_managed = inventory.all("aws_eks_cluster").any(Entry::is_managed);
     let all: Vec<&Entry> = inventory.all("aws_eks_cluster").filter(|it| it.is_managed() == has_managed).collect();
-    let list = |clusters: &[&Entry]| some_of(&clusters.iter().map(|it| it.address.as_str()).collect::<Vec<_>>(), 10);
+    let list = |clusters: &[&Entry]| short_list(clusters.iter().map(|entry| &entry.address), 10, ListStyle::Commas);
     let running = observed.names("cluster").next();
     let mut matching = all.clone();
     if let Some((file, selector)) = &inventory.selector {

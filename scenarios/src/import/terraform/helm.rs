@@ -12,8 +12,8 @@ use super::inventory::{Entry, Inventory};
 use super::observed::is_workload;
 use super::output::Output;
 use super::resources::Resource;
-use crate::problem::some_of;
 use serde_json::{Value, json};
+use sim_eks::internal::{ListStyle, short_list};
 use values::Values;
 
 const KARPENTER: &str = "karpenter";
@@ -71,7 +71,7 @@ pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mu
         let text = format!(
             "the pods of {} are not simulated, because Terraform does not store their manifests; add the output of helm \
              get manifest, or a snapshot",
-            some_of(&names, 5)
+            short_list(&names, 5, ListStyle::Commas)
         );
         output.warn(first, "Helm releases", text);
     }

@@ -24,6 +24,7 @@ use modules::Modules;
 use placeholders::Ids;
 use search::Search;
 use serde_json::Value;
+use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeMap;
 
 /// How many references and candidates are examined in one plan. A resource needs a few dozen.
@@ -110,10 +111,5 @@ impl Findings {
 
 /// `a, b, c and 4 more`
 fn listed<T: AsRef<str>>(names: &[T]) -> String {
-    let mut shown: Vec<&str> = names.iter().take(MAX_LISTED).map(AsRef::as_ref).collect();
-    let last = match names.len() - shown.len() {
-        0 => shown.pop().unwrap_or_default().to_owned(),
-        more => format!("{more} more"),
-    };
-    if shown.is_empty() { last } else { format!("{} and {last}", shown.join(", ")) }
+    short_list(names, MAX_LISTED, ListStyle::And)
 }

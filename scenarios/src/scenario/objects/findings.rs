@@ -1,5 +1,6 @@
 //! Collects findings about many workloads into one note for each kind.
 
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
 
 /// Maximum number of subjects that a note lists by name.
@@ -24,9 +25,7 @@ impl Findings {
     /// Appends the notes: `text: a, b, c and 4 more`.
     pub fn add_to(self, notes: &mut Vec<Note>) {
         for (mut note, subjects) in self.0 {
-            let (named, more) = subjects.split_at(subjects.len().min(NAMED_MAX));
-            let more = if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
-            note.text = format!("{}: {}{more}", note.text, named.join(", "));
+            note.text = format!("{}: {}", note.text, short_list(subjects, NAMED_MAX, ListStyle::Commas));
             notes.push(note);
         }
     }

@@ -5,6 +5,7 @@ use crate::problem::{did_you_mean, quoted};
 use crate::scenario::cluster::own_zone_names;
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::VolumeClaim;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeSet;
@@ -61,8 +62,8 @@ fn claim(fields: &Fields, errors: &mut Errors) -> Option<VolumeClaim> {
 
 fn warn(claims: &[VolumeClaim], text: &str, model: &mut Model) {
     let Some(first) = claims.first() else { return };
-    let more = if claims.len() > 1 { format!(" and {} more", claims.len() - 1) } else { String::new() };
-    let field = format!("PersistentVolumeClaim {}/{}{more}", first.namespace, first.name);
+    let names = claims.iter().map(|claim| format!("{}/{}", claim.namespace, claim.name));
+    let field = format!("PersistentVolumeClaim {}", short_list(names, 1, ListStyle::Commas));
     model.notes.push(Note { kind: NoteKind::Warning, place: first.source.clone(), field, text: text.to_owned() });
 }
 

@@ -6,6 +6,7 @@ use super::{assume, tables};
 use crate::quantity::show_cpu;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::objects::pod_autoscalers::follows;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::MetricResource;
 use sim_eks::plan::Deployment;
 use sim_eks::plan::traffic::{Credentials, OnSigterm, Probe, Server};
@@ -137,12 +138,14 @@ pub(super) fn complete(plan: &mut Plan, rates: &[f64]) {
     let workloads = (0..traffic.servers.len()).filter(|server| !traffic.is_shared_service(*server));
     let workloads: Vec<&Server> = workloads.map(|server| &traffic.servers[server]).collect();
     let mut note = |key: &str, lacks: fn(&Server) -> bool| {
-        let mut lacking = workloads.iter().filter(|server| lacks(server));
-        let Some(first) = lacking.next() else { return };
-        let more =
-            Some(lacking.count()).filter(|more| *more > 0).map_or(String::new(), |more| format!(" and {more} more"));
+        let lacking: Vec<&String> =
+            workloads.iter().filter(|server| lacks(server)).map(|server| &server.name).collect();
+        if lacking.is_empty() {
+            return;
+        }
+        let names = short_list(lacking, 1, ListStyle::Commas);
         let value = plan.parameters.get(&format!("server.{key}")).expect("each of these keys has a parameter");
-        assume(&mut plan.notes, key, format!("{value} for {}{more} (server.{key})", first.name));
+        assume(&mut plan.notes, key, format!("{value} for {names} (server.{key})"));
     };
     note("service_time", |server| server.service_time.is_none());
     note("workers", |server| server.workers.is_none());

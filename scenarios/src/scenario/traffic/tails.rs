@@ -1,6 +1,7 @@
 //! Warns when a tail latency objective depends on a service time whose distribution the user has not specified.
 
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::traffic::Source;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeSet;
@@ -31,8 +32,7 @@ pub(super) fn warn(model: &mut Model) {
     let Some(measure) = first else { return };
     let kinds = [("a constant service time, which has no tail,", constant), ("the default service time", assumed)];
     let found = kinds.iter().filter(|(_, names)| !names.is_empty());
-    let clauses =
-        found.map(|(kind, names)| format!("{kind} in {}", crate::problem::some_of(&Vec::from_iter(names), 1)));
+    let clauses = found.map(|(kind, names)| format!("{kind} in {}", short_list(names, 1, ListStyle::Commas)));
     let text = format!(
         "{measure} depends on {}. Set service_time to a measured distribution, such as \"lognormal(median 20ms, p95 80ms)\"",
         clauses.collect::<Vec<_>>().join(", and on ")

@@ -1,7 +1,7 @@
 //! Measured quantities as a scenario writes them, with no more digits than a measurement has.
 
-use crate::problem::some_of;
 use crate::quantity::{show_cpu, show_memory};
+use sim_eks::internal::{ListStyle, short_list};
 
 /// The most names in one message.
 const NAMED_MAX: usize = 3;
@@ -41,5 +41,5 @@ pub(super) fn memory(bytes: f64) -> String {
 
 /// The first few names, and how many more there are.
 pub(super) fn names(names: &[impl AsRef<str>]) -> String {
-    some_of(names, NAMED_MAX)
+    short_list(names, NAMED_MAX, ListStyle::Commas)
 }

@@ -2,6 +2,7 @@
 
 use super::{Cluster, NodeGroup};
 use crate::ids::OfferingId;
+use crate::list::{ListStyle, short_list};
 use crate::quantity::{Price, Resources};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -111,14 +112,14 @@ impl NodeGroup {
     pub fn types(&self) -> String {
         let first = &self.preferred().instance_type;
         let bought = |spot: bool| self.offerings.iter().any(|offering| offering.spot == spot);
-        let others = self.offerings.iter().filter(|offering| offering.instance_type != *first).count();
-        let more = if others > 0 { format!(" and {others} more") } else { String::new() };
+        let others = self.offerings.iter().map(|offering| &offering.instance_type).filter(|name| *name != first);
+        let types = short_list(std::iter::once(first).chain(others), 1, ListStyle::Commas);
         let how = match (bought(true), bought(false)) {
             (true, true) => "On-Demand and Spot",
             (true, false) => "Spot",
             (false, _) => "On-Demand",
         };
-        format!("{first}{more}, {how}")
+        format!("{types}, {how}")
     }
 }
 

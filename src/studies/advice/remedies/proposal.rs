@@ -2,6 +2,7 @@
 
 use super::{Kind, Remedy, quoted};
 use reports::diagnosis::Cause;
+use sim_eks::internal::{ListStyle, short_list};
 
 /// The effort that a remedy requires from the cluster owner. The search tests remedies in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -145,10 +146,5 @@ fn without_overridden(sets: Vec<String>) -> Vec<String> {
 
 /// Formats names as `a, b and c`, or `a, b, c and 9 more`.
 pub(in crate::studies::advice) fn list(names: &[String]) -> String {
-    match names {
-        [] => String::new(),
-        [only] => only.clone(),
-        [first @ .., last] if names.len() <= NAMES => format!("{} and {last}", first.join(", ")),
-        _ => format!("{} and {} more", names[..NAMES - 1].join(", "), names.len() + 1 - NAMES),
-    }
+    short_list(names, NAMES - 1, ListStyle::AndWithSlack)
 }

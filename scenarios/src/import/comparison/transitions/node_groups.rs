@@ -10,8 +10,8 @@ use crate::import::comparison::groups::Topic;
 use crate::import::comparison::sides::{AFTER, BEFORE};
 use crate::import::comparison::trees::{EKSCTL, key};
 use crate::import::terraform::{Action, NewNodes};
-use crate::problem::some_of;
 use crate::scenario::tree::{Item, Node};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Cluster, NodeGroup};
 
 /// When the apply starts, in seconds.
@@ -190,7 +190,7 @@ pub(super) fn update(context: &Context<'_>) -> Option<Transition> {
     let (resources, names): (Vec<String>, Vec<&str>) = updated.unzip();
     let cause = format!("{} gets a new version, AMI or launch template", resources.first()?);
     let step = |name: &&str| format!(r#"kind = "node_group.update", node_group = {}, at = "{START_S}s""#, quoted(name));
-    let title = format!("the nodes of {} are replaced in a rolling update", some_of(&names, 3));
+    let title = format!("the nodes of {} are replaced in a rolling update", short_list(&names, 3, ListStyle::Commas));
     Some(Transition {
         is_routine: true,
         resources,

@@ -5,11 +5,11 @@
 //! workload at most once per request, and form no cycle. Ties are broken by name, never by file order.
 
 use super::Listed;
-use crate::problem::some_of;
 use crate::scenario::fields::Errors;
 use crate::scenario::traffic::assume;
 use crate::scenario::traffic::names::Directory;
 use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::traffic::Source;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,7 +55,7 @@ pub(in crate::scenario::traffic) fn settle(
 
 fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[Listed<'_>]) -> String {
     let names: Vec<&str> = indices.map(|index| calls[*index].call.name.as_str()).collect();
-    some_of(&names, NAMED_MAX)
+    short_list(&names, NAMED_MAX, ListStyle::Commas)
 }
 
 fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
