@@ -1,4 +1,4 @@
-//! The model's hot paths, each as a short run in which it is most of the work: `cargo bench --bench hot_paths`.
+//! Benchmarks of the model's hot paths, each as a short run that the path dominates: `cargo bench --bench hot_paths`.
 //!
 //! Each is measured with the fast paths and with `exact`, so one run gives their ratio.
 #![allow(missing_docs, reason = "criterion's macro makes a public function")]
@@ -9,7 +9,7 @@ use sim_eks::{Model, Run};
 use sim_study::Subject;
 use std::sync::Arc;
 
-/// The name of each benchmark, its scenario, and what is set in that.
+/// The name, scenario and `--set` arguments of each benchmark.
 const CASES: [(&str, &str, &[&str]); 5] = [
     ("leader leases and commands", "steady-state", &["duration=1h"]),
     ("node leases", "steady-state", &["duration=10m", "nodes=500"]),

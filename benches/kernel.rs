@@ -1,6 +1,7 @@
-//! The kernel's calendar: HOLD over populations and laws, bursts, and whole steps with model and digest.
+//! Benchmarks of the kernel's calendar: the HOLD model for several queue sizes and distributions, bursts, and full
+//! simulation steps including the digest.
 //!
-//! `cargo bench --bench kernel`. Against other engines: `benches/rivals`.
+//! Run with `cargo bench --bench kernel`. `benches/rivals` compares the calendar with other engines.
 #![allow(missing_docs, reason = "criterion's macro makes a public function")]
 #![allow(clippy::disallowed_methods, reason = "no result of a simulation depends on a benchmark's draws")]
 
@@ -9,15 +10,15 @@ use std::time::Duration;
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use sim_kernel::{Calendar, Model, SimDuration, SimTime, Simulation};
 
-/// As models have them: a journey with its step, a slot, a generation; 12 bytes.
+/// A 12-byte event, like those of real models: a handler, a slot and a generation.
 #[derive(Clone, Copy, Hash)]
-struct Wake {
-    journey: u32,
+struct ModelEvent {
+    handler: u32,
     slot: u32,
     generation: u32,
 }
 
-/// HOLD: a world in which each event schedules one more.
+/// The HOLD model, in which each event schedules one more.
 struct Hold {
     increments: Vec<SimDuration>,
     next: usize,
@@ -26,8 +27,8 @@ struct Hold {
 const INCREMENTS: usize = 1 << 14;
 
 impl Hold {
-    /// Increments drawn beforehand, so that only the queue is timed; one second on average.
-    fn new(law: &str) -> Hold {
+    /// Draws the increments in advance, so that only the queue is timed. Their mean is one second.
+    fn new(distribution: &str) -> Hold {
         let mut state = 7_u64;
         let mut draw = || {
             state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -35,7 +36,7 @@ impl Hold {
             word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
             word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
             let unit = ((word ^ (word >> 31)) >> 11) as f64 / (1_u64 << 53) as f64;
-            match law {
+            match distribution {
                 "exponential" => -(1.0 - unit).ln(),
                 "heavy-tailed" => (1.0 - unit).powf(-1.0 / 1.5) / 3.0,
                 "constant" => 1.0,
@@ -50,40 +51,42 @@ impl Hold {
         self.increments[self.next]
     }
 
-    /// A calendar in which `pending` events have been replaced twice over.
-    fn calendar(&mut self, pending: u32) -> Calendar<Wake> {
+    /// Returns a calendar with `pending` events, warmed up by replacing each of them twice.
+    fn calendar(&mut self, pending: u32) -> Calendar<ModelEvent> {
         let mut calendar = Calendar::new();
         for slot in 0..pending {
-            // Spread over the first increment, so that constant ones do not march in step.
+            // Spread the events over the first increment, so that constant increments do not make them simultaneous.
             let first = self.increment() * u64::from(slot + 1) / u64::from(pending);
-            calendar.schedule(SimTime::ZERO + first, Wake { journey: 0, slot, generation: 0 });
+            calendar.schedule(SimTime::ZERO + first, ModelEvent { handler: 0, slot, generation: 0 });
         }
         (0..2 * pending).for_each(|_| self.step(&mut calendar));
         calendar
     }
 
-    fn step(&mut self, calendar: &mut Calendar<Wake>) {
-        let (now, wake) = calendar.pop().expect("HOLD never ends");
-        calendar.schedule(now + self.increment(), wake);
+    fn step(&mut self, calendar: &mut Calendar<ModelEvent>) {
+        let (now, event) = calendar.pop().expect("HOLD never ends");
+        calendar.schedule(now + self.increment(), event);
     }
 }
 
 impl Model for Hold {
-    type Event = Wake;
+    type Event = ModelEvent;
 
-    fn handle(&mut self, now: SimTime, wake: Wake, future: &mut Calendar<Wake>) {
-        future.schedule(now + self.increment(), wake);
+    fn handle(&mut self, now: SimTime, event: ModelEvent, calendar: &mut Calendar<ModelEvent>) {
+        calendar.schedule(now + self.increment(), event);
     }
 }
 
 fn hold(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("hold");
     group.throughput(Throughput::Elements(1));
-    for law in ["exponential", "constant", "heavy-tailed"] {
+    for distribution in ["exponential", "constant", "heavy-tailed"] {
         for pending in [2, 100, 1_000, 100_000] {
-            let mut world = Hold::new(law);
-            let mut calendar = world.calendar(pending);
-            group.bench_function(BenchmarkId::new(law, pending), |bench| bench.iter(|| world.step(&mut calendar)));
+            let mut model = Hold::new(distribution);
+            let mut calendar = model.calendar(pending);
+            group.bench_function(BenchmarkId::new(distribution, pending), |bench| {
+                bench.iter(|| model.step(&mut calendar))
+            });
         }
     }
 }
@@ -96,12 +99,13 @@ fn burst(criterion: &mut Criterion) {
         group.bench_function(BenchmarkId::from_parameter(count), |bench| {
             bench.iter(|| {
                 let soon = SimDuration::from_nanos(1);
-                (0..count).for_each(|slot| calendar.schedule_after(soon, Wake { journey: 1, slot, generation: 0 }));
-                // All of them, and those of the background that come before.
-                let mut left = count;
-                while left > 0 {
-                    let (_, wake) = calendar.pop().expect("the burst is pending");
-                    left -= wake.journey;
+                (0..count)
+                    .for_each(|slot| calendar.schedule_after(soon, ModelEvent { handler: 1, slot, generation: 0 }));
+                // Pop the whole burst, and any background events that precede it.
+                let mut remaining = count;
+                while remaining > 0 {
+                    let (_, event) = calendar.pop().expect("the burst is pending");
+                    remaining -= event.handler;
                 }
             });
         });
@@ -113,7 +117,7 @@ fn simulation(criterion: &mut Criterion) {
     for pending in [1_000, 100_000] {
         let mut simulation = Simulation::new(Hold::new("exponential"));
         *simulation.future() = Hold::new("exponential").calendar(pending);
-        // A thousand events long, on average.
+        // Each stride covers 1,000 events on average.
         let stride = SimDuration::from_millis(1_000_000 / u64::from(pending));
         group.throughput(Throughput::Elements(1_000));
         group.bench_function(BenchmarkId::new("1000 steps with digest", pending), |bench| {

@@ -1,14 +1,15 @@
-//! What an hour of a thousand nodes costs: `cargo bench --bench model`.
+//! Benchmarks of whole simulation runs: `cargo bench --bench model`.
 //!
-//! At the end: a trace of 100,000 pods on 1,000 nodes; an hour of 5,000 nodes with 150,000 pods and churn, a fork of it, its requests by class, each bounded from
-//! below; the same cluster as it grows from nothing; what 5,000 watchers cost; and the cost of a node by their number.
+//! After the one-hour run of 1,000 nodes come: a trace of 100,000 pods on 1,000 nodes; an hour of 5,000 nodes with
+//! 150,000 pods and churn, with its fork time and lower bounds on its requests; a scale-out of that cluster from zero;
+//! the cost of 5,000 watchers; and the cost per node by cluster size.
 //!
-//! Seconds are those of the processor where the system tells them, so that other programs disturb less.
+//! Times are CPU times where the OS provides them, which reduces noise from other processes.
 //!
-//! Prints, from one run on one machine: the time of one HOLD step of the calendar at 1,000 pending events; the time,
-//! events, memory and requests of `busy-hour.toml`; and the time of an API write from client to answer, as a multiple
-//! of the HOLD step. The write's time is that of an hour of 1,000 nodes without a fault, where lease renewals are
-//! nearly all there is, divided by its writes.
+//! The first lines report the time of one HOLD step of the calendar at 1,000 pending events; the time, events, memory
+//! and requests of `busy-hour.toml`; and the time to simulate one API write, as a multiple of the HOLD step. The write
+//! time is the run time of a fault-free hour of 1,000 nodes, which consists almost entirely of lease renewals, divided
+//! by its writes.
 #![allow(clippy::disallowed_methods)] // a bench reads the clock
 
 use scenarios::Request;
@@ -43,8 +44,8 @@ fn main() {
         );
     }
     print_requests(&record);
-    let calm = Arc::new(Plan { steps: Vec::new(), ..(*faulty).clone() });
-    let (seconds, record, _) = fastest(&calm, 3);
+    let steady = Arc::new(Plan { steps: Vec::new(), ..(*faulty).clone() });
+    let (seconds, record, _) = fastest(&steady, 3);
     let writes = writes(&record) as f64 * 60.0 / 55.0; // the totals leave out the five minutes of warm-up
     let write_ns = seconds * 1e9 / writes;
     println!("API write, client to answer: {write_ns:.0} ns = {:.1} HOLD steps", write_ns / hold_ns);
@@ -55,7 +56,8 @@ fn main() {
     cost_of_nodes();
 }
 
-/// The trace on which other simulators of Kubernetes were measured: 20 pods a second, of six sizes, for 500 s on average.
+/// Runs the pod trace used to benchmark other Kubernetes simulators: 20 pods/s in six sizes, with a mean lifetime of
+/// 500 s.
 fn pod_trace() {
     const PODS: usize = 100_000;
     const MILLI_CPU: [u64; 6] = [250, 500, 1_000, 2_000, 4_000, 8_000];
@@ -84,7 +86,7 @@ fn pod_trace() {
     assert!(started >= 2 * PODS as u64, "each pod is reported as started and as ended");
 }
 
-/// An hour at the thresholds of the Kubernetes service levels, with the loss of a zone; and what a fork of it takes.
+/// Times an hour at the Kubernetes scalability thresholds, including a zone outage, and a fork of that run.
 fn thresholds() {
     let plan = load("thresholds.toml", &[]);
     let (seconds, mut run) = timed(|| whole_run(&plan));
@@ -97,7 +99,7 @@ fn thresholds() {
     print_bounded_requests(&plan, &run.finish());
 }
 
-/// What a fork takes: the fastest of five, all of which live on, so that none gets the memory of another.
+/// Returns the fastest of five forks, in milliseconds. All five stay alive, so that none reuses another's memory.
 fn fork_ms(run: &Run) -> f64 {
     let forks: Vec<(Duration, Run)> = std::iter::repeat_with(|| {
         let start = Instant::now();
@@ -110,7 +112,7 @@ fn fork_ms(run: &Run) -> f64 {
     fastest.as_secs_f64() * 1e3
 }
 
-/// 5,000 nodes and 150,000 pods from nothing, each with its whole start path.
+/// Times a scale-out from zero to 5,000 nodes and 150,000 pods, each with its full startup sequence.
 fn scale_out() {
     let plan = load("scale-out.toml", &[]);
     let (seconds, mut run) = timed(|| whole_run(&plan));
@@ -125,15 +127,15 @@ fn scale_out() {
     assert!(started >= 2 * 150_000, "each pod is reported as started and as ready");
 }
 
-/// The requests of the hour by class, each beside the least that its mechanism must send: nothing is left out to be fast.
+/// Prints the requests by class next to their theoretical minimum, and asserts that no optimization drops any.
 fn print_bounded_requests(plan: &Plan, record: &Record) {
     let measured = (plan.duration - plan.warm_up).as_secs_f64();
-    // A third of the nodes is dark for twenty minutes. A request takes its time too, and some fail: 5 % for both.
-    let alive = 0.95 * f64::from(plan.cluster.nodes()) * (measured - 20.0 * 60.0 / 3.0);
+    // A third of the nodes is down for twenty minutes. Allow 5 % for request latency and failed requests.
+    let healthy_node_seconds = 0.95 * f64::from(plan.cluster.nodes()) * (measured - 20.0 * 60.0 / 3.0);
     let kubelet = &plan.parameters.kubelet;
-    let every = |interval: SimDuration| alive / interval.as_secs_f64();
+    let every = |interval: SimDuration| healthy_node_seconds / interval.as_secs_f64();
     let pods = 0.95 * measured * plan.churn / 2.0; // one is deleted, another created
-    let least = [
+    let minimum = [
         ("kubelet", "renew node lease", every(kubelet.lease_renew_interval)),
         ("kubelet", "report node status", every(kubelet.status_report_interval)),
         ("kubelet", "watch", every(SimDuration::from_secs(600))),
@@ -142,21 +144,22 @@ fn print_bounded_requests(plan: &Plan, record: &Record) {
         ("controllers", "bind pod", pods),
         ("ci", "delete any pod", pods),
     ];
-    for (class, verb, least) in least {
-        let found = requests(record, |its_class, its_verb| its_class == class && its_verb == verb);
-        println!("  {class:12} {verb:22} {found:>8} ok, at least {least:>8.0}");
-        assert!(found as f64 >= least, "a mechanism is missing");
+    for (class, verb, minimum) in minimum {
+        let found = requests(record, |other_class, other_verb| other_class == class && other_verb == verb);
+        println!("  {class:12} {verb:22} {found:>8} ok, at least {minimum:>8.0}");
+        assert!(found as f64 >= minimum, "a mechanism is missing");
     }
 }
 
-/// Ten minutes without a fault in which 5,000 clients watch all pods: by the changes that each of them is sent. What they
-/// add to the time is less than two runs differ by, for a change is one addition however many watch.
+/// Times ten fault-free minutes in which 5,000 clients watch all pods, per delivered watch event. The watchers add less
+/// time than the noise between runs, because a change costs one addition regardless of their number.
 fn watch_fan_out() {
     const WATCHERS: u32 = 5_000;
     let tier = ["control_plane.tier=8xl".to_owned()];
-    let mut alone = Plan { steps: Vec::new(), ..(*load("thresholds.toml", &tier)).clone() };
-    (alone.duration, alone.warm_up, alone.churn) = (SimDuration::from_mins(10), SimDuration::from_mins(1), 2.0);
-    let mut watched = alone.clone();
+    let mut unwatched = Plan { steps: Vec::new(), ..(*load("thresholds.toml", &tier)).clone() };
+    (unwatched.duration, unwatched.warm_up, unwatched.churn) =
+        (SimDuration::from_mins(10), SimDuration::from_mins(1), 2.0);
+    let mut watched = unwatched.clone();
     watched.workloads = vec![WorkloadClient {
         name: "watcher".to_owned(),
         replicas: Some(WATCHERS),
@@ -169,7 +172,7 @@ fn watch_fan_out() {
         system: false,
         selection: Default::default(),
     }];
-    let (before, ..) = fastest(&Arc::new(alone), 3);
+    let (before, ..) = fastest(&Arc::new(unwatched), 3);
     let (seconds, record, _) = fastest(&Arc::new(watched), 3);
     let changes = requests(&record, |_, verb| {
         verb.contains("pod") && !["get", "list", "watch"].iter().any(|read| verb.starts_with(read))
@@ -182,7 +185,7 @@ fn watch_fan_out() {
     );
 }
 
-/// What a node costs for a simulated second, from a thousand to a hundred thousand of them; ten pods a node, largest tier.
+/// Prints the cost per node and simulated second, for 1,000 to 100,000 nodes with ten pods each on the largest tier.
 fn cost_of_nodes() {
     for (nodes, minutes) in [(1_000, 100), (10_000, 20), (100_000, 10)] {
         let tier = ["control_plane.tier=8xl".to_owned(), "etcd.backend=journal".to_owned()];
@@ -231,7 +234,7 @@ fn whole_run(plan: &Arc<Plan>) -> Run {
     run
 }
 
-/// What something gives, and the seconds that it takes.
+/// Runs `work` and returns its duration in seconds and its result.
 fn timed<T>(work: impl FnOnce() -> T) -> (f64, T) {
     let (start, before) = (Instant::now(), processor_seconds());
     let result = work();
@@ -240,7 +243,7 @@ fn timed<T>(work: impl FnOnce() -> T) -> (f64, T) {
     (used.unwrap_or(passed), result)
 }
 
-/// The time that the process has had on processors, in hundredths of a second; `None` where the system does not tell.
+/// Returns the process's CPU time in seconds, with a resolution of 10 ms, or `None` if the OS does not provide it.
 fn processor_seconds() -> Option<f64> {
     let status = std::fs::read_to_string("/proc/self/stat").ok()?;
     let (_, fields) = status.rsplit_once(')')?;
@@ -248,7 +251,7 @@ fn processor_seconds() -> Option<f64> {
     Some(ticks.iter().sum::<u64>() as f64 / 100.0)
 }
 
-/// The classic measure of a calendar: `pending` events, each schedules one more. Increments are drawn beforehand.
+/// Times the classic HOLD benchmark: each of `pending` events schedules one more. Increments are drawn in advance.
 fn hold_step_ns(pending: usize) -> f64 {
     const STEPS: usize = 4_000_000;
     let mut draw = RunKey::new(1, 0).draw(Purpose::new("bench/hold"), 0, 0);
@@ -281,14 +284,14 @@ fn writes(record: &Record) -> u64 {
     requests(record, |_, verb| !["get", "list", "read leadership"].contains(&verb))
 }
 
-/// The requests that succeeded, of those classes and verbs.
+/// Counts the successful requests whose class and verb match `counts`.
 fn requests(record: &Record, counts: impl Fn(&str, &str) -> bool) -> u64 {
     let clients = record.clients.iter();
     let verbs = clients.flat_map(|client| client.verbs.iter().map(|verb| (client.class.as_str(), verb)));
     verbs.filter(|(class, verb)| counts(class, &verb.verb)).map(|(_, verb)| verb.succeeded).sum()
 }
 
-/// The most memory that the process has held, KiB; `None` where the system does not tell.
+/// Returns the process's peak resident memory in KiB, or `None` if the OS does not provide it.
 fn memory_peak_kib() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find(|line| line.starts_with("VmHWM:"))?;

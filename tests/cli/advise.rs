@@ -1,4 +1,4 @@
-//! `ekssim advise` follows the diagnosis, keeps only what is needed, and says what remains.
+//! `ekssim advise` follows the diagnosis, keeps only the necessary changes, and reports the remaining problems.
 
 use crate::support::Place;
 use serde_json::Value;
@@ -6,7 +6,7 @@ use serde_json::Value;
 const NODES: &str = "cluster.node_groups = [{ name = 'general', desired = 3 }]\n";
 const ZONE_OUTAGE: &str = "duration = '12m'\nfaults = [{ kind = 'zone.cut_off', zone = 'every', at = '1m' }]\n";
 
-/// The advice for a scenario, as `result.json` has it.
+/// The `result.json` of `ekssim advise` for a scenario.
 struct Advice(Value);
 
 impl Advice {
@@ -14,9 +14,9 @@ impl Advice {
         Advice::in_place(&Place::new(), scenario, "")
     }
 
-    fn in_place(place: &Place, scenario: &str, options: &str) -> Advice {
-        place.write("case.toml", scenario);
-        let (code, out, err) = place.run(&format!("advise case.toml --replications 2 --format json {options}"));
+    fn in_place(dir: &Place, scenario: &str, options: &str) -> Advice {
+        dir.write("case.toml", scenario);
+        let (code, out, err) = dir.run(&format!("advise case.toml --replications 2 --format json {options}"));
         assert_eq!(code, 0, "{err}");
         Advice(serde_json::from_str(&out).expect("JSON"))
     }
@@ -35,7 +35,7 @@ impl Advice {
         sentences.map(|sentence| sentence["text"].as_str().expect("a text")).collect::<Vec<_>>().join("\n")
     }
 
-    /// Asserts the verdict MET, and the settings of the changes in any order.
+    /// Asserts that the verdict is MET and that the advised settings are `expected`, in any order.
     #[track_caller]
     fn meets_with(&self, expected: &[&str]) {
         let (mut found, mut expected) = (self.sets(), expected.to_vec());
@@ -46,7 +46,7 @@ impl Advice {
 }
 
 #[test]
-fn a_locked_out_host_gets_a_security_group_rule() {
+fn locked_out_host_gets_a_security_group_rule() {
     Advice::of(&format!(
         "duration = '3m'\n{NODES}network.access = 'private'
 clients = [{{ name = 'bastion', class = 'admin', place = 'vpc', address = '192.168.100.7', zone = 'a' }}]
@@ -71,9 +71,9 @@ objectives = {{ 'traffic.latency.p50' = '<= 50ms' }}"
     assert!(change["usd_a_month"].as_f64().is_some_and(|usd| usd.abs() < 0.5), "{change}");
 }
 
-/// Without the probe no new pod starts, which hides that the old ones would stop too early.
+/// Without a startup probe no new pod starts, which hides the missing preStop hook of the old pods.
 #[test]
-fn a_cause_behind_another_is_found_after_the_first_is_fixed() {
+fn masked_cause_is_found_after_the_first_is_fixed() {
     Advice::of(&format!(
         "duration = '6m'\n{NODES}deployments = [{{ name = 'web', replicas = 2, answers_after = '50s', liveness_probe = {{}} }}]
 load_balancers = [{{ name = 'web', readiness_gate = true }}]
@@ -89,7 +89,7 @@ objectives = {{ 'traffic.failed' = '<= 0', 'deployments.rollout' = '<= 4m' }}"
 }
 
 #[test]
-fn a_request_that_leaves_pods_pending_comes_with_the_nodes_for_it() {
+fn higher_memory_request_is_advised_with_the_nodes_it_needs() {
     let advice = Advice::of(
         "duration = '8m'
 cluster.node_groups = [{ name = 'general', instance_type = 't3.small', desired = 2 }]
@@ -104,7 +104,7 @@ objectives = { 'workload.web.availability' = '>= 99.9%' }",
 }
 
 #[test]
-fn a_budget_lets_crashing_pods_go() {
+fn pdb_is_advised_to_allow_eviction_of_crashing_pods() {
     Advice::of(&format!(
         "duration = '25m'\n{NODES}deployments = [{{ name = 'web', replicas = 3, pdb_max_unavailable = '1' }}]
 faults = [{{ kind = 'pod.crash_loop', deployment = 'web', at = '1m' }}]
@@ -135,25 +135,25 @@ objectives = {{ 'workload.recovery' = '<= 10m' }}"
 }
 
 #[test]
-fn a_shorter_toleration_reaches_coredns_and_holds_with_another_seed() {
-    let place = Place::new();
+fn shorter_toleration_includes_coredns_and_holds_with_another_seed() {
+    let dir = Place::new();
     let scenario = format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web', replicas = 3 }}]\nobjectives = {{ 'workload.recovery' = '<= 3m' }}"
     );
-    let advice = Advice::in_place(&place, &scenario, "");
+    let advice = Advice::in_place(&dir, &scenario, "");
     advice.meets_with(&[
         "deployments.default/web.toleration_seconds=30",
         "deployments.kube-system/coredns.toleration_seconds=30",
     ]);
     assert_ne!(advice.0["advised"]["seed"], advice.0["seed"]);
     let (code, out, _) =
-        place.run(&format!("run case.toml --replications 2 --seed 7 --set {}", advice.sets().join(" --set ")));
+        dir.run(&format!("run case.toml --replications 2 --seed 7 --set {}", advice.sets().join(" --set ")));
     assert_eq!(code, 0, "{out}");
-    assert_eq!(Advice::in_place(&place, &scenario, "--threads 1").0["remedies"], advice.0["remedies"]);
+    assert_eq!(Advice::in_place(&dir, &scenario, "--threads 1").0["remedies"], advice.0["remedies"]);
 }
 
 #[test]
-fn a_standby_database_is_not_called_free() {
+fn standby_database_is_not_reported_as_free() {
     let advice = Advice::of(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = []\ndependencies = [{{ name = 'db', type = 'rds', zone = 'b' }}]
 objectives = {{ 'dependency.db.downtime' = '<= 5m' }}"
@@ -167,7 +167,7 @@ objectives = {{ 'dependency.db.downtime' = '<= 5m' }}"
 }
 
 #[test]
-fn a_limit_that_eks_sets_is_named_and_nothing_is_advised() {
+fn eks_managed_limit_is_named_and_nothing_is_advised() {
     let advice = Advice::of(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web', replicas = 3, evicted_after = '1s' }}]
 objectives = {{ 'workload.web.recovery' = '<= 20s' }}"
@@ -178,10 +178,10 @@ objectives = {{ 'workload.web.recovery' = '<= 20s' }}"
 }
 
 #[test]
-fn set_adds_coredns_as_it_is_and_a_constraint_only_at_the_end() {
-    let place = Place::new();
-    place.write("case.toml", &format!("duration = '1m'\n{NODES}deployments = [{{ name = 'web' }}]"));
-    let scenario = ekssim::Simulation::new(place.path().join("case.toml").to_string_lossy());
+fn set_accepts_default_coredns_and_only_appends_spread_constraints() {
+    let dir = Place::new();
+    dir.write("case.toml", &format!("duration = '1m'\n{NODES}deployments = [{{ name = 'web' }}]"));
+    let scenario = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
     let listed = scenario.clone().set("deployments.coredns.replicas=2").load().expect("CoreDNS can be set");
     assert_eq!(listed.deployments, scenario.load().expect("a valid scenario").deployments);
     let constraint =
@@ -189,10 +189,10 @@ fn set_adds_coredns_as_it_is_and_a_constraint_only_at_the_end() {
     assert!(constraint(0).is_ok() && constraint(1).is_err());
 }
 
-/// The blocked update loses no replica, so every change that unblocks it lowers the availability.
+/// The blocked update loses no replica, so any change that unblocks it lowers the availability.
 #[test]
-fn a_budget_that_two_workloads_share_is_loosened_although_the_drains_then_cost_availability() {
-    let place = Place::new();
+fn shared_pdb_is_loosened_although_drains_then_lower_availability() {
+    let dir = Place::new();
     let deployment = |name: &str| {
         format!(
             "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}}}\nspec:\n  replicas: 2
@@ -202,12 +202,12 @@ fn a_budget_that_two_workloads_share_is_loosened_although_the_drains_then_cost_a
     };
     let budget = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: front}
 spec: {minAvailable: 4, selector: {matchLabels: {tier: front}}}\n";
-    place.write("app.yaml", &(deployment("web") + &deployment("api") + budget));
+    dir.write("app.yaml", &(deployment("web") + &deployment("api") + budget));
     let scenario = format!(
         "duration = '30m'\n{NODES}changes = [{{ kind = 'node_group.update', node_group = 'general', at = '1m' }}]
 objectives = {{ 'node_groups.update' = '<= 25m', 'workload.web.availability' = '>= 99.99%' }}"
     );
-    let advice = Advice::in_place(&place, &scenario, "-f app.yaml");
+    let advice = Advice::in_place(&dir, &scenario, "-f app.yaml");
     let text = advice.text();
     assert_eq!(
         advice.changes()[0]["name"],
@@ -218,7 +218,7 @@ objectives = {{ 'node_groups.update' = '<= 25m', 'workload.web.availability' = '
 }
 
 #[test]
-fn a_rollout_that_a_quota_blocks_is_not_called_fine() {
+fn rollout_blocked_by_a_quota_gets_a_caveat() {
     let text = Advice::of(&format!(
         "duration = '3m'\n{NODES}deployments = [{{ name = 'web', replicas = 2, cpu = '500m', max_unavailable = '0' }}]
 resource_quotas = [{{ name = 'cpu', cpu = '1' }}]
@@ -231,7 +231,7 @@ objectives = {{ 'workload.downtime' = '<= 0' }}"
 }
 
 #[test]
-fn a_higher_maximum_is_not_called_free() {
+fn higher_node_group_maximum_is_not_reported_as_free() {
     let advice = Advice::of(
         "duration = '8m'\ncluster.node_groups = [{ name = 'general', desired = 2, max = 2 }]
 autoscaler.kind = 'cluster-autoscaler'
@@ -247,7 +247,7 @@ objectives = { 'pods.pending.end' = '<= 0' }",
 }
 
 #[test]
-fn a_scheduler_gets_no_second_replica() {
+fn singleton_scheduler_gets_no_second_replica() {
     let advice = Advice::of(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'heartbeat' }}, {{ name = 'celery-beat' }}, {{ name = 'sync', max_surge = '0' }}]
 objectives = {{ 'workload.recovery' = '<= 10m' }}"

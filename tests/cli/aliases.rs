@@ -1,10 +1,10 @@
-//! Renamed options and their older names, and the help that introduces the program.
+//! Aliases of renamed options, and the top-level help.
 
 use crate::support::Place;
 
 #[test]
 fn old_and_new_names_give_the_same_bytes() {
-    let place = Place::new();
+    let dir = Place::new();
     let short = "--set duration=2m --set warm_up=0s --replications 1 --format json --quiet";
     let rates = ["zone-lost", "two-zones-lost", "zone-cut-off", "no-new-nodes", "node-lost"];
     let no_incidents = rates.map(|incident| format!("--rate {incident}=0")).join(" ");
@@ -18,7 +18,7 @@ fn old_and_new_names_give_the_same_bytes() {
         "reference metrics".to_owned(),
     ] {
         let old = line.replace("--no-jitter", "--still").replace("metric", "measure").replace("--target", "--keep");
-        let ((code, new_output, errors), (old_code, old_output, _)) = (place.run(&line), place.run(&old));
+        let ((code, new_output, errors), (old_code, old_output, _)) = (dir.run(&line), dir.run(&old));
         assert!(code == 0 && !new_output.is_empty(), "{line}: {errors}");
         assert_eq!((old_code, old_output), (code, new_output), "{old}");
     }
@@ -34,10 +34,10 @@ fn completions_offer_old_and_new_names() {
 }
 
 #[test]
-fn help_lists_no_option_that_the_command_refuses() {
-    let place = Place::new();
+fn help_lists_no_option_that_the_command_rejects() {
+    let dir = Place::new();
     for command in ["availability", "calibrate"] {
-        let (_, help, _) = place.run(&format!("{command} --help"));
+        let (_, help, _) = dir.run(&format!("{command} --help"));
         for option in ["--precision", "--max-replications", "--objective <"] {
             assert!(!help.contains(option), "{command} {option}");
         }
@@ -45,7 +45,7 @@ fn help_lists_no_option_that_the_command_refuses() {
 }
 
 #[test]
-fn top_level_help_shows_the_three_uses_on_own_files() {
+fn top_level_help_shows_three_examples_with_user_files() {
     let (_, help, _) = Place::new().run("-h");
     for scenario in ["az-failure", "private-endpoint-switch", "scale-out-10x"] {
         assert!(help.contains(&format!("ekssim run {scenario} -f ")), "{scenario}");

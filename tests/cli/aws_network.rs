@@ -1,4 +1,4 @@
-//! The network and the node groups of a real cluster, from the output of the AWS CLI.
+//! Import of a real cluster's network and node groups from AWS CLI output.
 
 use scenarios::{Filenames, Imported, import, load_model_at_rest};
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ fn load(imported: &Imported, sets: &[&str]) -> Model {
     load_model_at_rest(imported, &sets, None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
 }
 
-/// The model of some documents. The scenario that `import` writes must give the same cluster.
+/// Loads the model from `documents`, and asserts that the scenario written by `import` gives the same cluster.
 fn model(documents: &[Value], sets: &[&str]) -> Model {
     let direct = imported(&texts(documents));
     let (model, again) = (load(&direct, sets), load(&imported(&[direct.scenario()]), sets));
@@ -33,15 +33,15 @@ fn model(documents: &[Value], sets: &[&str]) -> Model {
     model
 }
 
-/// For each zone of the first node group: the zone of its NAT gateway, `public` or `none`.
+/// Returns the egress of each subnet of the first node group: the zone of its NAT gateway, `public` or `none`.
 fn egress(model: &Model) -> Vec<String> {
     let (cluster, network) = (&model.cluster, &model.cluster.network);
-    let of_subnet = |subnet: &usize| match network.subnets[*subnet].routes.first().map(|route| route.target) {
+    let subnet_egress = |subnet: &usize| match network.subnets[*subnet].routes.first().map(|route| route.target) {
         Some(RouteTarget::Nat(nat)) => cluster.zones[network.nat_gateways[nat].zone.index()].letter().to_owned(),
         Some(RouteTarget::InternetGateway) => "public".to_owned(),
         _ => "none".to_owned(),
     };
-    cluster.node_groups[0].subnets.iter().map(of_subnet).collect()
+    cluster.node_groups[0].subnets.iter().map(subnet_egress).collect()
 }
 
 fn warnings(model: &Model) -> Vec<String> {
@@ -60,11 +60,11 @@ fn node_group() -> Value {
         "scalingConfig": {"minSize": 3, "desiredSize": 3, "maxSize": 3}}})
 }
 
-/// In each zone `subnet-ZONE` for nodes and `subnet-public-ZONE`, and a subnet of another VPC.
+/// Returns `subnet-ZONE` (for nodes) and `subnet-public-ZONE` in each zone, plus a subnet of another VPC.
 fn subnets() -> Value {
-    let subnet = |id: String, zone: &str, third: usize| {
+    let subnet = |id: String, zone: &str, third_octet: usize| {
         json!({"SubnetId": id, "VpcId": "vpc-1", "AvailabilityZone": format!("eu-west-1{zone}"),
-            "CidrBlock": format!("10.0.{third}.0/24"), "MapPublicIpOnLaunch": false})
+            "CidrBlock": format!("10.0.{third_octet}.0/24"), "MapPublicIpOnLaunch": false})
     };
     let pair = |(at, zone)| {
         [subnet(format!("subnet-{zone}"), zone, 10 + at), subnet(format!("subnet-public-{zone}"), zone, at)]
@@ -73,7 +73,8 @@ fn subnets() -> Value {
     json!({"Subnets": ZONES.into_iter().enumerate().flat_map(pair).chain([other]).collect::<Vec<_>>()})
 }
 
-/// A table for each node subnet with these targets. The main table leads to the internet gateway.
+/// Returns one route table per node subnet with these default route targets. The main table routes to the internet
+/// gateway.
 fn route_tables(targets: [&str; 3]) -> Value {
     let table = |id: &str, association: Value, target: &str| {
         let key = match target.split('-').next() {
@@ -85,16 +86,16 @@ fn route_tables(targets: [&str; 3]) -> Value {
         json!({"RouteTableId": format!("rtb-{id}"), "VpcId": "vpc-1", "Associations": [association],
             "Routes": [{"DestinationCidrBlock": "10.0.0.0/16", "GatewayId": "local"}, {"DestinationCidrBlock": "0.0.0.0/0", key: target}]})
     };
-    let own = ZONES
+    let node_tables = ZONES
         .iter()
         .zip(targets)
         .map(|(zone, target)| table(zone, json!({"SubnetId": format!("subnet-{zone}")}), target));
-    json!({"RouteTables": own.chain([table("main", json!({"Main": true}), "igw-1")]).collect::<Vec<_>>()})
+    json!({"RouteTables": node_tables.chain([table("main", json!({"Main": true}), "igw-1")]).collect::<Vec<_>>()})
 }
 
-/// `nat-ZONE` in these zones, a deleted gateway, and one of another VPC.
+/// Returns a gateway `nat-ZONE` in each of `zones`, plus a deleted gateway and one in another VPC.
 fn nat_gateways(zones: &[&str]) -> Value {
-    let own = zones.iter().zip(1..).map(|(zone, last)| {
+    let available = zones.iter().zip(1..).map(|(zone, last)| {
         json!({"NatGatewayId": format!("nat-{zone}"), "VpcId": "vpc-1", "SubnetId": format!("subnet-public-{zone}"),
             "State": "available", "NatGatewayAddresses": [{"PublicIp": format!("192.0.2.{last}")}]})
     });
@@ -102,7 +103,7 @@ fn nat_gateways(zones: &[&str]) -> Value {
         json!({"NatGatewayId": "nat-old", "VpcId": "vpc-1", "SubnetId": "subnet-public-c", "State": "deleted"}),
         json!({"NatGatewayId": "nat-0", "VpcId": "vpc-0", "SubnetId": "subnet-0", "State": "available"}),
     ];
-    json!({"NatGateways": own.chain(others).collect::<Vec<_>>()})
+    json!({"NatGateways": available.chain(others).collect::<Vec<_>>()})
 }
 
 fn vpc(targets: [&str; 3], gateways: &[&str]) -> Vec<Value> {
@@ -155,10 +156,10 @@ fn subnets_without_an_association_use_the_main_route_table() {
 }
 
 #[test]
-fn invalid_address_range_is_refused() {
-    let place = crate::support::Place::new();
-    place.write("subnets.json", &subnets().to_string().replace("10.0.10.0/24", "10.0.10/24"));
-    let (code, _, err) = place.run("import -f subnets.json");
+fn invalid_cidr_block_is_rejected() {
+    let dir = crate::support::Place::new();
+    dir.write("subnets.json", &subnets().to_string().replace("10.0.10.0/24", "10.0.10/24"));
+    let (code, _, err) = dir.run("import -f subnets.json");
     assert!(code == 2 && err.contains("Subnets[0].CidrBlock: expected a CIDR block"), "{err}");
 }
 
@@ -171,7 +172,7 @@ fn query_output_without_wrappers_gives_the_same_cluster() {
 }
 
 #[test]
-fn gateways_that_no_file_locates_are_assumed_with_a_warning() {
+fn gateways_with_unknown_zones_are_assumed_with_a_warning() {
     for (target, expected, warning) in [("tgw-1", ["a", "b", "c"], "through tgw-1"), ("i-1", ["a"; 3], "depend on i-1")]
     {
         let model = model(&vpc([target; 3], &[]), &[]);
@@ -186,7 +187,7 @@ fn gateways_that_no_file_locates_are_assumed_with_a_warning() {
 }
 
 #[test]
-fn set_reaches_the_imported_network() {
+fn set_overrides_the_imported_network() {
     let documents = vpc(["nat-a"; 3], &["a"]);
     assert_eq!(egress(&model(&documents, &["network.nat=HighlyAvailable"])), ZONES);
     assert_eq!(egress(&model(&documents, &["network.nat_gateways.nat-a.zone=c"])), ["c"; 3]);
@@ -227,7 +228,7 @@ fn real_network_replaces_that_of_an_eksctl_file() {
 }
 
 #[test]
-fn node_addresses_find_the_vpc_and_the_subnets() {
+fn node_addresses_identify_the_vpc_and_the_subnets() {
     let mut documents = vpc(["nat-b"; 3], &["b"]).split_off(2);
     let model_with = |documents: &[Value], label| model(&[documents, &[nodes("InternalIP", label)]].concat(), &[]);
     let found = model_with(&documents, "example.com/group");
@@ -346,17 +347,17 @@ fn unknown_network_has_a_gateway_per_zone_and_one_warning() {
 
 #[test]
 fn node_group_that_is_too_old_blocks_a_control_plane_upgrade() {
-    let place = crate::support::Place::new();
+    let dir = crate::support::Place::new();
     let mut group = node_group();
     group["nodegroup"]["version"] = json!("1.32");
-    place.write("aws.json", &json!([cluster(), group]).to_string());
-    place.write("upgrade.toml", "duration = \"2m\"\n[[changes]]\nkind = \"control_plane.upgrade\"\nat = \"1m\"\n");
-    let (_, out, err) = place.run("run upgrade.toml -f aws.json --format json");
+    dir.write("aws.json", &json!([cluster(), group]).to_string());
+    dir.write("upgrade.toml", "duration = \"2m\"\n[[changes]]\nkind = \"control_plane.upgrade\"\nat = \"1m\"\n");
+    let (_, out, err) = dir.run("run upgrade.toml -f aws.json --format json");
     assert!(out.contains("node group general runs 1.32"), "{err}");
 }
 
 #[test]
-fn what_an_eksctl_file_overrides_is_reported() {
+fn settings_overridden_by_an_eksctl_file_are_reported() {
     let eksctl = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: shop, region: eu-west-1}\n\
         availabilityZones: [eu-west-1a, eu-west-1b]\nmanagedNodeGroups: [{name: general, desiredCapacity: 2}]\n";
     let files = [texts(&vpc(["nat-a"; 3], &["a"])), vec![eksctl.to_owned()]].concat();

@@ -7,7 +7,8 @@ use ekssim::{Runs, Study, study_model};
 use scenarios::{Extras, Filenames, Suite, import};
 use std::path::PathBuf;
 
-/// For each question: an architecture that meets it, one that misses it, and the runs that it takes to see that.
+/// Per benchmark scenario: an architecture that meets its objective, one that misses it, and the runs needed to show
+/// that.
 const SEPARATED: [(&str, &str, &str, u32); 8] = [
     ("node-lost", "fargate", "auto-mode", 3),
     ("zone-lost", "three-zones", "auto-mode", 2),
@@ -19,7 +20,7 @@ const SEPARATED: [(&str, &str, &str, u32); 8] = [
     ("peak-allow-list", "three-zones", "single-nat", 1),
 ];
 
-/// Whether the mean of some runs keeps the objective of a question.
+/// Returns whether the mean of `runs` runs meets the objective of a benchmark scenario.
 fn keeps_objective(question: &str, architecture: &str, runs: u32) -> bool {
     let path = PathBuf::from(format!("{}/scenarios/architectures/{architecture}.toml", env!("CARGO_MANIFEST_DIR")));
     let imported = import(&Filenames { paths: &[path], ..Filenames::default() }).unwrap();
@@ -33,29 +34,29 @@ fn keeps_objective(question: &str, architecture: &str, runs: u32) -> bool {
 }
 
 #[test]
-fn every_question_of_suite_2_separates_two_reference_architectures() {
+fn every_suite_2_scenario_separates_two_reference_architectures() {
     assert_eq!(Suite::second().questions.len(), SEPARATED.len());
     for (question, (name, meets, misses, runs)) in Suite::second().questions.iter().zip(SEPARATED) {
         assert_eq!(question.name, format!("suite-2/{name}"));
-        let kept = [meets, misses].map(|architecture| keeps_objective(question.name, architecture, runs));
-        assert_eq!(kept, [true, false], "{name}: {meets} and {misses}");
+        let met = [meets, misses].map(|architecture| keeps_objective(question.name, architecture, runs));
+        assert_eq!(met, [true, false], "{name}: {meets} and {misses}");
     }
 }
 
 #[test]
-fn suite_2_replaces_its_shop_by_the_given_workloads() {
-    let place = Place::new();
-    place.write("mine.toml", "[[deployments]]\nname = \"front\"\nreplicas = 3\n");
-    let (code, shown, errors) = place.run("show suite-2/spot-wave -f mine.toml");
+fn suite_2_replaces_its_example_app_with_the_given_workloads() {
+    let dir = Place::new();
+    dir.write("mine.toml", "[[deployments]]\nname = \"front\"\nreplicas = 3\n");
+    let (code, shown, errors) = dir.run("show suite-2/spot-wave -f mine.toml");
     assert_eq!(code, 0, "{errors}");
     assert!(shown.contains("front") && !shown.contains("cart"), "{shown}");
 
-    let found = answer(&place, "benchmark --suite 2 three-zones -f mine.toml --traffic front=1/s --replications 1");
+    let found = answer(&dir, "benchmark --suite 2 three-zones -f mine.toml --traffic front=1/s --replications 1");
     assert_eq!((found["suite"].as_u64(), found["rows"].as_array().unwrap().len()), (Some(2), SEPARATED.len() + 1));
 }
 
 #[test]
-fn unknown_suite_is_refused() {
+fn unknown_suite_is_rejected() {
     let (code, _, errors) = Place::new().run("benchmark --suite 3");
     assert!(code == 2 && errors.contains("--suite: expected 1 or 2, found 3"), "{code} {errors}");
 }

@@ -1,4 +1,4 @@
-//! Which services go down, for how long, and in which zone's failure.
+//! Blast radius: the services that go down, their downtime, and the zone failure that causes it.
 
 mod charts;
 
@@ -8,7 +8,7 @@ use reports::blast_radius::DownService;
 use reports::{Judged, verdict};
 use serde_json::{Value, json};
 
-/// One node in each zone, and nothing else. Zone faults begin at 2m and last to the end.
+/// A cluster with one node per zone and no workloads. Zone faults begin at 2m and last until the run ends.
 const CLUSTER: &str = r#"
 duration = "12m"
 warm_up = "1m"
@@ -28,7 +28,7 @@ nat = "HighlyAvailable"
 "#;
 const EVERY_ZONE: &str = "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"every\"\nat = \"2m\"\n";
 
-/// A Deployment with the label `app`, pinned to a zone unless that is empty.
+/// Returns a Deployment with the label `app`, pinned to `zone` unless that is empty.
 fn deployment(name: &str, app: &str, replicas: u32, zone: &str) -> Value {
     let labels = json!({"app": app, "name": name});
     let mut spec =
@@ -46,14 +46,14 @@ fn service(name: &str, selector: Value) -> Value {
 }
 
 fn place_with(steps: &str, objects: &[Value]) -> Place {
-    let place = Place::new();
-    place.write("s.toml", &format!("{CLUSTER}{steps}"));
-    place.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
-    place
+    let dir = Place::new();
+    dir.write("s.toml", &format!("{CLUSTER}{steps}"));
+    dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
+    dir
 }
 
-fn simulation(place: &Place) -> Simulation {
-    Simulation::new(place.path().join("s.toml").to_string_lossy()).file(place.path().join("app.json")).threads(1)
+fn simulation(dir: &Place) -> Simulation {
+    Simulation::new(dir.path().join("s.toml").to_string_lossy()).file(dir.path().join("app.json")).threads(1)
 }
 
 fn run_once(steps: &str, objects: &[Value]) -> Report {
@@ -64,7 +64,7 @@ fn mean(report: &Report, metric: &str) -> f64 {
     report.findings.total.iter().find(|estimate| estimate.name == metric).and_then(|it| it.mean).expect(metric)
 }
 
-/// The user's services that go down for more than a moment.
+/// Returns the user's services that have more than a brief outage.
 fn down(report: &Report) -> Vec<&DownService> {
     report.blast_radius.down.iter().filter(|it| it.name.starts_with("default/") && !it.is_brief()).collect()
 }
@@ -76,8 +76,8 @@ fn headline(report: &Report) -> String {
 #[test]
 fn worst_zone_decides_and_a_named_zone_is_judged_alone() {
     let steps = format!("{EVERY_ZONE}[objectives]\n\"workload.cart.downtime\" = \"<= 1m\"\n");
-    let place = place_with(&steps, &[deployment("cart", "cart", 2, "c")]);
-    let report = simulation(&place).run().expect("a report");
+    let dir = place_with(&steps, &[deployment("cart", "cart", 2, "c")]);
+    let report = simulation(&dir).run().expect("a report");
     assert!(verdict(&report).missed && headline(&report).contains("if eu-west-1c fails"), "{}", headline(&report));
     assert_eq!(mean(&report, "workload.replicated_downtime"), 600.0, "from the fault to the end");
     let [cart] = down(&report)[..] else { panic!("{}", headline(&report)) };
@@ -85,16 +85,16 @@ fn worst_zone_decides_and_a_named_zone_is_judged_alone() {
     let runs: Vec<u32> = report.follow_up.other_zones.iter().map(|zone| zone.runs).collect();
     assert_eq!((report.findings.replications, runs), (18, vec![18, 6]), "after the miss a preview ranks zone b");
     for zone in ["first", "b"] {
-        let named = simulation(&place).set(format!("faults.0.zone={zone}")).replications(1).run().expect("a report");
+        let named = simulation(&dir).set(format!("faults.0.zone={zone}")).replications(1).run().expect("a report");
         assert!(!verdict(&named).missed && named.worst_zone().is_none(), "{}", headline(&named));
     }
 }
 
 #[test]
-fn zones_that_do_not_differ_get_the_first_look_only() {
+fn equivalent_zones_get_only_the_first_batch_of_runs() {
     let steps = format!("{EVERY_ZONE}[objectives]\n\"nodes.drained\" = \"<= 0\"\n");
-    let place = place_with(&steps, &[deployment("cart", "cart", 1, "")]);
-    let report = simulation(&place).set("duration=3m").run().expect("a report");
+    let dir = place_with(&steps, &[deployment("cart", "cart", 1, "")]);
+    let report = simulation(&dir).set("duration=3m").run().expect("a report");
     let runs: Vec<u32> = report.follow_up.other_zones.iter().map(|zone| zone.runs).collect();
     assert_eq!((report.findings.replications, runs), (72, vec![18, 18]));
     assert_eq!((verdict(&report).outcome(), report.worst_zone()), (Some(Judged::Met), Some("eu-west-1a")));
@@ -134,8 +134,8 @@ node_selector = { "topology.kubernetes.io/zone" = "eu-west-1b" }
 name = "moved"
 deployments = [{ name = "cart", node_selector = { "topology.kubernetes.io/zone" = "eu-west-1c" } }]
 "#;
-    let place = place_with(&format!("{EVERY_ZONE}{rest}"), &[]);
-    let simulation = Simulation::new(place.path().join("s.toml").to_string_lossy());
+    let dir = place_with(&format!("{EVERY_ZONE}{rest}"), &[]);
+    let simulation = Simulation::new(dir.path().join("s.toml").to_string_lossy());
     let report = simulation.replications(1).run().expect("a report");
     assert_eq!(report.variants[0].findings.decisions[0].outcome, Judged::Missed);
     assert_eq!(report.variant_blast_radii[0].down[0].zones, ["eu-west-1c"]);
@@ -158,7 +158,7 @@ fn service_over_several_deployments_is_down_only_without_any_pod() {
 }
 
 #[test]
-fn pods_in_a_zone_that_is_cut_off_stop_serving_at_once() {
+fn pods_in_a_partitioned_zone_stop_serving_immediately() {
     let cut = "[[faults]]\nkind = \"zone.cut_off\"\nzone = \"b\"\nat = \"2m\"\nlasts = \"10s\"\n";
     let report = run_once(cut, &[deployment("cart", "cart", 1, "b")]);
     assert_eq!(mean(&report, "workload.cart.downtime"), 10.0);
@@ -209,33 +209,33 @@ fn met_verdict_names_the_services_that_go_down_in_every_format() {
 
 #[test]
 fn shards_hold_the_runs_of_every_zone() {
-    let place = place_with(EVERY_ZONE, &[deployment("cart", "cart", 1, "b")]);
-    let model = std::sync::Arc::new(simulation(&place).load().expect("a model"));
+    let dir = place_with(EVERY_ZONE, &[deployment("cart", "cart", 1, "b")]);
+    let model = std::sync::Arc::new(simulation(&dir).load().expect("a model"));
     let store = ekssim::Store::default();
     let study = ekssim::Study { runs: ekssim::Runs::Exactly(1), threads: Some(1), ..Default::default() };
     let work = ekssim::Work::of_models(std::slice::from_ref(&model), &study);
     (1..=2).for_each(|number| work.run(ekssim::Shard { number, of: 2 }, &store, &study).expect("runs"));
     let merged = ekssim::study_model((*model).clone(), &ekssim::Study { finished: Some(&store), ..study });
     assert_eq!(store.len(), 3, "the shards left nothing to run");
-    let alone = simulation(&place).replications(1).run().expect("a report");
+    let alone = simulation(&dir).replications(1).run().expect("a report");
     assert_eq!(merged.expect("a report").to_json(), alone.to_json());
 }
 
 #[test]
-fn unknown_service_and_overlapping_zones_are_refused() {
+fn unknown_service_and_overlapping_zones_are_rejected() {
     let overlap = "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"b\"\nat = \"3m\"\n";
     let objective = "[objectives]\n\"workload.crat.downtime\" = \"<= 1m\"\n";
     for (more, problem) in [(overlap, "overlaps faults[0]"), (objective, "did you mean workload.cart.downtime")] {
-        let place = place_with(&format!("{EVERY_ZONE}{more}"), &[deployment("cart", "cart", 1, "")]);
-        let (_, _, err) = place.run("run s.toml -f app.json");
+        let dir = place_with(&format!("{EVERY_ZONE}{more}"), &[deployment("cart", "cart", 1, "")]);
+        let (_, _, err) = dir.run("run s.toml -f app.json");
         assert!(err.split_whitespace().collect::<Vec<_>>().join(" ").contains(problem), "{err}");
     }
 }
 
-/// Only zone b has the pod, and loses it in one run of four: 2.6 s on average.
+/// The pod runs in zone b, where it is lost in one run out of four. The mean downtime is 2.6 s.
 #[test]
-fn rare_loss_of_one_zone_does_not_get_the_verdict_of_another() {
-    let place = Place::new();
+fn zone_with_a_rare_outage_gets_its_own_verdict() {
+    let dir = Place::new();
     let scenario = "duration = '90s'
         warm_up = '5s'
         cluster = { region = 'eu-west-1', zones = ['a', 'b'], node_groups = [
@@ -243,16 +243,16 @@ fn rare_loss_of_one_zone_does_not_get_the_verdict_of_another() {
         deployments = [{ name = 'cart', replicas = 1, node_selector = { 'topology.kubernetes.io/zone' = 'eu-west-1b' } }]
         faults = [{ kind = 'node.terminate', zone = 'every', count = 1, at = '10s' }]
         objectives = { 'workload.cart.downtime' = '<= 2s' }";
-    place.write("s.toml", scenario);
+    dir.write("s.toml", scenario);
     for seed in [1, 2] {
-        let (_, out, errors) = place.run(&format!("run s.toml --seed {seed} --replications 18 --sensitivity off"));
+        let (_, out, errors) = dir.run(&format!("run s.toml --seed {seed} --replications 18 --sensitivity off"));
         let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(out.contains("OPEN: ") && out.contains("if eu-west-1b fails"), "{out}{errors}");
     }
 }
 
 #[test]
-fn first_sentence_gives_the_larger_loss_of_another_zone() {
+fn headline_reports_the_longer_downtime_in_another_zone() {
     let steps = format!("{EVERY_ZONE}lasts = '1m'\n[objectives]\n'workload.cart.downtime' = '<= 20m'\n");
     let report = run_once(&steps, &[deployment("cart", "cart", 1, "b")]);
     let first = report.headline()[0].told();

@@ -1,4 +1,4 @@
-//! The runs of a study collect less than those of `run`, and give the same results.
+//! Study runs collect fewer metrics than `ekssim run` does, but give the same results.
 
 use ekssim::{Runs, Simulation, Store, Study};
 use reports::diagnosis::Diagnosis;
@@ -7,7 +7,7 @@ use sim_eks::{Collection, Model, ModelRun};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-/// Failed and hung API requests, an overloaded control plane, latency objectives and traffic.
+/// Scenarios that cover failed and hung API requests, an overloaded control plane, latency objectives and traffic.
 const SCENARIOS: [&str; 5] = ["az-failure", "private-endpoint-switch", "list-storm", "etcd-slow-disk", "rollout"];
 
 fn record(model: &Model, collection: Collection) -> DetailedRecord {
@@ -21,52 +21,54 @@ fn collecting_for_the_objectives_changes_neither_their_values_nor_their_diagnose
     for name in SCENARIOS {
         let model = Simulation::new(name).load().expect("a model").without_variants();
         let metrics = || model.objectives.iter().map(|objective| objective.measure.as_str());
-        let (full, less) = (record(&model, Collection::Everything), record(&model, Collection::for_metrics(metrics())));
+        let (full, reduced) =
+            (record(&model, Collection::Everything), record(&model, Collection::for_metrics(metrics())));
         assert_eq!(
-            (less.digest, &less.timeline, &less.details),
+            (reduced.digest, &reduced.timeline, &reduced.details),
             (full.digest, &full.timeline, &full.details),
             "{name}"
         );
-        assert_eq!(less.measures.len(), full.measures.len(), "{name}");
-        for (own, all) in less.measures.iter().zip(&full.measures) {
-            let may_lack = Collection::for_metrics([own.name.as_str()]) == Collection::Metrics
-                && metrics().all(|metric| metric != own.name);
+        assert_eq!(reduced.measures.len(), full.measures.len(), "{name}");
+        for (collected, all) in reduced.measures.iter().zip(&full.measures) {
+            let may_be_missing = Collection::for_metrics([collected.name.as_str()]) == Collection::Metrics
+                && metrics().all(|metric| metric != collected.name);
             assert!(
-                own.name == all.name && (own.value == all.value || may_lack && own.value.is_none()),
-                "{name}: {own:?}, not {all:?}"
+                collected.name == all.name
+                    && (collected.value == all.value || may_be_missing && collected.value.is_none()),
+                "{name}: {collected:?}, not {all:?}"
             );
         }
-        assert_eq!(Diagnosis::of_run(&model, &less), Diagnosis::of_run(&model, &full), "{name}");
+        assert_eq!(Diagnosis::of_run(&model, &reduced), Diagnosis::of_run(&model, &full), "{name}");
     }
 }
 
 #[test]
-fn each_collection_leaves_out_what_it_says() {
+fn each_collection_level_omits_only_its_documented_data() {
     let model = Simulation::new("az-failure").load().expect("a model");
-    let [full, metrics, least] = [Collection::Everything, Collection::Metrics, Collection::MetricsWithoutApiLatency]
+    let [full, metrics, minimal] = [Collection::Everything, Collection::Metrics, Collection::MetricsWithoutApiLatency]
         .map(|it| record(&model, it));
     let values = |record: &DetailedRecord| record.measures.iter().map(|it| it.value).collect::<Vec<_>>();
     assert_eq!(values(&metrics), values(&full));
     let pending: Vec<_> = full.series.iter().filter(|series| series.name == "pods.pending").cloned().collect();
     assert!(pending.len() == 1 && full.series.len() > 10);
-    assert_eq!((&metrics.series, &least.series), (&pending, &pending));
+    assert_eq!((&metrics.series, &minimal.series), (&pending, &pending));
     for name in ["api.latency.p99.admin", "slo.mutating", "etcd.write.p99", "client.admin.latency.p99"] {
         let value = |record: &DetailedRecord| record.measures.iter().find(|it| it.name == name).expect(name).value;
-        assert!(value(&full).is_some() && value(&least).is_none(), "{name}");
+        assert!(value(&full).is_some() && value(&minimal).is_none(), "{name}");
     }
 }
 
 #[test]
-fn a_report_takes_no_run_from_the_store_that_has_collected_less() {
+fn report_does_not_reuse_stored_runs_with_fewer_metrics() {
     let model = Simulation::new("az-failure").set("faults.0.zone=a").load().expect("a model");
-    let (store, mut less) = (Store::default(), model.clone());
-    less.collection = Collection::MetricsWithoutApiLatency;
+    let (store, mut reduced) = (Store::default(), model.clone());
+    reduced.collection = Collection::MetricsWithoutApiLatency;
     let alone = Study { runs: Runs::Exactly(2), ..Study::default() };
     let stored = Study { finished: Some(&store), ..alone };
     let findings = |model: &Model, study| {
         ekssim::study_model_without_replays(model.clone(), study).expect("a report").document.findings
     };
-    assert_ne!(findings(&less, &stored), findings(&model, &alone));
+    assert_ne!(findings(&reduced, &stored), findings(&model, &alone));
     assert_eq!(findings(&model, &stored), findings(&model, &alone));
     assert_eq!(store.len(), 4);
 }

@@ -1,4 +1,4 @@
-//! The command line: exit codes, what is printed where, and what is left behind.
+//! The command line: exit codes, stdout and stderr, and output files.
 
 use crate::support::{Place, data, told};
 use std::fs;
@@ -9,74 +9,70 @@ fn small() -> String {
 }
 
 #[test]
-fn a_run_prints_a_summary_and_leaves_its_files() {
-    let place = Place::new();
-    let (code, out, err) = place.run(&small());
+fn run_prints_a_summary_and_writes_its_files() {
+    let dir = Place::new();
+    let (code, out, err) = dir.run(&small());
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(out.contains("A small cluster loses a zone") && out.contains("out"), "{out}");
     for file in ["record.json", "report.html", "run.log"] {
-        assert!(!place.read(&format!("out/{file}")).is_empty(), "{file}");
+        assert!(!dir.read(&format!("out/{file}")).is_empty(), "{file}");
     }
-    assert!(place.read("out/run.log").contains("replications  2"));
-    assert_eq!(place.entries(), ["out".into()] as [std::path::PathBuf; 1], "nothing else is left");
+    assert!(dir.read("out/run.log").contains("replications  2"));
+    assert_eq!(dir.entries(), ["out".into()] as [std::path::PathBuf; 1], "nothing else is left");
 }
 
 #[test]
 fn files_go_to_a_directory_named_for_scenario_and_seed() {
-    let place = Place::new();
-    let (code, ..) = place.run(&format!("run '{}' --seed 7", data("small.toml")));
+    let dir = Place::new();
+    let (code, ..) = dir.run(&format!("run '{}' --seed 7", data("small.toml")));
     assert_eq!(code, 0);
-    assert!(place.path().join("ekssim-out/small-7/record.json").is_file());
-    place.run(&format!("run '{}' --replications 1 --seed 7", data("small.toml")));
-    assert_eq!(
-        fs::read_dir(place.path().join("ekssim-out")).expect("it is there").count(),
-        2,
-        "fewer runs replace none"
-    );
+    assert!(dir.path().join("ekssim-out/small-7/record.json").is_file());
+    dir.run(&format!("run '{}' --replications 1 --seed 7", data("small.toml")));
+    assert_eq!(fs::read_dir(dir.path().join("ekssim-out")).expect("it is there").count(), 2, "fewer runs replace none");
 }
 
 #[test]
-fn a_second_run_replaces_the_first() {
-    let place = Place::new();
-    place.run(&small());
-    let first = place.read("out/record.json");
-    let (code, ..) = place.run(&format!("{} --seed 2", small()));
+fn second_run_replaces_the_first() {
+    let dir = Place::new();
+    dir.run(&small());
+    let first = dir.read("out/record.json");
+    let (code, ..) = dir.run(&format!("{} --seed 2", small()));
     assert_eq!(code, 0);
-    assert_ne!(place.read("out/record.json"), first);
+    assert_ne!(dir.read("out/record.json"), first);
 }
 
 #[test]
-fn a_missed_objective_ends_with_99_and_all_files() {
-    let place = Place::new();
-    let (code, out, _) = place.run(&format!("run '{}' --replications 2 --out out", data("strict.toml")));
+fn missed_objective_exits_with_99_and_writes_all_files() {
+    let dir = Place::new();
+    let (code, out, _) = dir.run(&format!("run '{}' --replications 2 --out out", data("strict.toml")));
     assert_eq!(code, 99, "{out}");
-    assert!(place.path().join("out/report.html").is_file());
+    assert!(dir.path().join("out/report.html").is_file());
 }
 
 #[test]
-fn variants_are_told_side_by_side_and_can_be_rendered_again() {
-    let place = Place::new();
-    let (code, out, err) = place.run(&format!("run '{}' --out out", data("variants.toml")));
+fn variants_are_shown_side_by_side_and_can_be_rendered_again() {
+    let dir = Place::new();
+    let (code, out, err) = dir.run(&format!("run '{}' --out out", data("variants.toml")));
     assert_eq!((code, err.as_str()), (0, ""), "{out}");
     let head = out.lines().find(|line| line.starts_with("Side by side")).expect("a table of columns");
     assert!(head.contains("30 s") && head.contains("10 s") && head.contains("slow checks"), "{head}");
     let outage = out.lines().find(|line| line.starts_with("  longest outage, kubelet  ")).expect("a row");
     assert!(outage.contains('*'), "a shorter timer surely changes the kubelets' outage: {outage}");
-    let page = place.read("out/report.html");
+    let page = dir.read("out/report.html");
     assert!(page.contains("id=\"variants\"") && page.contains("connection.read_idle = 10s"));
     assert!(page.contains("endpoint access: public -&gt; public and private"), "what a variant has of the network");
-    let charts = place.read("out/plots/variants.svg") + &place.read("out/plots/variants-2.svg");
+    let charts = dir.read("out/plots/variants.svg") + &dir.read("out/plots/variants-2.svg");
     assert!(charts.contains("serving pods") && charts.contains("etcd database size"), "titles for readers");
     let is_raw = |line: &str| ["pods.", "nodes.", "etcd.", "workload."].iter().any(|family| line.starts_with(family));
     assert!(!charts.lines().any(is_raw), "and no names of series");
-    let record = place.read("out/record.json");
-    let (code, again, _) = place.run("report out");
+    let record = dir.read("out/record.json");
+    let (code, again, _) = dir.run("report out");
     assert_eq!(code, 0);
-    assert!(again.contains(head) && place.read("out/record.json") == record);
+    assert!(again.contains(head) && dir.read("out/record.json") == record);
 }
 
 #[test]
-fn a_run_of_a_pod_trace_says_how_long_its_pods_took_to_start() {
+fn pod_trace_run_reports_pod_startup_latency() {
     let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/pods.csv");
     let (_, with, err) = Place::new().run(&format!("run az-failure --replications 1 --quiet --pods '{trace}'"));
     assert!(with.contains("pod startup p50") && with.contains("completed trace pods"), "{with}{err}");
@@ -85,53 +81,53 @@ fn a_run_of_a_pod_trace_says_how_long_its_pods_took_to_start() {
 }
 
 #[test]
-fn stored_results_are_compared_by_their_plans_and_by_what_differs_surely() {
-    let place = Place::new();
-    let run = |out: &str, how: &str| {
-        let (code, _, err) = place.run(&format!("run '{}' --replications 4 --out {out} {how}", data("small.toml")));
+fn compare_shows_the_differing_settings_of_stored_results() {
+    let dir = Place::new();
+    let run = |out: &str, options: &str| {
+        let (code, _, err) = dir.run(&format!("run '{}' --replications 4 --out {out} {options}", data("small.toml")));
         assert!(code == 0 || code == 99, "{err}");
     };
     run("before", "");
     run("after", "--set kubelet.lease_renew_interval=5s");
-    let (code, out, err) = place.run("compare before after");
+    let (code, out, err) = dir.run("compare before after");
     assert_eq!(code, 0, "{err}");
     assert!(out.contains("kubelet.lease_renew_interval") && out.contains("before") && out.contains("after"), "{out}");
-    assert_eq!(place.run("compare before").0, 2, "one result is nothing to compare");
-    let (code, _, err) = place.run("compare before elsewhere");
+    assert_eq!(dir.run("compare before").0, 2, "one result is nothing to compare");
+    let (code, _, err) = dir.run("compare before elsewhere");
     assert!(code == 2 && err.contains("elsewhere"), "{err}");
 }
 
 #[test]
-fn quiet_says_nothing_of_files() {
-    let place = Place::new();
-    let (_, loud, _) = place.run(&small());
-    let (_, quiet, err) = place.run(&format!("{} --quiet", small()));
+fn quiet_omits_the_list_of_files() {
+    let dir = Place::new();
+    let (_, loud, _) = dir.run(&small());
+    let (_, quiet, err) = dir.run(&format!("{} --quiet", small()));
     assert!(loud.starts_with(&quiet) && loud.len() > quiet.len(), "{quiet}");
     assert_eq!(err, "");
 }
 
 #[test]
-fn json_is_what_the_record_holds() {
-    let place = Place::new();
-    let (code, out, _) = place.run(&format!("{} --format json", small()));
-    assert_eq!((code, out), (0, place.read("out/record.json")));
+fn json_output_equals_the_record() {
+    let dir = Place::new();
+    let (code, out, _) = dir.run(&format!("{} --format json", small()));
+    assert_eq!((code, out), (0, dir.read("out/record.json")));
 }
 
 #[test]
-fn the_command_in_a_record_gives_the_record_again() {
-    let place = Place::new();
+fn recorded_command_reproduces_the_record() {
+    let dir = Place::new();
     let set = "'etcd.fsync=uniform(1ms, 2ms)'";
-    place.run(&format!("{} --set {set} --still --seed 3", small()));
-    let record = place.read("out/record.json");
+    dir.run(&format!("{} --set {set} --still --seed 3", small()));
+    let record = dir.read("out/record.json");
     let json: serde_json::Value = serde_json::from_str(&record).expect("JSON");
     let command = json["command"].as_str().expect("a command").strip_prefix("ekssim ").expect("of this program");
-    let (code, ..) = place.run(&format!("{command} --out again"));
-    assert_eq!((code, place.read("again/record.json")), (0, record));
+    let (code, ..) = dir.run(&format!("{command} --out again"));
+    assert_eq!((code, dir.read("again/record.json")), (0, record));
 }
 
 #[test]
-fn bad_usage_ends_with_2() {
-    let place = Place::new();
+fn bad_usage_exits_with_2() {
+    let dir = Place::new();
     for line in [
         "",
         "rum az-failure",
@@ -143,23 +139,23 @@ fn bad_usage_ends_with_2() {
         "run az-failure --format xml",
         "completions cobol",
     ] {
-        let (code, out, err) = place.run(line);
+        let (code, out, err) = dir.run(line);
         assert_eq!((code, out.as_str()), (2, ""), "{line}: {err}");
         assert!(!err.is_empty(), "{line}");
     }
-    assert!(place.entries().is_empty());
+    assert!(dir.entries().is_empty());
 }
 
-/// Each with a word that its error must hold.
+/// Each command line is paired with a word that its error must contain.
 #[test]
-fn wrong_input_ends_with_2_and_leaves_nothing_behind() {
-    let place = Place::new();
-    place.write("noise.toml", "\u{0}\u{1}\u{7f} = [[[");
-    place.write("empty.toml", "");
-    place.write("unknown.toml", "titel = \"x\"\nduration = \"10m\"\n");
-    place.write("cluster.yaml", "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: [1, 2\n");
-    fs::create_dir(place.path().join("folder.toml")).expect("writable");
-    let before = place.entries();
+fn invalid_input_exits_with_2_and_writes_nothing() {
+    let dir = Place::new();
+    dir.write("noise.toml", "\u{0}\u{1}\u{7f} = [[[");
+    dir.write("empty.toml", "");
+    dir.write("unknown.toml", "titel = \"x\"\nduration = \"10m\"\n");
+    dir.write("cluster.yaml", "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: [1, 2\n");
+    fs::create_dir(dir.path().join("folder.toml")).expect("writable");
+    let before = dir.entries();
     for (line, word) in [
         ("run az-failur", "az-failure"),
         ("run no-such-file.toml", "no-such-file.toml"),
@@ -183,63 +179,63 @@ fn wrong_input_ends_with_2_and_leaves_nothing_behind() {
         ("report empty.toml", "not an ekssim record"),
         ("report .", "record.json"),
     ] {
-        let (code, out, err) = place.run(line);
+        let (code, out, err) = dir.run(line);
         assert_eq!((code, out.as_str()), (2, ""), "{line}: {err}");
         assert!(err.starts_with("error: ") && err.contains(word), "{line}: {err}");
     }
-    assert_eq!(place.entries(), before);
+    assert_eq!(dir.entries(), before);
 }
 
 #[test]
-fn an_unknown_parameter_names_the_nearest() {
+fn unknown_parameter_gets_a_suggestion() {
     let (_, _, err) = Place::new().run("run az-failure --set kubelet.lease_renew_intervall=5s");
     assert!(err.contains("did you mean kubelet.lease_renew_interval"), "{err}");
 }
 
 #[test]
-fn what_was_there_is_not_overwritten_unless_it_is_ours() {
-    let place = Place::new();
-    fs::create_dir(place.path().join("out")).expect("writable");
-    place.write("out/thesis.txt", "the only copy");
-    let (code, _, err) = place.run(&small());
+fn unrelated_files_are_not_overwritten() {
+    let dir = Place::new();
+    fs::create_dir(dir.path().join("out")).expect("writable");
+    dir.write("out/thesis.txt", "the only copy");
+    let (code, _, err) = dir.run(&small());
     assert_eq!(code, 2, "{err}");
     assert!(err.contains("thesis.txt"), "{err}");
-    assert_eq!(place.read("out/thesis.txt"), "the only copy");
+    assert_eq!(dir.read("out/thesis.txt"), "the only copy");
 }
 
 #[test]
-fn a_stored_record_renders_to_the_same_files() {
-    let place = Place::new();
-    let (_, summary, _) = place.run(&format!("{} --quiet", small()));
+fn stored_record_renders_to_the_same_files() {
+    let dir = Place::new();
+    let (_, summary, _) = dir.run(&format!("{} --quiet", small()));
     for record in ["out", "out/record.json"] {
-        let (code, out, err) = place.run(&format!("report {record} --out again"));
+        let (code, out, err) = dir.run(&format!("report {record} --out again"));
         assert_eq!((code, err.as_str()), (0, ""));
         assert!(out.starts_with(&summary), "{out}");
         for file in ["record.json", "report.html", "run.log"] {
-            assert_eq!(place.read(&format!("again/{file}")), place.read(&format!("out/{file}")), "{file}");
+            assert_eq!(dir.read(&format!("again/{file}")), dir.read(&format!("out/{file}")), "{file}");
         }
     }
-    let log = place.read("out/run.log");
-    assert_eq!(place.run("report out").0, 0);
-    assert_eq!(place.read("out/run.log"), log, "a report in place keeps the log");
+    let log = dir.read("out/run.log");
+    assert_eq!(dir.run("report out").0, 0);
+    assert_eq!(dir.read("out/run.log"), log, "a report in place keeps the log");
 }
 
 #[test]
-fn a_record_of_another_schema_is_refused_by_name() {
-    let place = Place::new();
-    place.run(&small());
-    let newer = place.read("out/record.json").replacen("\"schema\":2", "\"schema\":999", 1);
-    place.write("newer.json", &newer);
-    let (code, _, err) = place.run("report newer.json");
+fn record_with_an_unknown_schema_version_is_rejected() {
+    let dir = Place::new();
+    dir.run(&small());
+    let newer = dir.read("out/record.json").replacen("\"schema\":2", "\"schema\":999", 1);
+    dir.write("newer.json", &newer);
+    let (code, _, err) = dir.run("report newer.json");
     assert_eq!(code, 2);
     assert!(err.contains("999"), "{err}");
 }
 
 #[test]
-fn colour_is_for_terminals_and_for_those_who_ask() {
-    let place = Place::new();
+fn color_is_used_only_on_terminals_or_on_request() {
+    let dir = Place::new();
     let coloured = |line: &str, variables: &[(&str, &str)]| {
-        let mut command = place.ekssim(line);
+        let mut command = dir.ekssim(line);
         command.envs(variables.iter().copied());
         told(command).1.contains('\u{1b}')
     };
@@ -254,38 +250,38 @@ fn colour_is_for_terminals_and_for_those_who_ask() {
 }
 
 #[test]
-fn a_reader_that_goes_away_is_no_failure() {
-    let place = Place::new();
+fn broken_pipe_is_not_an_error() {
+    let dir = Place::new();
     for line in [small(), "schema".to_owned(), "explain".to_owned(), "show az-failure".to_owned()] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
         let words = line.replace('\'', "");
-        command.args(words.split_whitespace()).current_dir(place.path());
+        command.args(words.split_whitespace()).current_dir(dir.path());
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program starts");
         drop(child.stdout.take());
         let output = child.wait_with_output().expect("it ends");
         let err = String::from_utf8_lossy(&output.stderr);
         assert_eq!((output.status.code(), err.as_ref()), (Some(0), ""), "{line}");
     }
-    assert!(place.path().join("out/report.html").is_file());
+    assert!(dir.path().join("out/report.html").is_file());
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_full_disk_is_a_failure_of_the_system() {
+fn full_disk_exits_with_1() {
     let full = fs::File::create("/dev/full").expect("Linux has it");
     let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
     let output = command.arg("scenarios").stdout(full).output().expect("the program starts");
     assert_eq!(output.status.code(), Some(1));
 }
 
-/// A signal in the middle of a long study: its exit code, within seconds, and nothing written.
+/// A signal during a long study ends it within seconds, with the signal's exit code and no output files.
 #[cfg(target_os = "linux")]
 #[test]
-fn an_interrupted_run_writes_nothing() {
+fn interrupted_run_writes_nothing() {
     for (signal, code) in [("INT", 130), ("TERM", 143)] {
-        let place = Place::new();
+        let dir = Place::new();
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
-        command.args(["run", &data("small.toml"), "--replications", "100000"]).current_dir(place.path());
+        command.args(["run", &data("small.toml"), "--replications", "100000"]).current_dir(dir.path());
         let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the program starts");
         wait_until_it_listens(child.id());
         let sent = Command::new("kill").args(["-s", signal, &child.id().to_string()]).status().expect("kill runs");
@@ -294,11 +290,11 @@ fn an_interrupted_run_writes_nothing() {
         let err = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{err}");
         assert!(err.contains("interrupted"), "{err}");
-        assert!(place.entries().is_empty());
+        assert!(dir.entries().is_empty());
     }
 }
 
-/// Until a process catches SIGINT and SIGTERM, as Linux tells.
+/// Waits until `/proc` shows that the process has handlers for SIGINT and SIGTERM.
 #[cfg(target_os = "linux")]
 fn wait_until_it_listens(process: u32) {
     let both = 1 << (2 - 1) | 1 << (15 - 1);
@@ -315,15 +311,15 @@ fn wait_until_it_listens(process: u32) {
 }
 
 #[test]
-fn every_subcommand_explains_itself() {
-    let place = Place::new();
+fn every_subcommand_has_help() {
+    let dir = Place::new();
     for subcommand in ["run", "check", "show", "scenarios", "explain", "report", "compare", "schema", "completions"] {
-        let (code, out, _) = place.run(&format!("{subcommand} --help"));
+        let (code, out, _) = dir.run(&format!("{subcommand} --help"));
         assert_eq!(code, 0, "{subcommand}");
         assert!(out.contains("Usage: ekssim"), "{out}");
     }
     for subcommand in ["run", "paths", "create"] {
-        let (_, help, _) = place.run(&format!("{subcommand} --help"));
+        let (_, help, _) = dir.run(&format!("{subcommand} --help"));
         let (_, texts) = help.split_once("Examples:").expect("examples").1.split_once(":\n").expect("a text");
         for (line, next) in texts.lines().zip(texts.lines().skip(1)) {
             let word = next.split_whitespace().next().unwrap_or_default();
@@ -334,14 +330,14 @@ fn every_subcommand_explains_itself() {
             );
         }
     }
-    let (_, help, _) = place.run("run --help");
+    let (_, help, _) = dir.run("run --help");
     assert!(!help.contains("shuffle"), "what is for checking the simulator is not in the help");
-    assert_eq!(place.run("--version").1, format!("ekssim {}\n", env!("CARGO_PKG_VERSION")));
+    assert_eq!(dir.run("--version").1, format!("ekssim {}\n", env!("CARGO_PKG_VERSION")));
 }
 
 #[test]
-fn what_reads_only_prints() {
-    let place = Place::new();
+fn read_only_commands_write_no_files() {
+    let dir = Place::new();
     for (line, word) in [
         ("scenarios", "az-failure"),
         ("scenarios az-failure", "[cluster]"),
@@ -357,22 +353,22 @@ fn what_reads_only_prints() {
         ("completions zsh", "#compdef ekssim"),
         ("completions fish", "complete -c ekssim"),
     ] {
-        let (code, out, err) = place.run(line);
+        let (code, out, err) = dir.run(line);
         assert_eq!((code, err.as_str()), (0, ""), "{line}");
         assert!(out.contains(word), "{line}: {out}");
     }
-    assert!(place.entries().is_empty());
+    assert!(dir.entries().is_empty());
 }
 
 #[test]
-fn every_built_in_scenario_is_fine() {
-    let place = Place::new();
-    for scenario in place.run("scenarios").1.lines().filter(|line| !line.starts_with(' ')) {
+fn every_built_in_scenario_passes_check() {
+    let dir = Place::new();
+    for scenario in dir.run("scenarios").1.lines().filter(|line| !line.starts_with(' ')) {
         let name = scenario.split_whitespace().next().expect("a name");
-        let (code, _, err) = place.run(&format!("check {name}"));
+        let (code, _, err) = dir.run(&format!("check {name}"));
         assert_eq!(code, 0, "{name}: {err}");
-        let (_, text, _) = place.run(&format!("scenarios {name}"));
-        place.write("own.toml", &text);
-        assert_eq!(place.run("check own.toml").0, 0, "{name}: a printed scenario is one to start from");
+        let (_, text, _) = dir.run(&format!("scenarios {name}"));
+        dir.write("own.toml", &text);
+        assert_eq!(dir.run("check own.toml").0, 0, "{name}: a printed scenario is one to start from");
     }
 }

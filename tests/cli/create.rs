@@ -1,4 +1,4 @@
-//! `ekssim create`: the timeline of a creation, its end, and what stands afterwards.
+//! `ekssim create`: the timeline of a cluster creation, its outcome, and the resulting resources.
 
 use crate::support::Place;
 use serde_json::Value;
@@ -33,32 +33,32 @@ fn with_groups(groups: &str) -> String {
 }
 
 #[test]
-fn each_file_of_eksctls_authors_becomes_a_cluster() {
-    let place = Place::new();
+fn every_eksctl_example_creates_a_cluster() {
+    let dir = Place::new();
     for name in FILES {
-        let (code, out, err) = place.run(&format!("create --cluster '{}'", file(name)));
+        let (code, out, err) = dir.run(&format!("create --cluster '{}'", file(name)));
         assert_eq!((code, err.as_str()), (0, ""), "{name}");
         assert!(out.contains(" is ready after ") && out.contains("kube-dns"), "{name}: {out}");
         assert!(out.lines().all(|line| line.chars().count() <= 100), "{name}: {out}");
     }
-    assert!(place.entries().is_empty(), "nothing is written");
+    assert!(dir.entries().is_empty(), "nothing is written");
 }
 
 #[test]
-fn what_check_warns_of_is_said_beside_the_creation_too() {
-    let place = Place::new();
+fn create_prints_the_same_warnings_as_check() {
+    let dir = Place::new();
     let profile = |at: u32| format!("  - {{name: p{at}, selectors: [{{namespace: n{at}}}]}}\n");
     let profiles: String = (0..11).map(profile).collect();
-    place.write("many.yaml", &with_groups(&format!("fargateProfiles:\n{profiles}")));
+    dir.write("many.yaml", &with_groups(&format!("fargateProfiles:\n{profiles}")));
     let warning = "found 11; the default quota is 10 Fargate profiles";
     for command in ["check many.yaml", "create --cluster many.yaml", "create --cluster many.yaml --format json"] {
-        let (_, out, _) = place.run(command);
+        let (_, out, _) = dir.run(command);
         assert!(out.contains(warning), "{command}: {out}");
     }
 }
 
 #[test]
-fn json_has_every_task_and_what_stands() {
+fn json_lists_every_task_and_the_resulting_nodes() {
     let line = format!("create --cluster '{}' --format json --replications 2 --seed 3", file("15-managed-nodes"));
     let (code, out, _) = Place::new().run(&line);
     let json: Value = serde_json::from_str(&out).expect("JSON");
@@ -72,33 +72,33 @@ fn json_has_every_task_and_what_stands() {
 }
 
 #[test]
-fn several_creations_tell_their_spread() {
+fn several_creations_report_their_distribution() {
     let line = format!("create --cluster '{}' --replications 5", file("01-simple-cluster"));
     let (code, out, _) = Place::new().run(&line);
     assert_eq!(code, 0);
     assert!(out.contains("5 cluster creations, 0 failed") && out.contains("Median"), "{out}");
 }
 
-/// Nodes without a way out cannot join: EKS gives the group up, its stack rolls back, and the exit code says so.
+/// Nodes without egress cannot join. EKS fails the node group, its stack rolls back, and the exit code is 99.
 #[test]
-fn a_creation_that_fails_is_told_and_exits_99() {
-    let place = Place::new();
+fn failed_creation_is_reported_and_exits_with_99() {
+    let dir = Place::new();
     let groups = "vpc: {nat: {gateway: Disable}}\nmanagedNodeGroups:\n- {name: ng, privateNetworking: true}\n";
-    place.write("closed.yaml", &with_groups(groups));
-    let (code, out, err) = place.run("create --cluster closed.yaml");
+    dir.write("closed.yaml", &with_groups(groups));
+    let (code, out, err) = dir.run("create --cluster closed.yaml");
     assert_eq!((code, err.as_str()), (99, ""), "{out}");
     assert!(out.contains("NodeCreationFailure") && out.contains("rollback"), "{out}");
     assert!(out.contains("eksctl failed to create cluster c after"), "{out}");
 }
 
 #[test]
-fn what_eksctl_would_refuse_is_refused_before() {
-    let place = Place::new();
+fn config_that_eksctl_rejects_is_rejected_before_simulating() {
+    let dir = Place::new();
     let vpc = "vpc:\n  subnets:\n    private:\n      eu-west-1a: {id: s-1}\n      eu-west-1b: {id: s-2}\n";
-    place.write("private.yaml", &with_groups(&format!("{vpc}managedNodeGroups:\n- name: ng\n")));
-    let (code, out, err) = place.run("create --cluster private.yaml");
+    dir.write("private.yaml", &with_groups(&format!("{vpc}managedNodeGroups:\n- name: ng\n")));
+    let (code, out, err) = dir.run("create --cluster private.yaml");
     assert_eq!((code, out.as_str()), (2, ""));
     assert!(err.contains("managedNodeGroups[0].privateNetworking: must be true"), "{err}");
-    let (code, _, err) = place.run("create --cluster nothing.yaml");
+    let (code, _, err) = dir.run("create --cluster nothing.yaml");
     assert_eq!(code, 2, "{err}");
 }

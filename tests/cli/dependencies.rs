@@ -1,4 +1,4 @@
-//! Databases and caches outside the cluster: how they are imported, and what reports say of them.
+//! Databases and caches outside the cluster: their import, and how reports describe them.
 
 use crate::support::{Place, data};
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 const RDS: &str = "c9akciq32xyz.eu-west-1.rds.amazonaws.com";
 const ONE_RUN: &str = "--replications 1 --threads 1";
 
-/// A Deployment `name` with a Service, and these values in its environment.
+/// Returns a Deployment and a Service called `name`, with `values` in the container's environment.
 fn workload(name: &str, values: &[&str]) -> [Value; 2] {
     let env: Vec<Value> =
         values.iter().enumerate().map(|(at, value)| json!({"name": format!("V{at}_HOST"), "value": value})).collect();
@@ -20,17 +20,17 @@ fn workload(name: &str, values: &[&str]) -> [Value; 2] {
 }
 
 fn place_with(objects: &[Value]) -> Place {
-    let place = Place::new();
-    place.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
+    let dir = Place::new();
+    dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
     let cluster = json!({"cluster": {"name": "shop", "version": "1.34", "resourcesVpcConfig": {"vpcId": "vpc-1"},
         "arn": "arn:aws:eks:eu-west-1:111122223333:cluster/shop"}});
-    place.write("cluster.json", &cluster.to_string());
-    place
+    dir.write("cluster.json", &cluster.to_string());
+    dir
 }
 
-/// The tables of a list of the imported scenario, each in one line, and all that was printed.
-fn imported(place: &Place, files: &str, list: &str) -> (Vec<String>, String) {
-    let (code, out, err) = place.run(&format!("import {files}"));
+/// Imports `files`. Returns the tables of the array `list`, one per line, and all of stdout and stderr.
+fn imported(dir: &Place, files: &str, list: &str) -> (Vec<String>, String) {
+    let (code, out, err) = dir.run(&format!("import {files}"));
     assert_eq!(code, 0, "{err}");
     let tables = out.split("\n[").filter_map(|table| table.strip_prefix(&format!("[{list}]]")));
     (tables.map(|table| words(&table.replace('"', ""))).collect(), words(&format!("{out}{err}")))
@@ -42,8 +42,8 @@ fn words(text: &str) -> String {
 
 #[test]
 fn aws_output_gives_primaries_and_standbys_of_the_clusters_vpc() {
-    let place = place_with(&workload("web", &[]));
-    let (tables, told) = imported(&place, &format!("-f . -f {}", data("dependencies")), "dependencies");
+    let dir = place_with(&workload("web", &[]));
+    let (tables, output) = imported(&dir, &format!("-f . -f {}", data("dependencies")), "dependencies");
     let expected = [
         "name = catalog type = aurora zone = eu-west-1b standby_zones = [eu-west-1a]",
         "name = feed-0001 type = elasticache standbys = 1 zones = [eu-west-1a, eu-west-1b]",
@@ -53,17 +53,17 @@ fn aws_output_gives_primaries_and_standbys_of_the_clusters_vpc() {
         "name = sessions type = elasticache zone = eu-west-1b",
     ];
     assert_eq!(tables, expected);
-    assert!(told.contains("in another VPC and no workload refers to them: scratch, staging"), "{told}");
-    assert!(!told.contains("PLANTED"), "{told}");
+    assert!(output.contains("in another VPC and no workload refers to them: scratch, staging"), "{output}");
+    assert!(!output.contains("PLANTED"), "{output}");
 }
 
 #[test]
-fn cluster_is_inferred_from_its_instances_or_stands_without_them() {
-    let place = place_with(&workload("web", &[&format!("catalog.cluster-{RDS}")]));
+fn aurora_cluster_is_imported_from_its_instances_or_its_description() {
+    let dir = place_with(&workload("web", &[&format!("catalog.cluster-{RDS}")]));
     let catalog = |file: &str| {
         let files = format!("-f app.json -f {}", data(&format!("dependencies/{file}.json")));
-        assert_eq!(imported(&place, &files, "calls").0.len(), 1);
-        imported(&place, &files, "dependencies").0.remove(0)
+        assert_eq!(imported(&dir, &files, "calls").0.len(), 1);
+        imported(&dir, &files, "dependencies").0.remove(0)
     };
     let drawn = "name = catalog type = aurora standbys = 1 zones = [eu-west-1a, eu-west-1b";
     assert_eq!(catalog("describe-db-instances"), format!("{drawn}]"));
@@ -76,61 +76,61 @@ fn host_names_link_workloads_without_leaking_credentials() {
     let hosts = [&url, "books:5432", "feed.abc123.clustercfg.euw1.cache.amazonaws.com", &format!("staging.{RDS}")];
     let alias = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "books"},
         "spec": {"type": "ExternalName", "externalName": format!("ledger.{RDS}.")}});
-    let place = place_with(&[&workload("orders", &hosts)[..], &[alias]].concat());
+    let dir = place_with(&[&workload("orders", &hosts)[..], &[alias]].concat());
     let files = format!("-f . -f {}", data("dependencies"));
-    let (calls, told) = imported(&place, &files, "calls");
+    let (calls, output) = imported(&dir, &files, "calls");
     let called: Vec<&str> = calls.iter().filter_map(|call| call.split("to = ").nth(1)).collect();
     let shards = ["feed-0001 one_of = feed-0001 guessed = true", "feed-0002 one_of = feed-0001 guessed = true"];
     let plain = ["orders-db guessed = true", "ledger guessed = true", "staging guessed = true"];
     assert_eq!(called, [shards[0], shards[1], plain[1], plain[0], plain[2]]);
-    assert!(!told.contains("PLANTED"), "{told}");
-    // The written scenario stands for the files.
-    place.write("imported.toml", &place.run(&format!("import {files}")).1);
-    let (_, shown, err) = place.run("show az-failure -f imported.toml --traffic orders=1/s");
+    assert!(!output.contains("PLANTED"), "{output}");
+    // The imported scenario is equivalent to the original files.
+    dir.write("imported.toml", &dir.run(&format!("import {files}")).1);
+    let (_, shown, err) = dir.run("show az-failure -f imported.toml --traffic orders=1/s");
     assert!(words(&shown).contains("called by orders (guessed)"), "{shown}{err}");
 }
 
 #[test]
 fn endpoint_of_one_instance_does_not_fail_over() {
-    let place = place_with(&workload("web", &[&format!("catalog-2.{RDS}")]));
-    let (tables, _) = imported(&place, &format!("-f . -f {}", data("dependencies")), "dependencies");
+    let dir = place_with(&workload("web", &[&format!("catalog-2.{RDS}")]));
+    let (tables, _) = imported(&dir, &format!("-f . -f {}", data("dependencies")), "dependencies");
     assert!(tables.contains(&"name = catalog-2 type = aurora zone = eu-west-1b".to_owned()), "{tables:#?}");
 }
 
 #[test]
 fn undescribed_endpoint_gives_a_warning_with_the_command() {
-    let place = place_with(&workload("web", &[&format!("mysql://PLANTED:PLANTED@orders.{RDS}/shop")]));
-    let (_, out, err) = place.run(&format!("run az-failure -f app.json --set duration=11m {ONE_RUN}"));
-    let told = words(&out);
-    assert!(told.contains(&format!("the input does not describe orders.{RDS}")), "{out}{err}");
-    assert!(told.contains("aws rds describe-db-instances") && !told.contains("PLANTED"), "{out}");
+    let dir = place_with(&workload("web", &[&format!("mysql://PLANTED:PLANTED@orders.{RDS}/shop")]));
+    let (_, out, err) = dir.run(&format!("run az-failure -f app.json --set duration=11m {ONE_RUN}"));
+    let output = words(&out);
+    assert!(output.contains(&format!("the input does not describe orders.{RDS}")), "{out}{err}");
+    assert!(output.contains("aws rds describe-db-instances") && !output.contains("PLANTED"), "{out}");
 }
 
 #[test]
 fn az_failure_names_a_dependency_that_no_objective_covers() {
-    let place = Place::new();
+    let dir = Place::new();
     let summary = |zone: &str, failed: &str| {
-        place.write("db.toml", &format!("[[dependencies]]\nname = \"ledger\"\ntype = \"rds\"\nzone = \"{zone}\"\n"));
-        words(&place.run(&format!("run az-failure -f db.toml --set faults.0.zone={failed} {ONE_RUN}")).1)
+        dir.write("db.toml", &format!("[[dependencies]]\nname = \"ledger\"\ntype = \"rds\"\nzone = \"{zone}\"\n"));
+        words(&dir.run(&format!("run az-failure -f db.toml --set faults.0.zone={failed} {ONE_RUN}")).1)
     };
-    let struck = summary("a", "a");
-    assert!(struck.contains("but: ledger (RDS in a single zone) is down for"), "{struck}");
-    assert!(struck.contains("ledger has no standby outside the failed zone eu-west-1a"), "{struck}");
-    let spared = summary("b", "a");
-    assert!(spared.contains("was not affected, but has no standby outside eu-west-1b"), "{spared}");
+    let affected = summary("a", "a");
+    assert!(affected.contains("but: ledger (RDS in a single zone) is down for"), "{affected}");
+    assert!(affected.contains("ledger has no standby outside the failed zone eu-west-1a"), "{affected}");
+    let unaffected = summary("b", "a");
+    assert!(unaffected.contains("was not affected, but has no standby outside eu-west-1b"), "{unaffected}");
     let every = summary("b", "every");
     assert!(every.contains("but: ledger (RDS in a single zone) is down for"), "{every}");
     assert!(every.contains("dependency ledger") && !every.contains("was not affected"), "{every}");
 }
 
 #[test]
-fn why_names_the_failover_or_the_clients_reconnection() {
-    let place = Place::new();
+fn cause_names_the_failover_or_the_client_reconnection() {
+    let dir = Place::new();
     let why = |dead_after: &str| {
         let sets = "--set variants=null --set dependencies.database.type=rds-multi-az --set duration=8m";
         let objectives = r#"--set 'objectives={ "traffic.availability" = ">= 99.9%" }'"#;
-        let own = format!("--set dependencies.database.client_dead_after={dead_after}");
-        words(&place.run(&format!("run zone-loss-with-database {sets} {objectives} {own} {ONE_RUN}")).1)
+        let timeout_flag = format!("--set dependencies.database.client_dead_after={dead_after}");
+        words(&dir.run(&format!("run zone-loss-with-database {sets} {objectives} {timeout_flag} {ONE_RUN}")).1)
     };
     let failover = why("10s");
     assert!(failover.contains("why: database fails over"), "{failover}");

@@ -6,7 +6,7 @@ use crate::formats::described;
 use crate::support::Place;
 use serde_json::Value;
 
-/// Nodes in three zones that reach a public endpoint through their own NAT gateways, and two services.
+/// Two services on nodes in three zones. Each zone reaches the public endpoint through its own NAT gateway.
 const CLUSTER: &str = r#"
 [cluster]
 region = "eu-west-1"
@@ -41,29 +41,29 @@ const OUTAGE: &str = "title = \"outage\"\nduration = \"9m\"\nwarm_up = \"30s\"\n
     [[faults]]\nkind = \"zone.power_loss\"\nzone = \"every\"\nat = \"1m\"\n[objectives]\n\"workload.recovery\" = \"<= 7m30s\"\n";
 const IN_OUTAGE: &str = "--scenario outage.toml --replications 2";
 
-/// `old.toml`, and `new.toml` with some texts replaced.
+/// Writes `old.toml`, and `new.toml` with the replacements in `edits` applied.
 fn changed(old: &str, edits: &[(&str, &str)]) -> Place {
-    let place = Place::new();
+    let dir = Place::new();
     let edited = |text: String, (from, to): &(&str, &str)| {
         assert!(text.contains(from), "{from}");
         text.replace(from, to)
     };
-    place.write("old.toml", old);
-    place.write("new.toml", &edits.iter().fold(old.to_owned(), edited));
-    place.write("outage.toml", OUTAGE);
-    place
+    dir.write("old.toml", old);
+    dir.write("new.toml", &edits.iter().fold(old.to_owned(), edited));
+    dir.write("outage.toml", OUTAGE);
+    dir
 }
 
-/// The `result.json` of a diff. It checks that the exit code follows the verdict.
-fn diff(place: &Place, arguments: &str) -> Value {
-    let (code, out, err) = place.run(&format!("diff {arguments} --format json --out out"));
+/// Runs `ekssim diff` and returns its `result.json`. Asserts that the exit code matches the verdict.
+fn diff(dir: &Place, arguments: &str) -> Value {
+    let (code, out, err) = dir.run(&format!("diff {arguments} --format json --out out"));
     assert!(code == 0 || code == 99, "{arguments}: {err}");
     let result = described(&out);
     assert_eq!(code == 99, result["verdict"] == "missed", "{out}");
     result
 }
 
-/// The visible rows with a result, each as `incident | metric | cause`.
+/// Returns the visible rows whose result is `word`, each as `incident | metric | cause`.
 fn rows(result: &Value, word: &str) -> Vec<String> {
     let text = |row: &Value, column: usize| row["cells"][column]["text"].as_str().unwrap().to_owned();
     let found = result["rows"].as_array().unwrap().iter().filter(|row| row["minor"] != true && text(row, 3) == word);
@@ -82,7 +82,7 @@ fn assert_worse(result: &Value, parts: &[&str]) {
 }
 
 #[test]
-fn usual_regressions_are_found_and_named() {
+fn common_regressions_are_found_and_named() {
     let with_autoscaler = format!("{CLUSTER}{AUTOSCALER}");
     let cases = [
         (CLUSTER, ("replicas = 3", "replicas = 1"), "zone-lost", ["downtime, cart", "replicas"]),
@@ -100,99 +100,99 @@ fn usual_regressions_are_found_and_named() {
     }
 }
 
-/// Runs have no metrics by workload beyond 50 of them.
+/// With more than 50 workloads, runs have no per-workload metrics.
 #[test]
 fn one_service_among_many_is_found_although_another_never_recovers() {
     let small = (0..60).map(|at| format!("[[deployments]]\nname = \"small-{at}\"\nreplicas = 1\ncpu = \"10m\"\n"));
     let old = format!("{CLUSTER}{}kind = \"StatefulSet\"\nvolume = \"1Gi\"\n", small.collect::<String>());
-    let place = changed(&old, &[("replicas = 3", "replicas = 1")]);
-    assert_worse(&diff(&place, "old.toml new.toml --scenario outage.toml --replications 1"), &["downtime, cart"]);
+    let dir = changed(&old, &[("replicas = 3", "replicas = 1")]);
+    assert_worse(&diff(&dir, "old.toml new.toml --scenario outage.toml --replications 1"), &["downtime, cart"]);
 }
 
 #[test]
 fn cluster_that_is_broken_already_does_not_simply_pass() {
-    let place = changed(&CLUSTER.replace("\"250m\"", "\"3\""), &[("max = 9", "max = 12")]);
-    let result = diff(&place, "old.toml new.toml --scenario suite-2/spot-wave --traffic web=1/s --replications 1");
-    let told = sentences(&result);
-    assert!(result["verdict"] == "open" && told.contains("success rate is only 0 % before the change"), "{told}");
+    let dir = changed(&CLUSTER.replace("\"250m\"", "\"3\""), &[("max = 9", "max = 12")]);
+    let result = diff(&dir, "old.toml new.toml --scenario suite-2/spot-wave --traffic web=1/s --replications 1");
+    let text = sentences(&result);
+    assert!(result["verdict"] == "open" && text.contains("success rate is only 0 % before the change"), "{text}");
 }
 
 #[test]
-fn cause_is_found_among_harmless_changes_whatever_the_threads() {
+fn cause_is_found_among_harmless_changes_with_any_thread_count() {
     let edits = [("replicas = 3", "replicas = 1"), ("max = 9", "max = 12"), ("\"250m\"", "\"260m\"")];
-    let place = changed(CLUSTER, &edits);
-    let result = diff(&place, &format!("old.toml new.toml {IN_OUTAGE} --threads 1"));
+    let dir = changed(CLUSTER, &edits);
+    let result = diff(&dir, &format!("old.toml new.toml {IN_OUTAGE} --threads 1"));
     let [row] = &rows(&result, "worse")[..] else { panic!("{result}") };
     assert!(row.contains("cart") && row.contains("replicas") && !row.contains("max") && !row.contains("web"), "{row}");
     assert_eq!(result["changes"].as_array().unwrap().len(), 3);
-    let files = || ["result.json", "report.html"].map(|file| place.read(&format!("out/{file}")));
-    let of_one_thread = files();
-    diff(&place, &format!("old.toml new.toml {IN_OUTAGE} --threads 3"));
-    assert!(files() == of_one_thread);
+    let files = || ["result.json", "report.html"].map(|file| dir.read(&format!("out/{file}")));
+    let single_threaded = files();
+    diff(&dir, &format!("old.toml new.toml {IN_OUTAGE} --threads 3"));
+    assert!(files() == single_threaded);
 
-    let reverted = diff(&place, &format!("new.toml old.toml {IN_OUTAGE}"));
+    let reverted = diff(&dir, &format!("new.toml old.toml {IN_OUTAGE}"));
     assert!(reverted["verdict"] == "met" && rows(&reverted, "better")[0].contains("replicas"), "{reverted}");
 }
 
 #[test]
 fn changes_that_harm_only_together_are_named_together() {
     let old = CLUSTER.replace("min = 3", "min = 2");
-    let place = changed(&old, &[("desired = 3", "desired = 2"), ("\"200m\"", "\"800m\"")]);
-    let result = diff(&place, "old.toml new.toml --scenario suite-2/spot-wave --traffic web=1/s --replications 1");
+    let dir = changed(&old, &[("desired = 3", "desired = 2"), ("\"200m\"", "\"800m\"")]);
+    let result = diff(&dir, "old.toml new.toml --scenario suite-2/spot-wave --traffic web=1/s --replications 1");
     assert_worse(&result, &["normal operation", "only in combination", "general", "cart"]);
 }
 
 #[test]
 fn existing_miss_passes_and_cost_has_its_own_limit() {
-    let place = changed(CLUSTER, &[("m5.large", "m5.xlarge")]);
-    place.write("outage.toml", &OUTAGE.replace("7m30s", "1m"));
-    let result = diff(&place, &format!("old.toml new.toml {IN_OUTAGE} --max-cost-increase 1000"));
+    let dir = changed(CLUSTER, &[("m5.large", "m5.xlarge")]);
+    dir.write("outage.toml", &OUTAGE.replace("7m30s", "1m"));
+    let result = diff(&dir, &format!("old.toml new.toml {IN_OUTAGE} --max-cost-increase 1000"));
     assert!(result["verdict"] == "met" && result["notes"].to_string().contains("Missed before and after"), "{result}");
     let more = result["cost"]["difference"].as_f64().unwrap();
-    // Three instances that cost 0.107 USD an hour more, for 730 hours.
+    // Three instances each cost 0.107 USD more per hour, for 730 hours.
     assert!((more - 234.0).abs() < 2.0 && sentences(&result).starts_with("This change costs 234 USD more a month"));
-    let junit = place.run("report out --format junit").1;
+    let junit = dir.run("report out --format junit").1;
     assert!(junit.contains("failures=\"0\"") && junit.contains("outage: recovery time"), "{junit}");
 
-    let result = diff(&place, &format!("old.toml new.toml {IN_OUTAGE} --max-cost-increase 10%"));
+    let result = diff(&dir, &format!("old.toml new.toml {IN_OUTAGE} --max-cost-increase 10%"));
     assert!(result["verdict"] == "missed" && result["regressions"] == 0, "{result}");
     assert!(sentences(&result).contains("(the limit is 10 %)"));
-    assert!(place.run("report out --format junit").1.contains("failures=\"1\""));
+    assert!(dir.run("report out --format junit").1.contains("failures=\"1\""));
 }
 
 #[test]
-fn threshold_decides_unless_a_target_is_lost() {
-    let place = changed(CLUSTER, &[("replicas = 3", "replicas = 1")]);
+fn threshold_decides_unless_an_objective_is_newly_missed() {
+    let dir = changed(CLUSTER, &[("replicas = 3", "replicas = 1")]);
     let lenient = format!("old.toml new.toml {IN_OUTAGE} --threshold 1000%");
-    assert_eq!(diff(&place, &lenient)["verdict"], "met");
-    assert_worse(&diff(&place, &format!("{lenient} --objective workload.cart.downtime<=0s")), &["downtime, cart"]);
+    assert_eq!(diff(&dir, &lenient)["verdict"], "met");
+    assert_worse(&diff(&dir, &format!("{lenient} --objective workload.cart.downtime<=0s")), &["downtime, cart"]);
 }
 
 #[test]
 fn row_that_applies_to_one_side_is_reported() {
-    let place = changed(CLUSTER, &[("\"cart\"", "\"basket\"")]);
-    place.write(
+    let dir = changed(CLUSTER, &[("\"cart\"", "\"basket\"")]);
+    dir.write(
         "kill.toml",
         "duration = \"3m\"\n[[changes]]\nkind = \"deployment.update\"\ndeployment = \"cart\"\nat = \"1m\"\n",
     );
-    let result = diff(&place, "old.toml new.toml --scenario kill.toml --scenario suite-2/spot-wave --replications 1");
-    let told = sentences(&result);
-    assert!(result["verdict"] == "open" && told.contains("cannot be run after the change"), "{told}");
-    assert!(told.contains("default/cart is removed or renamed"), "{told}");
+    let result = diff(&dir, "old.toml new.toml --scenario kill.toml --scenario suite-2/spot-wave --replications 1");
+    let text = sentences(&result);
+    assert!(result["verdict"] == "open" && text.contains("cannot be run after the change"), "{text}");
+    assert!(text.contains("default/cart is removed or renamed"), "{text}");
 }
 
 #[test]
-fn target_of_requests_stays_the_same_when_another_workload_becomes_the_largest() {
+fn traffic_target_stays_the_same_when_another_workload_becomes_the_largest() {
     let old = CLUSTER.replace("\"web\"", "\"front\"");
-    let place = changed(&old, &[("replicas = 6", "replicas = 1")]);
-    let result = diff(&place, "old.toml new.toml --scenario suite-2/zone-lost --replications 1");
+    let dir = changed(&old, &[("replicas = 6", "replicas = 1")]);
+    let result = diff(&dir, "old.toml new.toml --scenario suite-2/zone-lost --replications 1");
     assert_worse(&result, &["request success rate", "front"]);
     assert!(sentences(&result).contains("new with this change: default/front has a single replica"));
 }
 
 #[test]
-fn wrong_arguments_are_refused() {
-    let place = changed(CLUSTER, &[("replicas = 3", "replicas = \"three\"")]);
+fn invalid_arguments_are_rejected() {
+    let dir = changed(CLUSTER, &[("replicas = 3", "replicas = \"three\"")]);
     for (arguments, message) in [
         ("old.toml new.toml", "replicas: expected an integer"),
         ("old.toml", "old.toml"),
@@ -206,19 +206,20 @@ fn wrong_arguments_are_refused() {
         ("old.toml old.toml --max-cost-increase -3", "expected USD a month or a percentage"),
         ("old.toml old.toml --suite 3", "expected 1 or 2"),
     ] {
-        let (code, _, err) = place.run(&format!("diff {arguments}"));
+        let (code, _, err) = dir.run(&format!("diff {arguments}"));
         assert!(code == 2 && err.contains(message), "{arguments}: {err}");
     }
 }
 
-/// One more node changes where pods run and which draws they get. `EKSSIM_DIFF_SEEDS=100` gives the figure of docs/diff.md.
+/// One more node changes pod placement and the pods' random draws. `EKSSIM_DIFF_SEEDS=100` reproduces the result in
+/// docs/diff.md.
 #[test]
 fn harmless_change_fails_for_at_most_one_seed_in_twenty() {
     let seeds: usize = std::env::var("EKSSIM_DIFF_SEEDS").map_or(2, |seeds| seeds.parse().expect("a number"));
     let old = CLUSTER.replace("replicas = 3", "replicas = 1").replace("pdb_max_unavailable = \"1\"", "");
-    let place = changed(&old, &[("desired = 3", "desired = 4")]);
+    let dir = changed(&old, &[("desired = 3", "desired = 4")]);
     let results =
-        (1..=seeds).map(|seed| diff(&place, &format!("old.toml new.toml --scenario outage.toml --seed {seed}")));
+        (1..=seeds).map(|seed| diff(&dir, &format!("old.toml new.toml --scenario outage.toml --seed {seed}")));
     let verdicts: Vec<Value> = results.map(|mut result| result["verdict"].take()).collect();
     let count = |verdict: &str| verdicts.iter().filter(|it| *it == verdict).count();
     println!("{} passed, {} inconclusive, {} failed", count("met"), count("open"), count("missed"));

@@ -1,4 +1,4 @@
-//! Questions without a scenario file: `steady-state`, `--fault`, `--change` and `--objective`.
+//! Running without a scenario file: `steady-state`, `--fault`, `--change` and `--objective`.
 
 use crate::support::Place;
 use ekssim::Simulation;
@@ -35,7 +35,7 @@ fn added_steps_equal_those_of_a_file() {
 }
 
 #[test]
-fn added_steps_keep_a_set_duration_and_outlast_a_replaced_list() {
+fn added_steps_keep_an_explicit_duration_and_survive_a_replaced_list() {
     let model = load("az-failure", &["faults+=node.terminate,count=1", "faults=null", "duration=4m", "warm_up=0s"]);
     assert_eq!((model.steps.len(), model.steps[0].at.as_secs_f64(), model.duration.as_secs_f64()), (1, 120.0, 240.0));
 }
@@ -52,13 +52,13 @@ fn variants_get_an_added_step_once() {
 fn set_changes_the_kind_of_a_step() {
     let model = load("az-failure", &["faults.0.zone=b", "faults.0.kind=zone.cut_off"]);
     assert!(matches!(model.steps[0].change, Change::ZoneCut { lasts: Some(_), .. }));
-    // This kind has no `lasts`.
+    // `node.terminate` has no `lasts` key.
     assert_eq!(load("az-failure", &["faults.0.zone=b", "faults.0.kind=node.terminate"]).steps.len(), 1);
 }
 
 #[test]
 fn errors_name_the_flag_and_the_nearest_name() {
-    let place = Place::new();
+    let dir = Place::new();
     for (flag, value, expected) in [
         ("--fault", "zone.cutoff", "did you mean zone.cut_off"),
         ("--fault", "zone.cut_off,last=10m", "did you mean lasts"),
@@ -70,31 +70,31 @@ fn errors_name_the_flag_and_the_nearest_name() {
         ("--objective", "workload.web.downtim<=1m", "did you mean workload.web.downtime"),
         ("--objective", "workload.recovery", "expected a metric, a comparison and a value"),
     ] {
-        let (code, _, error) = place.run(&format!("check steady-state {flag} {value}"));
+        let (code, _, error) = dir.run(&format!("check steady-state {flag} {value}"));
         assert!(code == 2 && error.contains(flag) && error.contains(expected), "{value}: {error}");
     }
 }
 
 #[test]
-fn the_recorded_command_reproduces_a_run_with_flags() {
-    let place = Place::new();
+fn recorded_command_reproduces_a_run_with_flags() {
+    let dir = Place::new();
     let flags = "--fault pod.kill,name=web --objective 'workload.recovery<=1s' --set duration=3m --replications 2";
-    let (code, record, _) = place.run(&format!("run steady-state {flags} --format json --quiet"));
+    let (code, record, _) = dir.run(&format!("run steady-state {flags} --format json --quiet"));
     assert_eq!(code, 99);
     let json: Value = serde_json::from_str(&record).expect("JSON");
     let command = json["command"].as_str().and_then(|line| line.strip_prefix("ekssim ")).expect("a command");
     assert!(command.contains("--fault pod.kill,name=web --objective 'workload.recovery<=1s'"), "{command}");
-    assert_eq!(place.run(&format!("{command} --format json --quiet")).1, record);
+    assert_eq!(dir.run(&format!("{command} --format json --quiet")).1, record);
 }
 
 #[test]
 fn steady_state_is_met_only_by_healthy_workloads() {
-    let place = Place::new();
-    place.write("healthy.yaml", &manifest("api", 2, "100m"));
-    place.write("pending.yaml", &(manifest("api", 2, "100m") + &manifest("large", 1, "64")));
+    let dir = Place::new();
+    dir.write("healthy.yaml", &manifest("api", 2, "100m"));
+    dir.write("pending.yaml", &(manifest("api", 2, "100m") + &manifest("large", 1, "64")));
     let outcome = |flags: &str| {
         let flags = flags.split(' ').collect::<Vec<_>>();
-        let simulation = Simulation::new("steady-state").file(place.path().join(flags[0])).set("duration=4m");
+        let simulation = Simulation::new("steady-state").file(dir.path().join(flags[0])).set("duration=4m");
         let report = flags[1..].iter().fold(simulation, |simulation, set| simulation.set(*set)).replications(1).run();
         reports::verdict(&report.expect("a run")).outcome()
     };
@@ -120,21 +120,21 @@ fn alternatives_share_the_duration_that_an_added_fault_needs() {
 }
 
 #[test]
-fn a_scenario_with_a_target_tests_the_users_entry_without_traffic_flag() {
-    let place = Place::new();
+fn rollout_targets_the_users_entry_service_without_traffic_flag() {
+    let dir = Place::new();
     let service = "apiVersion: v1\nkind: Service\nmetadata: { name: front }\n\
                    spec: { type: LoadBalancer, selector: { app: front }, ports: [{ port: 80 }] }\n";
-    place.write("shop.yaml", &(manifest("worker", 5, "100m") + &manifest("front", 2, "100m") + service));
-    let (code, out, _) = place.run("check rollout -f shop.yaml");
+    dir.write("shop.yaml", &(manifest("worker", 5, "100m") + &manifest("front", 2, "100m") + service));
+    let (code, out, _) = dir.run("check rollout -f shop.yaml");
     assert!(code == 0 && out.contains("only front is tested, at an assumed 200/s"), "{out}");
-    let model = Simulation::new("rollout").file(place.path().join("shop.yaml")).load().expect("valid files");
+    let model = Simulation::new("rollout").file(dir.path().join("shop.yaml")).load().expect("valid files");
     let Change::UpdateDeployment { deployment } = model.steps[0].change else { panic!("a rollout") };
     assert_eq!(model.deployments[deployment].name, "front");
     assert!(model.deployments.iter().all(|workload| workload.name != "web"));
 }
 
 #[test]
-fn a_fault_without_a_zone_is_judged_in_every_zone() {
+fn fault_without_a_zone_is_evaluated_in_every_zone() {
     assert!(load("steady-state", &["faults+=zone.cut_off"]).judges_every_zone());
     assert!(!load("steady-state", &["faults+=zone.cut_off,zone=b"]).judges_every_zone());
 }

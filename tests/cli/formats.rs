@@ -1,4 +1,4 @@
-//! One result in every format: the same verdict in each, and users' text as text.
+//! Output formats: each gives the same verdict and escapes user-supplied text.
 
 mod caveats;
 mod objects;
@@ -8,9 +8,9 @@ use crate::studies::{BY_HAND, by_hand, json};
 use crate::support::Place;
 use serde_json::Value;
 
-/// The `result.json` of a study, which must be as its schema describes.
-pub fn answer(place: &Place, line: &str) -> Value {
-    let (code, out, err) = place.run(&format!("{line} --format json"));
+/// Runs a study and returns its `result.json`, validated against the schema.
+pub fn answer(dir: &Place, line: &str) -> Value {
+    let (code, out, err) = dir.run(&format!("{line} --format json"));
     assert_eq!(code, 0, "{line}: {err}");
     described(&out)
 }
@@ -21,7 +21,7 @@ pub fn described(text: &str) -> Value {
     result
 }
 
-/// Every key is in the schema, and every required one is there.
+/// Asserts that every key is in the schema and that every required key is present.
 fn has_its_keys(value: &Value, schema: &Value, root: &Value) {
     let schema = schema["$ref"].as_str().map_or(schema, |to| root.pointer(&to[1..]).expect("a definition"));
     value.as_array().into_iter().flatten().for_each(|item| has_its_keys(item, &schema["items"], root));
@@ -35,54 +35,54 @@ fn has_its_keys(value: &Value, schema: &Value, root: &Value) {
 }
 
 #[test]
-fn a_missed_run_says_so_and_why_in_every_format() {
-    let place = by_hand();
-    place.run("run hand.toml --replications 2 --out out");
-    let result = place.read("out/result.json");
+fn missed_verdict_and_its_cause_appear_in_every_format() {
+    let dir = by_hand();
+    dir.run("run hand.toml --replications 2 --out out");
+    let result = dir.read("out/result.json");
     assert!(described(&result)["verdict"] == "missed" && result.len() < 20_000, "{result}");
     for (format, verdict) in [
         ("markdown", r"| workload.recovery \<= 10m | missed | ✗ never |"),
         ("csv", "objective,workload.recovery <= 10m,result,workload.recovery,,,,seconds,<= 10m,missed,"),
         ("junit", r#"<failure type="missed" message="never, target &lt;= 10m">"#),
     ] {
-        let (code, out, _) = place.run(&format!("report out --format {format}"));
+        let (code, out, _) = dir.run(&format!("report out --format {format}"));
         assert!(code == 99 && out.contains(verdict) && out.contains("capacity"), "{out}");
     }
-    let page = place.read("out/report.html");
+    let page = dir.read("out/report.html");
     let [verdict, why, rest] =
         ["<span class=\"word\">MISSED", "<dt>Cause", "<section id=\"cases\""].map(|text| page.find(text));
     assert!(verdict.is_some() && verdict < why && why < rest);
 }
 
 #[test]
-fn a_stored_study_renders_again_and_its_names_stay_text() {
-    let place = Place::new();
-    place.write("hand.toml", &BY_HAND.replace("A zone is lost, and", r"=1+1 | <script>*a*</script> \u001b[31m"));
-    place.run("sweep hand.toml nodes=8,9 --replications 2 --out out");
-    place.run("report out --out again");
+fn stored_study_renders_again_with_escaped_names() {
+    let dir = Place::new();
+    dir.write("hand.toml", &BY_HAND.replace("A zone is lost, and", r"=1+1 | <script>*a*</script> \u001b[31m"));
+    dir.run("sweep hand.toml nodes=8,9 --replications 2 --out out");
+    dir.run("report out --out again");
     for file in ["result.json", "report.html", "summary.txt", "plots/picture-1.svg"] {
-        assert_eq!(place.read(&format!("again/{file}")), place.read(&format!("out/{file}")), "{file}");
+        assert_eq!(dir.read(&format!("again/{file}")), dir.read(&format!("out/{file}")), "{file}");
     }
-    assert_eq!(place.read("out/report.html").matches("<script>").count(), 1);
+    assert_eq!(dir.read("out/report.html").matches("<script>").count(), 1);
     for (format, text) in [("markdown", r"\| \<script\>\*a\*"), ("csv", "\n'=1+1"), ("junit", "&lt;script&gt;")] {
-        let out = place.run(&format!("report out --format {format}")).1;
+        let out = dir.run(&format!("report out --format {format}")).1;
         assert!(out.contains(text) && !out.contains('\u{1b}'), "{out}");
     }
 }
 
 #[test]
-fn a_stored_result_with_any_value_replaced_is_refused_or_rendered() {
+fn stored_result_with_any_value_replaced_is_rejected_or_rendered() {
     let whole = answer(&by_hand(), "sweep hand.toml nodes=8,9 cluster.version=1.34,1.35 --replications 2");
     let original = reports::Answer::from_json(&whole.to_string()).expect("it was just written");
-    let mut places = vec![String::new()];
+    let mut pointers = vec![String::new()];
     let mut rendered = 0;
-    while let Some(place) = places.pop() {
-        let value = whole.pointer(&place).expect("it was listed");
-        places.extend(value.as_object().into_iter().flatten().map(|(key, _)| format!("{place}/{key}")));
-        places.extend((0..value.as_array().map_or(0, Vec::len).min(2)).map(|at| format!("{place}/{at}")));
+    while let Some(pointer) = pointers.pop() {
+        let value = whole.pointer(&pointer).expect("it was listed");
+        pointers.extend(value.as_object().into_iter().flatten().map(|(key, _)| format!("{pointer}/{key}")));
+        pointers.extend((0..value.as_array().map_or(0, Vec::len).min(2)).map(|at| format!("{pointer}/{at}")));
         for other in ["null", "[]", "\"\"", "0", "-1e308", "1e14"] {
             let mut changed = whole.clone();
-            *changed.pointer_mut(&place).expect("it was listed") = json(other);
+            *changed.pointer_mut(&pointer).expect("it was listed") = json(other);
             let Ok(answer) = reports::Answer::from_json(&changed.to_string()) else { continue };
             let text = answer.to_text(reports::Style { colour: false, width: 60 });
             drop((text, answer.to_html(), answer.to_csv(), answer.to_markdown(), answer.changes_since(&original)));

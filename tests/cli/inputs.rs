@@ -1,42 +1,45 @@
-//! What users bring: eksctl's own examples run or are refused at a line, and whatever is wrong ends in one clear error.
+//! Input files: eksctl's examples either run or are rejected with a line number, and invalid input gives one clear
+//! error.
 
 use crate::support::{Place, told};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Files of a directory of `scenarios/tests/data`, by name.
+/// Returns the input files in a subdirectory of `scenarios/tests/data`, sorted by name.
 fn files(directory: &str) -> Vec<PathBuf> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/tests/data").join(directory);
     let entries = fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
-    files.retain(|path| path.extension().is_some_and(|ending| ["toml", "yaml", "json"].iter().any(|it| ending == *it)));
+    files.retain(|path| {
+        path.extension().is_some_and(|extension| ["toml", "yaml", "json"].iter().any(|it| extension == *it))
+    });
     files.sort();
     files
 }
 
 fn is_toml(path: &Path) -> bool {
-    path.extension().is_some_and(|ending| ending == "toml")
+    path.extension().is_some_and(|extension| extension == "toml")
 }
 
-/// Where an error in a file begins: `file:line:` or, where no line is to blame, `file:`.
+/// Returns whether an error line begins with `file:line:`, or with `file:` if it concerns no particular line.
 fn names_the_place(line: &str, file: &Path) -> bool {
     line.strip_prefix("error: ").is_some_and(|rest| rest.starts_with(&format!("{}:", file.display())))
 }
 
 #[test]
-fn every_example_of_eksctl_gives_a_result_or_a_refusal_at_a_line() {
+fn every_eksctl_example_gives_a_result_or_an_error_with_its_location() {
     let examples = files("eksctl");
     assert_eq!(examples.len(), 16);
     for file in examples.into_iter().chain(files("eksctl/own")) {
-        let place = Place::new();
+        let dir = Place::new();
         let line = format!("run az-failure --replications 1 --quiet --out out --cluster '{}'", file.display());
-        let (code, out, err) = place.run(&line);
-        let report = place.path().join("out/report.html");
+        let (code, out, err) = dir.run(&line);
+        let report = dir.path().join("out/report.html");
         match code {
             0 | 99 => assert!(report.is_file() && !out.is_empty(), "{}", file.display()),
             2 => {
                 assert!(err.lines().all(|line| names_the_place(line, &file)), "{err}");
-                assert!(place.entries().is_empty());
+                assert!(dir.entries().is_empty());
             }
             _ => panic!("{}: {code}: {err}", file.display()),
         }
@@ -44,14 +47,14 @@ fn every_example_of_eksctl_gives_a_result_or_a_refusal_at_a_line() {
 }
 
 #[test]
-fn what_a_cluster_leads_to_is_said_before_and_beside_the_run() {
-    let place = Place::new();
-    place.write(
+fn cluster_warnings_are_printed_by_check_run_and_create() {
+    let dir = Place::new();
+    dir.write(
         "office.yaml",
         "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: a, region: eu-west-1, version: \"1.32\"}\n\
          vpc: {publicAccessCIDRs: [198.51.100.7/32]}\nmanagedNodeGroups: [{name: a, desiredCapacity: 2}]\n",
     );
-    let (code, out, err) = place.run("check office.yaml");
+    let (code, out, err) = dir.run("check office.yaml");
     assert_eq!((code, err.as_str()), (0, ""));
     for warning in
         ["line 4: vpc.publicAccessCIDRs: nodes cannot join", "version: Kubernetes 1.32 is in extended support"]
@@ -59,20 +62,20 @@ fn what_a_cluster_leads_to_is_said_before_and_beside_the_run() {
         assert!(out.contains(warning), "{out}");
     }
     for command in ["run az-failure --replications 1 --quiet --out out", "create"] {
-        let (_, out, err) = place.run(&format!("{command} --cluster office.yaml"));
+        let (_, out, err) = dir.run(&format!("{command} --cluster office.yaml"));
         assert!(out.contains("vpc.publicAccessCIDRs: nodes cannot join"), "{command}: {out}{err}");
     }
 }
 
 #[test]
 fn every_command_that_reads_a_cluster_fills_in_its_placeholders() {
-    let place = Place::new();
-    place.write(
+    let dir = Place::new();
+    dir.write(
         "template.yaml",
         "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: a, region: \"${REGION}\"}\n\
          managedNodeGroups: [{name: a, desiredCapacity: 2}]\n",
     );
-    place.write("question.toml", "duration = \"1m\"\ncluster = \"template.yaml\"\nreplications = 1\n");
+    dir.write("question.toml", "duration = \"1m\"\ncluster = \"template.yaml\"\nreplications = 1\n");
     for line in [
         "check template.yaml",
         "check az-failure --cluster template.yaml",
@@ -82,42 +85,42 @@ fn every_command_that_reads_a_cluster_fills_in_its_placeholders() {
         "paths question.toml",
         "create --cluster template.yaml",
     ] {
-        let with = |options: &str| {
-            let mut command = place.ekssim(&format!("{line}{options}"));
+        let run_with = |options: &str| {
+            let mut command = dir.ekssim(&format!("{line}{options}"));
             command.env("REGION", "us-west-2");
             told(command)
         };
-        let (code, out, err) = with(" --env");
+        let (code, out, err) = run_with(" --env");
         assert!(code == 0 && out.contains("us-west-2"), "{line}: {out}{err}");
-        let (code, _, err) = with("");
+        let (code, _, err) = run_with("");
         assert!(code == 2 && err.contains("set the variable REGION and add --env"), "{line}: {err}");
     }
 }
 
 #[test]
-fn every_wrong_input_is_refused_and_leaves_nothing_behind() {
-    let place = Place::new();
-    let wrong = files("wrong");
-    assert!(wrong.len() >= 50, "{}", wrong.len());
-    for file in wrong {
+fn every_invalid_input_is_rejected_and_writes_nothing() {
+    let dir = Place::new();
+    let invalid = files("wrong");
+    assert!(invalid.len() >= 50, "{}", invalid.len());
+    for file in invalid {
         let shown = file.display();
         let line =
             if is_toml(&file) { format!("run '{shown}'") } else { format!("run az-failure --cluster '{shown}'") };
-        let (code, out, err) = place.run(&line);
+        let (code, out, err) = dir.run(&line);
         assert_eq!((code, out.as_str()), (2, ""), "{shown}: {err}");
         assert!(err.lines().all(|line| line.starts_with("error: ")) && !err.is_empty(), "{shown}: {err}");
-        assert!(place.entries().is_empty(), "{shown}");
+        assert!(dir.entries().is_empty(), "{shown}");
     }
 }
 
 #[test]
-fn a_directory_and_a_hundred_megabytes_are_refused_at_once() {
-    let place = Place::new();
+fn directories_and_oversized_files_are_rejected() {
+    let dir = Place::new();
     for name in ["folder.toml", "folder.yaml"] {
-        fs::create_dir(place.path().join(name)).expect("writable");
+        fs::create_dir(dir.path().join(name)).expect("writable");
     }
     for name in ["huge.toml", "huge.yaml"] {
-        let file = fs::File::create(place.path().join(name)).expect("writable");
+        let file = fs::File::create(dir.path().join(name)).expect("writable");
         file.set_len(100_000_000).expect("a file with a hole");
     }
     for line in [
@@ -127,7 +130,7 @@ fn a_directory_and_a_hundred_megabytes_are_refused_at_once() {
         "run az-failure --cluster huge.yaml",
         "check huge.yaml",
     ] {
-        let (code, out, err) = place.run(line);
+        let (code, out, err) = dir.run(line);
         assert_eq!((code, out.as_str(), err.lines().count()), (2, "", 1), "{line}: {err}");
         assert!(err.contains("folder.") || err.contains("huge."), "{line}: {err}");
     }

@@ -1,4 +1,4 @@
-//! The program as its users meet it: started, fed, interrupted, and judged by what it prints and leaves behind.
+//! End-to-end tests that run the `ekssim` binary and check its output, exit code and files.
 
 mod advise;
 mod aliases;

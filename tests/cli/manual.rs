@@ -1,4 +1,4 @@
-//! The README and the tutorials show what the program prints.
+//! The output shown in the README and the tutorials matches the program's output.
 //!
 //! `EKSSIM_UPDATE_MANUAL=1 cargo test --test cli manual::` rewrites their `text` blocks after a change to the output.
 
@@ -6,7 +6,7 @@ use crate::support::Place;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The lines of `check` that a tutorial shows.
+/// The number of lines of `check` output that a tutorial shows.
 const CHECK_LINES: usize = 7;
 
 fn project() -> PathBuf {
@@ -24,12 +24,12 @@ fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
-/// What a command prints on a terminal.
-fn output_of(place: &Place, command: &str) -> String {
+/// Returns the output that `command` prints on a terminal.
+fn output_of(dir: &Place, command: &str) -> String {
     let arguments = command.strip_prefix("ekssim ").unwrap_or_else(|| panic!("not an ekssim command: {command}"));
     let is_check = arguments.starts_with("check ");
     let brief = if is_check || arguments.contains("--format") { "" } else { " --brief" };
-    let (code, out, err) = place.run(&format!("{arguments}{brief}"));
+    let (code, out, err) = dir.run(&format!("{arguments}{brief}"));
     assert!(matches!(code, 0 | 99) && !out.is_empty(), "{command}: exit code {code}: {err}");
     if is_check { out.split_inclusive('\n').take(CHECK_LINES).collect() } else { out }
 }
@@ -46,23 +46,23 @@ fn assert_current(page: &str, written: &str, expected: &str) {
 fn follow_tutorial(name: &str) -> (Place, Vec<String>) {
     let page = format!("docs/tutorials/{name}.md");
     let written = fs::read_to_string(project().join(&page)).expect("the tutorial exists");
-    let place = Place::new();
-    copy_folder(&project().join("examples/shop"), place.path());
+    let dir = Place::new();
+    copy_folder(&project().join("examples/shop"), dir.path());
     let mut outputs: Vec<String> = Vec::new();
     let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
     for block in parts.iter_mut().skip(1).step_by(2) {
         match block.split_once('\n').expect("a fenced block") {
-            ("sh", command) => outputs.push(output_of(&place, command.trim())),
+            ("sh", command) => outputs.push(output_of(&dir, command.trim())),
             ("text", _) => *block = format!("text\n{}", outputs.last().expect("a command before its output")),
             (other, _) => panic!("{page}: unexpected block {other}"),
         }
     }
     assert_current(&page, &written, &parts.join("```"));
-    (place, outputs)
+    (dir, outputs)
 }
 
-fn best(place: &Place, folder: &str) -> serde_json::Value {
-    let result = place.read(&format!("ekssim-out/{folder}/result.json"));
+fn best(dir: &Place, folder: &str) -> serde_json::Value {
+    let result = dir.read(&format!("ekssim-out/{folder}/result.json"));
     serde_json::from_str::<serde_json::Value>(&result).expect("JSON")["best"].take()
 }
 
@@ -77,17 +77,17 @@ fn readme_shows_the_summary_of_its_first_command() {
 
 #[test]
 fn what_if_tutorial_finds_and_fixes_both_weaknesses() {
-    let (place, outputs) = follow_tutorial("what-if");
+    let (dir, outputs) = follow_tutorial("what-if");
     assert!(outputs[1].contains("MISSED") && outputs[1].contains("NAT gateway"), "{}", outputs[1]);
-    assert!(place.read("ekssim-out/fix/eksctl.diff").contains("+    gateway: HighlyAvailable"));
-    assert!(place.read("ekssim-out/fix/changes/deployment-shop-payments.yaml").contains("replicas"));
+    assert!(dir.read("ekssim-out/fix/eksctl.diff").contains("+    gateway: HighlyAvailable"));
+    assert!(dir.read("ekssim-out/fix/changes/deployment-shop-payments.yaml").contains("replicas"));
 }
 
 #[test]
 fn capacity_tutorial_needs_more_nodes_for_more_traffic() {
-    let (place, _) = follow_tutorial("capacity-planning");
-    assert_eq!(best(&place, "size")["nodes"], 9);
-    assert_eq!(best(&place, "growth")["nodes"], 15);
+    let (dir, _) = follow_tutorial("capacity-planning");
+    assert_eq!(best(&dir, "size")["nodes"], 9);
+    assert_eq!(best(&dir, "growth")["nodes"], 15);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Measured against simulated values: `check --fit`, the report of a run, and the warnings next to every verdict.
+//! Measured versus simulated values: `check --fit`, the run report, and the warnings next to every verdict.
 
 mod size;
 
@@ -6,8 +6,8 @@ use crate::studies::json;
 use crate::support::Place;
 use serde_json::Value;
 
-/// Constant service times, so each value can be worked out by hand: at 50/s, web uses 100m and takes 30 ms with its call, and
-/// search uses 50m and takes 10 ms.
+/// A scenario with constant service times, so that each value can be calculated by hand. At 50 requests/s, web uses
+/// 100m and takes 30 ms including its call; search uses 50m and takes 10 ms.
 const SHOP: &str = "
 duration = '1m'
 warm_up = '10s'
@@ -28,14 +28,14 @@ const POOR_FIT: &str = "poor fit for default/search (p95: 90 ms measured, 10";
 const ONCE: &str = "--replications 1 --threads 1";
 
 fn shop(measured: &[&str]) -> Place {
-    let place = Place::new();
+    let dir = Place::new();
     let tables: Vec<String> = measured.iter().map(|keys| format!("{{ {keys} }}")).collect();
-    place.write("shop.toml", &format!("{SHOP}measured = [{}]\n", tables.join(",\n")));
-    place
+    dir.write("shop.toml", &format!("{SHOP}measured = [{}]\n", tables.join(",\n")));
+    dir
 }
 
-fn fit(place: &Place, options: &str) -> Value {
-    let (code, out, errors) = place.run(&format!("check shop.toml --fit --format json {options}"));
+fn fit(dir: &Place, options: &str) -> Value {
+    let (code, out, errors) = dir.run(&format!("check shop.toml --fit --format json {options}"));
     assert_eq!(code, 0, "{errors}");
     json(&out)["fit"].clone()
 }
@@ -54,7 +54,7 @@ fn simulated_values_are_those_that_the_server_would_measure() {
     let fit = fit(&shop(&[WEB, SEARCH]), "");
     let simulated = |at: usize, name: &str| fit["workloads"][at]["values"][name]["simulated"].as_f64().unwrap();
     assert_eq!(fit["workloads"][0]["workload"], "default/web");
-    // The 20 ms to the clients are not in it, and neither is the way from web to search in the latency of search.
+    // Server-side latency excludes the 20 ms to the clients. Search's latency also excludes the network hop from web.
     for (at, name, expected, error) in [
         (0, "requests_per_s", 50.0, 2.0),
         (0, "cpu_cores", 0.1, 0.005),
@@ -69,22 +69,22 @@ fn simulated_values_are_those_that_the_server_would_measure() {
 
 #[test]
 fn fit_does_not_depend_on_the_faults_traffic_or_replicas_of_the_scenario() {
-    let place = shop(&[&format!("{WEB}, peak_rate = '200/s', peak_cpu = '900m'"), SEARCH]);
+    let dir = shop(&[&format!("{WEB}, peak_rate = '200/s', peak_cpu = '900m'"), SEARCH]);
     let other = "--fault zone.power_loss,zone=a,at=20s --set traffic.web.rate=900/s --set deployments.web.replicas=1 \
                  --set measured_load=peak";
-    assert_eq!(fit(&place, other), fit(&place, ""));
+    assert_eq!(fit(&dir, other), fit(&dir, ""));
 }
 
 #[test]
 fn poor_fit_comes_first_with_its_reason_and_fails_a_strict_check() {
-    let place = shop(&[WEB, SLOW_SEARCH]);
-    let (code, out, _) = place.run("check shop.toml --fit");
+    let dir = shop(&[WEB, SLOW_SEARCH]);
+    let (code, out, _) = dir.run("check shop.toml --fit");
     assert_eq!(code, 0);
     assert_has(&out, "✗ 90 / 10");
     assert_has(&out, "ms poor fit: no spans for its database default/web");
     assert_has(&out, "The model is within 25 % for 1 of 2 measured workloads. Poor fit: 1.");
     assert_has(&out, "do not show the peak load");
-    assert_eq!(place.run("check shop.toml --fit --strict").0, 99);
+    assert_eq!(dir.run("check shop.toml --fit --strict").0, 99);
     assert_eq!(shop(&[WEB, SEARCH]).run("check shop.toml --fit --strict").0, 0);
 }
 
@@ -103,22 +103,22 @@ fn reason_names_the_first_cause() {
 
 #[test]
 fn pending_pod_is_the_reason_for_missing_cpu_usage() {
-    let place = shop(&["name = 'big', cpu = '1'"]);
+    let dir = shop(&["name = 'big', cpu = '1'"]);
     let big = "deployments = [{ name = 'big', replicas = 1, cpu = '64', memory = '1Gi', load = '1' },";
-    place.write("shop.toml", &place.read("shop.toml").replace("deployments = [", big));
-    assert_eq!(fit(&place, "")["workloads"][0]["reason"], "the simulated cluster runs 0 of its 1 pod");
+    dir.write("shop.toml", &dir.read("shop.toml").replace("deployments = [", big));
+    assert_eq!(fit(&dir, "")["workloads"][0]["reason"], "the simulated cluster runs 0 of its 1 pod");
 }
 
 #[test]
 fn table_of_400_services_is_bounded() {
-    let (place, each) = (Place::new(), |table: fn(u32) -> String| (0..400).map(table).collect::<Vec<_>>().join(",\n"));
+    let (dir, each) = (Place::new(), |table: fn(u32) -> String| (0..400).map(table).collect::<Vec<_>>().join(",\n"));
     let deployments =
         each(|at| format!("{{ name = 's{at}', replicas = 1, cpu = '10m', memory = '16Mi', load = '20m' }}"));
     let measured = each(|at| format!("{{ name = 's{at}', cpu = '{}m' }}", if at < 370 { 20 } else { at }));
     let cluster = "{ region = 'eu-west-1', node_groups = [{ name = 'a', instance_type = 'm5.4xlarge', desired = 6 }] }";
     let file = format!("duration = '1m'\ncluster = {cluster}\ndeployments = [{deployments}]\nmeasured = [{measured}]");
-    place.write("many.toml", &file);
-    let (_, out, errors) = place.run("check many.toml --fit");
+    dir.write("many.toml", &file);
+    let (_, out, errors) = dir.run("check many.toml --fit");
     assert_has(&(errors + &out), "CPU cores default/s399 ✗ 0.4 / 0.02");
     assert_has(&out, "and 380 more workloads, 10 with a poor fit");
     assert!(out.lines().count() < 70, "{out}");
@@ -144,12 +144,12 @@ fn invalid_measurements_name_their_line_and_key() {
 
 #[test]
 fn run_has_the_same_comparison_in_every_format_and_after_it_is_stored() {
-    let place = shop(&[WEB, &SLOW_SEARCH.replace("no spans", "<b>no</b> spans")]);
-    let (_, text, _) = place.run(&format!("run shop.toml {ONCE} --sensitivity off --out out"));
-    assert_eq!(json(&place.read("out/record.json"))["fit"], fit(&place, ""));
-    let page = place.read("out/report.html");
+    let dir = shop(&[WEB, &SLOW_SEARCH.replace("no spans", "<b>no</b> spans")]);
+    let (_, text, _) = dir.run(&format!("run shop.toml {ONCE} --sensitivity off --out out"));
+    assert_eq!(json(&dir.read("out/record.json"))["fit"], fit(&dir, ""));
+    let page = dir.read("out/report.html");
     assert!(page.contains("&lt;b&gt;no") && !page.contains("<b>no"));
-    let again = |format: &str| place.run(&format!("report out {format}")).1;
+    let again = |format: &str| dir.run(&format!("report out {format}")).1;
     for output in [text, page, again("--verbose"), again("--format markdown"), again("--format csv")] {
         assert_has(&output.replace("&#x2f;", "/"), POOR_FIT);
         assert_has(&output.replace("&#x2f;", "/"), "✗ 90 / 10");
@@ -161,31 +161,31 @@ fn run_has_the_same_comparison_in_every_format_and_after_it_is_stored() {
 #[test]
 fn measurements_change_no_result() {
     let [with, without] = [shop(&[WEB, SLOW_SEARCH]), shop(&[])]
-        .map(|place| json(&place.run(&format!("run shop.toml {ONCE} --sensitivity off --format json")).1));
+        .map(|dir| json(&dir.run(&format!("run shop.toml {ONCE} --sensitivity off --format json")).1));
     assert_eq!((&with["plan_hash"], &with["records"]), (&without["plan_hash"], &without["records"]));
     assert!(with["records"][0]["digest"].is_string() && without.get("fit").is_none());
 }
 
 #[test]
 fn studies_warn_once_of_a_poor_fit() {
-    let place = shop(&[WEB, SLOW_SEARCH]);
+    let dir = shop(&[WEB, SLOW_SEARCH]);
     for study in [
         "size shop.toml --nodes 3",
         "advise shop.toml",
         "compare shop.toml --try deployments.web.replicas=3",
         "sweep shop.toml deployments.web.replicas=2,3",
     ] {
-        let (_, out, errors) = place.run(&format!("{study} {ONCE} --brief"));
+        let (_, out, errors) = dir.run(&format!("{study} {ONCE} --brief"));
         assert_eq!(on_one_line(&out).matches(POOR_FIT).count(), 1, "{study}: {out}{errors}");
     }
 }
 
 #[test]
 fn diff_warns_of_a_poor_fit_whatever_is_set_for_its_scenarios() {
-    let place = shop(&[WEB, SLOW_SEARCH]);
-    place.write("new.toml", &place.read("shop.toml").replace("'search', replicas = 2", "'search', replicas = 3"));
+    let dir = shop(&[WEB, SLOW_SEARCH]);
+    dir.write("new.toml", &dir.read("shop.toml").replace("'search', replicas = 2", "'search', replicas = 3"));
     let line = "diff shop.toml new.toml --scenario steady-state --set duration=2m --replications 2 --format markdown";
-    let (_, out, errors) = place.run(line);
+    let (_, out, errors) = dir.run(line);
     assert_has(&(errors + &out), POOR_FIT);
 }
 
@@ -197,12 +197,15 @@ fn extrapolation_without_cpu_data_is_a_warning() {
     };
     let traced = "name = 'search', pods = 2, rate = '50/s', peak_rate = '60/s', p50 = '10ms'";
     let zone = "--fault zone.power_loss,zone=a,at=20s";
-    for (options, how) in [
+    for (options, expected) in [
         ("--set traffic.web.rate=180/s", "up to 3.0 times the highest measured load"),
         ("--set deployments.search.replicas=1", "up to 1.7 times the highest measured load"),
         (zone, "moves the load to fewer pods than were measured"),
     ] {
-        assert_has(&warnings(traced, options), &format!("{how}, but CPU per request was not measured for search, so"));
+        assert_has(
+            &warnings(traced, options),
+            &format!("{expected}, but CPU per request was not measured for search, so"),
+        );
         assert!(!warnings(SEARCH, options).contains("was not measured"), "{options}");
     }
     assert!(!warnings(traced, "--set traffic.web.rate=60/s").contains("was not measured"));
@@ -210,19 +213,19 @@ fn extrapolation_without_cpu_data_is_a_warning() {
 
 #[test]
 fn traffic_far_below_the_measured_peak_is_a_warning_unless_it_is_chosen() {
-    let place = shop(&[&format!("{WEB}, peak_rate = '200/s'")]);
-    assert_has(&place.run("check shop.toml").1, "the scenario has 50 requests/s, but the measured peak is 200");
-    assert!(!place.run("check shop.toml --set measured_load=as-written").1.contains("measured peak"));
+    let dir = shop(&[&format!("{WEB}, peak_rate = '200/s'")]);
+    assert_has(&dir.run("check shop.toml").1, "the scenario has 50 requests/s, but the measured peak is 200");
+    assert!(!dir.run("check shop.toml --set measured_load=as-written").1.contains("measured peak"));
 }
 
 #[test]
 fn other_warnings_do_not_push_those_about_measurements_off_the_short_summary() {
-    let place = shop(&[&format!("{WEB}, peak_rate = '200/s'"), &format!("{SLOW_SEARCH}, cpu_basis = 'assumed'")]);
+    let dir = shop(&[&format!("{WEB}, peak_rate = '200/s'"), &format!("{SLOW_SEARCH}, cpu_basis = 'assumed'")]);
     let long = "this sentence is long enough to take three lines of the short summary, ".repeat(3);
     let note = |at| format!("[[notes]]\nkind = 'warning'\nabout = 'traffic'\ntext = '{long} {at}'\n");
-    place.write("shop.toml", &(place.read("shop.toml") + &(0..8).map(note).collect::<String>()));
+    dir.write("shop.toml", &(dir.read("shop.toml") + &(0..8).map(note).collect::<String>()));
     let (_, out, errors) =
-        place.run(&format!("run shop.toml {ONCE} --sensitivity off --brief --fault zone.power_loss,zone=a,at=20s"));
+        dir.run(&format!("run shop.toml {ONCE} --sensitivity off --brief --fault zone.power_loss,zone=a,at=20s"));
     for part in [POOR_FIT, "CPU per request was not measured", "the measured peak is 200", "not shown"] {
         assert_has(&(errors.clone() + &out), part);
     }

@@ -1,4 +1,4 @@
-//! `ekssim advise --patch`: what it writes and prints, and what it never touches.
+//! `ekssim advise --patch`: the files that it writes, its output, and the files that it must not modify.
 
 use crate::support::{Place, told};
 use ekssim::studies::{Source, remedies_for};
@@ -12,43 +12,42 @@ const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5\r\nkind: ClusterConfig\r\n
 const MANIFESTS: &str = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData: {password: planted}\n---\n\
     apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  replicas: 3\n  selector: {matchLabels: {app: web}}\n  \
     template:\n    metadata: {labels: {app: web}}\n    spec: {containers: [{name: web, image: web:1}]}\n";
-/// Pods of a lost node must be replaced sooner than the default toleration allows.
+/// A scenario that requires pods on a lost node to be replaced sooner than the default toleration allows.
 const QUESTION: &str = "duration = \"8m\"\nclients = []\n[[faults]]\nkind = \"zone.power_loss\"\nzone = \"a\"\nat = \"1m\"\n\
     [objectives]\n\"workload.web.recovery\" = \"<= 4m\"\n";
 
 fn shop() -> Place {
-    let place = Place::new();
-    fs::create_dir(place.path().join("in")).expect("writable");
-    place.write("in/cluster.yaml", CLUSTER);
-    place.write("in/web.yaml", MANIFESTS);
-    place.write("question.toml", QUESTION);
-    place
+    let dir = Place::new();
+    fs::create_dir(dir.path().join("in")).expect("writable");
+    dir.write("in/cluster.yaml", CLUSTER);
+    dir.write("in/web.yaml", MANIFESTS);
+    dir.write("question.toml", QUESTION);
+    dir
 }
 
 #[test]
-fn patch_writes_a_component_for_manifests_from_the_standard_input() {
-    let place = shop();
-    fs::create_dir_all(place.path().join("fix/changes")).expect("writable");
-    place.write("fix/changes/outdated.yaml", "# Written by ekssim advise --patch.\n");
-    let mut command = place.ekssim("advise question.toml -f in/cluster.yaml -f - --replications 4 --patch fix");
+fn patch_writes_a_kustomize_component_for_manifests_from_stdin() {
+    let dir = shop();
+    fs::create_dir_all(dir.path().join("fix/changes")).expect("writable");
+    dir.write("fix/changes/outdated.yaml", "# Written by ekssim advise --patch.\n");
+    let mut command = dir.ekssim("advise question.toml -f in/cluster.yaml -f - --replications 4 --patch fix");
     command.write_stdin(MANIFESTS);
     let (_, out, err) = told(command);
     let check = "\n    kubectl kustomize fix | ekssim run question.toml -f in/cluster.yaml -f - ";
     assert!(out.contains(check) && out.contains("--seed 2\n") && out.contains("omits 1 secret"), "{out}{err}");
-    assert!(place.read("fix/changes/deployment-web.yaml").contains("tolerationSeconds: "));
-    assert!(place.read("fix/README.md").contains("kubectl patch deployment/web --type strategic --patch-file "));
+    assert!(dir.read("fix/changes/deployment-web.yaml").contains("tolerationSeconds: "));
+    assert!(dir.read("fix/README.md").contains("kubectl patch deployment/web --type strategic --patch-file "));
     assert!(
-        !place.read("fix/manifests.yaml").contains("planted")
-            && !place.path().join("fix/changes/outdated.yaml").exists()
+        !dir.read("fix/manifests.yaml").contains("planted") && !dir.path().join("fix/changes/outdated.yaml").exists()
     );
-    assert_eq!(place.read("in/cluster.yaml"), CLUSTER);
+    assert_eq!(dir.read("in/cluster.yaml"), CLUSTER);
 }
 
 #[test]
-fn patch_refuses_a_directory_with_inputs_results_or_other_files() {
-    let place = shop();
-    fs::create_dir(place.path().join("mine")).expect("writable");
-    place.write("mine/kustomization.yaml", "resources: []\n");
+fn patch_rejects_a_directory_with_inputs_results_or_other_files() {
+    let dir = shop();
+    fs::create_dir(dir.path().join("mine")).expect("writable");
+    dir.write("mine/kustomization.yaml", "resources: []\n");
     for (options, problem) in [
         ("--patch in", "contains the input in"),
         ("--patch new/../in", "contains the input in"),
@@ -58,10 +57,10 @@ fn patch_refuses_a_directory_with_inputs_results_or_other_files() {
         ("--patch mine", "contains mine/kustomization.yaml, which ekssim did not write"),
         ("--patch mine/kustomization.yaml", ": not a directory"),
     ] {
-        let (code, _, err) = place.run(&format!("advise question.toml -f in {options}"));
+        let (code, _, err) = dir.run(&format!("advise question.toml -f in {options}"));
         assert!(code == 2 && err.contains(problem), "{options}: {err}");
     }
-    assert_eq!((place.read("in/web.yaml").as_str(), place.entries().len()), (MANIFESTS, 3));
+    assert_eq!((dir.read("in/web.yaml").as_str(), dir.entries().len()), (MANIFESTS, 3));
 }
 
 #[test]
@@ -84,13 +83,13 @@ fn every_setting_of_every_remedy_is_patched_or_explained() {
             let manual: usize = patches.manual_steps.iter().map(|step| step.sets.len()).sum();
             let is_patched = !patches.objects.is_empty() || patches.eksctl_file.is_some();
             assert!(is_patched || manual == remedy.sets.len(), "{remedy:?} changes nothing");
-            // The wordings for a key that is unknown, and for a manifest that was not understood.
+            // Collect the fallback messages for an unknown key and for a manifest that could not be parsed.
             unexplained.extend(patches.manual_steps.into_iter().filter(|step| {
                 let is_generic =
                     ["Set ", "Remove "].iter().any(|verb| step.text.starts_with(verb)) && step.command.is_empty();
                 is_generic && !step.text.contains("not in the input") || step.text.contains("safely")
             }));
-            // advise skips what the scenario refuses.
+            // `advise` skips remedies that the scenario rejects.
             unexplained.retain(|step| step.change != remedy.name || source.model(scenario, &remedy.sets).is_ok());
             seen.push(remedy.sets);
         }

@@ -1,4 +1,4 @@
-//! `ekssim paths`: who reaches whom, as a table and as JSON.
+//! `ekssim paths`: network reachability, as a table and as JSON.
 
 use crate::support::{Place, data};
 use serde_json::Value;
@@ -7,24 +7,24 @@ fn paths(rest: &str) -> String {
     format!("paths '{}' {rest}", data("small.toml"))
 }
 
-/// Exit code 0 and nothing on stderr: what was printed.
+/// Runs a command and returns its stdout. Asserts exit code 0 and an empty stderr.
 fn printed(line: &str) -> String {
     let (code, out, err) = Place::new().run(line);
     assert_eq!((code, err.as_str()), (0, ""), "{line}");
     out
 }
 
-/// The flows of the first moment of a JSON text.
+/// Returns the flows at the first point in time of the JSON output.
 fn flows(text: &str) -> Vec<Value> {
     let json: Value = serde_json::from_str(text).expect("JSON");
     json["moments"][0]["paths"].as_array().expect("a list").clone()
 }
 
 #[test]
-fn the_table_tells_each_way_by_its_hops_and_what_decides_it() {
+fn table_shows_the_hops_and_the_deciding_rule_of_each_path() {
     let out = printed(&paths("--from general"));
     assert!(out.contains("At 0:02:59: endpoint access public, "), "just before the first step: {out}");
-    for told in [
+    for expected in [
         "nodes of general in a, b, c",
         "API endpoint (kubelet, ",
         " kube-proxy)",
@@ -39,25 +39,25 @@ fn the_table_tells_each_way_by_its_hops_and_what_decides_it() {
         "2 of 2",
         " ms",
     ] {
-        assert!(out.contains(told), "{told} is missing in\n{out}");
+        assert!(out.contains(expected), "{expected} is missing in\n{out}");
     }
     assert!(!out.contains('\u{1b}') && !out.contains('\u{1}'), "no colour, no placeholder: {out}");
     assert!(out.lines().all(|line| line.chars().count() <= 100), "{out}");
 }
 
 #[test]
-fn several_moments_stand_one_after_another_in_their_order() {
+fn several_times_are_printed_in_chronological_order() {
     let out = printed(&paths("--at end --at 3m --at 170s --closed"));
     let moments: Vec<&str> = out.lines().filter(|line| line.starts_with("At ")).collect();
     assert_eq!(moments.len(), 3);
-    for (moment, begins) in moments.iter().zip(["At 0:02:50", "At 0:03:00", "At 0:12:00"]) {
-        assert!(moment.starts_with(begins), "{moment}");
+    for (moment, prefix) in moments.iter().zip(["At 0:02:50", "At 0:03:00", "At 0:12:00"]) {
+        assert!(moment.starts_with(prefix), "{moment}");
     }
     let [before, _, _] = ["At 0:02:50", "At 0:03:00", "At 0:12:00"].map(|at| out.find(at).expect("a moment"));
-    let (healthy, dark) = out[before..].split_once("At 0:03:00").expect("two moments");
+    let (healthy, failed) = out[before..].split_once("At 0:03:00").expect("two moments");
     assert!(!healthy.contains("because"), "nothing is closed before: {healthy}");
-    assert!(dark.contains("because zone eu-west-1a is unreachable"), "{dark}");
-    assert!(dark.contains("fix     wait for zone eu-west-1a to recover"), "{dark}");
+    assert!(failed.contains("because zone eu-west-1a is unreachable"), "{failed}");
+    assert!(failed.contains("fix     wait for zone eu-west-1a to recover"), "{failed}");
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn json_has_every_field_of_every_flow_in_a_stable_order() {
 }
 
 #[test]
-fn from_and_closed_choose() {
+fn from_and_closed_flags_filter_the_paths() {
     let admin = flows(&printed(&paths("--format json --from ADMIN")));
     assert_eq!(admin.len(), 2, "the endpoint, and the API of EKS");
     assert!(admin.iter().all(|flow| flow["from"] == "admin"));
@@ -102,7 +102,7 @@ fn from_and_closed_choose() {
 }
 
 #[test]
-fn a_variant_can_be_asked_for() {
+fn variant_flag_selects_a_variant() {
     let line = format!("paths '{}' --variant", data("variants.toml"));
     assert!(printed(&format!("{line} '10 s' --closed")).contains("At 0:"));
     let (code, _, err) = Place::new().run(&format!("{line} '11 s'"));
@@ -111,7 +111,7 @@ fn a_variant_can_be_asked_for() {
 }
 
 #[test]
-fn wrong_moments_and_names_end_with_2_and_say_what_would_be_right() {
+fn invalid_times_and_names_exit_with_2_and_suggest_valid_values() {
     for (rest, words) in [
         ("--at 13m", "the run ends at 12m"),
         ("--at tomorrow", "or end"),
@@ -128,12 +128,12 @@ fn wrong_moments_and_names_end_with_2_and_say_what_would_be_right() {
 }
 
 #[test]
-fn the_report_draws_the_vpc_and_names_each_client_with_its_place() {
-    let place = Place::new();
-    let (code, ..) = place.run(&format!("run '{}' --replications 1 --out out", data("small.toml")));
+fn report_draws_the_vpc_and_lists_each_client_with_its_location() {
+    let dir = Place::new();
+    let (code, ..) = dir.run(&format!("run '{}' --replications 1 --out out", data("small.toml")));
     assert_eq!(code, 0);
-    let page = place.read("out/report.html");
-    for told in [
+    let page = dir.read("out/report.html");
+    for expected in [
         "id=\"network\"",
         "svg class=\"vpc-drawing\"",
         "Clients by location",
@@ -145,22 +145,22 @@ fn the_report_draws_the_vpc_and_names_each_client_with_its_place() {
         "one, in a",
         "Private endpoint behavior (inferred, not documented by AWS)",
     ] {
-        assert!(page.contains(told), "{told} is missing");
+        assert!(page.contains(expected), "{expected} is missing");
     }
-    let record: Value = serde_json::from_str(&place.read("out/record.json")).expect("JSON");
+    let record: Value = serde_json::from_str(&dir.read("out/record.json")).expect("JSON");
     assert_eq!(record["records"][0]["places"][0]["name"], "admin");
 }
 
 #[test]
-fn objectives_name_clients_and_unknown_names_give_the_nearest() {
-    let place = Place::new();
+fn objectives_accept_client_names_and_suggest_the_nearest() {
+    let dir = Place::new();
     let small = std::fs::read_to_string(data("small.toml")).expect("readable");
-    place.write("good.toml", &small.replace("\"api.availability\"", "\"client.admin.availability\""));
-    let (code, out, err) = place.run("run good.toml --replications 1 --out out");
+    dir.write("good.toml", &small.replace("\"api.availability\"", "\"client.admin.availability\""));
+    let (code, out, err) = dir.run("run good.toml --replications 1 --out out");
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(out.contains("client.admin.availability"), "{out}");
-    place.write("wrong.toml", &small.replace("\"api.availability\"", "\"client.admn.outage\""));
-    let (code, _, err) = place.run("run wrong.toml");
+    dir.write("wrong.toml", &small.replace("\"api.availability\"", "\"client.admn.outage\""));
+    let (code, _, err) = dir.run("run wrong.toml");
     assert_eq!(code, 2);
     assert!(err.contains("did you mean client.admin.outage"), "{err}");
 }

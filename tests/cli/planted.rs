@@ -1,5 +1,5 @@
-//! Plants one or two defects in random healthy clusters. The diagnosis must name one of them, `advise` must reach MET, and the
-//! healthy cluster must get neither a diagnosis nor advice.
+//! Injects one or two defects into random healthy clusters. The diagnosis must name one of them, `advise` must reach
+//! MET, and the healthy cluster must get neither a diagnosis nor advice.
 //!
 //! By default a few cases run. `PLANTED_CASES=0..200 cargo test --test cli planted -- --nocapture` runs the full test.
 
@@ -17,19 +17,20 @@ use std::ops::Range;
 
 /// Replications of each version of a cluster.
 const RUNS: Runs = Runs::Exactly(6);
-/// Cases of the short form: every third kind of defect.
+/// By default, only every third kind of defect is tested.
 const SHORT_STEP: usize = 3;
 
-/// A healthy cluster in an incident, and its defects.
+/// A healthy cluster in an incident, and the defects to inject.
 struct Case {
     number: usize,
     scenario: String,
-    /// Each with the `--set` arguments that plant it.
+    /// The defects, each with the `--set` arguments that inject it.
     defects: Vec<(&'static Defect, Vec<String>)>,
 }
 
 impl Case {
-    /// The kinds take turns as the first defect. Half of the cases get a second one, where the incident has another.
+    /// Generates case `number`. The first defect cycles through all kinds. Half of the cases get a second defect, if
+    /// the incident has another.
     fn numbered(number: usize) -> Case {
         let draw = &mut RunKey::new(number as u64, 0).draw(Purpose::new("planted defects"), 0, 0);
         let cluster = Cluster::random(draw);
@@ -44,7 +45,8 @@ impl Case {
         Case { number, scenario: cluster.scenario(first.incident), defects: defects.into_iter().map(plant).collect() }
     }
 
-    /// Whether a cause is that of a planted defect. If both are about workloads, it must name one that the defect changed.
+    /// Returns whether `found` is the cause of an injected defect. A workload cause must name a workload that the
+    /// defect changed.
     fn is_planted(&self, found: &RankedCause<'_>) -> bool {
         let fits_subject = |sets: &[String]| match found.subjects()[0] {
             Subject::Workload(name) if sets[0].starts_with("deployments.") => {
@@ -60,7 +62,7 @@ impl Case {
         self.defects.iter().flat_map(|(_, sets)| sets.clone()).collect()
     }
 
-    /// What went wrong, each with the check that it fails.
+    /// Runs the case and returns each failed check with its details.
     fn failures(&self) -> Vec<(Check, String)> {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("case.toml");
@@ -76,9 +78,12 @@ impl Case {
         let mut failures = Vec::new();
 
         let advice = advise(healthy);
-        let alarm = main_cause(&advice.before).filter(|found| !found.is_ordinary).map(|found| found.text());
-        if advice.before.verdict != Some(Judged::Met) || alarm.is_some() || !advice.changes.is_empty() {
-            failures.push((Check::Healthy, format!("{:?}, {alarm:?}, {:?}", advice.before.verdict, advice.sets())));
+        let false_positive = main_cause(&advice.before).filter(|found| !found.is_ordinary).map(|found| found.text());
+        if advice.before.verdict != Some(Judged::Met) || false_positive.is_some() || !advice.changes.is_empty() {
+            failures.push((
+                Check::Healthy,
+                format!("{:?}, {false_positive:?}, {:?}", advice.before.verdict, advice.sets()),
+            ));
         }
 
         let advice = advise(defective);
@@ -88,7 +93,7 @@ impl Case {
             failures.push((Check::Diagnosis, format!("{:?}, {found:?}", advice.before.verdict)));
         }
 
-        // The advice must also hold with another seed, in a run that knows nothing of the search.
+        // The advice must also hold in an independent run with another seed.
         let advised = defective.model_variation(path, &advice.sets()).unwrap();
         let report = study_model(advised, &Study { seed: study.seed + 1000, ..study }).unwrap();
         let verdicts = [advice.verdict(), reports::verdict(&report).outcome()];
@@ -106,7 +111,7 @@ enum Check {
     Advice,
 }
 
-/// The cause that the `why` line names.
+/// Returns the cause that the `why` line reports.
 fn main_cause(assessment: &Assessment) -> Option<RankedCause<'_>> {
     Diagnosis::of_verdict(&assessment.diagnoses, &assessment.model, &assessment.findings)?.main_cause()
 }

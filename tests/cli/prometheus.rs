@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 const END: i64 = 1_767_225_600;
-/// Every secret has this word.
+/// A marker that every test secret contains.
 const PLANTED: &str = "planted";
 
 #[derive(Clone)]
@@ -25,7 +25,7 @@ impl Request {
         self.form["query"].contains(text)
     }
 
-    /// The times of a range query, or the one of an instant query.
+    /// Returns the evaluation times of a range query, or the single time of an instant query.
     fn times(&self) -> Vec<i64> {
         let number = |name: &str| self.form.get(name).map(|text| text.parse::<i64>().expect("seconds"));
         match (number("start"), number("end"), number("step")) {
@@ -35,7 +35,7 @@ impl Request {
     }
 }
 
-/// The status with any further headers, and the body.
+/// An HTTP response: the status line with any extra headers, and the body.
 type Response = (String, String);
 
 struct Mock {
@@ -67,16 +67,16 @@ impl Mock {
         self.requests.lock().expect("a lock").clone()
     }
 
-    fn snapshot(&self, place: &Place, options: &str) -> (i32, String, String) {
-        snapshot(place, &self.url, options, "")
+    fn snapshot(&self, dir: &Place, options: &str) -> (i32, String, String) {
+        snapshot(dir, &self.url, options, "")
     }
 }
 
-/// Runs the program without kubectl and aws on its path.
-fn snapshot(place: &Place, url: &str, options: &str, variable: &str) -> (i32, String, String) {
+/// Runs `ekssim snapshot` without kubectl and aws on the `PATH`.
+fn snapshot(dir: &Place, url: &str, options: &str, variable: &str) -> (i32, String, String) {
     let window = if options.contains("--window") { "" } else { "--window 1h" };
-    let mut command = place.ekssim(&format!("snapshot -o out --prometheus {url} --end {END} {window} {options}"));
-    command.env("PATH", place.path()).env("EKSSIM_PROMETHEUS_HEADERS", variable);
+    let mut command = dir.ekssim(&format!("snapshot -o out --prometheus {url} --end {END} {window} {options}"));
+    command.env("PATH", dir.path()).env("EKSSIM_PROMETHEUS_HEADERS", variable);
     told(command)
 }
 
@@ -113,7 +113,7 @@ fn series(request: &Request, labels: Value, value: impl Fn(i64) -> &'static str)
     success(json!([{"metric": labels, "values": values}]))
 }
 
-/// A server with one workload, which uses 2 cores, and 8 in the five minutes before `END - 1500`.
+/// Responds as a server with one workload that uses 2 cores, or 8 in the five minutes before `END - 1500`.
 fn cpu_only(request: &Request) -> Response {
     match request.asks("container_cpu_usage_seconds_total") {
         true if request.asks("max by (cluster") => series(request, json!({}), |_| "20"),
@@ -128,26 +128,26 @@ fn cpu_only(request: &Request) -> Response {
     }
 }
 
-fn saved(place: &Place) -> Value {
-    serde_json::from_str(&place.read("out/prometheus.json")).expect("JSON")
+fn saved(dir: &Place) -> Value {
+    serde_json::from_str(&dir.read("out/prometheus.json")).expect("JSON")
 }
 
-fn query_of(place: &Place, measure: &str) -> Value {
-    let file = saved(place);
+fn query_of(dir: &Place, metric: &str) -> Value {
+    let file = saved(dir);
     let mut queries = file["queries"].as_array().expect("a list").iter();
     queries
-        .find(|query| query["measure"] == measure && query["source"] != "istio-edges")
+        .find(|query| query["measure"] == metric && query["source"] != "istio-edges")
         .expect("the query is saved")
         .clone()
 }
 
 #[test]
 fn headers_prefix_and_selector_reach_every_request() {
-    let (place, mock) = (Place::new(), Mock::new(cpu_only));
-    place.write("headers", "\u{feff}# the tenant\r\nX-Scope-OrgID: planted-tenant\r\n");
+    let (dir, mock) = (Place::new(), Mock::new(cpu_only));
+    dir.write("headers", "\u{feff}# the tenant\r\nX-Scope-OrgID: planted-tenant\r\n");
     let url = mock.url.replace("://", "://user:planted%2Fword@") + "/prom/api/v1/?key=planted-key";
     let options = "-H @headers -H 'X-Other: planted-other' -l cluster=prod -l '{env=~\"a|b,c\"}'";
-    let (code, out, err) = snapshot(&place, &url, options, "Cookie: planted-cookie");
+    let (code, out, err) = snapshot(&dir, &url, options, "Cookie: planted-cookie");
     assert_eq!(code, 0, "{err}");
     assert!(out.contains("1 workload, 2.50 cores on average, 8.00 at the peak"), "{out}");
     assert!(out.contains("the 5m before 2025-12-31 23:35 UTC"), "{out}");
@@ -170,29 +170,29 @@ fn headers_prefix_and_selector_reach_every_request() {
         let query = &request.form["query"];
         assert_eq!(query.matches("s])").count().max(1), query.matches(selector).count(), "{query}");
     }
-    assert!(!(out + &err + &place.read("out/prometheus.json")).contains(PLANTED));
+    assert!(!(out + &err + &dir.read("out/prometheus.json")).contains(PLANTED));
 }
 
 #[test]
-fn secrets_that_the_server_repeats_reach_neither_file_nor_messages() {
-    let place = Place::new();
+fn secrets_echoed_by_the_server_reach_neither_file_nor_messages() {
+    let dir = Place::new();
     let mock = Mock::new(|request| match cpu_only(request) {
         _ if request.asks("container_memory") => error("422 No", "execution", &request.head),
         (status, body) => (status, body.replacen('{', r#"{"warnings": ["store planted-token is down"],"#, 1)),
     });
-    let (code, out, err) = mock.snapshot(&place, "-H 'Authorization: Bearer planted-token'");
+    let (code, out, err) = mock.snapshot(&dir, "-H 'Authorization: Bearer planted-token'");
     assert!(code == 0 && err.contains("Prometheus warned: store *** is down"), "{err}");
-    assert!(!(out + &err + &place.read("out/prometheus.json")).contains(PLANTED), "{err}");
-    assert!(query_of(&place, "memory")["error"].as_str().is_some_and(|error| error.contains("HTTP 422")));
-    assert_eq!(saved(&place)["warnings"].as_array().map(Vec::len), Some(2));
+    assert!(!(out + &err + &dir.read("out/prometheus.json")).contains(PLANTED), "{err}");
+    assert!(query_of(&dir, "memory")["error"].as_str().is_some_and(|error| error.contains("HTTP 422")));
+    assert_eq!(saved(&dir)["warnings"].as_array().map(Vec::len), Some(2));
 }
 
 #[test]
 fn redirect_is_not_followed() {
-    let (place, other) = (Place::new(), Mock::new(cpu_only));
+    let (dir, other) = (Place::new(), Mock::new(cpu_only));
     let location = format!("307 Moved\r\nLocation: {}/login?state=planted", other.url);
     let mock = Mock::new(move |_| (location.clone(), String::new()));
-    let (code, _, err) = mock.snapshot(&place, "-H 'X-Token: planted'");
+    let (code, _, err) = mock.snapshot(&dir, "-H 'X-Token: planted'");
     assert!(
         code == 1 && err.contains(&format!("redirects to {} (HTTP 307)", other.url)) && !err.contains(PLANTED),
         "{err}"
@@ -201,7 +201,7 @@ fn redirect_is_not_followed() {
 }
 
 #[test]
-fn failures_of_the_server_say_what_to_do_and_write_nothing() {
+fn server_errors_give_a_hint_and_write_nothing() {
     for (status, body, message) in [
         ("401 No", "planted", "access was denied (HTTP 401). Pass credentials"),
         ("403 No", "planted", "access was denied (HTTP 403)"),
@@ -212,10 +212,10 @@ fn failures_of_the_server_say_what_to_do_and_write_nothing() {
         ("503 Down\r\nRetry-After: 0", "<html>planted", "unavailable (HTTP 503), in 4 attempts"),
         ("503 Down", r#"{"status":"error","errorType":"timeout","error":"planted"}"#, "Raise --timeout"),
     ] {
-        let place = Place::new();
-        let (code, _, err) = Mock::new(move |_| (status.to_owned(), body.to_owned())).snapshot(&place, "");
+        let dir = Place::new();
+        let (code, _, err) = Mock::new(move |_| (status.to_owned(), body.to_owned())).snapshot(&dir, "");
         assert!(code == 1 && err.contains(message) && !err.contains(PLANTED), "{status}: {err}");
-        assert!(place.entries().is_empty());
+        assert!(dir.entries().is_empty());
     }
 }
 
@@ -238,18 +238,18 @@ fn limits_split_the_range_without_changing_the_file() {
         ("400 No", "bad_data", "exceeded maximum resolution of 11,000 points per timeseries"),
         ("503 No", "timeout", "query timed out in expression evaluation"),
     ] {
-        let place = Place::new();
+        let dir = Place::new();
         let is_large = |request: &Request| request.asks("container_cpu") && request.times().len() > 100;
         let mock =
             Mock::new(move |request| if is_large(request) { error(status, kind, message) } else { cpu_only(request) });
-        assert_eq!(mock.snapshot(&place, "--window 1w").0, 0);
-        assert_eq!(saved(&place), saved(&whole), "{message}");
+        assert_eq!(mock.snapshot(&dir, "--window 1w").0, 0);
+        assert_eq!(saved(&dir), saved(&whole), "{message}");
     }
 }
 
 #[test]
-fn busy_server_is_asked_again_and_get_replaces_a_refused_post() {
-    let (place, count) = (Place::new(), Mutex::new(0));
+fn throttled_query_is_retried_and_rejected_post_falls_back_to_get() {
+    let (dir, count) = (Place::new(), Mutex::new(0));
     let mock = Mock::new(move |request| {
         let mut count = count.lock().expect("a lock");
         *count += 1;
@@ -259,13 +259,13 @@ fn busy_server_is_asked_again_and_get_replaces_a_refused_post() {
             _ => cpu_only(request),
         }
     });
-    let (code, _, err) = mock.snapshot(&place, "");
-    assert_eq!((code, &query_of(&place, "cpu")["result"][0]["mean"]), (0, &json!(2.5)), "{err}");
+    let (code, _, err) = mock.snapshot(&dir, "");
+    assert_eq!((code, &query_of(&dir, "cpu")["result"][0]["mean"]), (0, &json!(2.5)), "{err}");
 }
 
 #[test]
 fn native_histogram_is_saved_as_buckets_and_nan_is_a_gap() {
-    let place = Place::new();
+    let dir = Place::new();
     let mock = Mock::new(|request| {
         let web = json!({"destination_workload": "web"});
         let histogram = json!({"count": "10", "sum": "45", "buckets": [[0, "2", "4", "6"], [0, "8", "16", "4"]]});
@@ -278,43 +278,43 @@ fn native_histogram_is_saved_as_buckets_and_nan_is_a_gap() {
             _ => success(json!([])),
         }
     });
-    assert_eq!(mock.snapshot(&place, "").0, 0);
-    let rate = &query_of(&place, "requests")["result"][0];
+    assert_eq!(mock.snapshot(&dir, "").0, 0);
+    let rate = &query_of(&dir, "requests")["result"][0];
     assert_eq!((&rate["mean"], &rate["values"]), (&json!(10.0), &json!("10 10 10 10 10 _ _ _ 10 10 10 10")));
-    let native = &query_of(&place, "latencyNative")["result"][0];
+    let native = &query_of(&dir, "latencyNative")["result"][0];
     assert_eq!((&native["mean"], &native["buckets"]), (&json!(45.0), &json!("2:0 4:6 8:6 16:10 +Inf:10")));
 }
 
 #[test]
-fn only_an_earlier_file_of_metrics_is_replaced() {
-    let (place, mock) = (Place::new(), Mock::new(cpu_only));
-    assert_eq!(mock.snapshot(&place, "").0, 0);
-    place.write("out/snapshot.json", "kept");
-    assert_eq!(mock.snapshot(&place, "--window 2h").0, 0);
+fn only_a_previous_metrics_file_is_overwritten() {
+    let (dir, mock) = (Place::new(), Mock::new(cpu_only));
+    assert_eq!(mock.snapshot(&dir, "").0, 0);
+    dir.write("out/snapshot.json", "kept");
+    assert_eq!(mock.snapshot(&dir, "--window 2h").0, 0);
     assert_eq!(
-        (saved(&place)["window"]["start"].as_i64(), place.read("out/snapshot.json").as_str()),
+        (saved(&dir)["window"]["start"].as_i64(), dir.read("out/snapshot.json").as_str()),
         (Some(END - 7200), "kept")
     );
 
-    let before = saved(&place);
+    let before = saved(&dir);
     let expiring =
         Mock::new(
             |request| if request.asks("istio") { ("401 No".to_owned(), String::new()) } else { cpu_only(request) },
         );
-    assert_eq!((expiring.snapshot(&place, "").0, saved(&place)), (1, before));
+    assert_eq!((expiring.snapshot(&dir, "").0, saved(&dir)), (1, before));
 
-    place.write("out/prometheus.json", "mine");
-    let (code, _, err) = mock.snapshot(&place, "");
+    dir.write("out/prometheus.json", "mine");
+    let (code, _, err) = mock.snapshot(&dir, "");
     assert!(
-        code == 2 && err.contains("was not written by ekssim snapshot") && place.read("out/prometheus.json") == "mine",
+        code == 2 && err.contains("was not written by ekssim snapshot") && dir.read("out/prometheus.json") == "mine",
         "{err}"
     );
 }
 
 #[test]
-fn invalid_options_are_refused_without_quoting_secrets() {
-    let (place, mock) = (Place::new(), Mock::new(cpu_only));
-    place.write("token", "\nplanted\n");
+fn invalid_options_are_rejected_without_quoting_secrets() {
+    let (dir, mock) = (Place::new(), Mock::new(cpu_only));
+    dir.write("token", "\nplanted\n");
     let url = mock.url.as_str();
     for (url, options, message) in [
         (&url.replace("http://", "user:planted@")[..], "", "expected a URL"),
@@ -327,10 +327,10 @@ fn invalid_options_are_refused_without_quoting_secrets() {
         (url, "--window 90d", "from 5m to 31d"),
         (url, "--context prod", "cannot be used with"),
     ] {
-        let (code, _, err) = snapshot(&place, url, options, "");
+        let (code, _, err) = snapshot(&dir, url, options, "");
         assert!(code == 2 && err.contains(message) && !err.contains(PLANTED), "{options}: {err}");
     }
-    let (code, out, _) = mock.snapshot(&place, "--dry-run");
+    let (code, out, _) = mock.snapshot(&dir, "--dry-run");
     assert!(code == 0 && out.contains("rate(apiserver_request_total[300s])"), "{out}");
     assert!(mock.requests().is_empty());
 }

@@ -1,4 +1,4 @@
-//! The first lines of the summary name the mechanism that a verdict hangs on, and `advise` the change that answers it.
+//! The first lines of the summary name the cause of a verdict, and `advise` names the change that fixes it.
 
 mod pods;
 mod scheduling;
@@ -6,14 +6,14 @@ mod scheduling;
 use crate::support::{Place, data};
 use serde_json::Value;
 
-/// A small cluster that misses its objective for one cause.
+/// Returns the quoted path of a small scenario that misses its objective for a single cause.
 fn cause(name: &str) -> String {
     format!("'{}'", data(&format!("causes/{name}.toml")))
 }
 
-/// The exit code of a command, and what it prints before the first empty line, as one line.
-fn answer(place: &Place, command: &str) -> (i32, String) {
-    let (code, out, err) = place.run(command);
+/// Runs a command. Returns its exit code and its output up to the first empty line, joined into one line.
+fn answer(dir: &Place, command: &str) -> (i32, String) {
+    let (code, out, err) = dir.run(command);
     assert!(code == 0 || code == 99, "{command}: {err}");
     (code, out.lines().take_while(|line| !line.is_empty()).map(str::trim).collect::<Vec<_>>().join(" "))
 }
@@ -22,22 +22,22 @@ fn says(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| assert!(text.contains(part), "no {part:?} in: {text}"));
 }
 
-/// `advise` gives the reason and puts a remedy first, whose settings meet the objective when they are pasted into `run`.
+/// Asserts that `advise` reports `reason` and `remedy`, and that `run` meets the objective with the advised settings.
 fn is_explained_and_mended(name: &str, reason: &str, remedy: &str) {
-    let place = Place::new();
-    let (_, advice) = answer(&place, &format!("advise {} --replications 1", cause(name)));
+    let dir = Place::new();
+    let (_, advice) = answer(&dir, &format!("advise {} --replications 1", cause(name)));
     says(
         &advice,
         &["MET: the objectives can be met with", &format!("fix: {remedy}"), "as it is: MISSED", "never", reason],
     );
     let sets = advice.split("change: ").nth(1).and_then(|rest| rest.split(" as it is:").next()).expect("settings");
     let sets = sets.split(" remains:").next().unwrap_or(sets);
-    let (code, mended) = answer(&place, &format!("run {} --replications 1 {sets}", cause(name)));
-    assert!(code == 0 && mended.contains("MET") && mended.contains("margin to the target"), "{mended}");
+    let (code, fixed) = answer(&dir, &format!("run {} --replications 1 {sets}", cause(name)));
+    assert!(code == 0 && fixed.contains("MET") && fixed.contains("margin to the target"), "{fixed}");
 }
 
 #[test]
-fn a_single_nat_gateway_calls_for_one_in_each_zone() {
+fn single_nat_gateway_is_fixed_by_one_per_zone() {
     is_explained_and_mended(
         "nat",
         "why: nodes cannot reach the API server because the only NAT gateway",
@@ -46,7 +46,7 @@ fn a_single_nat_gateway_calls_for_one_in_each_zone() {
 }
 
 #[test]
-fn no_capacity_calls_for_spare_nodes() {
+fn insufficient_instance_capacity_is_fixed_by_spare_nodes() {
     is_explained_and_mended(
         "capacity",
         "gets InsufficientInstanceCapacity from EC2 for its only instance type, m5.large",
@@ -55,18 +55,18 @@ fn no_capacity_calls_for_spare_nodes() {
 }
 
 #[test]
-fn a_node_group_that_the_pods_cannot_use_is_not_their_reason() {
-    let place = Place::new();
+fn node_group_that_the_pods_cannot_use_is_not_blamed() {
+    let dir = Place::new();
     let batch = "[[cluster.node_groups]]\nname = 'batch'\ndesired = 12\ntaints = ['batch=true:NoSchedule']\n";
-    place.write("two.toml", &format!("{}{batch}", include_str!("../data/causes/capacity.toml")));
+    dir.write("two.toml", &format!("{}{batch}", include_str!("../data/causes/capacity.toml")));
     says(
-        &answer(&place, "run two.toml --replications 1").1,
+        &answer(&dir, "run two.toml --replications 1").1,
         &["why: node group general gets InsufficientInstanceCapacity"],
     );
 }
 
 #[test]
-fn a_budget_that_allows_no_eviction_calls_for_a_looser_one() {
+fn pdb_that_allows_no_eviction_is_fixed_by_a_looser_one() {
     is_explained_and_mended(
         "budget",
         "the PodDisruptionBudget of web (minAvailable: 3) blocks evictions",
@@ -75,30 +75,30 @@ fn a_budget_that_allows_no_eviction_calls_for_a_looser_one() {
 }
 
 #[test]
-fn a_lack_of_addresses_calls_for_larger_subnets() {
+fn ip_exhaustion_is_fixed_by_larger_subnets() {
     is_explained_and_mended("addresses", "a subnet has run out of IP addresses", "use a larger VPC");
 }
 
 #[test]
-fn the_limit_of_a_registry_calls_for_ecr() {
+fn registry_rate_limit_is_fixed_by_ecr() {
     is_explained_and_mended("registry", "the public registry rate-limits", "pull images from ECR for web");
 }
 
 #[test]
-fn a_lost_autoscaler_calls_for_one_that_survives() {
+fn lost_autoscaler_is_fixed_by_a_standby_replica() {
     is_explained_and_mended("healer", "Cluster Autoscaler is itself down, so no node is added", "");
     let (_, out, _) = Place::new().run(&format!("advise {} --replications 1", cause("healer")));
     says(&out, &["fix: run a standby autoscaler on any node", "--set autoscaler.replicas=2"]);
 }
 
 #[test]
-fn nothing_brings_back_a_pod_whose_volume_lies_in_the_lost_zone() {
+fn volume_in_the_failed_zone_has_no_fix() {
     let (_, advice) = answer(&Place::new(), &format!("advise {} --replications 1", cause("volume")));
     says(&advice, &["MISSED: no fix was found", "the EBS volume of db is in the failed zone eu-west-1a", "db: never"]);
 }
 
 #[test]
-fn a_second_cause_behind_the_first_is_fixed_too() {
+fn masked_second_cause_is_fixed_too() {
     let private = "--set cluster.node_groups.general.private=true";
     let (_, advice) = answer(&Place::new(), &format!("advise {} {private} --replications 1", cause("capacity")));
     says(
@@ -108,19 +108,19 @@ fn a_second_cause_behind_the_first_is_fixed_too() {
 }
 
 #[test]
-fn a_missed_run_has_its_reason_in_three_lines_and_a_fix_that_a_report_repeats() {
-    let place = Place::new();
-    let (_, out, _) = place.run(&format!("run {} --replications 6 --out out", cause("nat")));
+fn missed_run_shows_its_cause_on_line_three_and_report_repeats_the_fix() {
+    let dir = Place::new();
+    let (_, out, _) = dir.run(&format!("run {} --replications 6 --out out", cause("nat")));
     says(
         out.lines().nth(2).expect("a third line"),
         &["why: nodes cannot reach the API server because the only NAT gateway"],
     );
     says(&out, &["fix: add a NAT gateway in each zone, for 68 USD a month more", "stops evicting pods"]);
-    says(&answer(&place, "report out").1, &["--set network.nat=HighlyAvailable", "in eu-west-1c (6 runs each)"]);
+    says(&answer(&dir, "report out").1, &["--set network.nat=HighlyAvailable", "in eu-west-1c (6 runs each)"]);
 }
 
 #[test]
-fn the_loss_of_a_harmless_zone_names_the_one_that_would_hurt() {
+fn harmless_zone_failure_warns_about_the_critical_zone() {
     let run =
         |runs| answer(&Place::new(), &format!("run {} --set faults.0.zone=b --replications {runs}", cause("nat")));
     says(&run(6).1, &["but: MISSED if eu-west-1a fails instead of eu-west-1b", "the only NAT gateway, in eu-west-1a"]);
@@ -128,7 +128,7 @@ fn the_loss_of_a_harmless_zone_names_the_one_that_would_hurt() {
 }
 
 #[test]
-fn each_missed_objective_has_a_reason_of_its_own() {
+fn each_missed_objective_has_its_own_cause() {
     let sets = [
         "network.nat=HighlyAvailable",
         "deployments.web.evicted_after=45s",
@@ -137,10 +137,10 @@ fn each_missed_objective_has_a_reason_of_its_own() {
         "objectives.cost.month.total=<100",
         "objectives.api.availability=>=100%",
     ];
-    let (_, told) =
+    let (_, text) =
         answer(&Place::new(), &format!("run {} --replications 1 --set {}", cause("nat"), sets.join(" --set ")));
     says(
-        &told,
+        &text,
         &[
             "for up to 45s",
             "node in eu-west-1a is NotReady (zone",
@@ -151,7 +151,7 @@ fn each_missed_objective_has_a_reason_of_its_own() {
 }
 
 #[test]
-fn a_quorum_survives_one_of_three_zones_but_not_one_of_two() {
+fn quorum_survives_losing_one_of_three_zones_but_not_one_of_two() {
     let run = |zones: &str| {
         let objectives = r#"'objectives={"workload.db.serving"=">= 2 of 3"}'"#;
         answer(
@@ -164,37 +164,37 @@ fn a_quorum_survives_one_of_three_zones_but_not_one_of_two() {
 }
 
 #[test]
-fn the_objective_of_a_variant_counts_for_the_exit_code() {
-    let place = Place::new();
+fn variant_objective_affects_the_exit_code() {
+    let dir = Place::new();
     let scenario = include_str!("../data/causes/nat.toml").split("[objectives]").next().expect("a scenario");
     for (bound, code, word) in [("10m", 0, "MET"), ("1m", 99, "MISSED")] {
-        let own = format!("network.nat = 'HighlyAvailable'\nobjectives.'workload.recovery' = '<= {bound}'");
-        place.write("mine.toml", &format!("{scenario}[[variants]]\nname = 'three'\n{own}"));
-        let (found, told) = answer(&place, "run mine.toml --replications 1");
-        assert_eq!(found, code, "{told}");
-        says(&told, &[word, "in the variant \"three\"", "pods stay on an unreachable node for up to 5m"]);
+        let variant_keys = format!("network.nat = 'HighlyAvailable'\nobjectives.'workload.recovery' = '<= {bound}'");
+        dir.write("mine.toml", &format!("{scenario}[[variants]]\nname = 'three'\n{variant_keys}"));
+        let (found, text) = answer(&dir, "run mine.toml --replications 1");
+        assert_eq!(found, code, "{text}");
+        says(&text, &[word, "in the variant \"three\"", "pods stay on an unreachable node for up to 5m"]);
     }
-    place.write("mine.toml", scenario);
+    dir.write("mine.toml", scenario);
     says(
-        &answer(&place, "run mine.toml --replications 1").1,
+        &answer(&dir, "run mine.toml --replications 1").1,
         &["takes more than 13m (not over when the run ends)", "why: nodes cannot reach the API"],
     );
 }
 
 #[test]
-fn a_wait_that_does_not_end_is_never_and_meets_no_objective() {
+fn unfinished_wait_misses_its_objective() {
     let second = r#"'faults=[{kind="zone.power_loss",zone="a",at="2m"},{kind="zone.power_loss",zone="b",at="2m"}]'"#;
     let cases = [("pods.ready.p99_without_room", "title=healer", "never"), ("etcd.election", second, "> 14m, ongoing")];
-    for (measure, set, figure) in cases {
-        let sets = format!("--set {set} --set 'objectives={{\"{measure}\"=\"<= 1h\"}}'");
+    for (metric, set, expected) in cases {
+        let sets = format!("--set {set} --set 'objectives={{\"{metric}\"=\"<= 1h\"}}'");
         says(
             &answer(&Place::new(), &format!("run {} --replications 1 {sets}", cause("healer"))).1,
-            &["MISSED", &format!(": {figure}, target <= 1h")],
+            &["MISSED", &format!(": {expected}, target <= 1h")],
         );
     }
 }
 
-/// The variance of a difference of independent runs is the sum of their variances.
+/// The variance of the difference between independent runs is the sum of their variances.
 #[test]
 fn paired_differences_have_twenty_times_less_variance_than_independent_ones() {
     let recoveries = |set: &str| -> Vec<f64> {
@@ -202,26 +202,26 @@ fn paired_differences_have_twenty_times_less_variance_than_independent_ones() {
             Place::new().run(&format!("run az-failure --replications 18 --format json --set objectives={{}} {set}"));
         let record: Value = serde_json::from_str(&out).expect("a record");
         let list = |key: &str| record["findings"][key].as_array().expect("a list").iter();
-        let column = list("total").position(|of| of["name"] == "workload.recovery").expect("a measure");
+        let column = list("total").position(|estimate| estimate["name"] == "workload.recovery").expect("a measure");
         list("runs").map(|run| run["values"][column].as_f64().expect("a time")).collect()
     };
     let variance = |values: &[f64]| {
         let mean = values.iter().sum::<f64>() / values.len() as f64;
         values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / (values.len() - 1) as f64
     };
-    let (usual, sooner) = (recoveries(""), recoveries("--set node_lifecycle.grace_period=40s"));
-    let differences: Vec<f64> = usual.iter().zip(&sooner).map(|(usual, sooner)| sooner - usual).collect();
-    let (paired, independent) = (variance(&differences), variance(&usual) + variance(&sooner));
+    let (baseline, sooner) = (recoveries(""), recoveries("--set node_lifecycle.grace_period=40s"));
+    let differences: Vec<f64> = baseline.iter().zip(&sooner).map(|(baseline, sooner)| sooner - baseline).collect();
+    let (paired, independent) = (variance(&differences), variance(&baseline) + variance(&sooner));
     assert!(paired > 0.0 && independent >= 20.0 * paired, "{independent} against {paired}");
 }
 
-/// The first lines of one run of a built-in scenario, without its variants.
+/// Returns the headline of one run of a built-in scenario, without its variants.
 fn one_run(arguments: &str) -> String {
     answer(&Place::new(), &format!("run {arguments} --replications 1 --sensitivity off --set variants=null")).1
 }
 
 #[test]
-fn an_update_that_never_completes_leads_the_verdict() {
+fn update_that_never_completes_comes_first_in_the_verdict() {
     says(
         &one_run("nodegroup-upgrade"),
         &["objectives; node group update time: never", "why: the PodDisruptionBudget of database"],
@@ -229,7 +229,7 @@ fn an_update_that_never_completes_leads_the_verdict() {
 }
 
 #[test]
-fn coredns_that_is_scaled_to_zero_is_named_so() {
+fn coredns_scaled_to_zero_is_reported_as_the_cause() {
     says(&one_run("dns-outage --set traffic.web.rate=2/s"), &["why: CoreDNS is scaled to 0 replicas"]);
 }
 
@@ -240,23 +240,23 @@ fn failures_outside_the_window_of_an_objective_do_not_count_against_it() {
 }
 
 #[test]
-fn a_node_that_is_briefly_not_ready_in_a_healthy_zone_is_no_lost_node() {
-    let place = Place::new();
-    place.write(
+fn briefly_not_ready_node_in_a_healthy_zone_is_not_reported_as_lost() {
+    let dir = Place::new();
+    dir.write(
         "case.toml",
         "duration = '4m'\ncluster.node_groups = [{ name = 'general', desired = 3 }]
 deployments = [{ name = 'web', replicas = 2, spread_zones = true }]
 faults = [{ kind = 'zone.cut_off', zone = 'b', at = '1m' }]
 objectives = { 'workload.downtime' = '<= 0' }",
     );
-    let (_, text) = answer(&place, "run case.toml --replications 18 --sensitivity off");
+    let (_, text) = answer(&dir, "run case.toml --replications 18 --sensitivity off");
     says(&text, &["MISSED", "why: a node in a healthy zone is briefly NotReady"]);
 }
 
 #[test]
-fn no_disruption_budget_would_bridge_a_long_wait_for_spot_capacity() {
-    let place = Place::new();
-    place.write(
+fn missing_pdb_is_not_blamed_for_a_long_wait_for_spot_capacity() {
+    let dir = Place::new();
+    dir.write(
         "case.toml",
         "duration = '12m'
 cluster.node_groups = [{ name = 'general', desired = 2 }]
@@ -266,6 +266,6 @@ deployments = [{ name = 'web', replicas = 2, node_selector = { 'karpenter.sh/nod
 faults = [{ kind = 'capacity.shortage', at = '1m' }, { kind = 'spot.reclaim', share = '100%', at = '2m' }]
 objectives = { 'workload.downtime' = '<= 0' }",
     );
-    let (_, text) = answer(&place, "run case.toml --replications 1 --sensitivity off");
+    let (_, text) = answer(&dir, "run case.toml --replications 1 --sensitivity off");
     says(&text, &["why: both replicas of web run on one node"]);
 }

@@ -1,4 +1,4 @@
-//! The replays of a report: which runs they show, and that they agree with the records of those runs.
+//! Replays in a report: the choice of runs, and their consistency with the records of those runs.
 
 use crate::support::Place;
 use ekssim::{Report, Simulation};
@@ -42,14 +42,14 @@ const NAT_IN_EACH_ZONE: &str = "[network]\nnat = \"HighlyAvailable\"\n";
 const ZONE_A_FAILS: &str = "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"a\"\nat = \"1m\"\n";
 const AMPLE_BYTES: usize = 1_000_000;
 
-fn simulation(place: &Place, parts: &[&str]) -> Simulation {
-    place.write("s.toml", &format!("{CLUSTER}{}", parts.concat()));
-    Simulation::new(place.path().join("s.toml").to_string_lossy()).threads(1)
+fn simulation(dir: &Place, parts: &[&str]) -> Simulation {
+    dir.write("s.toml", &format!("{CLUSTER}{}", parts.concat()));
+    Simulation::new(dir.path().join("s.toml").to_string_lossy()).threads(1)
 }
 
 fn model(parts: &[&str], sets: &[&str]) -> Arc<Model> {
-    let place = Place::new();
-    Arc::new(sets.iter().fold(simulation(&place, parts), |all, set| all.set(*set)).load().expect("a model"))
+    let dir = Place::new();
+    Arc::new(sets.iter().fold(simulation(&dir, parts), |all, set| all.set(*set)).load().expect("a model"))
 }
 
 fn record(model: &Arc<Model>, bytes_max: usize) -> (DetailedRecord, Replay) {
@@ -62,20 +62,21 @@ fn at<T>(track: &Track<T>, seconds: u64) -> &T {
     track.at(seconds * 1000).expect("a state")
 }
 
-fn nodes(replay: &Replay, seconds: u64, which: impl Fn(&NodeState) -> bool) -> u32 {
-    let listed = replay.nodes.iter().filter(|node| node.states.at(seconds * 1000).is_some_and(&which)).count();
-    let rows = replay.node_counts.iter().filter(|row| which(&row.state));
+fn nodes(replay: &Replay, seconds: u64, predicate: impl Fn(&NodeState) -> bool) -> u32 {
+    let listed = replay.nodes.iter().filter(|node| node.states.at(seconds * 1000).is_some_and(&predicate)).count();
+    let rows = replay.node_counts.iter().filter(|row| predicate(&row.state));
     listed as u32 + rows.filter_map(|row| row.counts.at(seconds * 1000)).sum::<u32>()
 }
 
-fn pods(replay: &Replay, seconds: u64, which: impl Fn(&PodState) -> bool) -> u32 {
+fn pods(replay: &Replay, seconds: u64, predicate: impl Fn(&PodState) -> bool) -> u32 {
     let states = replay.pods.iter().filter_map(|pod| pod.states.at(seconds * 1000));
-    let listed = states.filter(|place| which(&replay.pod_states[place.state])).count();
-    let rows = replay.pod_counts.iter().filter(|row| which(&replay.pod_states[row.state]));
+    let listed = states.filter(|placement| predicate(&replay.pod_states[placement.state])).count();
+    let rows = replay.pod_counts.iter().filter(|row| predicate(&replay.pod_states[row.state]));
     listed as u32 + rows.filter_map(|row| row.counts.at(seconds * 1000)).sum::<u32>()
 }
 
-/// A series holds the mean of each window, so the instants must be in windows in which nothing changes.
+/// Asserts that the replay's counts match the time series. A series stores window means, so each instant must be in a
+/// window without changes.
 fn assert_counts_equal_series(replay: &Replay, record: &DetailedRecord, instants: &[u64]) {
     for &seconds in instants {
         let counts = [
@@ -118,7 +119,7 @@ fn zone_failure_shows_each_stage_of_a_lost_pod() {
     assert_eq!([300, 700].map(|seconds| pods(&replay, seconds, violates_spread)), [0, 2]);
     let lost = replay.pods.iter().find(|pod| {
         pod.workload == web
-            && pod.states.at(0).and_then(|place| place.node).is_some_and(|node| replay.nodes[node].zone == 0)
+            && pod.states.at(0).and_then(|placement| placement.node).is_some_and(|node| replay.nodes[node].zone == 0)
     });
     let state = |seconds| &replay.pod_states[at(&lost.expect("a web pod in zone a").states, seconds).state];
     assert_eq!((state(70).status, state(70).wait), (PodStatus::Lost, Some(WaitPhase::Detection)));
@@ -252,11 +253,11 @@ fn control_plane_appears_when_it_is_created() {
     assert!(replay.network.paths.iter().all(|path| path.states.at(created_ms - 1).is_none()));
 }
 
-/// Seven short runs in which the election time varies, and a variant.
+/// Returns the report of seven short runs with varying etcd election times, plus a variant.
 fn report_of_elections(threads: usize) -> Report {
     let rest = "[objectives]\n\"etcd.election\" = \"<= 5s\"\n[[variants]]\nname = \"slow\"\nparameters = { etcd.election_timeout = \"3s\" }\n";
-    let place = Place::new();
-    let simulation = simulation(&place, &[NAT_IN_EACH_ZONE, ZONE_A_FAILS, rest]).set("duration=80s");
+    let dir = Place::new();
+    let simulation = simulation(&dir, &[NAT_IN_EACH_ZONE, ZONE_A_FAILS, rest]).set("duration=80s");
     simulation.replications(7).threads(threads).run().expect("a report")
 }
 
@@ -283,8 +284,8 @@ fn report_has_the_median_run_the_worst_run_and_the_variants() {
 
 #[test]
 fn damaged_replay_is_an_error_and_a_missing_one_is_not() {
-    let place = Place::new();
-    let report = simulation(&place, &[NAT_IN_EACH_ZONE]).set("duration=60s").replications(1).run().expect("a report");
+    let dir = Place::new();
+    let report = simulation(&dir, &[NAT_IN_EACH_ZONE]).set("duration=60s").replications(1).run().expect("a report");
     let mut whole: Value = serde_json::from_str(&report.to_json()).expect("JSON");
     let damages = [
         ("/pods/0/workload", json!(99), "`pods`"),

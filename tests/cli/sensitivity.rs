@@ -1,11 +1,11 @@
-//! Verdicts test their own assumptions: the `check` sentences and `--sensitivity`.
+//! Sensitivity of verdicts to their assumptions: the `check:` lines and `--sensitivity`.
 
 use crate::support::Place;
 use scenarios::assumptions::{self, Assumed};
 use scenarios::{Extras, Request};
 use serde_json::Value;
 
-/// A rollout of two pods under light traffic, behind a load balancer of a type, with a preStop sleep.
+/// Returns a rollout of two pods under light traffic, with the given load balancer type and preStop sleep.
 fn rollout(kind: &str, pre_stop: &str) -> String {
     format!(
         r#"duration = "6m"
@@ -20,7 +20,7 @@ objectives = {{ "traffic.failed" = "<= 0" }}
     )
 }
 
-/// A zone outage on a cluster whose NAT gateways no file describes.
+/// A zone outage in a cluster whose NAT gateways are unknown.
 const UNKNOWN_NAT: &str = r#"duration = "15m"
 warm_up = "10s"
 cluster = { region = "eu-west-1", zones = ["a", "b", "c"], node_groups = [{ name = "main", instance_type = "m5.large", desired = 3, private = true }] }
@@ -31,10 +31,10 @@ objectives = { "workload.recovery" = "<= 10m" }
 "#;
 
 /// Runs `s.toml`, and returns the exit code and `result.json`.
-fn run(place: &Place, options: &str) -> (i32, Value) {
-    let (code, _, errors) = place.run(&format!("run s.toml --quiet --out out {options}"));
+fn run(dir: &Place, options: &str) -> (i32, Value) {
+    let (code, _, errors) = dir.run(&format!("run s.toml --quiet --out out {options}"));
     assert!([0, 99].contains(&code), "{errors}");
-    (code, serde_json::from_str(&place.read("out/result.json")).expect("JSON"))
+    (code, serde_json::from_str(&dir.read("out/result.json")).expect("JSON"))
 }
 
 fn checks(result: &Value) -> Vec<&str> {
@@ -58,9 +58,9 @@ fn reruns(result: &Value) -> u64 {
 
 #[test]
 fn deregistration_time_decides_an_nlb_rollout_in_every_format() {
-    let place = Place::new();
-    place.write("s.toml", &rollout("nlb", "20s"));
-    let (code, result) = run(&place, "--replications 12 --threads 1");
+    let dir = Place::new();
+    dir.write("s.toml", &rollout("nlb", "20s"));
+    let (code, result) = run(&dir, "--replications 12 --threads 1");
     assert_eq!(code, 99);
     let claim = "if the NLB's deregistration time is 10s (assumed: ";
     let first = checks(&result)[0];
@@ -68,28 +68,28 @@ fn deregistration_time_decides_an_nlb_rollout_in_every_format() {
     assert!(first.ends_with("--set service_nlb.deregistration_time=VALUE"), "{first}");
     assert!(reruns(&result) <= 6, "at most half of 12 runs: {}", reruns(&result));
 
-    let record = place.read("out/record.json");
-    run(&place, "--replications 12 --threads 3");
-    assert!(place.read("out/record.json") == record, "the threads change the record");
+    let record = dir.read("out/record.json");
+    run(&dir, "--replications 12 --threads 3");
+    assert!(dir.read("out/record.json") == record, "the threads change the record");
     let report = ekssim::Report::from_json(&record).expect("a record");
     let answer = report.answer();
-    for text in [place.read("out/summary.txt"), report.to_html(), answer.to_markdown(), answer.to_junit()] {
+    for text in [dir.read("out/summary.txt"), report.to_html(), answer.to_markdown(), answer.to_junit()] {
         assert!(text.contains("deregistration time is 10s"), "{text}");
     }
     let row = "assumption,service_nlb.deregistration_time = 10s,traffic.failed,traffic.failed,0,";
     assert!(answer.to_csv().contains(row), "{}", answer.to_csv());
 
-    let mut of_every_zone = report.sensitivity.expect("a check");
-    of_every_zone.zone = Some("eu-west-1a".to_owned());
-    let first = &of_every_zone.sentences()[0].text;
+    let mut sensitivity = report.sensitivity.expect("a check");
+    sensitivity.zone = Some("eu-west-1a".to_owned());
+    let first = &sensitivity.sentences()[0].text;
     assert!(first.contains("the verdict is MET for eu-west-1a, the only zone that was rerun"), "{first}");
 }
 
 #[test]
-fn met_verdict_is_first_tested_at_the_end_that_could_turn_it() {
-    let place = Place::new();
-    place.write("s.toml", &rollout("alb", "15s"));
-    let (code, result) = run(&place, "--replications 6");
+fn met_verdict_is_first_tested_at_the_bound_that_could_flip_it() {
+    let dir = Place::new();
+    dir.write("s.toml", &rollout("alb", "15s"));
+    let (code, result) = run(&dir, "--replications 6");
     assert_eq!(code, 0, "the exit code is that of the verdict");
     assert!(
         ["is 25s (assumed: ", "the verdict is MISSED"].iter().all(|part| checks(&result)[0].contains(part)),
@@ -101,27 +101,27 @@ fn met_verdict_is_first_tested_at_the_end_that_could_turn_it() {
 
 #[test]
 fn unknown_nat_gateway_is_tested_in_the_zone_that_fails() {
-    let place = Place::new();
-    place.write("s.toml", UNKNOWN_NAT);
-    let (code, result) = run(&place, "--replications 9");
+    let dir = Place::new();
+    dir.write("s.toml", UNKNOWN_NAT);
+    let (code, result) = run(&dir, "--replications 9");
     assert_eq!((code, conclusion(&result, "network.nat")), (0, Some("decides")), "{:?}", checks(&result));
     assert!(checks(&result)[0].contains("aws ec2 describe-nat-gateways"));
 }
 
 #[test]
 fn full_analysis_tests_every_assumption_and_draws_a_tornado() {
-    let place = Place::new();
-    place.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"2m\""));
-    let (_, result) = run(&place, "--replications 2 --sensitivity full");
+    let dir = Place::new();
+    dir.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"2m\""));
+    let (_, result) = run(&dir, "--replications 2 --sensitivity full");
     let assumptions = result["sensitivity"]["assumptions"].as_array().expect("assumptions");
     assert!(assumptions.len() > 15 && assumptions.iter().all(|it| it["conclusion"] != "not-tested"), "{assumptions:?}");
     assert_eq!(conclusion(&result, "alb.registration_time"), Some("holds"));
     assert!(result["command"].as_str().expect("a command").ends_with("--sensitivity full"));
-    assert!(place.read("out/summary.txt").contains("missed  alb.deregistration_time = 25s"));
-    assert!(place.read("out/plots/tornado.svg").contains("alb.deregistration_time"));
-    assert!(place.read("out/report.html").contains("at the ends of each plausible range"));
+    assert!(dir.read("out/summary.txt").contains("missed  alb.deregistration_time = 25s"));
+    assert!(dir.read("out/plots/tornado.svg").contains("alb.deregistration_time"));
+    assert!(dir.read("out/report.html").contains("at the ends of each plausible range"));
 
-    let (code, _, errors) = place.run(
+    let (code, _, errors) = dir.run(
         "run s.toml --set objectives=null --set traffic=null --set deployments.web.pre_stop=null --sensitivity full",
     );
     assert!(code == 2 && errors.contains("has no objective"), "{errors}");
@@ -129,9 +129,9 @@ fn full_analysis_tests_every_assumption_and_draws_a_tornado() {
 
 #[test]
 fn check_can_be_turned_off() {
-    let place = Place::new();
-    place.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"1m\""));
-    let (_, result) = run(&place, "--replications 6 --sensitivity off");
+    let dir = Place::new();
+    dir.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"1m\""));
+    let (_, result) = run(&dir, "--replications 6 --sensitivity off");
     assert!(checks(&result).is_empty() && result.get("sensitivity").is_none());
 }
 
@@ -143,7 +143,7 @@ fn assumed(scenario: &str, sets: &[&str]) -> Vec<Assumed> {
 }
 
 #[test]
-fn value_that_is_set_to_its_default_is_no_assumption() {
+fn explicitly_set_default_is_not_an_assumption() {
     let keys = ["app_client.clients", "deployments.NAME.on_sigterm", "load_balancers.NAME.target_type"];
     let count = |sets| assumed("rollout", sets).iter().filter(|it| keys.contains(&it.assumption.key)).count();
     assert_eq!(count(&[]), 3);
@@ -155,18 +155,20 @@ fn value_that_is_set_to_its_default_is_no_assumption() {
 
 #[test]
 fn instance_type_is_assumed_where_the_files_do_not_give_it() {
-    let place = Place::new();
+    let dir = Place::new();
     let group = "nodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 4, desiredSize: 3}\n";
-    place.write("group.yaml", group);
-    place.write("s.toml", &place.run("import -f group.yaml").1);
-    let has_it = |scenario: &str| {
+    dir.write("group.yaml", group);
+    dir.write("s.toml", &dir.run("import -f group.yaml").1);
+    let assumes_instance_type = |scenario: &str| {
         assumed(scenario, &["duration=1m"]).iter().any(|it| it.assumption.key.ends_with("instance_type"))
     };
-    assert!(has_it(&place.path().join("s.toml").to_string_lossy()) && !has_it("steady-state"));
+    assert!(
+        assumes_instance_type(&dir.path().join("s.toml").to_string_lossy()) && !assumes_instance_type("steady-state")
+    );
 }
 
 #[test]
-fn every_end_of_every_range_can_be_set() {
+fn both_bounds_of_every_range_can_be_set() {
     for assumption in assumptions::all().filter(|assumption| assumption.assumed_input().is_none()) {
         for end in assumption.ends {
             let set = sim_eks::Parameters::default().set(assumption.key, end.value);
@@ -199,7 +201,7 @@ fn every_end_of_every_range_can_be_set() {
 
 #[test]
 fn explain_shows_the_plausible_range() {
-    let place = Place::new();
-    assert!(place.run("explain service_nlb.deregistration_time").1.contains("plausible   10s to 3m"));
-    assert!(place.run("explain deployments.web.on_sigterm").1.contains("plausible   ignore, or exit"));
+    let dir = Place::new();
+    assert!(dir.run("explain service_nlb.deregistration_time").1.contains("plausible   10s to 3m"));
+    assert!(dir.run("explain deployments.web.on_sigterm").1.contains("plausible   ignore, or exit"));
 }

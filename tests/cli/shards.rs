@@ -1,36 +1,36 @@
-//! A study in shards, or interrupted and resumed, gives the bytes of one process.
+//! A sharded or resumed study gives the same bytes as a single process.
 
 use crate::studies::{BY_HAND, by_hand};
 use crate::support::Place;
 use std::fs;
 
-fn run(place: &Place, line: &str) -> String {
-    let (code, out, err) = place.run(line);
+fn run(dir: &Place, line: &str) -> String {
+    let (code, out, err) = dir.run(line);
     assert!(code == 0 || code == 99, "{line}: {err}");
     out
 }
 
 #[track_caller]
-fn is_refused(place: &Place, line: &str, message: &str) {
-    let (code, _, err) = place.run(line);
+fn is_refused(dir: &Place, line: &str, message: &str) {
+    let (code, _, err) = dir.run(line);
     assert!(code == 2 && err.contains(message), "{line}: {err}");
 }
 
 #[test]
-fn sixteen_shards_with_one_lost_and_sent_again_give_the_bytes_of_one_process() {
-    let place = by_hand();
+fn sixteen_shards_with_one_rerun_match_a_single_process() {
+    let dir = by_hand();
     let study = "sweep hand.toml nodes=8..9 --replications 8";
-    run(&place, &format!("{study} --out one --threads 3"));
+    run(&dir, &format!("{study} --out one --threads 3"));
     for number in 1..=16 {
-        let (_, _, err) = place.run(&format!("{study} --shard {number}/16 --out parts"));
+        let (_, _, err) = dir.run(&format!("{study} --shard {number}/16 --out parts"));
         assert!(err.contains("contains 1 run"), "{err}");
     }
-    fs::remove_file(place.path().join("parts/shard-07-of-16.runs")).expect("it was written");
-    is_refused(&place, "merge parts", "1 of 16 shards is missing: 7");
-    run(&place, &format!("{study} --shard 7/16 --out parts"));
-    run(&place, "merge parts --out merged");
+    fs::remove_file(dir.path().join("parts/shard-07-of-16.runs")).expect("it was written");
+    is_refused(&dir, "merge parts", "1 of 16 shards is missing: 7");
+    run(&dir, &format!("{study} --shard 7/16 --out parts"));
+    run(&dir, "merge parts --out merged");
     for file in ["result.json", "report.html", "plots/picture-1.svg"] {
-        assert_eq!(place.read(&format!("merged/{file}")), place.read(&format!("one/{file}")), "{file}");
+        assert_eq!(dir.read(&format!("merged/{file}")), dir.read(&format!("one/{file}")), "{file}");
     }
 }
 
@@ -41,67 +41,67 @@ fn studies_that_run_until_decided_can_be_sharded_too() {
         "size hand.toml --nodes 8..9",
         "compare hand.toml --try nodes=9 --replications 3",
     ] {
-        let place = by_hand();
-        (1..=2).for_each(|number| drop(run(&place, &format!("{study} --shard {number}/2 --out parts"))));
-        assert_eq!(run(&place, "merge parts --format json"), run(&place, &format!("{study} --format json")), "{study}");
+        let dir = by_hand();
+        (1..=2).for_each(|number| drop(run(&dir, &format!("{study} --shard {number}/2 --out parts"))));
+        assert_eq!(run(&dir, "merge parts --format json"), run(&dir, &format!("{study} --format json")), "{study}");
     }
 }
 
 #[test]
-fn foreign_damaged_and_outdated_shards_are_refused() {
-    let place = by_hand();
-    run(&place, "run hand.toml --replications 1 --shard 1/1 --out parts");
-    run(&place, "run hand.toml --replications 1 --seed 2 --shard 1/1 --out other");
-    is_refused(&place, "merge parts other", "belongs to a different study than");
-    is_refused(&place, "merge parts parts", "shard 1 was specified twice");
-    is_refused(&place, "run hand.toml --seed 3 --shard 1/1 --out parts", "belongs to a different study. Remove it");
-    place.write("hand.toml", &BY_HAND.replace("800m", "700m"));
-    is_refused(&place, "merge parts", "has changed since its shards were run");
+fn foreign_corrupt_and_outdated_shards_are_rejected() {
+    let dir = by_hand();
+    run(&dir, "run hand.toml --replications 1 --shard 1/1 --out parts");
+    run(&dir, "run hand.toml --replications 1 --seed 2 --shard 1/1 --out other");
+    is_refused(&dir, "merge parts other", "belongs to a different study than");
+    is_refused(&dir, "merge parts parts", "shard 1 was specified twice");
+    is_refused(&dir, "run hand.toml --seed 3 --shard 1/1 --out parts", "belongs to a different study. Remove it");
+    dir.write("hand.toml", &BY_HAND.replace("800m", "700m"));
+    is_refused(&dir, "merge parts", "has changed since its shards were run");
 
-    let shard = place.path().join("parts/shard-1-of-1.runs");
+    let shard = dir.path().join("parts/shard-1-of-1.runs");
     let whole = fs::read(&shard).expect("it was written");
     let header = whole.iter().position(|byte| *byte == b'\n').expect("a header") + 1;
     let mut flipped = whole.clone();
     flipped[whole.len() / 2] ^= 1;
     for bytes in [&whole[..header], &whole[..whole.len() / 2], &flipped] {
         fs::write(&shard, bytes).expect("it can be written");
-        is_refused(&place, "merge parts", "is corrupt or truncated");
+        is_refused(&dir, "merge parts", "is corrupt or truncated");
     }
-    is_refused(&place, "merge hand.toml", "is not a shard file");
+    is_refused(&dir, "merge hand.toml", "is not a shard file");
 }
 
 #[test]
-fn shards_of_other_source_with_the_same_version_are_refused() {
-    let place = by_hand();
-    run(&place, "run hand.toml --replications 1 --shard 1/1 --out parts");
+fn shards_from_a_different_build_of_the_same_version_are_rejected() {
+    let dir = by_hand();
+    run(&dir, "run hand.toml --replications 1 --shard 1/1 --out parts");
     let (version, fingerprint) = ekssim::PROGRAM.split_once('+').expect("a fingerprint");
     assert_eq!(version, concat!("ekssim ", env!("CARGO_PKG_VERSION")));
 
-    let shard = place.path().join("parts/shard-1-of-1.runs");
+    let shard = dir.path().join("parts/shard-1-of-1.runs");
     let mut bytes = fs::read(&shard).expect("it was written");
     let at = bytes.windows(fingerprint.len()).position(|part| part == fingerprint.as_bytes()).expect("in the header");
     bytes[at..at + fingerprint.len()].fill(b'0');
     fs::write(&shard, bytes).expect("it can be written");
-    is_refused(&place, "merge parts", &format!("was written by {version}+000000000000, but this is"));
+    is_refused(&dir, "merge parts", &format!("was written by {version}+000000000000, but this is"));
 }
 
 #[test]
 #[cfg(unix)]
-fn an_interrupted_study_goes_on_from_its_finished_runs() {
+fn interrupted_study_resumes_from_its_finished_runs() {
     use std::process::{Command, Stdio};
-    let (place, study) = (by_hand(), "sweep hand.toml nodes=8..9 --replications 40 --threads 1 --format json");
-    // Later and later, until the signal falls between the first run and the last.
-    let is_kept = (0..9).any(|doublings| {
+    let (dir, study) = (by_hand(), "sweep hand.toml nodes=8..9 --replications 40 --threads 1 --format json");
+    // Double the delay until the signal arrives between the first and the last run.
+    let is_resumable = (0..9).any(|doublings| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
-        command.args(study.split(' ')).current_dir(place.path()).stdout(Stdio::null()).stderr(Stdio::piped());
+        command.args(study.split(' ')).current_dir(dir.path()).stdout(Stdio::null()).stderr(Stdio::piped());
         let child = command.spawn().expect("the program starts");
         std::thread::sleep(std::time::Duration::from_millis(20 << doublings));
         Command::new("kill").args(["-s", "INT", &child.id().to_string()]).status().expect("kill runs");
         let output = child.wait_with_output().expect("it ends");
         output.status.code() == Some(130) && String::from_utf8_lossy(&output.stderr).contains("again to resume")
     });
-    assert!(is_kept);
-    let (_, resumed, err) = place.run(study);
-    assert!(err.contains("resuming with") && !place.path().join("ekssim-out/unfinished").exists(), "{err}");
-    assert_eq!(resumed, run(&place, study));
+    assert!(is_resumable);
+    let (_, resumed, err) = dir.run(study);
+    assert!(err.contains("resuming with") && !dir.path().join("ekssim-out/unfinished").exists(), "{err}");
+    assert_eq!(resumed, run(&dir, study));
 }

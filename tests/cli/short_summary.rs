@@ -1,4 +1,4 @@
-//! The short summary: when it is printed, and that every command keeps it within one screen.
+//! The short summary: when it is printed, and that it fits on one screen for every command.
 
 use crate::support::Place;
 
@@ -20,9 +20,9 @@ node_groups = [{ name = "general", instance_type = "m5.large", min = 3, desired 
 const RUN: &str = "run zone.toml --replications 2 --sensitivity off --out out";
 
 fn place() -> Place {
-    let place = Place::new();
-    place.write("zone.toml", SCENARIO);
-    place
+    let dir = Place::new();
+    dir.write("zone.toml", SCENARIO);
+    dir
 }
 
 fn assert_is_short(text: &str, columns: usize) {
@@ -30,12 +30,12 @@ fn assert_is_short(text: &str, columns: usize) {
     assert!(text.contains("More: --verbose") && !text.contains("Assumed: "), "{text}");
 }
 
-/// The stdout of a command in a pseudo-terminal, which `script` of util-linux provides.
+/// Runs a command in a pseudo-terminal, using `script` from util-linux, and returns its stdout.
 #[cfg(target_os = "linux")]
-fn on_terminal(place: &Place, columns: usize, arguments: &str) -> String {
+fn on_terminal(dir: &Place, columns: usize, arguments: &str) -> String {
     let line = format!("stty rows 25 cols {columns}; \"$EKSSIM\" {arguments} --color never 2>/dev/null");
     let mut script = std::process::Command::new("script");
-    script.args(["--quiet", "--command", &line, "/dev/null"]).current_dir(place.path());
+    script.args(["--quiet", "--command", &line, "/dev/null"]).current_dir(dir.path());
     script.env("EKSSIM", env!("CARGO_BIN_EXE_ekssim")).env("SHELL", "/bin/sh");
     String::from_utf8(script.output().expect("script is installed").stdout).expect("UTF-8").replace('\r', "")
 }
@@ -43,46 +43,46 @@ fn on_terminal(place: &Place, columns: usize, arguments: &str) -> String {
 #[cfg(target_os = "linux")]
 #[test]
 fn terminal_gets_the_short_summary_and_a_pipe_the_details() {
-    let place = place();
-    let short = on_terminal(&place, 100, RUN);
+    let dir = place();
+    let short = on_terminal(&dir, 100, RUN);
     assert_is_short(&short, 100);
     assert!(short.starts_with("MISSED  ") && short.contains("Report   out/report.html"), "{short}");
-    let (code, piped, _) = place.run("report out");
+    let (code, piped, _) = dir.run("report out");
     assert!(code == 99 && piped.contains("\nMISSED: 1 objective; ") && piped.contains("\nwhy: "), "{piped}");
-    assert!(place.read("out/summary.txt").contains("\nwhy: "));
-    assert_eq!(on_terminal(&place, 100, "report out -v"), piped);
-    assert_eq!(place.run("report out --brief"), (99, short, String::new()));
-    assert_is_short(&on_terminal(&place, 50, "report out"), 50);
-    assert!(on_terminal(&place, 100, "report out --format markdown").starts_with("## A zone is down"));
+    assert!(dir.read("out/summary.txt").contains("\nwhy: "));
+    assert_eq!(on_terminal(&dir, 100, "report out -v"), piped);
+    assert_eq!(dir.run("report out --brief"), (99, short, String::new()));
+    assert_is_short(&on_terminal(&dir, 50, "report out"), 50);
+    assert!(on_terminal(&dir, 100, "report out --format markdown").starts_with("## A zone is down"));
 }
 
 #[test]
 fn brief_conflicts_with_verbose_and_other_formats_before_anything_runs() {
-    let place = place();
+    let dir = place();
     for (flags, problem) in [("--brief -v", "cannot be used with"), ("--brief --format json", "--format text")] {
-        let (code, out, err) = place.run(&format!("{RUN} {flags}"));
+        let (code, out, err) = dir.run(&format!("{RUN} {flags}"));
         assert!(code == 2 && out.is_empty() && err.contains(problem), "{err}");
     }
-    assert_eq!(place.entries().len(), 1);
+    assert_eq!(dir.entries().len(), 1);
 }
 
 #[test]
 fn study_has_the_same_short_summary_when_stored_and_the_flags_change_no_file() {
-    let place = place();
+    let dir = place();
     let sweep = "sweep zone.toml nodes=3,6 --replications 1 --out out";
-    let (_, short, err) = place.run(&format!("{sweep} --brief"));
+    let (_, short, err) = dir.run(&format!("{sweep} --brief"));
     assert_is_short(&short, 100);
     assert!(short.contains("Report   out/report.html") && !err.contains("Files: "), "{short}{err}");
-    assert_eq!(place.run("report out --brief").1, short);
-    let result = place.read("out/result.json");
-    assert!(!place.run(&format!("{sweep} -qv")).1.contains("More: --verbose"));
-    assert_eq!(place.read("out/result.json"), result);
-    let quiet = place.run(&format!("{sweep} --brief --quiet")).1;
+    assert_eq!(dir.run("report out --brief").1, short);
+    let result = dir.read("out/result.json");
+    assert!(!dir.run(&format!("{sweep} -qv")).1.contains("More: --verbose"));
+    assert_eq!(dir.read("out/result.json"), result);
+    let quiet = dir.run(&format!("{sweep} --brief --quiet")).1;
     assert!(quiet.contains("More: --verbose") && !quiet.contains("report.html"), "{quiet}");
 }
 
 #[test]
-fn answer_suits_the_question_of_the_scenario() {
+fn short_summary_addresses_the_question_of_the_scenario() {
     for (scenario, parts) in [
         ("rollout", ["MISSED ", " requests fail", "success rate"]),
         ("public-cidr-mistake", ["6 nodes become NotReady", "the API is unavailable to kubelets for ", "API client"]),

@@ -1,4 +1,4 @@
-//! `ekssim size` on clusters as people have them. Each size can be worked out by hand.
+//! `ekssim size` on typical clusters. Each expected size can be calculated by hand.
 
 use crate::studies::json;
 use crate::support::Place;
@@ -19,7 +19,7 @@ cluster = { region = 'eu-west-1', node_groups = [{ name = 'example', desired = 3
 const NO_CAPACITY: &str = "--fault capacity.shortage,at=2m";
 const AUTOSCALER: &str = "autoscaler = { kind = 'cluster-autoscaler', replicas = 2, cpu = '100m', memory = '100Mi' }";
 
-/// An eksctl file whose first group is on line 10.
+/// Returns an eksctl file whose first node group is on line 10.
 fn eksctl(groups: &[&str]) -> String {
     let head = "apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
@@ -48,13 +48,13 @@ fn size(groups: &[&str], workloads: &str, options: &str) -> Sized {
 }
 
 fn size_cluster(cluster: &str, workloads: &str, options: &str) -> Sized {
-    let place = Place::new();
-    place.write("outage.toml", OUTAGE);
-    place.write("cluster.yaml", cluster);
-    place.write("apps.toml", workloads);
+    let dir = Place::new();
+    dir.write("outage.toml", OUTAGE);
+    dir.write("cluster.yaml", cluster);
+    dir.write("apps.toml", workloads);
     let line =
         format!("size outage.toml -f cluster.yaml -f apps.toml --still --replications 2 --format json {options}");
-    let (code, out, errors) = place.run(&line);
+    let (code, out, errors) = dir.run(&line);
     assert!(!out.is_empty(), "{errors}");
     Sized { code, answer: json(&out) }
 }
@@ -145,7 +145,7 @@ fn node_pool_gets_a_buffer_if_nothing_can_be_launched() {
 }
 
 #[test]
-fn one_node_is_no_answer_to_a_zone_outage_unless_downtime_is_allowed() {
+fn single_node_is_rejected_for_a_zone_outage_unless_downtime_is_allowed() {
     let workloads = format!(
         "deployments = [{}, {{ name = 'cache', replicas = 1, cpu = '100m', memory = '64Mi' }}]",
         web(3, "250m", "")
@@ -161,7 +161,7 @@ fn one_node_is_no_answer_to_a_zone_outage_unless_downtime_is_allowed() {
 }
 
 #[test]
-fn outage_at_every_size_buys_no_nodes() {
+fn outage_at_every_size_adds_no_nodes() {
     let together = ", labels = { app = 'web' }, pod_affinity_terms = [{ topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
     size(&[THREE_LARGE], &format!("deployments = [{}]", web(2, "250m", together)), "--nodes 2..5")
         .has("/best/nodes", 2)
@@ -218,18 +218,18 @@ fn groups_of_a_dump_are_resized_by_name() {
         serde_json::json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": format!("node-{number}"), "labels": labels}})
     };
     let nodes: Vec<Value> = (1..).zip("abcabc".chars()).map(node).collect();
-    let place = Place::new();
-    place.write("outage.toml", OUTAGE);
-    place.write("nodes.json", &serde_json::json!({"apiVersion": "v1", "kind": "List", "items": nodes}).to_string());
-    place.write("apps.toml", &format!("deployments = [{}]", web(3, "1", "")));
+    let dir = Place::new();
+    dir.write("outage.toml", OUTAGE);
+    dir.write("nodes.json", &serde_json::json!({"apiVersion": "v1", "kind": "List", "items": nodes}).to_string());
+    dir.write("apps.toml", &format!("deployments = [{}]", web(3, "1", "")));
     let (code, out, _) =
-        place.run("size outage.toml -f nodes.json -f apps.toml --group general --still --replications 2 --format json");
+        dir.run("size outage.toml -f nodes.json -f apps.toml --group general --still --replications 2 --format json");
     Sized { code, answer: json(&out) }
         .has("/best/nodes", 3)
         .says("node group general of the running cluster: desired 6 → 3");
 }
 
-/// An eksctl file with something else in the place of node groups.
+/// Returns an eksctl file with `compute` instead of node groups.
 fn without_groups(compute: &str) -> String {
     eksctl(&[]).replace("managedNodeGroups:", compute)
 }
@@ -257,14 +257,14 @@ fn many_pods_on_fargate_are_only_priced_if_they_cost_more() {
 
 #[test]
 fn size_that_is_too_fragmented_is_rejected_before_the_fault() {
-    // Three nodes have 5,340m for these 5,300m, but a node with one large pod has no room for a small one.
+    // Three nodes have 5,340m for these 5,300m, but a small pod does not fit on a node that has a large one.
     let small = "{ name = 'small', replicas = 2, cpu = '750m', memory = '256Mi' }";
     let sized = size(&[THREE_LARGE], &format!("deployments = [{}, {small}]", web(3, "1200m", "")), "--nodes 3,9");
     sized.says("cannot be scheduled even before the fault").has("/best/nodes", 9);
 }
 
 #[test]
-fn lack_of_addresses_is_named_and_fargate_is_the_only_way_out() {
+fn ip_exhaustion_is_named_and_only_fargate_meets_the_objectives() {
     // The nodes are in the public subnets, and Fargate uses the private ones.
     let free = ["a", "b", "c"].map(|zone| format!("public-eu-west-1{zone} = 16")).join(", ");
     let workloads = format!("deployments = [{}]\nnetwork = {{ free_addresses = {{ {free} }} }}", web(40, "10m", ""));
@@ -275,7 +275,7 @@ fn lack_of_addresses_is_named_and_fargate_is_the_only_way_out() {
 }
 
 #[test]
-fn auto_mode_with_one_node_is_no_answer_to_a_zone_outage() {
+fn auto_mode_with_one_node_is_rejected_for_a_zone_outage() {
     let cluster = without_groups("autoModeConfig: {enabled: true}");
     let workloads = format!("deployments = [{}]", web(3, "250m", ""));
     let sized = size_cluster(&cluster, &workloads, "");
@@ -292,16 +292,16 @@ fn fargate_only_cluster_has_no_nodes_to_size() {
 }
 
 #[test]
-fn growth_beyond_the_maximum_of_an_hpa_follows_the_first_line() {
+fn growth_beyond_the_hpa_maximum_is_flagged_on_the_second_line() {
     let workload = web(3, "250m", ", load = '300m', hpa_min = 3, hpa_max = 4");
     let sized = size(&[THREE_LARGE], &format!("deployments = [{workload}]"), "--nodes 3 --traffic-grows 3x");
     assert!(sized.line(1).starts_with("check: the HorizontalPodAutoscaler of web allows fewer"), "{}", sized.line(1));
 }
 
 #[test]
-fn library_chooses_among_ready_candidates() {
-    let place = crate::studies::by_hand();
-    let scenario = place.path().join("hand.toml");
+fn library_chooses_among_given_candidates() {
+    let dir = crate::studies::by_hand();
+    let scenario = dir.path().join("hand.toml");
     let candidate = |nodes: u32| {
         let sets = vec![format!("nodes={nodes}")];
         let request =
@@ -318,11 +318,11 @@ fn library_chooses_among_ready_candidates() {
 
 #[test]
 fn outages_in_one_zone_do_not_reject_the_largest_size() {
-    // The API objective takes more runs in zone a alone, and only there does the service go down.
-    let place = Place::new();
+    // The API objective needs extra runs only in zone a, which is also the only zone where the service goes down.
+    let dir = Place::new();
     let prefers_a = ", preferred_nodes = ['100: topology.kubernetes.io/zone in eu-west-1a']";
-    place.write("web.toml", &format!("deployments = [{}]", web(2, "100m", prefers_a)));
-    let (code, out, errors) = place.run("size az-failure -f web.toml --nodes 6..6 --quiet");
+    dir.write("web.toml", &format!("deployments = [{}]", web(2, "100m", prefers_a)));
+    let (code, out, errors) = dir.run("size az-failure -f web.toml --nodes 6..6 --quiet");
     assert!(code == 0 && out.starts_with("Every objective is met with 6 × m5.large"), "{out}{errors}");
     assert!(out.replace("\n  ", " ").contains("default/web down completely"), "{out}");
 }

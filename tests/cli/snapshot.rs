@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::symlink;
 
-/// Every secret in the test data has this word, in upper or lower case.
+/// A marker that every secret in the test data contains, in upper or lower case.
 const PLANTED: &str = "planted";
 
 /// A folder with the fake tools in `bin`, their replies in `replies`, and the same data untrimmed in `raw`.
@@ -19,12 +19,12 @@ impl Fakes {
     }
 
     fn with_objects(list: &Value) -> Fakes {
-        let place = Place::new();
+        let dir = Place::new();
         for folder in ["bin", "replies", "raw"] {
-            fs::create_dir(place.path().join(folder)).expect("a folder");
+            fs::create_dir(dir.path().join(folder)).expect("a folder");
         }
         for tool in ["kubectl", "aws"] {
-            symlink(data("snapshot/fake-tool"), place.path().join("bin").join(tool)).expect("a link");
+            symlink(data("snapshot/fake-tool"), dir.path().join("bin").join(tool)).expect("a link");
         }
         let mut lists: BTreeMap<String, Vec<Value>> = BTreeMap::new();
         for object in list["items"].as_array().expect("a list") {
@@ -34,19 +34,19 @@ impl Fakes {
         }
         for (resource, items) in lists {
             let list = format!("{:#}", json!({"apiVersion": "v1", "items": items, "kind": "List"}));
-            place.write(&format!("replies/{resource}"), &list);
-            place.write(&format!("raw/k8s-{resource}.json"), &list);
+            dir.write(&format!("replies/{resource}"), &list);
+            dir.write(&format!("raw/k8s-{resource}.json"), &list);
         }
         for (subcommand, response) in json_of("responses.json").as_object().expect("a map") {
-            place.write(&format!("replies/{subcommand}"), &response.to_string());
+            dir.write(&format!("replies/{subcommand}"), &response.to_string());
             if subcommand.starts_with("describe-") {
-                place.write(&format!("raw/{subcommand}.json"), &response.to_string());
+                dir.write(&format!("raw/{subcommand}.json"), &response.to_string());
             }
         }
-        Fakes(place)
+        Fakes(dir)
     }
 
-    /// Runs the program with nothing but the fake tools on its path.
+    /// Runs the program with only the fake tools on its `PATH`.
     fn run(&self, line: &str) -> (i32, String, String) {
         let mut command = self.0.ekssim(line);
         command.env("PATH", self.0.path().join("bin")).env("FAKE_REPLIES", self.0.path().join("replies"));
@@ -61,7 +61,7 @@ impl Fakes {
         fs::remove_file(self.0.path().join(file)).expect("the file exists");
     }
 
-    /// The files of the folder `out`, by name.
+    /// Returns the contents of the files in `out`, by name.
     fn files(&self) -> BTreeMap<String, String> {
         let names =
             fs::read_dir(self.0.path().join("out")).expect("a folder").map(|it| it.expect("a file").file_name());
@@ -69,7 +69,7 @@ impl Fakes {
         names.map(|name| (name.clone(), self.0.read(&format!("out/{name}")))).collect()
     }
 
-    /// The scenario of a folder, without its notes.
+    /// Imports `folder` and returns the scenario without its notes.
     fn scenario(&self, folder: &str) -> String {
         let (code, out, err) = self.run(&format!("import -f {folder}"));
         assert_eq!(code, 0, "{err}");
@@ -128,7 +128,7 @@ fn snapshot_of_a_full_dump_gives_its_scenario() {
 }
 
 #[test]
-fn only_addresses_remain_of_arguments_and_config_maps() {
+fn snapshot_keeps_only_addresses_from_args_and_config_maps() {
     let object = |kind: &str, name: &str, rest: (&str, Value)| {
         let version = if kind == "Deployment" { "apps/v1" } else { "v1" };
         json!({"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": "shop"}, rest.0: rest.1})
@@ -215,7 +215,7 @@ fn cluster_of_the_same_name_in_another_account_is_not_mixed_in() {
 }
 
 #[test]
-fn what_is_missing_is_noted_and_a_later_run_warns() {
+fn skipped_resources_are_noted_and_a_later_run_warns() {
     let fakes = Fakes::new();
     fakes.remove("bin/aws");
     fakes.0.write("replies/poddisruptionbudgets.error", "Error from server (Forbidden): cannot list resource");
@@ -261,7 +261,7 @@ fn second_snapshot_replaces_its_own_files_only() {
 }
 
 #[test]
-fn snapshot_of_nothing_fails_and_keeps_the_earlier_one() {
+fn empty_snapshot_fails_and_keeps_the_previous_one() {
     let fakes = Fakes::new();
     fakes.run("snapshot -o out");
     let (before, calls) = (fakes.files(), fakes.calls().len());
@@ -294,7 +294,7 @@ fn snapshot_keeps_the_entry_path_without_its_secrets() {
 }
 
 #[test]
-fn snapshot_saves_pod_metrics_and_keeps_the_file_of_prometheus() {
+fn snapshot_saves_pod_metrics_and_keeps_the_prometheus_file() {
     let fakes = Fakes::new();
     let metadata = json!({"name": "web-0", "namespace": "shop", "annotations": {"token": "PLANTED"}});
     let pod = json!({"metadata": metadata, "containers": [{"name": "app", "usage": {"cpu": "2500000n", "memory": "9Ki"}}, {"name": "new", "usage": {}}]});

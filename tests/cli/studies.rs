@@ -1,11 +1,12 @@
-//! Studies of several plans: which size will do, what becomes of a cluster as something changes, architectures side by side, a
-//! year, a drill. Each answer is worked out by hand or must follow from what is given.
+//! Studies that run several plans: `size`, `sweep`, `benchmark`, `availability`, `calibrate` and `compare`. Each
+//! expected result is calculated by hand or follows from the input.
 
 use crate::formats::answer;
 use crate::support::{Place, told};
 use serde_json::Value;
 
-/// Twelve pods of which two fit on a node. A third of the nodes is lost, and none can be launched: nine nodes leave six.
+/// Twelve pods, two per node. A third of the nodes is lost and none can be launched, so nine nodes are needed to keep
+/// six.
 pub const BY_HAND: &str = r#"
 title = "A zone is lost, and nothing can be launched"
 duration = "16m"
@@ -39,9 +40,9 @@ at = "2m"
 "#;
 
 pub fn by_hand() -> Place {
-    let place = Place::new();
-    place.write("hand.toml", BY_HAND);
-    place
+    let dir = Place::new();
+    dir.write("hand.toml", BY_HAND);
+    dir
 }
 
 pub fn json(text: &str) -> Value {
@@ -49,10 +50,10 @@ pub fn json(text: &str) -> Value {
 }
 
 #[test]
-fn the_right_size_is_the_one_that_can_be_worked_out_by_hand() {
-    let place = by_hand();
+fn size_matches_the_hand_calculation() {
+    let dir = by_hand();
     for seed in 1..=10 {
-        let best = &answer(&place, &format!("size hand.toml --nodes 7..10 --seed {seed}"))["best"];
+        let best = &answer(&dir, &format!("size hand.toml --nodes 7..10 --seed {seed}"))["best"];
         assert_eq!(
             (best["nodes"].as_u64(), best["instance_type"].as_str()),
             (Some(9), Some("m5.large")),
@@ -64,24 +65,23 @@ fn the_right_size_is_the_one_that_can_be_worked_out_by_hand() {
 }
 
 #[test]
-fn more_load_wants_more_nodes_and_other_types_are_chosen_by_their_price() {
-    let place = by_hand();
-    let best = |line: &str| {
-        json(&place.run(&format!("size hand.toml {line} --replications 3 --format json")).1)["best"].clone()
-    };
-    // Eighteen pods want nine nodes after the loss; four of them fit on a node of twice the size.
+fn more_load_needs_more_nodes_and_instance_types_are_chosen_by_price() {
+    let dir = by_hand();
+    let best =
+        |line: &str| json(&dir.run(&format!("size hand.toml {line} --replications 3 --format json")).1)["best"].clone();
+    // Eighteen pods need nine nodes after the zone failure. Four pods fit on a node of twice the size.
     assert_eq!(best("--nodes 9..15 --traffic-grows 1.5x")["nodes"], 14);
     assert_eq!(best("--nodes 9..15 --load web=1.5")["nodes"], 14);
     let larger = best("--nodes 4..9 --types m5.large,m5.xlarge");
     assert_eq!((larger["nodes"].as_u64(), larger["instance_type"].as_str()), (Some(9), Some("m5.large")), "{larger}");
-    let (code, text, _) = place.run("size hand.toml --nodes 5..7 --replications 3");
+    let (code, text, _) = dir.run("size hand.toml --nodes 5..7 --replications 3");
     assert!(code == 99 && text.starts_with("None of the 3 candidate sizes meets every objective"), "{text}");
 }
 
 #[test]
-fn a_sweep_names_the_cliff_and_what_changes_there() {
-    let place = by_hand();
-    let (code, out, _) = place.run("sweep hand.toml nodes=7..10 --replications 3 --measure nodes.replaced");
+fn sweep_reports_the_threshold_and_its_cause() {
+    let dir = by_hand();
+    let (code, out, _) = dir.run("sweep hand.toml nodes=7..10 --replications 3 --measure nodes.replaced");
     assert_eq!(code, 0);
     let first = out.split("\n\n").next().unwrap_or_default().replace('\n', " ");
     assert!(
@@ -89,54 +89,54 @@ fn a_sweep_names_the_cliff_and_what_changes_there() {
             && first.contains("InsufficientInstanceCapacity"),
         "{out}"
     );
-    let map = answer(&place, "sweep hand.toml deployments.web.replicas=10,12 nodes=7..9 --replications 2");
+    let map = answer(&dir, "sweep hand.toml deployments.web.replicas=10,12 nodes=7..9 --replications 2");
     assert_eq!([0, 1].map(|line| map["cliffs"][line]["to"].as_str()), [Some("8"), Some("9")], "{map}");
     assert_eq!(map["pictures"][0]["kind"], "grid");
 }
 
 #[test]
-fn made_up_pods_stay_the_same_while_nodes_are_varied() {
-    let place = Place::new();
+fn example_pods_stay_the_same_while_nodes_are_varied() {
+    let dir = Place::new();
     let sweep = "sweep az-failure nodes=2,6 network.nat=Single --set faults=null --set duration=11m";
-    let found = answer(&place, &format!("{sweep} --measure pods.pending.end --replications 1"));
+    let found = answer(&dir, &format!("{sweep} --measure pods.pending.end --replications 1"));
     let pending = |row: usize| found["rows"][row]["cells"][3]["value"].as_f64().expect("a number");
     assert!(pending(0) > 0.0 && pending(1) == 0.0, "two nodes do not hold the pods of six: {found}");
 }
 
 #[test]
-fn a_year_is_made_of_its_incidents() {
-    let place = by_hand();
+fn yearly_downtime_is_the_sum_of_its_incidents() {
+    let dir = by_hand();
     let year = |line: &str| {
         let none = "--rate no-new-nodes=0 --rate zone-cut-off=0 --rate zone-lost=0";
         answer(
-            &place,
+            &dir,
             &format!("availability -f hand.toml --measure workload.web.availability --replications 1 {none} {line}"),
         )
     };
     let number = |value: &Value| value.as_f64().expect("a number");
     let never = year("--rate node-lost=0");
     assert_eq!([&never["chance"]["value"], &never["bad_year_minutes"]].map(number), [1.0, 0.0]);
-    // A node takes 2 of 12 pods with it, for 2 to 10 minutes.
+    // A node failure takes down 2 of the 12 pods for 2 to 10 minutes.
     let often = year("--rate node-lost=600 --keep 99.99%");
     assert!((200.0..1_000.0).contains(&number(&often["minutes_a_year"]["value"])), "{often}");
     assert!(often["rows"][0]["name"] == "node-lost" && number(&often["chance"]["value"]) < 0.001, "{often}");
-    // Half of the pods never find room: that costs half of the year, with or without incidents.
+    // Half of the pods are unschedulable, which counts as half a year of downtime with or without incidents.
     let full = year("--rate node-lost=0 --set nodes=3");
     assert!((number(&full["minutes_a_year"]["value"]) - 525_960.0 / 2.0).abs() < 1.0, "{full}");
 }
 
 #[test]
-fn a_service_without_endpoints_fails_its_share_of_the_connections() {
-    // No node holds a pod of web, which wants 12 of the 14 pods; CoreDNS serves.
+fn service_without_endpoints_fails_its_fraction_of_connections() {
+    // No web pod fits on a node, and web has 12 of the 14 desired pods. CoreDNS is available.
     let sweep = "sweep incidents/none -f hand.toml deployments.web.cpu=3 --measure workload.connections.failed --replications 1";
     let failed = answer(&by_hand(), sweep)["rows"][0]["cells"][2]["value"].as_f64();
     assert!(failed.is_some_and(|failed| (failed - 12.0 / 14.0).abs() < 1e-9), "{failed:?}");
 }
 
 #[test]
-fn architectures_answer_a_suite_and_two_scorecards_are_compared() {
-    let place = by_hand();
-    let found = answer(&place, "benchmark private --replications 1 --out private");
+fn benchmark_scores_an_architecture_and_scorecards_can_be_compared() {
+    let dir = by_hand();
+    let found = answer(&dir, "benchmark private --replications 1 --out private");
     let rows = found["rows"].as_array().expect("rows");
     assert_eq!((found["suite"].as_u64(), rows.len()), (Some(1), 13), "twelve questions and the price");
     assert!(rows[..12].iter().all(|row| row["cells"][0]["verdict"].as_str().is_some_and(|word| word != "unknown")));
@@ -144,35 +144,38 @@ fn architectures_answer_a_suite_and_two_scorecards_are_compared() {
     let cell = &rows[outside]["cells"][0];
     assert!(cell["verdict"] == "missed" && cell["fix"].as_str().is_some_and(|fix| fix.contains("public")), "{cell}");
 
-    assert!(place.run("compare private private").1.starts_with("there is no difference in any of 13 cells"));
+    assert!(dir.run("compare private private").1.starts_with("there is no difference in any of 13 cells"));
     let mut later = found.clone();
     later["rows"][outside]["cells"][0]["verdict"] = "met".into();
-    place.write("later.json", &later.to_string());
-    assert_eq!(answer(&place, "compare private later.json")["differences"], 1);
+    dir.write("later.json", &later.to_string());
+    assert_eq!(answer(&dir, "compare private later.json")["differences"], 1);
     later["suite"] = 2.into();
-    place.write("later.json", &later.to_string());
-    assert!(place.run("compare private later.json").2.contains("different benchmark suites"));
+    dir.write("later.json", &later.to_string());
+    assert!(dir.run("compare private later.json").2.contains("different benchmark suites"));
 }
 
 #[test]
-fn the_suite_asks_its_own_question_about_the_users_workloads() {
-    let place = by_hand();
+fn suite_scenario_applies_its_steps_to_the_users_workloads() {
+    let dir = by_hand();
     let record = json(
-        &place.run("run suite-1/spike -f hand.toml --set deployments.web.replicas=2 --replications 1 --format json").1,
+        &dir.run("run suite-1/spike -f hand.toml --set deployments.web.replicas=2 --replications 1 --format json").1,
     );
     assert_eq!(record["plan"]["steps"][0]["change"]["scale-deployment"]["replicas"], 6);
     assert_eq!(record["plan"]["objectives"].as_array().map(Vec::len), Some(1));
 }
 
 #[test]
-fn the_setting_that_explains_a_drill_gives_its_result() {
-    let place = by_hand();
+fn calibrated_setting_reproduces_the_observed_value() {
+    let dir = by_hand();
     let drill = "hand.toml --set nodes=9 --replications 1";
-    let found = answer(&place, &format!("calibrate {drill} nodes.last_not_ready=100s"));
+    let found = answer(&dir, &format!("calibrate {drill} nodes.last_not_ready=100s"));
     let set = found["explanations"][0][0].as_str().unwrap_or_else(|| panic!("{found}"));
-    let record = json(&place.run(&format!("run {drill} --set '{set}' --format json")).1);
-    let measures = record["findings"]["total"].as_array().expect("measures");
-    let mean = measures.iter().find(|of| of["name"] == "nodes.last_not_ready").and_then(|of| of["mean"].as_f64());
+    let record = json(&dir.run(&format!("run {drill} --set '{set}' --format json")).1);
+    let estimates = record["findings"]["total"].as_array().expect("measures");
+    let mean = estimates
+        .iter()
+        .find(|estimate| estimate["name"] == "nodes.last_not_ready")
+        .and_then(|estimate| estimate["mean"].as_f64());
     assert!(mean.is_some_and(|mean| (mean - 100.0).abs() < 12.0), "{set}: {mean:?}");
 }
 
@@ -192,8 +195,8 @@ fn alternatives_that_differ_most_come_first_and_are_compared_with_each_other() {
 }
 
 #[test]
-fn wrong_ranges_and_names_are_refused_before_anything_runs() {
-    let place = by_hand();
+fn invalid_ranges_and_names_are_rejected_before_anything_runs() {
+    let dir = by_hand();
     for (line, message) in [
         ("size hand.toml --nodes 9..6", "--nodes 9..6: expected an ascending range"),
         ("size hand.toml --group other", "--group other: no such node group. The node groups are general"),
@@ -215,7 +218,7 @@ fn wrong_ranges_and_names_are_refused_before_anything_runs() {
         ("benchmark nowhere.yaml", "nowhere.yaml"),
         ("run hand.toml --shard 3/2", "expected INDEX/COUNT, such as 3/16"),
     ] {
-        let (code, out, err) = told(place.ekssim(line));
+        let (code, out, err) = told(dir.ekssim(line));
         assert_eq!((code, out.as_str()), (2, ""), "{line}: {err}");
         assert!(err.contains(message), "{line}: {err}");
     }

@@ -1,11 +1,11 @@
-//! One way to start the program, for every test of the command line.
+//! Helpers for running the `ekssim` binary in tests.
 
 use assert_cmd::Command;
 use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
-/// A directory of its own for one test, and the program that runs in it.
+/// A temporary working directory in which one test runs the program.
 pub struct Place(TempDir);
 
 impl Place {
@@ -17,7 +17,7 @@ impl Place {
         self.0.path()
     }
 
-    /// The program, with an environment that asks for nothing.
+    /// Returns the command for `line`, with the color environment variables unset.
     pub fn ekssim(&self, line: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
         command.current_dir(self.path()).args(words(line));
@@ -27,7 +27,7 @@ impl Place {
         command
     }
 
-    /// Runs the program; tells its exit code, stdout and stderr. A panic fails the test.
+    /// Runs the program and returns its exit code, stdout and stderr. A panic in the program fails the test.
     pub fn run(&self, line: &str) -> (i32, String, String) {
         told(self.ekssim(line))
     }
@@ -40,7 +40,7 @@ impl Place {
         fs::write(self.path().join(file), text).expect("the place can be written");
     }
 
-    /// Everything in the place, by name.
+    /// Returns the names of the directory's entries, sorted.
     pub fn entries(&self) -> Vec<PathBuf> {
         let mut names: Vec<PathBuf> = fs::read_dir(self.path())
             .expect("the place can be read")
@@ -51,7 +51,7 @@ impl Place {
     }
 }
 
-/// Exit code, stdout and stderr of a command that must not panic.
+/// Runs `command` and returns its exit code, stdout and stderr. Asserts that it does not panic.
 pub fn told(mut command: Command) -> (i32, String, String) {
     let output = command.output().expect("the program starts");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
@@ -60,12 +60,12 @@ pub fn told(mut command: Command) -> (i32, String, String) {
     (output.status.code().expect("an exit code"), out, err)
 }
 
-/// A file of `tests/data`.
+/// Returns the path of a file in `tests/data`.
 pub fn data(file: &str) -> String {
     format!("{}/tests/data/{file}", env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Splits a command line at blanks; words in single quotes stay whole.
+/// Splits a command line at whitespace, except inside single quotes.
 fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     for (index, part) in line.split('\'').enumerate() {

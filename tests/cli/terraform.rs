@@ -7,23 +7,23 @@ use std::path::Path;
 const WEB: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  replicas: 6\n  \
     selector: {matchLabels: {app: web}}\n  template:\n    metadata: {labels: {app: web}}\n    \
     spec: {containers: [{name: web, image: web:1, resources: {requests: {cpu: 500m, memory: 256Mi}}}]}\n";
-/// Zone a has the only NAT gateway, which the nodes need for the public endpoint.
+/// An outage of zone a, which has the only NAT gateway. The nodes need that gateway to reach the public endpoint.
 const OUTAGE: &str = "duration = \"12m\"\nclients = []\n[[faults]]\nkind = \"zone.power_loss\"\nzone = \"a\"\nat = \"1m\"\n\
     [objectives]\n\"workload.web.recovery\" = \"<= 8m\"\n";
 const TERRAFORM: &str = "-f eks.tfstate -f vpc.tfstate -f web.yaml";
 const GROUP: &str = "eks.tfstate: module.eks.module.group[\"general\"].aws_eks_node_group.this";
 
 fn shop() -> Place {
-    let place = Place::new();
+    let dir = Place::new();
     for name in ["eks.tfstate", "vpc.tfstate", "eksctl.yaml"] {
-        fs::copy(data(&format!("terraform/{name}")), place.path().join(name)).expect("a fixture");
+        fs::copy(data(&format!("terraform/{name}")), dir.path().join(name)).expect("a fixture");
     }
-    place.write("web.yaml", WEB);
-    place.write("outage.toml", OUTAGE);
-    place
+    dir.write("web.yaml", WEB);
+    dir.write("outage.toml", OUTAGE);
+    dir
 }
 
-/// The text of all files in a folder.
+/// Returns the concatenated text of all files in `folder`, recursively.
 fn contents(folder: &Path) -> String {
     let read = |entry: std::io::Result<fs::DirEntry>| {
         let path = entry.expect("an entry").path();
@@ -38,54 +38,54 @@ fn contents(folder: &Path) -> String {
 
 #[test]
 fn terraform_and_eksctl_give_the_same_results() {
-    let place = shop();
+    let dir = shop();
     for (zone, code) in [("a", 99), ("b", 0)] {
-        place.write("outage.toml", &OUTAGE.replace("\"a\"", &format!("\"{zone}\"")));
+        dir.write("outage.toml", &OUTAGE.replace("\"a\"", &format!("\"{zone}\"")));
         let verdict = |files: &str| {
             let (found, out, err) =
-                place.run(&format!("run outage.toml {files} --no-jitter --replications 1 --sensitivity off"));
+                dir.run(&format!("run outage.toml {files} --no-jitter --replications 1 --sensitivity off"));
             assert_eq!(found, code, "{out}{err}");
             out.lines().filter(|line| line.contains("recovery")).map(str::to_owned).collect::<Vec<_>>()
         };
-        let of_terraform = verdict(TERRAFORM);
-        assert!(!of_terraform.is_empty());
-        assert_eq!(of_terraform, verdict("-f eksctl.yaml -f web.yaml"));
+        let terraform_verdict = verdict(TERRAFORM);
+        assert!(!terraform_verdict.is_empty());
+        assert_eq!(terraform_verdict, verdict("-f eksctl.yaml -f web.yaml"));
     }
 }
 
 #[test]
 fn no_secret_reaches_an_output_and_advice_names_the_resource() {
-    let place = shop();
+    let dir = shop();
     let commands = [
         "check".to_owned(),
         "import".to_owned(),
         "run outage.toml --replications 1 --sensitivity off --out out/run".to_owned(),
         "advise outage.toml --no-jitter --replications 2 --patch out/fix".to_owned(),
     ];
-    fs::create_dir(place.path().join("out")).expect("writable");
+    fs::create_dir(dir.path().join("out")).expect("writable");
     for command in commands {
-        let (code, out, err) = place.run(&format!("{command} {TERRAFORM}"));
+        let (code, out, err) = dir.run(&format!("{command} {TERRAFORM}"));
         assert!(code != 2 && !out.contains("planted") && !err.contains("planted"), "{command}: {out}{err}");
     }
-    assert!(!contents(&place.path().join("out")).contains("planted"));
-    let guide = place.read("out/fix/README.md");
+    assert!(!contents(&dir.path().join("out")).contains("planted"));
+    let guide = dir.read("out/fix/README.md");
     assert!(guide.contains("Change it in Terraform (") && guide.contains(".tfstate: module."), "{guide}");
 }
 
 #[test]
 fn check_names_the_resource_and_asks_for_the_flag() {
-    let place = shop();
-    let (_, out, err) = place.run("check -f eks.tfstate");
+    let dir = shop();
+    let (_, out, err) = dir.run("check -f eks.tfstate");
     assert!(out.contains("\n  module.eks.module.group[\"general\"].aws_eks_node_group.this: subnets: "), "{out}{err}");
-    let (code, _, err) = place.run("run az-failure --cluster eks.tfstate");
+    let (code, _, err) = dir.run("run az-failure --cluster eks.tfstate");
     assert!(code == 2 && err.contains("found a Terraform plan or state; pass it with -f"), "{err}");
 }
 
 #[test]
 fn size_names_the_resource_and_its_attribute() {
-    let place = shop();
-    place.write("outage.toml", &OUTAGE.replace("\"a\"", "\"b\""));
-    let (_, out, err) = place.run(&format!("size outage.toml {TERRAFORM} --nodes 4..4 --no-jitter --replications 2"));
+    let dir = shop();
+    dir.write("outage.toml", &OUTAGE.replace("\"a\"", "\"b\""));
+    let (_, out, err) = dir.run(&format!("size outage.toml {TERRAFORM} --nodes 4..4 --no-jitter --replications 2"));
     let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains(&format!("{GROUP}: desired_size 6 → 4")), "{out}{err}");
 }

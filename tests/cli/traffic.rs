@@ -1,4 +1,4 @@
-//! The requests of applications, from a scenario's file to its measures.
+//! Application traffic, from the scenario file to the metrics.
 
 mod caveats;
 mod cpu;
@@ -21,7 +21,7 @@ use sim_study::{Outcome, Subject};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Loads a scenario on some files, with arguments of `--set` that are separated by semicolons.
+/// Loads a scenario with input `files`. `sets` holds `--set` arguments separated by semicolons.
 fn load(scenario: &str, files: &[PathBuf], sets: &str) -> Result<Plan, String> {
     let sets: Vec<String> = sets.split_terminator(';').map(|set| set.trim().to_owned()).collect();
     let import =
@@ -36,25 +36,25 @@ fn plan(scenario: &str, sets: &str) -> Plan {
     load(scenario, &[], sets).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// A scenario of six nodes with these tables.
+/// Loads a scenario with six nodes and the given TOML tables.
 fn written(tables: &str, sets: &str) -> Result<Plan, String> {
-    let place = Place::new();
+    let dir = Place::new();
     let head = "duration = \"5m\"\ncluster.node_groups = [{ name = \"general\", desired = 6 }]\n";
-    place.write("own.toml", &format!("{head}{tables}"));
-    load(&place.path().join("own.toml").to_string_lossy(), &[], sets)
+    dir.write("own.toml", &format!("{head}{tables}"));
+    load(&dir.path().join("own.toml").to_string_lossy(), &[], sets)
 }
 
 fn shop() -> [PathBuf; 1] {
     [data("shop-with-services.yaml").into()]
 }
 
-/// One run, whose books balance and whose timeline is in order.
+/// Runs the plan once, and asserts that its conservation checks hold and its timeline is sorted.
 fn run(plan: &Plan) -> Seen {
     let mut run = Run::start(&Arc::new(plan.clone()), 1, 0);
     run.run_until(plan.end()).expect("it comes to its end");
     let record = run.finish();
     assert_eq!(record.contradiction(), None);
-    assert!(record.timeline.is_sorted_by_key(|fact| fact.first));
+    assert!(record.timeline.is_sorted_by_key(|event| event.first));
     Seen(record)
 }
 
@@ -62,8 +62,8 @@ struct Seen(Record);
 
 impl Seen {
     fn value(&self, name: &str) -> f64 {
-        let found = self.0.measures.iter().find(|measure| measure.name == name);
-        found.and_then(|measure| measure.value).unwrap_or_else(|| panic!("{name} has no value"))
+        let found = self.0.measures.iter().find(|metric| metric.name == name);
+        found.and_then(|metric| metric.value).unwrap_or_else(|| panic!("{name} has no value"))
     }
 
     #[track_caller]
@@ -73,15 +73,16 @@ impl Seen {
         self
     }
 
-    /// The second at which a kind of fact first happens.
+    /// Returns the time of the first timeline event of this kind, in seconds.
     fn first(&self, kind: &str) -> f64 {
-        let found = self.0.timeline.iter().find(|fact| fact.kind == kind);
+        let found = self.0.timeline.iter().find(|event| event.kind == kind);
         found.unwrap_or_else(|| panic!("no fact {kind}")).first.as_secs_f64()
     }
 
-    /// The second at which the last request was sent that failed for this cause.
+    /// Returns the send time of the last request that failed for `cause`, in seconds.
     fn last_failure(&self, cause: sim_eks::record::FailureCause) -> f64 {
-        let own = self.0.failed_requests.iter().filter(|it| it.cause == cause && it.sender.starts_with("traffic."));
-        own.map(|it| it.last).max().unwrap_or_else(|| panic!("no failure for {cause:?}")).as_secs_f64()
+        let failures =
+            self.0.failed_requests.iter().filter(|it| it.cause == cause && it.sender.starts_with("traffic."));
+        failures.map(|it| it.last).max().unwrap_or_else(|| panic!("no failure for {cause:?}")).as_secs_f64()
     }
 }

@@ -1,4 +1,4 @@
-//! What users read uses the standard terms of Kubernetes and AWS.
+//! User-facing text uses the standard terms of Kubernetes and AWS.
 //!
 //! `.ci/run` searches the reports of all built-in scenarios for the same phrases.
 
@@ -6,10 +6,10 @@ use crate::support::Place;
 use std::fs;
 use std::path::Path;
 
-/// One phrase on each line. Each has a standard term: "target" or "desired", "timeout", "unschedulable", "permanently".
+/// Nonstandard phrases, one per line. Each has a standard replacement, such as "desired", "timeout" or "unschedulable".
 const NONSTANDARD_TERMS: &str = include_str!("../data/nonstandard-terms.txt");
 
-/// The phrases of the list that occur in a text as whole words, also across a line break.
+/// Returns the listed phrases that occur in `text` as whole words, even across a line break.
 fn nonstandard_terms_in(text: &str) -> Vec<String> {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
     let is_boundary = |next: Option<char>| next.is_none_or(|it| !it.is_alphanumeric() && it != '_');
@@ -22,7 +22,7 @@ fn nonstandard_terms_in(text: &str) -> Vec<String> {
     NONSTANDARD_TERMS.lines().filter_map(found).collect()
 }
 
-/// Takes pairs of a name and a text.
+/// Asserts that no text contains a nonstandard phrase. `texts` are pairs of name and text.
 fn assert_standard(texts: impl IntoIterator<Item = (String, String)>) {
     let mut problems = Vec::new();
     for (name, text) in texts {
@@ -32,8 +32,8 @@ fn assert_standard(texts: impl IntoIterator<Item = (String, String)>) {
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
-fn output(place: &Place, command: String) -> (String, String) {
-    let (_, out, err) = place.run(&command);
+fn output(dir: &Place, command: String) -> (String, String) {
+    let (_, out, err) = dir.run(&command);
     (command, out + &err)
 }
 
@@ -45,11 +45,11 @@ fn phrases_are_found_as_whole_words() {
 
 #[test]
 fn help_uses_standard_terms() {
-    let place = Place::new();
-    let (_, help) = output(&place, "--help".to_owned());
+    let dir = Place::new();
+    let (_, help) = output(&dir, "--help".to_owned());
     let listed = help.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-    let commands = listed.filter(|name| !name.is_empty() && place.run(&format!("help {name}")).0 == 0);
-    let mut texts: Vec<_> = commands.map(|name| output(&place, format!("help {name}"))).collect();
+    let commands = listed.filter(|name| !name.is_empty() && dir.run(&format!("help {name}")).0 == 0);
+    let mut texts: Vec<_> = commands.map(|name| output(&dir, format!("help {name}"))).collect();
     assert!(texts.len() >= 20, "{help}");
     texts.push(("--help".to_owned(), help));
     assert_standard(texts);
@@ -70,12 +70,12 @@ fn built_in_scenarios_use_standard_terms() {
 
 #[test]
 fn reports_use_standard_terms() {
-    let place = Place::new();
+    let dir = Place::new();
     for scenario in ["az-failure", "private-endpoint-lockout", "etcd-full", "rollout"] {
-        let summary = output(&place, format!("run {scenario} --replications 1 --out out"));
-        let brief = output(&place, "report out --brief".to_owned());
-        let page = (format!("the page of {scenario}"), place.read("out/report.html"));
-        assert_standard([summary, brief, page, output(&place, format!("show {scenario}"))]);
+        let summary = output(&dir, format!("run {scenario} --replications 1 --out out"));
+        let brief = output(&dir, "report out --brief".to_owned());
+        let page = (format!("the page of {scenario}"), dir.read("out/report.html"));
+        assert_standard([summary, brief, page, output(&dir, format!("show {scenario}"))]);
     }
 }
 

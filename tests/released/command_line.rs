@@ -1,10 +1,10 @@
-//! The command line of then: each command with each of its flags, and the exit codes.
+//! The command line of the first release: every command, flag and exit code.
 
 use crate::file;
 use crate::support::Place;
 use std::fs;
 
-/// Each line as it was fine then, in an order in which they can be run. Together they have all of [`FLAGS`].
+/// Command lines that worked in the first release, in a runnable order. Together they use all of [`FLAGS`].
 const COMMANDS: &str = "
 run question.toml
 run question.toml --replications 2 --seed 3 --threads 1 --out now --color never
@@ -49,7 +49,7 @@ help run
 -V
 ";
 
-/// The flags of each command, as its help told them.
+/// The flags of each command, as listed in the first release's help.
 const FLAGS: &str = "
 run: --cluster --pods --set --still --seed --replications --threads --out -q --quiet --format --color
 check: --cluster --color
@@ -65,17 +65,17 @@ completions: --color
 ";
 
 #[test]
-fn every_command_of_then_is_fine() {
-    let place = place();
+fn every_released_command_succeeds() {
+    let dir = place();
     for line in COMMANDS.lines().filter(|line| !line.is_empty()) {
-        let (code, out, err) = place.run(line);
+        let (code, out, err) = dir.run(line);
         assert!(code == 0 && !out.is_empty(), "{line}: {code}: {err}");
     }
 }
 
 #[test]
-fn the_commands_have_every_flag_of_then_and_its_help() {
-    let place = Place::new();
+fn commands_cover_every_released_flag_and_have_help() {
+    let dir = Place::new();
     for line in FLAGS.lines().filter(|line| !line.is_empty()) {
         let (command, flags) = line.split_once(": ").expect("a command and its flags");
         let lines = || COMMANDS.lines().filter(|line| line.split(' ').next() == Some(command));
@@ -83,17 +83,17 @@ fn the_commands_have_every_flag_of_then_and_its_help() {
             assert!(lines().any(|line| line.split(' ').any(|word| word == flag)), "{command} {flag}");
         }
         for help in [format!("{command} --help"), format!("{command} -h"), format!("help {command}")] {
-            assert_eq!(place.run(&help).0, 0, "{help}");
+            assert_eq!(dir.run(&help).0, 0, "{help}");
         }
     }
 }
 
-/// 1 and 70 need a broken system or program, 130 and 143 a signal: `tests/cli` has those.
+/// Exit codes 1 and 70 need a system failure or a bug, and 130 and 143 need a signal. `tests/cli` covers those.
 #[test]
-fn exit_codes_mean_what_they_meant() {
-    let place = place();
-    place.write("missed.toml", &place.read("question.toml").replace(">= 1%", ">= 99.99999%"));
-    for (line, meant) in [
+fn exit_codes_keep_their_meaning() {
+    let dir = place();
+    dir.write("missed.toml", &dir.read("question.toml").replace(">= 1%", ">= 99.99999%"));
+    for (line, expected) in [
         ("run question.toml --replications 1 --out out", 0),
         ("run missed.toml --replications 1 --out missed", 99),
         ("report missed", 99),
@@ -101,14 +101,14 @@ fn exit_codes_mean_what_they_meant() {
         ("run question.toml --seed x", 2),
         ("check question.toml --nonsense", 2),
     ] {
-        assert_eq!(place.run(line).0, meant, "{line}");
+        assert_eq!(dir.run(line).0, expected, "{line}");
     }
 }
 
-/// The help of `paths` and `create` names the fields of their JSON.
+/// The help of `paths` and `create` documents the fields of their JSON output.
 #[test]
-fn json_has_the_fields_that_help_named() {
-    let place = place();
+fn json_has_the_documented_fields() {
+    let dir = place();
     for (line, fields) in [
         (
             "paths question.toml --format json",
@@ -122,20 +122,20 @@ fn json_has_the_fields_that_help_named() {
              phases listing nodes daemon_sets pods services",
         ),
     ] {
-        let (_, out, _) = place.run(line);
+        let (_, out, _) = dir.run(line);
         for field in fields.split_whitespace() {
             assert!(out.contains(&format!("\"{field}\":")), "{line}: {field}");
         }
     }
 }
 
-/// A place with the files that the commands name.
+/// Returns a test directory with the files that the commands refer to.
 fn place() -> Place {
-    let place = Place::new();
+    let dir = Place::new();
     for (name, from) in
         [("question.toml", "question.toml"), ("cluster.yaml", "cluster.yaml"), ("pods.csv", "scenarios/pods.csv")]
     {
-        fs::copy(file(from), place.path().join(name)).expect("a copy");
+        fs::copy(file(from), dir.path().join(name)).expect("a copy");
     }
-    place
+    dir
 }

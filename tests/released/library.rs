@@ -1,5 +1,5 @@
-//! Programs on the crates as people wrote them then: a model of their own on the kernel, a study of it, and the whole way of a
-//! scenario from its file to its report. They compile and run as they are.
+//! Programs written against the first release's crates: a custom model on the kernel, a study of it, and a scenario
+//! from file to report. They must compile and run unchanged.
 
 use crate::file;
 use reports::{Document, Judged, PathsAt, Style, Writing};
@@ -27,7 +27,7 @@ const ARRIVAL: Purpose = Purpose::new("desk/arrival");
 const SERVICE: Purpose = Purpose::new("desk/service");
 const DAY: SimTime = SimTime::from_nanos(8 * 3_600_000_000_000);
 
-/// A desk with two clerks: customers come, wait, are served and leave.
+/// A service desk with two clerks and a FIFO queue of customers.
 #[derive(Clone)]
 struct Desk {
     key: RunKey,
@@ -46,44 +46,44 @@ enum Event {
 }
 
 impl Desk {
-    fn begins(&self, customer: u32, future: &mut Calendar<Event>) {
+    fn begins(&self, customer: u32, calendar: &mut Calendar<Event>) {
         let mut draw = self.key.draw(SERVICE, u64::from(customer), 0);
-        future.schedule_after(self.service.duration(&mut draw), Event::Leaves);
+        calendar.schedule_after(self.service.duration(&mut draw), Event::Leaves);
     }
 }
 
 impl Model for Desk {
     type Event = Event;
 
-    fn handle(&mut self, now: SimTime, event: Event, future: &mut Calendar<Event>) {
+    fn handle(&mut self, now: SimTime, event: Event, calendar: &mut Calendar<Event>) {
         match event {
             Event::Comes => {
                 let customer = self.came.len() as u32;
                 self.came.push(now);
                 self.inside.add(now, 1.0);
                 match self.clerks.arrive(customer) {
-                    Arrival::Started => self.begins(customer, future),
+                    Arrival::Started => self.begins(customer, calendar),
                     Arrival::Queued => {}
                     Arrival::Refused => unreachable!("the room has no end"),
                 }
                 let gap = Law::exponential(60.0).duration(&mut self.key.draw(ARRIVAL, 0, u64::from(customer)));
-                future.schedule_after(gap, Event::Comes);
+                calendar.schedule_after(gap, Event::Comes);
             }
             Event::Leaves => {
-                // Whoever leaves first came first, as far as the measures here can tell.
+                // For these metrics it is enough to assume that customers leave in arrival order.
                 let served = self.clerks.flow().left as usize;
                 self.stays.record(now - self.came[served]);
                 self.by_hour.record(now, 1.0);
                 self.inside.add(now, -1.0);
                 if let Some(next) = self.clerks.depart() {
-                    self.begins(next, future);
+                    self.begins(next, calendar);
                 }
             }
         }
     }
 }
 
-/// What a day at the desk gave.
+/// The results of one simulated day.
 struct Day {
     measures: Vec<Measure>,
     series: Vec<Series>,
@@ -167,7 +167,7 @@ fn study<S: Subject>(plan: &S::Plan, count: u32) -> Study<S::Record> {
 }
 
 #[test]
-fn a_model_of_ones_own_is_simulated_and_studied() {
+fn custom_model_can_be_simulated_and_replicated() {
     let quick = study::<DayAtTheDesk>(&"lognormal(median 60s, p95 3m)".parse().expect("a law"), 8);
     let slow = study::<DayAtTheDesk>(&Law::lognormal(70.0, 210.0), 8);
     let stay = &quick.findings.total[0];
@@ -182,7 +182,7 @@ fn a_model_of_ones_own_is_simulated_and_studied() {
 }
 
 #[test]
-fn a_run_is_a_value_that_can_be_forked() {
+fn run_can_be_cloned_and_branched() {
     let mut day = DayAtTheDesk::start(&Law::exponential(100.0), 7, 0);
     day.run_until(SimTime::from_nanos(DAY.as_nanos() / 2)).expect("time goes on");
     let (mut same, mut other) = (day.clone(), day.clone());
@@ -195,7 +195,7 @@ fn a_run_is_a_value_that_can_be_forked() {
 }
 
 #[test]
-fn stations_and_statistics_of_the_kernel_stand_alone() {
+fn kernel_stations_and_statistics_work_standalone() {
     let second = SimDuration::from_secs(1);
     let mut bucket = TokenBucket::per_second(1.0, 1);
     assert_eq!((bucket.take(SimTime::ZERO), bucket.take(SimTime::ZERO)), (Ok(()), Err(SimTime::ZERO + second)));
@@ -213,7 +213,7 @@ fn stations_and_statistics_of_the_kernel_stand_alone() {
 }
 
 #[test]
-fn parts_of_the_model_are_asked_as_they_were() {
+fn model_components_keep_their_released_api() {
     let (plan, second) = (question(), SimTime::ZERO + SimDuration::from_secs(1));
     let parameters = &plan.parameters.cluster_autoscaler;
     let mut scaler = ClusterAutoscaler::new(1);
@@ -226,7 +226,7 @@ fn parts_of_the_model_are_asked_as_they_were() {
     assert!(further_cost_measures(&[line], &plan, plan.end()).is_empty(), "neither Fargate nor EKS Auto Mode");
 }
 
-/// The plan of a scenario file of then.
+/// Loads the plan of a scenario file from the first release.
 fn question() -> Plan {
     let scenario = file("question.toml");
     let sets = ["dns.ttl=30s".to_owned()];
@@ -234,7 +234,7 @@ fn question() -> Plan {
 }
 
 #[test]
-fn a_scenario_goes_from_its_file_to_its_report() {
+fn scenario_can_be_loaded_run_and_reported() {
     let mut plan = question();
     plan.modes = Modes { explicit_heartbeats: true, ..Modes::default() };
     assert_eq!((plan.title.as_str(), plan.end().as_secs_f64()), ("A question of then", 720.0));
@@ -254,8 +254,8 @@ fn a_scenario_goes_from_its_file_to_its_report() {
     assert!(!verdict.missed && verdict.objectives.iter().all(|judged| judged.outcome == Judged::Met));
     let text = reports::terminal(&document, Style { colour: false, width: 100 });
     assert!(text.starts_with("A question of then") && reports::html(&document).contains("A question of then"));
-    let place = tempfile::tempdir().expect("a temporary directory");
-    let out = place.path().join("out");
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let out = dir.path().join("out");
     reports::check_place(&out).expect("a place for the files");
     let written = reports::write_all(&document, &out, Writing { log: None, stop: None }).expect("files");
     assert!(written.iter().any(|file| file.ends_with("record.json")), "{written:?}");
@@ -263,7 +263,7 @@ fn a_scenario_goes_from_its_file_to_its_report() {
 }
 
 #[test]
-fn a_run_is_looked_at_on_its_way() {
+fn run_can_be_inspected_while_in_progress() {
     let plan = Arc::new(question());
     let mut run = Run::start(&plan, 1, 0);
     let mut moments = Vec::new();
@@ -279,13 +279,13 @@ fn a_run_is_looked_at_on_its_way() {
     run.run_until(plan.end()).expect("time goes on");
     assert!(run.costs().events > 0);
     let record = run.finish();
-    assert!(record.timeline.iter().any(|fact| fact.text.contains("loses power")));
+    assert!(record.timeline.iter().any(|event| event.text.contains("loses power")));
     assert!(record.balances.iter().all(|balance| balance.holds()) && record.contradiction().is_none());
     assert!(record.measures().iter().any(|measure| measure.name == "api.availability"));
 }
 
 #[test]
-fn what_users_write_is_read_explained_and_refused() {
+fn input_files_can_be_parsed_explained_and_rejected() {
     let cluster = PathBuf::from(file("cluster.yaml"));
     let read = scenarios::eksctl::read(&cluster).expect("an eksctl file");
     assert_eq!((read.cluster.name.as_str(), read.cluster.nodes()), ("shop", 3));
@@ -305,7 +305,7 @@ fn what_users_write_is_read_explained_and_refused() {
 }
 
 #[test]
-fn catalogues_quantities_and_parameters_are_open() {
+fn catalogs_quantities_and_parameters_are_public() {
     let large = instance_type("m5.large").expect("a type that everybody knows");
     assert_eq!((large.vcpu, large.offering(29, false).max_pods), (2, 29));
     assert!(region("eu-west-1").is_some_and(|region| region.has_zone("eu-west-1a")));

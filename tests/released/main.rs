@@ -1,8 +1,8 @@
-//! What the first released state, commit fbe1bcc, promised still holds: its commands, flags and exit codes, its scenario format,
-//! its parameters and measures, its records, and the public names of its crates.
+//! Backward compatibility with the first release, commit fbe1bcc: its commands, flags, exit codes, scenario format,
+//! parameters, metrics and records, and the public names of its crates.
 //!
-//! All that lies here was written by that state or read off it. It is added to, never changed: where a test fails, the program has
-//! to learn the old way again.
+//! Everything here was produced by that release or derived from it. Add to it, but do not change what it checks: if a
+//! test fails, restore the old behavior in the program.
 
 mod command_line;
 mod library;
@@ -13,7 +13,7 @@ mod scenario_format;
 #[path = "../cli/support.rs"]
 mod support;
 
-/// A file of `tests/released`.
+/// Returns the path of a file in `tests/released`.
 fn file(name: &str) -> String {
     format!("{}/tests/released/{name}", env!("CARGO_MANIFEST_DIR"))
 }

@@ -1,9 +1,9 @@
-//! Every public name of the crates as it was: modules, types, functions, constants, variants of enums, and the fields of the
-//! plain values that a program reads. That this file compiles is the test.
+//! Every public name in the first release's crates: modules, types, functions, constants, enum variants, and the fields
+//! of plain data structs. The test passes if this file compiles.
 //!
-//! What was released keeps its name. Where something moves or gets another name, its old place has a re-export or an alias.
+//! Released names must keep working. A moved or renamed item needs a re-export or an alias at its old path.
 
-/// `place: names;` for each module and each enum.
+/// Takes `path: names;` for each module and each enum.
 macro_rules! names {
     ($($($place:ident)::+: $($name:ident)+;)+) => {
         $(const _: () = {
@@ -13,7 +13,7 @@ macro_rules! names {
     };
 }
 
-/// `type: fields;` for each struct.
+/// Takes `type: fields;` for each struct.
 macro_rules! fields {
     ($($($value:ident)::+: $($field:ident)+;)+) => {
         $(const _: () = {

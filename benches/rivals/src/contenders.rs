@@ -1,16 +1,16 @@
-//! One small adapter for each contender. Each runs its own loop, in the way that its documentation shows.
+//! A small adapter for each engine. Each runs its own event loop as its documentation recommends.
 
 pub mod desque;
+pub mod kernel;
 pub mod nexosim;
-pub mod ours;
 pub mod simcore;
 pub mod std_heap;
 
-/// Something that runs a workload.
+/// An engine that runs a workload.
 pub trait Contender {
-    /// Handles about `events` more events, and says how many they were.
+    /// Handles about `events` more events and returns the actual number.
     fn run(&mut self, events: u64) -> u64;
 
-    /// [`World::trace`].
+    /// Returns [`World::trace`].
     fn trace(&self) -> u64;
 }

@@ -1,16 +1,17 @@
-//! The kernel's calendar against the standard heap and three published engines: one table, in one run.
+//! Compares the kernel's calendar with the standard heap and three published engines.
 //!
 //! ```text
 //! cargo run --release --manifest-path benches/rivals/Cargo.toml [-- --quick]
 //! ```
 //!
-//! Every contender handles the same events at the same times in the same order, which is asserted. They take turns,
-//! in CPU time, and the fastest of a contender's turns counts: what disturbs a machine only ever makes a turn slower.
+//! The benchmark asserts that every contender handles the same events at the same times and in the same order.
+//! Contenders run in alternating rounds, measured in CPU time. The fastest round counts, because noise only makes a
+//! round slower.
 #![forbid(unsafe_code)]
 #![allow(clippy::disallowed_methods, reason = "no result of a simulation depends on a benchmark's draws")]
 
-mod bare;
 mod contenders;
+mod minimal_loop;
 mod mm1;
 mod workload;
 
@@ -20,23 +21,24 @@ use cpu_time::ThreadTime;
 
 use contenders::Contender;
 use contenders::desque::Desque;
+use contenders::kernel::{KernelCalendar, KernelSimulation};
 use contenders::nexosim::Nexosim;
-use contenders::ours::{OurCalendar, OurSimulation};
 use contenders::simcore::Simcore;
 use contenders::std_heap::StdHeap;
-use workload::{Law, Workload};
+use workload::{Distribution, Workload};
 
 const SIZES: [usize; 5] = [100, 1_000, 10_000, 100_000, 1_000_000];
 const BURSTS: [u64; 4] = [100, 1_000, 10_000, 100_000];
 
-/// The kernel is at least that many times faster than these.
+/// The kernel's target speedup over simcore and nexosim.
 const SIMCORE_FACTOR: f64 = 3.0;
 const NEXOSIM_FACTOR: f64 = 8.0;
-/// No law and no burst is that much worse than exponential increments; nor is M/M/1 than its two scalars.
+/// The maximum slowdown of any distribution or burst relative to exponential increments, and of M/M/1 relative to two
+/// scalars.
 const WORST_FACTOR: f64 = 1.5;
 
-/// At most this share of the standard heap's time, where a share was set as a target.
-fn heap_share_max(pending: usize) -> Option<f64> {
+/// Returns the calendar's target time as a fraction of the standard heap's, if this queue size has a target.
+fn heap_ratio_max(pending: usize) -> Option<f64> {
     match pending {
         1_000 => Some(0.5),
         100_000 => Some(0.25),
@@ -45,7 +47,7 @@ fn heap_share_max(pending: usize) -> Option<f64> {
     }
 }
 
-/// How long to measure.
+/// The length of the measurement.
 #[derive(Clone, Copy)]
 struct Effort {
     quick: bool,
@@ -56,10 +58,10 @@ impl Effort {
         if self.quick { 3 } else { 5 }
     }
 
-    /// Events in a turn of a fast contender.
+    /// Returns the number of events per round for a fast contender.
     fn events(self, pending: usize) -> u64 {
-        let least = if self.quick { 100_000 } else { 250_000 };
-        (pending as u64 / 4).max(least)
+        let minimum = if self.quick { 100_000 } else { 250_000 };
+        (pending as u64 / 4).max(minimum)
     }
 }
 
@@ -84,8 +86,8 @@ fn main() -> ExitCode {
     let started = cpu_time::ProcessTime::now();
     let (mut missed, exponential) = hold_table(effort);
     missed += burst_table(effort, &exponential);
-    let (missed_bare, step) = bare_table(effort);
-    missed += missed_bare;
+    let (missed_minimal, step) = minimal_loop_table(effort);
+    missed += missed_minimal;
     missed += mm1_table(effort);
     println!("\none HOLD step at 1k pending, 24-byte events: {step:.1} ns");
     println!("targets missed: {missed}; measured for {:.0} CPU s", started.elapsed().as_secs_f64());
@@ -97,18 +99,18 @@ fn hold_table(effort: Effort) -> (usize, Vec<Row>) {
     heading("increments", "pending");
     let mut missed = 0;
     let mut exponential = Vec::<Row>::new();
-    for law in Law::ALL {
+    for distribution in Distribution::ALL {
         for (size, &pending) in SIZES.iter().enumerate() {
-            // Nearly all of a quick table's time would go into warming these up.
-            if effort.quick && law != Law::Exponential && pending > 100_000 {
+            // Warming up these sizes would take nearly all of a quick run's time.
+            if effort.quick && distribution != Distribution::Exponential && pending > 100_000 {
                 continue;
             }
-            let row = measure(&Workload::hold(law, pending), effort.events(pending), effort);
+            let row = measure(&Workload::hold(distribution, pending), effort.events(pending), effort);
             let base = *exponential.get(size).unwrap_or(&row);
-            if law == Law::Exponential {
+            if distribution == Distribution::Exponential {
                 exponential.push(row);
             }
-            missed += print(law.name(), pending, &row, &base, heap_share_max(pending));
+            missed += print(distribution.name(), pending, &row, &base, heap_ratio_max(pending));
         }
     }
     (missed, exponential)
@@ -133,22 +135,22 @@ fn heading(first: &str, second: &str) {
     );
 }
 
-/// Prints a row with its verdict; gives the number of targets missed.
-fn print(name: &str, size: usize, row: &Row, exponential: &Row, heap_share_max: Option<f64>) -> usize {
+/// Prints a row with its verdict and returns the number of missed targets.
+fn print(name: &str, size: usize, row: &Row, exponential: &Row, heap_ratio_max: Option<f64>) -> usize {
     let heap = row.calendar / row.heap;
-    // A whole engine is compared with the whole kernel, digest included.
+    // Full engines are compared with the full kernel, including its digest.
     let (simcore, nexosim) = (row.simcore / row.simulation, row.nexosim / row.simulation);
-    let worse = row.calendar / exponential.calendar;
+    let slowdown = row.calendar / exponential.calendar;
     let targets = [
-        ("heap", heap_share_max.is_none_or(|share| heap <= share)),
+        ("heap", heap_ratio_max.is_none_or(|ratio| heap <= ratio)),
         ("simcore", simcore >= SIMCORE_FACTOR),
         ("nexosim", nexosim >= NEXOSIM_FACTOR),
-        ("exponential", worse <= WORST_FACTOR),
+        ("exponential", slowdown <= WORST_FACTOR),
     ];
     let missed = targets.iter().filter(|target| !target.1).map(|target| target.0).collect::<Vec<_>>();
     let verdict = if missed.is_empty() { "PASS".to_owned() } else { format!("MISS {}", missed.join(", ")) };
     println!(
-        "{name:<13}{size:>8} |{:>9.1}{:>11.1}{:>9.1}{:>9.1}{:>9.1}{:>9.1} |{heap:>7.2}{simcore:>8.1}x{nexosim:>8.1}x{worse:>9.2} | {verdict}",
+        "{name:<13}{size:>8} |{:>9.1}{:>11.1}{:>9.1}{:>9.1}{:>9.1}{:>9.1} |{heap:>7.2}{simcore:>8.1}x{nexosim:>8.1}x{slowdown:>9.2} | {verdict}",
         row.calendar, row.simulation, row.heap, row.simcore, row.desque, row.nexosim
     );
     missed.len()
@@ -156,24 +158,24 @@ fn print(name: &str, size: usize, row: &Row, exponential: &Row, heap_share_max: 
 
 fn measure(workload: &Workload, events: u64, effort: Effort) -> Row {
     let mut contenders: [(Box<dyn Contender>, u64); 6] = [
-        (Box::new(OurCalendar::new(workload.clone())), 1),
-        (Box::new(OurSimulation::new(workload.clone())), 1),
+        (Box::new(KernelCalendar::new(workload.clone())), 1),
+        (Box::new(KernelSimulation::new(workload.clone())), 1),
         (Box::new(StdHeap::new(workload.clone())), 1),
-        // The slow ones take shorter turns.
+        // The slow engines handle fewer events per round.
         (Box::new(Simcore::new(workload.clone())), 2),
         (Box::new(Desque::new(workload.clone())), 2),
         (Box::new(Nexosim::new(workload.clone())), 4),
     ];
-    // Twice over, so that every event pending was scheduled by another one.
+    // Warm up with twice the queue size, so that every pending event was scheduled by another event.
     let warm_up = (2 * workload.pending.len() as u64).max(events / 2);
-    for (contender, share) in &mut contenders {
-        contender.run(warm_up / *share);
+    for (contender, divisor) in &mut contenders {
+        contender.run(warm_up / *divisor);
     }
     let mut fastest = [f64::INFINITY; 6];
     for _ in 0..effort.rounds() {
-        for ((contender, share), fastest) in contenders.iter_mut().zip(&mut fastest) {
+        for ((contender, divisor), fastest) in contenders.iter_mut().zip(&mut fastest) {
             let started = ThreadTime::now();
-            let handled = contender.run(events / *share);
+            let handled = contender.run(events / *divisor);
             *fastest = fastest.min(started.elapsed().as_nanos() as f64 / handled as f64);
         }
     }
@@ -183,7 +185,7 @@ fn measure(workload: &Workload, events: u64, effort: Effort) -> Row {
     Row { calendar, simulation, heap, simcore, desque, nexosim }
 }
 
-fn bare_table(effort: Effort) -> (usize, f64) {
+fn minimal_loop_table(effort: Effort) -> (usize, f64) {
     println!("\nHOLD in the barest loop, exponential increments; ns per event");
     println!("{:>8} |{:>28} |{:>28} |", "", "24 bytes", "12 bytes, as models have");
     let columns = format!("{:>10}{:>10}{:>8}", "calendar", "heap", "/heap");
@@ -191,11 +193,11 @@ fn bare_table(effort: Effort) -> (usize, f64) {
     let (mut missed, mut step) = (0, f64::NAN);
     for pending in SIZES {
         let (events, rounds) = (effort.events(pending), effort.rounds());
-        let large = bare::measure(pending, events, rounds, |slot| [slot as u64; 3]);
-        let wake = |slot: usize| bare::Wake { journey: 0, slot: slot as u32, generation: 0 };
-        let real = bare::measure(pending, events, rounds, wake);
-        let shares = [large, real].map(|[calendar, heap]| calendar / heap);
-        let passed = shares.iter().all(|&share| heap_share_max(pending).is_none_or(|max| share <= max));
+        let large = minimal_loop::measure(pending, events, rounds, |slot| [slot as u64; 3]);
+        let model_event = |slot: usize| minimal_loop::ModelEvent { handler: 0, slot: slot as u32, generation: 0 };
+        let real = minimal_loop::measure(pending, events, rounds, model_event);
+        let ratios = [large, real].map(|[calendar, heap]| calendar / heap);
+        let passed = ratios.iter().all(|&ratio| heap_ratio_max(pending).is_none_or(|max| ratio <= max));
         let columns = |[calendar, heap]: [f64; 2]| format!("{calendar:>10.1}{heap:>10.1}{:>8.2}", calendar / heap);
         let verdict = if passed { "PASS" } else { "MISS heap" };
         println!("{pending:>8} |{} |{} | {verdict}", columns(large), columns(real));
@@ -211,35 +213,37 @@ fn mm1_table(effort: Effort) -> usize {
     let mut scalars = mm1::Loop::new(mm1::TwoScalars::new());
     let mut calendar = mm1::Loop::new(sim_kernel::Calendar::new());
     let mut heap = mm1::Loop::new(mm1::HeapQueue::default());
-    let mut whole = mm1::Whole::new();
+    let mut full_kernel = mm1::FullKernel::new();
     let mut fastest = [f64::INFINITY; 4];
     for _ in 0..4 * effort.rounds() {
         let events = effort.events(0);
-        let mut turn = |contender: usize, run: &mut dyn FnMut(u64) -> u64| {
+        let mut time_round = |contender: usize, run: &mut dyn FnMut(u64) -> u64| {
             let started = ThreadTime::now();
             let handled = run(events);
             fastest[contender] = fastest[contender].min(started.elapsed().as_nanos() as f64 / handled as f64);
         };
-        turn(0, &mut |events| {
+        time_round(0, &mut |events| {
             scalars.run(events);
             events
         });
-        turn(1, &mut |events| {
+        time_round(1, &mut |events| {
             calendar.run(events);
             events
         });
-        turn(2, &mut |events| {
+        time_round(2, &mut |events| {
             heap.run(events);
             events
         });
-        turn(3, &mut |events| whole.run(events));
+        time_round(3, &mut |events| full_kernel.run(events));
     }
     assert_eq!(scalars.station.average(), calendar.station.average(), "two loops on one queue are one run");
     assert_eq!(scalars.station.average(), heap.station.average(), "two loops on one queue are one run");
-    let [scalars, calendar, heap, whole] = fastest;
+    let [scalars, calendar, heap, full_kernel] = fastest;
     let passed = calendar / scalars <= WORST_FACTOR;
     println!("\nM/M/1, two events for each customer, draws made beforehand; ns per event");
-    println!("two scalars {scalars:.1}, calendar {calendar:.1}, heap {heap:.1}, simulation with digest {whole:.1}");
+    println!(
+        "two scalars {scalars:.1}, calendar {calendar:.1}, heap {heap:.1}, simulation with digest {full_kernel:.1}"
+    );
     println!("calendar / scalars {:.2} {}", calendar / scalars, if passed { "PASS" } else { "MISS" });
     usize::from(!passed)
 }

@@ -1,12 +1,12 @@
-//! M/M/1 with two events for each customer: the same loop on the calendar, on the standard heap, and with two scalars
-//! in place of a queue (the least that can be done: the next arrival and the next departure, and which is first).
+//! An M/M/1 queue with two events per customer. The same loop runs on the calendar, on the standard heap, and on two
+//! scalars (the next arrival and departure times), which is the minimum possible work.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use sim_kernel::{Calendar, Model, SimDuration, SimTime, Simulation};
 
-use crate::workload::{Law, draws};
+use crate::workload::{Distribution, draws};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Customer {
@@ -14,13 +14,13 @@ pub enum Customer {
     Departs,
 }
 
-/// What the loop asks of a pending-event set.
+/// The pending-event set that the loop needs.
 pub trait Queue {
     fn push(&mut self, time: u64, event: Customer);
     fn pop(&mut self) -> (u64, Customer);
 }
 
-/// The two scalars; the maximum stands for none.
+/// The next arrival and departure times. `u64::MAX` means none.
 pub struct TwoScalars {
     arrival: u64,
     departure: u64,
@@ -88,44 +88,44 @@ impl Queue for HeapQueue {
     }
 }
 
-/// One server at 80 % utilisation, with the time-average of customers in it.
+/// A single server at 80 % utilization that tracks the time-average number of customers.
 #[derive(Clone)]
 pub struct Station {
     interarrival: Vec<u64>,
     service: Vec<u64>,
     arrived: usize,
     served: usize,
-    inside: u64,
+    in_system: u64,
     since: u64,
     area: u128,
 }
 
 impl Station {
     pub fn new() -> Station {
-        let interarrival = draws(Law::Exponential, 3);
-        let service = draws(Law::Exponential, 4).into_iter().map(|draw| draw / 5 * 4).collect();
-        Station { interarrival, service, arrived: 0, served: 0, inside: 0, since: 0, area: 0 }
+        let interarrival = draws(Distribution::Exponential, 3);
+        let service = draws(Distribution::Exponential, 4).into_iter().map(|draw| draw / 5 * 4).collect();
+        Station { interarrival, service, arrived: 0, served: 0, in_system: 0, since: 0, area: 0 }
     }
 
-    /// Answers an event, and says when the next arrival and the next departure are, if they are to be scheduled.
+    /// Handles an event. Returns the times of the next arrival and departure, if they need to be scheduled.
     #[inline]
-    fn answer(&mut self, now: u64, event: Customer) -> (Option<u64>, Option<u64>) {
-        self.area += u128::from(self.inside) * u128::from(now - self.since);
+    fn process(&mut self, now: u64, event: Customer) -> (Option<u64>, Option<u64>) {
+        self.area += u128::from(self.in_system) * u128::from(now - self.since);
         self.since = now;
         match event {
             Customer::Arrives => {
-                self.inside += 1;
-                let departure = (self.inside == 1).then(|| now + self.service_time());
+                self.in_system += 1;
+                let departure = (self.in_system == 1).then(|| now + self.service_time());
                 (Some(now + self.interarrival_time()), departure)
             }
             Customer::Departs => {
-                self.inside -= 1;
-                (None, (self.inside > 0).then(|| now + self.service_time()))
+                self.in_system -= 1;
+                (None, (self.in_system > 0).then(|| now + self.service_time()))
             }
         }
     }
 
-    /// Customers in the station, on average over time: 4 in theory.
+    /// Returns the time-average number of customers in the system, which is 4 in theory.
     pub fn average(&self) -> f64 {
         self.area as f64 / self.since as f64
     }
@@ -135,14 +135,14 @@ impl Station {
         self.interarrival[self.arrived]
     }
 
-    // With another period than that of the arrivals, so that the two do not repeat together.
+    // Service times cycle with a different period than arrivals, so that the two do not repeat together.
     fn service_time(&mut self) -> u64 {
         self.served = (self.served + 1) % (self.service.len() - 1);
         self.service[self.served]
     }
 }
 
-/// The loop on some queue.
+/// The event loop, generic over the queue.
 pub struct Loop<Q> {
     queue: Q,
     pub station: Station,
@@ -157,7 +157,7 @@ impl<Q: Queue> Loop<Q> {
     pub fn run(&mut self, events: u64) {
         for _ in 0..events {
             let (now, event) = self.queue.pop();
-            let (arrival, departure) = self.station.answer(now, event);
+            let (arrival, departure) = self.station.process(now, event);
             if let Some(time) = arrival {
                 self.queue.push(time, Customer::Arrives);
             }
@@ -172,28 +172,28 @@ impl Model for Station {
     type Event = Customer;
 
     #[inline]
-    fn handle(&mut self, now: SimTime, event: Customer, future: &mut Calendar<Customer>) {
-        let (arrival, departure) = self.answer(now.as_nanos(), event);
+    fn handle(&mut self, now: SimTime, event: Customer, calendar: &mut Calendar<Customer>) {
+        let (arrival, departure) = self.process(now.as_nanos(), event);
         if let Some(time) = arrival {
-            future.schedule(SimTime::from_nanos(time), Customer::Arrives);
+            calendar.schedule(SimTime::from_nanos(time), Customer::Arrives);
         }
         if let Some(time) = departure {
-            future.schedule(SimTime::from_nanos(time), Customer::Departs);
+            calendar.schedule(SimTime::from_nanos(time), Customer::Departs);
         }
     }
 }
 
-/// The same with the kernel's own loop and digest.
-pub struct Whole(pub Simulation<Station>);
+/// The same model on the kernel's own event loop, with its digest.
+pub struct FullKernel(pub Simulation<Station>);
 
-impl Whole {
-    pub fn new() -> Whole {
+impl FullKernel {
+    pub fn new() -> FullKernel {
         let mut simulation = Simulation::new(Station::new());
         simulation.future().schedule(SimTime::ZERO, Customer::Arrives);
-        Whole(simulation)
+        FullKernel(simulation)
     }
 
-    /// Handles at least `events` events, and says how many they were.
+    /// Handles at least `events` events and returns the actual number.
     pub fn run(&mut self, events: u64) -> u64 {
         let before = self.0.handled();
         while self.0.handled() < before + events {

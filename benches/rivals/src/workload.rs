@@ -1,4 +1,4 @@
-//! What every contender runs: the same events, at the same times, with the same work for each.
+//! The workload of every contender: the same events at the same times, with the same work per event.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,65 +7,66 @@ use serde::{Deserialize, Serialize};
 pub struct Payload {
     pub kind: u64,
     pub number: u64,
-    /// Only carried, as the number is.
+    /// Payload that is only carried along, like `number`.
     pub tag: u64,
 }
 
-/// Schedules itself again: the HOLD model.
+/// An event that reschedules itself, as in the HOLD model.
 pub const HOLD: u64 = 0;
-/// Schedules a burst, and itself again.
+/// An event that schedules a burst and the next starter.
 const STARTER: u64 = 1;
-/// One of a burst; nothing follows.
+/// An event in a burst, which schedules nothing.
 const FILLER: u64 = 2;
 
-/// Mean increment, ns: a simulated second.
+/// The mean increment in nanoseconds: one simulated second.
 const MEAN: f64 = 1e9;
-/// Draws in the table: 128 KiB, so that the table itself stays in the cache.
+/// The number of precomputed draws. They take 128 KiB, so that the table stays in the CPU cache.
 const DRAWS: usize = 1 << 14;
-/// How many events of a run enter its trace.
+/// The number of events at the start of a run that are hashed into its trace.
 const TRACED: u64 = 20_000;
 
-/// The law of the time from an event to the one that it schedules, all with the same mean.
+/// The distribution of the delay between an event and its successor. All have the same mean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Law {
+pub enum Distribution {
     Exponential,
     Constant,
-    /// Nine of ten between 0 and 0.2 means, the tenth between 9.1 and 9.3.
+    /// 90 % of the delays are between 0 and 0.2 times the mean, and the rest between 9.1 and 9.3 times.
     Bimodal,
-    /// Pareto of index 1.5: infinite variance.
+    /// Pareto with shape 1.5, which has infinite variance.
     HeavyTailed,
 }
 
-impl Law {
-    pub const ALL: [Law; 4] = [Law::Exponential, Law::Constant, Law::Bimodal, Law::HeavyTailed];
+impl Distribution {
+    pub const ALL: [Distribution; 4] =
+        [Distribution::Exponential, Distribution::Constant, Distribution::Bimodal, Distribution::HeavyTailed];
 
     pub fn name(self) -> &'static str {
         match self {
-            Law::Exponential => "exponential",
-            Law::Constant => "constant",
-            Law::Bimodal => "bimodal",
-            Law::HeavyTailed => "heavy-tailed",
+            Distribution::Exponential => "exponential",
+            Distribution::Constant => "constant",
+            Distribution::Bimodal => "bimodal",
+            Distribution::HeavyTailed => "heavy-tailed",
         }
     }
 
     fn draw(self, random: &mut Random) -> u64 {
         let (u, v) = (random.unit(), random.unit());
         let means = match self {
-            Law::Exponential => -(1.0 - u).ln(),
-            Law::Constant => 1.0,
-            Law::Bimodal if u < 0.9 => 0.2 * v,
-            Law::Bimodal => 9.1 + 0.2 * v,
-            Law::HeavyTailed => (1.0 - u).powf(-1.0 / 1.5) / 3.0,
+            Distribution::Exponential => -(1.0 - u).ln(),
+            Distribution::Constant => 1.0,
+            Distribution::Bimodal if u < 0.9 => 0.2 * v,
+            Distribution::Bimodal => 9.1 + 0.2 * v,
+            Distribution::HeavyTailed => (1.0 - u).powf(-1.0 / 1.5) / 3.0,
         };
-        // Nanosecond zero would be "now", which nexosim refuses.
+        // nexosim rejects a delay of zero.
         1 + (means * MEAN) as u64
     }
 }
 
-/// Increments drawn beforehand, so that only the queue is timed.
-pub fn draws(law: Law, seed: u64) -> Vec<u64> {
+/// Draws the increments in advance, so that only the queue is timed.
+pub fn draws(distribution: Distribution, seed: u64) -> Vec<u64> {
     let mut random = Random(seed);
-    (0..DRAWS).map(|_| law.draw(&mut random)).collect()
+    (0..DRAWS).map(|_| distribution.draw(&mut random)).collect()
 }
 
 /// SplitMix64.
@@ -81,7 +82,7 @@ impl Random {
     }
 }
 
-/// The world behind every engine: it answers events, and the engine schedules what it says.
+/// The model that every engine runs. It handles an event and returns the events for the engine to schedule.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct World {
     draws: Vec<u64>,
@@ -89,12 +90,12 @@ pub struct World {
     burst: u64,
     burst_delay: u64,
     pub handled: u64,
-    /// A hash of the first events handled and their times: contenders that did the same work agree.
+    /// A hash of the first events and their times. It is equal for contenders that did the same work.
     pub trace: u64,
 }
 
-/// What follows from an event.
-pub enum Answer {
+/// The events to schedule after handling an event.
+pub enum Action {
     Nothing,
     Again {
         delay: u64,
@@ -109,7 +110,7 @@ pub enum Answer {
 
 impl World {
     #[inline(always)]
-    pub fn answer(&mut self, now: u64, payload: Payload) -> Answer {
+    pub fn process(&mut self, now: u64, payload: Payload) -> Action {
         self.handled += 1;
         if self.handled <= TRACED {
             self.trace = (self.trace ^ now ^ payload.number.rotate_left(32)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -118,21 +119,21 @@ impl World {
             HOLD => {
                 self.next_draw = (self.next_draw + 1) % DRAWS;
                 let delay = self.draws[self.next_draw];
-                Answer::Again { delay, payload }
+                Action::Again { delay, payload }
             }
-            STARTER => Answer::Burst { count: self.burst, delay: self.burst_delay },
-            _ => Answer::Nothing,
+            STARTER => Action::Burst { count: self.burst, delay: self.burst_delay },
+            _ => Action::Nothing,
         }
     }
 }
 
-/// The `number`th event of a burst that follows with it; the last one starts the next burst.
+/// Returns event `number` of a burst of `count` events. The last one starts the next burst.
 #[inline]
-pub fn of_burst(number: u64, count: u64) -> Payload {
+pub fn burst_event(number: u64, count: u64) -> Payload {
     Payload { kind: if number == count { STARTER } else { FILLER }, number, tag: 0 }
 }
 
-/// A world, and what is pending at the start.
+/// A model and its initial pending events.
 #[derive(Clone)]
 pub struct Workload {
     pub world: World,
@@ -140,11 +141,11 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// `pending` events, each of which schedules one more.
-    pub fn hold(law: Law, pending: usize) -> Workload {
-        let draws = draws(law, 7);
+    /// Returns `pending` events, each of which schedules one more.
+    pub fn hold(distribution: Distribution, pending: usize) -> Workload {
+        let draws = draws(distribution, 7);
         let mut random = Random(11);
-        // Somewhere within an increment each, so that constant increments do not march in step.
+        // Start each event at a random offset, so that constant increments do not make them simultaneous.
         let first = |number: usize| 1 + (random.unit() * draws[number % DRAWS] as f64) as u64;
         let times = (0..pending).map(first).collect::<Vec<_>>();
         let events = times.into_iter().zip(0..).map(|(time, number)| (time, Payload { kind: HOLD, number, tag: 0 }));
@@ -153,13 +154,13 @@ impl Workload {
         Workload { world, pending }
     }
 
-    /// Again and again `count` events for one instant, before a background of 1,000 that hold, such that ten of
-    /// eleven events belong to a burst.
+    /// Returns repeated bursts of `count` simultaneous events on top of 1,000 HOLD events. Ten of every eleven events
+    /// belong to a burst.
     pub fn burst(count: u64) -> Workload {
-        let mut workload = Workload::hold(Law::Exponential, 1_000);
+        let mut workload = Workload::hold(Distribution::Exponential, 1_000);
         workload.world.burst = count;
         workload.world.burst_delay = (MEAN / 1_000.0 * count as f64 / 10.0) as u64;
-        workload.pending.push((1, of_burst(count, count)));
+        workload.pending.push((1, burst_event(count, count)));
         workload
     }
 }

@@ -1,4 +1,4 @@
-//! The outage bars and the waterfall of the recovery, in the page and as files.
+//! The outage bar chart and the recovery waterfall chart, in the HTML report and as files.
 
 use super::{deployment, mean, place_with, run_once};
 use ekssim::Report;
@@ -7,7 +7,7 @@ use sim_study::Unit;
 
 const ZONE_A: &str = "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"a\"\nat = \"2m\"\n";
 
-/// The text that a screen reader gets for the chart in a figure of the page.
+/// Returns the `aria-label` of the chart in the given `<figure>` of the HTML report.
 fn description(report: &Report, figure: &str) -> Option<String> {
     let page = report.to_html();
     let (_, rest) = page.split_once(&format!("<figure id=\"{figure}\""))?;
@@ -15,7 +15,7 @@ fn description(report: &Report, figure: &str) -> Option<String> {
     Some(rest.split_once('"')?.0.replace("&gt;", ">").replace("&lt;", "<"))
 }
 
-/// `48.2 s` or `5m44s` in seconds.
+/// Parses a duration such as `48.2 s` or `5m44s` into seconds.
 fn seconds(text: &str) -> f64 {
     let number = |text: &str| if text.is_empty() { 0.0 } else { text.parse::<f64>().expect(text) };
     if let Some(milliseconds) = text.strip_suffix(" ms") {
@@ -44,9 +44,9 @@ fn outage_bars_list_the_worst_services_first_and_count_the_rest() {
 #[test]
 fn stages_add_up_to_the_recovery_time_without_an_objective_on_it() {
     let steps = format!("{ZONE_A}[objectives]\n\"api.availability\" = \">= 50%\"\n");
-    let place = place_with(&steps, &[deployment("web", "web", 3, "")]);
-    let (_, _, errors) = place.run("run s.toml -f app.json --replications 2 --sensitivity off --out out");
-    let report = Report::from_json(&place.read("out/record.json")).expect(&errors);
+    let dir = place_with(&steps, &[deployment("web", "web", 3, "")]);
+    let (_, _, errors) = dir.run("run s.toml -f app.json --replications 2 --sensitivity off --out out");
+    let report = Report::from_json(&dir.read("out/record.json")).expect(&errors);
     let chart = description(&report, "recovery-stages").expect("a waterfall");
     let (stages, total) =
         chart.split_once("detection: ").and_then(|(_, rest)| rest.split_once("; total: ")).expect(&chart);
@@ -54,10 +54,10 @@ fn stages_add_up_to_the_recovery_time_without_an_objective_on_it() {
     let recovery = mean(&report, "workload.recovery");
     assert_eq!(sum, recovery.round(), "{chart}");
     assert!(total.starts_with(&format!("{}. Toleration: ", show_value(Unit::Seconds, recovery))), "{chart}");
-    assert!(place.read("out/plots/recovery-stages.svg").contains("toleration"));
-    assert!(place.read("out/plots/outages.svg").contains("default/web"));
+    assert!(dir.read("out/plots/recovery-stages.svg").contains("toleration"));
+    assert!(dir.read("out/plots/outages.svg").contains("default/web"));
     assert!(
-        ["outages", "recovery-stages"].iter().all(|name| place.path().join(format!("out/plots/{name}.png")).exists())
+        ["outages", "recovery-stages"].iter().all(|name| dir.path().join(format!("out/plots/{name}.png")).exists())
     );
 }
 
@@ -68,7 +68,7 @@ fn charts_are_absent_from_a_run_in_which_nothing_fails() {
 }
 
 #[test]
-fn long_names_with_markup_stay_text_in_the_charts() {
+fn long_names_with_markup_are_escaped_in_charts() {
     let json = run_once(ZONE_A, &[deployment("pinned", "pinned", 1, "a")]).to_json();
     let name = format!("<img src=x>{}-end", "very-long-".repeat(30));
     let report = Report::from_json(&json.replace("\"service\":\"default/pinned\"", &format!("\"service\":\"{name}\"")));
@@ -77,7 +77,7 @@ fn long_names_with_markup_stay_text_in_the_charts() {
 }
 
 #[test]
-fn outage_bars_show_a_variant_if_only_that_has_an_outage() {
+fn outage_bars_show_a_variant_if_only_the_variant_has_an_outage() {
     let run = ekssim::Simulation::new("private-endpoint-switch").set("duration=16m").replications(1).threads(1);
     let bars = description(&run.run().expect("a report"), "outage-bars").expect("outage bars");
     assert!(bars.contains("of the variant &quot;hosts that never resolve again&quot;"), "{bars}");

@@ -9,13 +9,13 @@ const ZONES: [&str; 3] = ["a", "b", "c"];
 const GROUP: &str = "aws_eks_node_group.general";
 const WEB: &str = "[[deployments]]\nname = \"web\"\nreplicas = 6\ncpu = \"250m\"\n";
 const QUICK: &str = "plan.json -f web.toml --traffic web=1/s";
-/// A scenario in which nothing happens to a cluster without Spot Instances.
+/// A scenario that has no effect on a cluster without Spot Instances.
 const NO_INCIDENT: &str = "--scenario suite-2/spot-wave --replications 1";
 
-/// The attributes of resources, by their addresses.
+/// Resource attributes by resource address.
 type Resources = BTreeMap<String, Value>;
 
-/// A cluster with a public endpoint, whose private subnets share some NAT gateways.
+/// Returns a cluster with a public endpoint whose private subnets share `nat_gateways` NAT gateways.
 fn cluster(nat_gateways: usize) -> Resources {
     let route = |key: &str, target: String| json!([{ "cidr_block": "0.0.0.0/0", key: target }]);
     let subnets = ZONES.map(|zone| format!("subnet-private-{zone}"));
@@ -35,10 +35,10 @@ fn cluster(nat_gateways: usize) -> Resources {
     add("aws_eks_cluster.this", json!({ "id": "shop", "name": "shop", "version": "1.35", "vpc_config": vpc_config }));
     add(GROUP, group);
     for (at, zone) in ZONES.iter().enumerate() {
-        for (kind, third, table) in
+        for (kind, third_octet, table) in
             [("public", at, "rtb-public".to_owned()), ("private", 10 + at, format!("rtb-{zone}"))]
         {
-            let (id, cidr) = (format!("subnet-{kind}-{zone}"), format!("10.0.{third}.0/24"));
+            let (id, cidr) = (format!("subnet-{kind}-{zone}"), format!("10.0.{third_octet}.0/24"));
             let subnet = json!({ "id": id, "vpc_id": "vpc-1", "availability_zone": format!("eu-west-1{zone}"), "cidr_block": cidr });
             add(&format!("aws_subnet.{kind}[{at}]"), subnet);
             let association = json!({ "id": format!("rtbassoc-{id}"), "route_table_id": table, "subnet_id": id });
@@ -57,7 +57,7 @@ fn cluster(nat_gateways: usize) -> Resources {
     all
 }
 
-/// A place with `plan.json`, as `terraform show -json` prints it. The `replaced` resources are deleted, then created.
+/// Writes `plan.json` as `terraform show -json` prints it. The `replaced` resources are deleted, then created.
 fn planned(before: &Resources, after: &Resources, replaced: &[&str]) -> Place {
     let resource = |address: &str, key: &str, value: Value| {
         let (type_name, name) = address.split(['[']).next().unwrap().split_once('.').unwrap();
@@ -85,10 +85,10 @@ fn planned(before: &Resources, after: &Resources, replaced: &[&str]) -> Place {
         "format_version": "1.2", "terraform_version": "1.9.0", "planned_values": values(after), "resource_changes": changes,
         "prior_state": { "format_version": "1.0", "values": values(before) },
     });
-    let place = Place::new();
-    place.write("plan.json", &plan.to_string());
-    place.write("web.toml", WEB);
-    place
+    let dir = Place::new();
+    dir.write("plan.json", &plan.to_string());
+    dir.write("web.toml", WEB);
+    dir
 }
 
 #[test]
@@ -100,11 +100,11 @@ fn three_nat_gateways_to_one_fail_and_name_the_gateway() {
         side.insert("aws_launch_template.nodes".to_owned(), json!({ "id": "lt-1", "user_data": secret }));
         side.insert("aws_iam_policy.nodes".to_owned(), json!({ "id": "policy", "policy": secret }));
     }
-    let place = planned(&before, &after, &[]);
-    let mut command = place.ekssim(
+    let dir = planned(&before, &after, &[]);
+    let mut command = dir.ekssim(
         "diff - -f web.toml --traffic web=1/s --scenario suite-2/zone-lost --replications 6 --format markdown --out out",
     );
-    command.write_stdin(place.read("plan.json"));
+    command.write_stdin(dir.read("plan.json"));
     let (code, comment, err) = told(command);
     assert_eq!(code, 99, "{comment}{err}");
     assert!(comment.starts_with("<!-- ekssim-diff -->\n\n**✗ This change saves "), "{comment}");
@@ -113,15 +113,15 @@ fn three_nat_gateways_to_one_fail_and_name_the_gateway() {
         row.contains("✗ worse") && row.contains("`aws_nat_gateway.this[1]`") && !row.contains("node_group"),
         "{row}"
     );
-    let page = place.read("out/report.html");
+    let page = dir.read("out/report.html");
     assert!([&comment, &err, &page].iter().all(|text| !text.contains("planted")));
-    let brief = place.run("report out --brief").1;
+    let brief = dir.run("report out --brief").1;
     assert!(brief.lines().any(|line| line.contains("before") && line.contains("after")), "{brief}");
-    let detailed = place.run("report out --format text").1;
+    let detailed = dir.run("report out --format text").1;
     let table = detailed.split_once("\nincident ").expect("a table").1;
     assert!(table.contains("aws_nat_gateway.this[1]") && !table.contains('…'), "{detailed}");
     for format in ["text", "csv", "junit", "json"] {
-        let (code, out, _) = place.run(&format!("report out --format {format}"));
+        let (code, out, _) = dir.run(&format!("report out --format {format}"));
         assert!(code == 99 && out.contains("aws_nat_gateway.this[1]") && !out.contains("planted"), "{format}: {out}");
     }
 }

@@ -1,11 +1,12 @@
-//! Every study carries the caveats in every format, and no statement contradicts its figures.
+//! Every study shows its caveats in every format, and no statement contradicts the reported values.
 
 use crate::support::Place;
 use ekssim::Simulation;
 use serde_json::json;
 use sim_eks::record::EventKind;
 
-/// Burstable nodes that run above their baseline, which only a run shows, and a warning about the input.
+/// A cluster with two warnings: one about the input, and one that only a run reveals (burstable nodes above their
+/// baseline).
 const CLUSTER: &str = "
 cluster.node_groups = [{ name = 'general', instance_type = 't3.large', min = 3, desired = 3, max = 6 }]
 deployments = [{ name = 'web', replicas = 3, load = '3' }]
@@ -25,12 +26,12 @@ fn assert_warns(what: &str, text: &str) {
 
 #[test]
 fn every_study_warns_in_every_format() {
-    let place = Place::new();
-    place.write("mine.toml", CLUSTER);
+    let dir = Place::new();
+    dir.write("mine.toml", CLUSTER);
     let short = "steady-state -f mine.toml --set duration=2m --replications 1";
     let no_incidents = ["zone-lost", "two-zones-lost", "zone-cut-off", "no-new-nodes"];
     let no_incidents = no_incidents.map(|name| format!("--rate {name}=0")).join(" ");
-    place.run(&format!("sweep {short} nodes=3,4 --shard 1/1 --out shards"));
+    dir.run(&format!("sweep {short} nodes=3,4 --shard 1/1 --out shards"));
     for (out, command) in [
         ("run", format!("run {short}")),
         ("compare", format!("compare {short} --try nodes=4")),
@@ -43,13 +44,13 @@ fn every_study_warns_in_every_format() {
         ("runs", "compare run run/record.json".to_owned()),
         ("studies", "compare sweep sweep/result.json".to_owned()),
     ] {
-        let (_, text, errors) = place.run(&format!("{command} --out {out}"));
+        let (_, text, errors) = dir.run(&format!("{command} --out {out}"));
         assert_warns(&format!("{command} ({errors})"), &text);
         assert!(text.ends_with('\n'), "{command}");
         for file in ["report.html", "result.json"] {
-            assert_warns(&format!("{out}/{file}"), &place.read(&format!("{out}/{file}")));
+            assert_warns(&format!("{out}/{file}"), &dir.read(&format!("{out}/{file}")));
         }
-        let answer = reports::Answer::from_json(&place.read(&format!("{out}/result.json"))).expect("a result");
+        let answer = reports::Answer::from_json(&dir.read(&format!("{out}/result.json"))).expect("a result");
         for text in [answer.to_markdown(), answer.to_junit(), answer.to_csv()] {
             assert_warns(out, &text);
         }
@@ -57,21 +58,21 @@ fn every_study_warns_in_every_format() {
         let columns = |line: &str| line.split('"').step_by(2).flat_map(|unquoted| unquoted.matches(',')).count();
         assert!(csv.lines().all(|line| Some(columns(line)) == csv.lines().next().map(columns)), "{csv}");
     }
-    assert_warns("record.json", &place.read("run/record.json"));
-    assert_warns("report", &place.run("report run --format csv").1);
-    assert_warns("compare as text", &place.run("compare run run/record.json").1);
+    assert_warns("record.json", &dir.read("run/record.json"));
+    assert_warns("report", &dir.run("report run --format csv").1);
+    assert_warns("compare as text", &dir.run("compare run run/record.json").1);
 }
 
 #[test]
-fn a_variant_is_linted() {
+fn variants_are_linted() {
     let variants = "variants=[{ name = 'huge', deployments = [{ name = 'web', cpu = '64' }] }]";
     let model = Simulation::new("steady-state").set("base=usual").set(variants).load().expect("a valid scenario");
-    let is_about_it = |text: &str| text.contains("Insufficient cpu") && text.contains("in the variant \"huge\"");
-    assert!(model.notes.iter().any(|note| is_about_it(&note.text)), "{:?}", model.notes);
+    let is_variant_warning = |text: &str| text.contains("Insufficient cpu") && text.contains("in the variant \"huge\"");
+    assert!(model.notes.iter().any(|note| is_variant_warning(&note.text)), "{:?}", model.notes);
 }
 
 #[test]
-fn a_warning_about_a_price_stands_only_next_to_a_verdict_on_cost() {
+fn price_warning_is_shown_only_with_a_cost_objective() {
     let old = Simulation::new("steady-state").set("cluster.version=1.32").set("duration=1m").replications(1);
     for (simulation, is_shown) in [(old.clone(), false), (old.set("objectives+=cost.month.total<=900"), true)] {
         let answer = simulation.run().expect("a run").answer();
@@ -81,17 +82,17 @@ fn a_warning_about_a_price_stands_only_next_to_a_verdict_on_cost() {
 }
 
 #[test]
-fn describing_a_database_by_hand_ends_the_warning_about_it() {
-    let place = Place::new();
+fn declaring_a_database_removes_its_warning() {
+    let dir = Place::new();
     let host = |name: &str| json!({"name": format!("{name}_HOST"), "value": format!("{name}.abc.eu-west-1.rds.amazonaws.com")});
     let container = json!({"name": "app", "image": "app:1", "env": [host("orders"), host("users")]});
     let web = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
         "spec": {"replicas": 2, "template": {"spec": {"containers": [container]}}}});
-    place.write("web.json", &web.to_string());
+    dir.write("web.json", &web.to_string());
     let warns = |types: &[&str]| {
         let tables = types.iter().map(|kind| format!("[[dependencies]]\nname = 'my-{kind}'\ntype = '{kind}'\n"));
-        place.write("db.toml", &tables.collect::<String>());
-        let (code, out, errors) = place.run("check steady-state -f web.json -f db.toml");
+        dir.write("db.toml", &tables.collect::<String>());
+        let (code, out, errors) = dir.run("check steady-state -f web.json -f db.toml");
         assert_eq!(code, 0, "{errors}");
         out.contains("the input does not describe orders")
     };
@@ -100,7 +101,7 @@ fn describing_a_database_by_hand_ends_the_warning_about_it() {
 }
 
 #[test]
-fn a_verdict_of_few_runs_shows_their_range() {
+fn verdict_from_few_runs_shows_their_range() {
     let flags =
         "--fault pod.kill,name=web --set duration=4m --set objectives=null --objective 'workload.recovery<=20s'";
     let (code, out, _) = Place::new().run(&format!("run steady-state {flags} --replications 2 --format csv"));
@@ -110,40 +111,43 @@ fn a_verdict_of_few_runs_shows_their_range() {
 }
 
 #[test]
-fn a_mean_that_many_runs_miss_is_qualified() {
-    // The single node that is terminated has the pod in one run of two.
+fn met_mean_gets_a_caveat_if_many_runs_miss() {
+    // The terminated node hosts the pod in half of the runs.
     let scenario = "duration = '8m'
         cluster.node_groups = [{ name = 'general', desired = 2 }]
         deployments = [{ name = 'web', replicas = 1 }]
         faults = [{ kind = 'node.terminate', count = 1, at = '1m' }]
         objectives = { 'workload.web.availability' = '>= 99%' }";
-    let place = Place::new();
-    place.write("half.toml", scenario);
+    let dir = Place::new();
+    dir.write("half.toml", scenario);
     let mut model =
-        Simulation::new(place.path().join("half.toml").to_string_lossy()).replications(24).run().expect("a run");
+        Simulation::new(dir.path().join("half.toml").to_string_lossy()).replications(24).run().expect("a run");
     let estimate = model.findings.total.iter().find(|it| it.name == "workload.web.availability").expect("the metric");
     let [worst, _] = estimate.range.expect("a range");
-    // Between the worst run and the mean.
+    // Set the threshold between the worst run and the mean.
     model.document.plan.objectives[0].threshold = worst + (estimate.mean.expect("a mean") - worst) / 2.0;
-    let told: Vec<String> = model.headline().iter().map(reports::Sentence::told).collect();
-    assert!(told[0].starts_with("MET"), "{told:?}");
-    assert!(told.iter().any(|text| text.starts_with("but: ") && text.contains("of 24 runs miss it")), "{told:?}");
+    let sentences: Vec<String> = model.headline().iter().map(reports::Sentence::told).collect();
+    assert!(sentences[0].starts_with("MET"), "{sentences:?}");
+    assert!(
+        sentences.iter().any(|text| text.starts_with("but: ") && text.contains("of 24 runs miss it")),
+        "{sentences:?}"
+    );
 }
 
 #[test]
-fn a_stuck_rollout_qualifies_the_verdict() {
-    let place = Place::new();
+fn stuck_rollout_adds_a_caveat_to_the_verdict() {
+    let dir = Place::new();
     let rollout = "run rollout --traffic web=1/s --replications 1 --set deployments.web.pre_stop=20s";
     let slow_start = "--set deployments.web.answers_after=80s --set deployments.web.liveness_probe.period=10s";
-    let (code, stuck, errors) = place.run(&format!("{rollout} {slow_start} --set deployments.web.max_unavailable=0"));
+    let (code, stuck, errors) = dir.run(&format!("{rollout} {slow_start} --set deployments.web.max_unavailable=0"));
     assert_eq!(code, 0, "{stuck}{errors}");
     assert!(stuck.contains("but: a rollout does not complete in 1 of 1 runs"), "{stuck}");
-    assert!(!place.run(rollout).1.contains("does not complete"));
+    assert!(!dir.run(rollout).1.contains("does not complete"));
 }
 
 #[test]
-fn latency_of_the_survivors_is_no_improvement() {
-    let place = Place::new();
+fn lower_latency_with_more_failed_requests_is_not_an_improvement() {
+    let dir = Place::new();
     let scenario = "duration = '1m'
         base = 'patient'
         cluster.node_groups = [{ name = 'general', desired = 2 }]
@@ -151,15 +155,15 @@ fn latency_of_the_survivors_is_no_improvement() {
         traffic = [{ name = 'web', rate = '50/s' }]
         objectives = { 'traffic.latency.p99' = '<= 1s' }
         variants = [{ name = 'hasty', traffic = [{ name = 'web', timeout = '50ms' }] }]";
-    place.write("hasty.toml", scenario);
-    let simulation = Simulation::new(place.path().join("hasty.toml").to_string_lossy()).replications(4);
+    dir.write("hasty.toml", scenario);
+    let simulation = Simulation::new(dir.path().join("hasty.toml").to_string_lossy()).replications(4);
     let report = simulation.clone().run().expect("a run");
     let text = report.to_text(reports::Style { colour: false, width: 120 });
     assert!(text.lines().any(|line| line.contains("latency p99") && line.ends_with('†')), "{text}");
     assert!(one_line(&text).contains("† not comparable") && report.answer().to_json().contains("but more fail"));
     let hasty = simulation.set("traffic.web.timeout=50ms").set("variants=null").set("base=null").run().expect("a run");
-    let told: Vec<String> = hasty.headline().iter().map(reports::Sentence::told).collect();
-    assert!(told.iter().any(|text| text.contains("is met only by the requests that succeed")), "{told:?}");
+    let sentences: Vec<String> = hasty.headline().iter().map(reports::Sentence::told).collect();
+    assert!(sentences.iter().any(|text| text.contains("is met only by the requests that succeed")), "{sentences:?}");
 }
 
 #[test]
@@ -180,12 +184,12 @@ fn drains_restarts_and_replicas_are_counted() {
     assert!(value("pods.drained") >= Some(1.0), "the scheduler spreads the pods of web over the nodes");
 }
 
-/// One run on a single node that may grow to nine.
+/// Runs once on a single node, in a node group that may grow to nine.
 fn small_run(tables: &str) -> ekssim::Report {
-    let place = Place::new();
+    let dir = Place::new();
     let nodes = "cluster.node_groups = [{ name = 'general', min = 1, desired = 1, max = 9 }]";
-    place.write("s.toml", &format!("warm_up = '10s'\n{nodes}\n{tables}"));
-    Simulation::new(place.path().join("s.toml").to_string_lossy()).replications(1).run().expect("a run")
+    dir.write("s.toml", &format!("warm_up = '10s'\n{nodes}\n{tables}"));
+    Simulation::new(dir.path().join("s.toml").to_string_lossy()).replications(1).run().expect("a run")
 }
 
 #[test]
@@ -198,13 +202,13 @@ fn only_a_requested_control_plane_update_qualifies_the_verdict() {
     );
     let is_unfinished = |warning: &reports::RunWarning| warning.kind == "unfinished_change";
     assert!(report.run_warnings().iter().any(is_unfinished));
-    // Automatic scaling leaves the same metric unfinished, without a step or an update in the timeline.
+    // Automatic control plane scaling leaves the same metric unfinished, but without a step or a timeline event.
     let mut plan = sim_eks::Plan::clone(&report.plan);
     plan.steps.clear();
     assert!(!reports::RunWarning::of(&plan, &report.findings, &[]).iter().any(is_unfinished));
 }
 
-/// A metric in whole seconds, and whether its wait was still open at the end.
+/// Returns a metric in whole seconds, and whether the wait was still ongoing at the end of the run.
 fn wait(report: &ekssim::Report, name: &str) -> (f64, bool) {
     let estimate = report.findings.total.iter().find(|it| it.name == name).expect(name);
     (estimate.mean.expect(name).round(), estimate.unfinished > 0)
@@ -223,20 +227,20 @@ fn api_call_that_hangs_at_the_end_counts_in_the_service_level() {
 }
 
 #[test]
-fn pods_without_an_ordered_node_count_in_the_mean_wait() {
+fn pods_without_a_requested_node_count_in_the_mean_autoscaler_latency() {
     let report = small_run(
         "duration = '4m'
         autoscaler = { kind = 'cluster-autoscaler' }
         deployments = [{ name = 'web', replicas = 1, cpu = '1' }]
         changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '15s' }]",
     );
-    // Of 19 new pods, 11 never get a node and wait for 225 s. The others wait for one scan.
-    let (mean, is_open) = wait(&report, "autoscaler.latency.mean");
-    assert!(is_open && (130.0..=140.0).contains(&mean), "{mean}");
+    // Of the 19 new pods, 11 never get a node and wait for 225 s. The others wait for one autoscaler scan.
+    let (mean, is_unfinished) = wait(&report, "autoscaler.latency.mean");
+    assert!(is_unfinished && (130.0..=140.0).contains(&mean), "{mean}");
 }
 
 #[test]
-fn nodes_that_never_arrive_count_in_the_stages_that_they_have_not_reached() {
+fn nodes_that_never_join_count_in_their_unfinished_startup_stages() {
     for (fault, is_registered) in [("node.never_joins", false), ("node.never_initialises", true)] {
         let report = small_run(&format!(
             "duration = '5m'
@@ -252,7 +256,7 @@ fn nodes_that_never_arrive_count_in_the_stages_that_they_have_not_reached() {
 }
 
 #[test]
-fn scale_in_is_no_repeat_of_a_scale_out() {
+fn scale_in_is_not_merged_with_a_scale_out() {
     let report = small_run(
         "duration = '2m'
         objectives = { 'nodes.peak' = '<= 3' }
@@ -270,13 +274,13 @@ fn scale_in_is_no_repeat_of_a_scale_out() {
 
 #[test]
 fn unknown_instance_type_is_a_warning() {
-    let place = Place::new();
+    let dir = Place::new();
     let group = "nodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 4, desiredSize: 3}\n";
     for (types, found) in
         [("", "the instance type in its launch template"), ("  instanceTypes: [z9.huge]\n", "z9.huge")]
     {
-        place.write("group.yaml", &format!("{group}{types}"));
-        let (_, out, errors) = place.run("run steady-state -f group.yaml --set duration=1m --replications 1");
+        dir.write("group.yaml", &format!("{group}{types}"));
+        let (_, out, errors) = dir.run("run steady-state -f group.yaml --set duration=1m --replications 1");
         let text = one_line(&out);
         assert!(text.contains(&format!("Warning: node group general: {found}")), "{text}{errors}");
         assert!(text.contains("m5.large"), "{text}");

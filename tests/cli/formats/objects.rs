@@ -34,24 +34,25 @@ fn record_restores_the_objects_of_a_model_and_its_variants() {
 
 #[test]
 fn compare_lists_differences_in_objects() {
-    let place = Place::new();
+    let dir = Place::new();
     let reports = [false, true].map(|pinned| run(model(pinned)));
     assert_ne!(reports[0].plan_hash, reports[1].plan_hash);
-    place.write("one.json", &reports[0].to_json());
-    place.write("two.json", &reports[1].to_json());
-    let (_, out, _) = place.run("compare one.json two.json");
+    dir.write("one.json", &reports[0].to_json());
+    dir.write("two.json", &reports[1].to_json());
+    let (_, out, _) = dir.run("compare one.json two.json");
     let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains("workloads default/db: template.do_not_disrupt none -> true"), "{out}");
 }
 
 #[test]
 fn report_leaves_the_record_that_it_reads_unchanged() {
-    let place = Place::new();
-    // Any record that this version would write differently, as it would one of an earlier version.
+    let dir = Place::new();
+    // The unknown key makes this a record that the current version would serialize differently, like one from an older
+    // version.
     let stored = run(model(false)).to_json().replacen("\"seed\":", "\"unknown_key\":1,\n\"seed\":", 1);
-    std::fs::create_dir(place.path().join("old")).expect("a directory");
-    place.write("old/record.json", &stored);
-    let (_, _, err) = place.run("report old");
-    assert!(err.is_empty() && place.read("old/report.html").contains("<html"), "{err}");
-    assert!(place.read("old/record.json") == stored);
+    std::fs::create_dir(dir.path().join("old")).expect("a directory");
+    dir.write("old/record.json", &stored);
+    let (_, _, err) = dir.run("report old");
+    assert!(err.is_empty() && dir.read("old/report.html").contains("<html"), "{err}");
+    assert!(dir.read("old/record.json") == stored);
 }

@@ -1,4 +1,4 @@
-//! Warnings about the input stand next to the verdict in every format.
+//! Warnings about the input appear next to the verdict in every format.
 
 use crate::support::data;
 use ekssim::studies::{Combination, Inquiry, Sweep};
@@ -9,7 +9,7 @@ use sim_eks::plan::{Note, NoteKind};
 
 const STYLE: Style = Style { colour: false, width: 500 };
 
-/// A cluster with one NAT gateway that loses a zone, and has these warnings by field and text.
+/// Returns a cluster with one NAT gateway that loses `zone`. `warnings` are pairs of field and text.
 fn model(zone: &str, warnings: &[(&str, &str)]) -> Model {
     let scenario = Simulation::new(data("causes/nat.toml")).set(format!("faults.0.zone={zone}"));
     let mut model = scenario.load().expect("a valid scenario");

@@ -15,12 +15,12 @@ cluster = { region = 'eu-west-1', node_groups = [{ name = 'general', instance_ty
 const WITHOUT_REQUESTS: &str = "deployments = [{ name = 'web', replicas = 6, cpu = '0', memory = '0' }]";
 
 fn place(tables: &str) -> Place {
-    let place = Place::new();
-    place.write("quiet.toml", &format!("{QUIET}{tables}"));
-    place
+    let dir = Place::new();
+    dir.write("quiet.toml", &format!("{QUIET}{tables}"));
+    dir
 }
 
-/// The answer, and its sentences.
+/// Runs `ekssim size` and returns its result and the result's sentences.
 fn size(tables: &str, options: &str) -> (Value, String) {
     let line = format!("size quiet.toml --types m5.large --replications 2 --threads 1 --format json {options}");
     let (_, out, errors) = place(tables).run(&line);
@@ -80,7 +80,7 @@ fn single_sample_is_not_a_peak() {
     assert_has(&text, "the load of web is a mean or a single sample, not a peak");
 }
 
-/// At 400/s the requests need 4 CPUs, which is 16 pods at half of their request.
+/// At 400 requests/s the workload needs 4 CPUs, which is 16 pods at 50 % of their CPU request.
 const AUTOSCALED: &str = "
 traffic = [{ name = 'web', rate = '50/s' }]
 measured = [{ name = 'web', rate = '50/s', peak_rate = '400/s', cpu = '500m', peak_cpu = '4' }]

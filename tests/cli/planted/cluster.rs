@@ -2,7 +2,7 @@
 
 use sim_kernel::Draw;
 
-/// What happens to a cluster.
+/// An incident to test a cluster against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Incident {
     /// Each zone in turn is cut off.
@@ -17,19 +17,19 @@ pub enum Incident {
     SteadyState,
 }
 
-/// A cluster with room to spare, an autoscaler, and services that are spread over three zones.
+/// A cluster with spare capacity, an autoscaler, and services spread over three zones.
 #[derive(Debug)]
 pub struct Cluster {
     pub instance_types: [&'static str; 2],
     pub vcpus: u64,
     pub nodes: u64,
-    /// At least three, each with its replicas. The first gets the traffic and calls the second.
+    /// The name and replicas of at least three services. The first receives the traffic and calls the second.
     pub services: Vec<(&'static str, u64)>,
     /// The CPU request of every pod.
     pub milli_cpu: u64,
 }
 
-/// One of some items.
+/// Returns a random element of `items`.
 pub fn pick<T: Copy>(draw: &mut Draw, items: &[T]) -> T {
     items[draw.below(items.len() as u64) as usize]
 }
@@ -57,7 +57,7 @@ impl Cluster {
         self.services.iter().map(|(_, replicas)| replicas).sum()
     }
 
-    /// The scenario file of an incident in this cluster.
+    /// Returns the scenario file for `incident` in this cluster.
     pub fn scenario(&self, incident: Incident) -> String {
         let Cluster { instance_types, nodes, .. } = self;
         let max = 6 * nodes;

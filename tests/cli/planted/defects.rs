@@ -3,15 +3,15 @@
 use super::cluster::{Cluster, Incident};
 use reports::diagnosis::Cause;
 
-/// A mistake in a cluster's configuration.
+/// A misconfiguration of a cluster.
 pub struct Defect {
     pub name: &'static str,
     pub incident: Incident,
-    /// Defects of one area undo or exclude each other, so a case has at most one of them.
+    /// Defects in the same area cancel or exclude each other, so a case has at most one per area.
     pub area: &'static str,
-    /// The causes that are a correct name for it.
+    /// The causes that count as a correct diagnosis.
     pub causes: &'static [Cause],
-    /// The `--set` arguments that plant it. The text is a service that gets traffic, for defects that need one.
+    /// Returns the `--set` arguments that inject the defect. The second argument names a service that receives traffic.
     pub plant: fn(&Cluster, &str) -> Vec<String>,
 }
 

@@ -18,12 +18,12 @@ const SCALE_OUT: &str = r#"changes=[{ kind = "deployment.scale", deployment = "w
 const ROLLOUT: &str = r#"changes=[{ kind = "deployment.update", deployment = "web", at = "1m" }]"#;
 const DRAIN: &str = r#"changes=[{ kind = "node.drain", node_group = "general", at = "1m" }]"#;
 
-/// Runs the cluster with some settings and one objective, such as `workload.recovery <= 8m`.
+/// Runs the cluster with the overrides `sets` and one objective, such as `workload.recovery <= 8m`.
 fn run(objective: &str, sets: &[&str], replications: u32) -> Report {
-    let place = Place::new();
+    let dir = Place::new();
     let (metric, bound) = objective.split_once(' ').expect("a metric and its bound");
-    place.write("case.toml", &format!("{CLUSTER}objectives = {{ \"{metric}\" = \"{bound}\" }}"));
-    let simulation = Simulation::new(place.path().join("case.toml").to_string_lossy()).threads(1);
+    dir.write("case.toml", &format!("{CLUSTER}objectives = {{ \"{metric}\" = \"{bound}\" }}"));
+    let simulation = Simulation::new(dir.path().join("case.toml").to_string_lossy()).threads(1);
     let simulation = sets.iter().fold(simulation, |simulation, set| simulation.set(*set));
     simulation.replications(replications).run().unwrap_or_else(|error| panic!("{sets:?}: {error}"))
 }
@@ -32,15 +32,15 @@ fn why(report: &Report) -> String {
     report.why(&report.plan.objectives[0]).expect("a reason")
 }
 
-/// Checks the main cause and its words, and that `fix` takes at least a third off the loss.
+/// Asserts the main cause and its message, and that `fix` reduces the loss by at least a third.
 #[track_caller]
-fn is_caused_by(cause: Cause, words: &str, objective: &str, sets: &[&str], fix: &str) {
+fn is_caused_by(cause: Cause, message: &str, objective: &str, sets: &[&str], fix: &str) {
     let metric = objective.split(' ').next().expect("a metric");
     let report = run(objective, sets, 1);
     let diagnosis = report.diagnosis(metric).expect("a diagnosis");
     let main = diagnosis.main_cause().expect("a cause");
     assert_eq!((main.cause, main.is_ordinary), (cause, false), "{}", why(&report));
-    says(&why(&report), &[words]);
+    says(&why(&report), &[message]);
     let fixed = run(objective, &[sets, &[fix]].concat(), 1).diagnosis(metric).expect("a diagnosis").loss;
     assert!(fixed < diagnosis.loss * 2.0 / 3.0, "{fix} changes the loss from {} to {fixed}", diagnosis.loss);
 }
@@ -69,12 +69,12 @@ fn eviction_rate_is_blamed_when_many_nodes_wait_for_their_taint() {
         "node_lifecycle.eviction_rate=0.02",
         "duration=18m",
     ];
-    let (cause, words) = (Cause::NodeEvictionRate, "taints only one failed node every 50s");
-    is_caused_by(cause, words, "workload.recovery <= 8m", &sets, "node_lifecycle.eviction_rate=10");
+    let (cause, message) = (Cause::NodeEvictionRate, "taints only one failed node every 50s");
+    is_caused_by(cause, message, "workload.recovery <= 8m", &sets, "node_lifecycle.eviction_rate=10");
 }
 
 #[test]
-fn long_toleration_and_slow_start_are_told_apart() {
+fn long_toleration_and_slow_start_are_distinguished() {
     let (objective, sets) =
         ("workload.recovery <= 7m", [ZONE_CUT, "duration=16m", "deployments.web.evicted_after=12m"]);
     is_caused_by(Cause::Toleration, "for up to 12m", objective, &sets, "deployments.web.evicted_after=5m");
@@ -83,7 +83,7 @@ fn long_toleration_and_slow_start_are_told_apart() {
 }
 
 #[test]
-fn every_affected_workload_has_its_parts() {
+fn diagnosis_lists_every_affected_workload() {
     let slow = |name: &str, start: &str| format!("{{ name = '{name}', replicas = 3, answers_after = '{start}' }}");
     let workloads = format!("deployments=[{}, {}]", slow("a", "2m"), slow("b", "4m"));
     let report = run("workload.recovery <= 7m", &[ZONE_CUT, &workloads], 1);
@@ -99,17 +99,17 @@ fn every_affected_workload_has_its_parts() {
 #[test]
 fn lack_of_nodes_names_the_resource_and_the_limit() {
     let (objective, large) = ("workload.growth <= 5m", "deployments.web.cpu=1");
-    let words = "no node has enough unrequested CPU for web, and the cluster has no autoscaler";
+    let message = "no node has enough unrequested CPU for web, and the cluster has no autoscaler";
     is_caused_by(
         Cause::NoSpareCapacity,
-        words,
+        message,
         objective,
         &[SCALE_OUT, large],
         "cluster.node_groups.general.desired=12",
     );
     let sets = [SCALE_OUT, large, "autoscaler.kind=cluster-autoscaler", "cluster.node_groups.general.max=5"];
-    let words = "node group general is at its maximum size of 5";
-    is_caused_by(Cause::NodeGroupMaximum, words, objective, &sets, "cluster.node_groups.general.max=20");
+    let message = "node group general is at its maximum size of 5";
+    is_caused_by(Cause::NodeGroupMaximum, message, objective, &sets, "cluster.node_groups.general.max=20");
     let sets = [SCALE_OUT, large, "autoscaler.kind=karpenter", r#"node_pools=[{ name = "apps", cpu_limit = 4 }]"#];
     is_caused_by(
         Cause::NodeGroupMaximum,
@@ -123,9 +123,15 @@ fn lack_of_nodes_names_the_resource_and_the_limit() {
 #[test]
 fn spread_constraint_is_blamed_with_the_count_of_nodes_by_filter() {
     let sets = [ZONE_CUT, "duration=15m", "deployments.web.replicas=6", "deployments.web.spread_zones=true"];
-    let words = "(maxSkew 1, DoNotSchedule) allows no more pods on the nodes outside the failed zone. This accounts for \
+    let message = "(maxSkew 1, DoNotSchedule) allows no more pods on the nodes outside the failed zone. This accounts for \
                  7m48s of the 14m until the run ends. In one run, the scheduler reported \"0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 node(s) didn't match";
-    is_caused_by(Cause::TopologySpread, words, "workload.recovery <= 8m", &sets, "deployments.web.spread_zones=false");
+    is_caused_by(
+        Cause::TopologySpread,
+        message,
+        "workload.recovery <= 8m",
+        &sets,
+        "deployments.web.spread_zones=false",
+    );
 }
 
 #[test]
@@ -146,10 +152,10 @@ fn large_image_and_quota_slow_a_scale_out() {
 #[test]
 fn liveness_probe_that_kills_a_slow_start_stops_a_rollout() {
     let sets = [ROLLOUT, "deployments.web.answers_after=80s", r#"deployments.web.liveness_probe={ period = "10s" }"#];
-    let words = "a liveness or startup probe kills web before it has started, which takes 1m20s";
+    let message = "a liveness or startup probe kills web before it has started, which takes 1m20s";
     is_caused_by(
         Cause::LivenessProbe,
-        words,
+        message,
         "deployments.rollout <= 6m",
         &sets,
         "deployments.web.liveness_probe=null",
@@ -160,10 +166,10 @@ fn liveness_probe_that_kills_a_slow_start_stops_a_rollout() {
 fn memory_request_is_compared_with_use() {
     let sets =
         ["duration=4m", "deployments.web.replicas=9", "deployments.web.memory=64Mi", "deployments.web.memory_used=3Gi"];
-    let words = "web uses 3072Mi of memory but requests 64Mi";
+    let message = "web uses 3072Mi of memory but requests 64Mi";
     is_caused_by(
         Cause::MemoryRequest,
-        words,
+        message,
         "workload.web.availability >= 99%",
         &sets,
         "deployments.web.memory_used=64Mi",
@@ -174,18 +180,18 @@ fn memory_request_is_compared_with_use() {
 fn preconditions_of_an_outage_are_its_main_cause() {
     let (objective, short) = ("workload.web.downtime <= 1s", "duration=4m");
     let in_zone_a = r#"deployments.web.node_selector={ "topology.kubernetes.io/zone" = "eu-west-1a" }"#;
-    let words = "all 3 replicas of web run in the failed zone eu-west-1a";
+    let message = "all 3 replicas of web run in the failed zone eu-west-1a";
     is_caused_by(
         Cause::ReplicasInOneZone,
-        words,
+        message,
         objective,
         &[ZONE_CUT, short, in_zone_a],
         "deployments.web.node_selector=null",
     );
-    let words = "drains the node with all 3 replicas of web, which has no PodDisruptionBudget";
+    let message = "drains the node with all 3 replicas of web, which has no PodDisruptionBudget";
     is_caused_by(
         Cause::NoDisruptionBudget,
-        words,
+        message,
         objective,
         &[DRAIN, short, in_zone_a, "deployments.web.cpu=10m"],
         "deployments.web.pdb_max_unavailable=1",
@@ -217,17 +223,17 @@ fn kubelets_that_cannot_authenticate_are_not_blamed_on_the_taint_queue() {
 }
 
 #[test]
-fn result_has_the_diagnosis_and_an_old_record_says_how_many_runs_it_rests_on() {
-    let place = Place::new();
+fn result_has_the_diagnosis_and_an_old_record_reports_its_run_count() {
+    let dir = Place::new();
     let fault = ZONE_CUT.replacen('=', " = ", 1);
-    place.write("case.toml", &format!("{CLUSTER}{fault}\nobjectives = {{ 'workload.recovery' = '<= 10m' }}"));
-    let (_, text) = answer(&place, "run case.toml --replications 12 --out out");
+    dir.write("case.toml", &format!("{CLUSTER}{fault}\nobjectives = {{ 'workload.recovery' = '<= 10m' }}"));
+    let (_, text) = answer(&dir, "run case.toml --replications 12 --out out");
     says(&text, &["stages: detection ", ", toleration ", ", readiness "]);
-    let result: Value = serde_json::from_str(&place.read("out/result.json")).expect("JSON");
+    let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
     let diagnosis = &result["diagnosis"][0];
     assert_eq!((&diagnosis["runs"], &diagnosis["causes"][0]["cause"]), (&12.into(), &"toleration".into()));
 
-    let mut record: Value = serde_json::from_str(&place.read("out/record.json")).expect("JSON");
+    let mut record: Value = serde_json::from_str(&dir.read("out/record.json")).expect("JSON");
     record.as_object_mut().expect("an object").retain(|key, _| key != "diagnoses" && key != "details");
     let old = Report::from_json(&record.to_string()).expect("a record");
     let kept = format!("This is based on the {} runs recorded in full", old.records.len());

@@ -1,4 +1,4 @@
-//! Reasons that come from the scheduler's events, and pods that were unschedulable before the fault.
+//! Causes derived from scheduler events, and pods that were unschedulable before the fault.
 
 use super::{answer, says};
 use crate::support::Place;
@@ -12,18 +12,12 @@ faults = [{ kind = "zone.power_loss", zone = "a", at = "2m" }, { kind = "capacit
 changes = [{ kind = "nodes.out_of_service", zone = "a", at = "4m" }]
 "#;
 
-/// The first lines of a run of the cluster with some workloads and objectives.
+/// Runs the cluster with the workloads and objectives in `rest`, and returns the first paragraph of the summary.
 fn first_lines(rest: &str) -> String {
-    let place = Place::new();
-    place.write("case.toml", &format!("{CLUSTER}{rest}"));
-    answer(&place, "run case.toml --replications 1 --format markdown --quiet --out out");
-    place
-        .read("out/summary.txt")
-        .lines()
-        .take_while(|line| !line.is_empty())
-        .map(str::trim)
-        .collect::<Vec<_>>()
-        .join(" ")
+    let dir = Place::new();
+    dir.write("case.toml", &format!("{CLUSTER}{rest}"));
+    answer(&dir, "run case.toml --replications 1 --format markdown --quiet --out out");
+    dir.read("out/summary.txt").lines().take_while(|line| !line.is_empty()).map(str::trim).collect::<Vec<_>>().join(" ")
 }
 
 fn with_volumes(name: &str) -> String {
@@ -75,7 +69,7 @@ fn volumes_in_the_failed_zone_are_named_with_their_count() {
 }
 
 #[test]
-fn pods_that_a_quota_refuses_from_the_start_are_not_blamed_on_the_fault() {
+fn pods_that_a_quota_rejects_from_the_start_are_not_blamed_on_the_fault() {
     let text = first_lines(
         r#"deployments = [{ name = "web", namespace = "shop", replicas = 4 }]
 resource_quotas = [{ name = "team", namespace = "shop", pods = 3 }]
@@ -85,20 +79,20 @@ objectives = { "workload.availability" = ">= 99%" }"#,
 }
 
 #[test]
-fn advice_loosens_a_shared_budget_and_adds_no_second_one() {
-    let place = Place::new();
+fn advice_loosens_a_shared_pdb_and_adds_no_second_one() {
+    let dir = Place::new();
     let workloads = r#"
 deployments = [{ name = "a", replicas = 2, labels = { app = "x" } }, { name = "b", replicas = 2, labels = { app = "x" } }]
 disruption_budgets = [{ name = "both", selector = { app = "x" }, min_available = "4" }]
 changes = [{ kind = "node_group.update", node_group = "general", at = "2m" }]"#;
-    place.write(
+    dir.write(
         "case.toml",
         &format!("duration = '10m'\ncluster.node_groups = [{{ name = 'general', desired = 3 }}]{workloads}"),
     );
-    let scenario = ekssim::Simulation::new(place.path().join("case.toml").to_string_lossy());
+    let scenario = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
     let remedies = ekssim::studies::remedies_for(&scenario.load().expect("a valid scenario"));
-    let of_budgets: Vec<_> = remedies.iter().filter(|remedy| remedy.name.contains("PodDisruptionBudget")).collect();
-    let [looser] = of_budgets[..] else { panic!("{of_budgets:?}") };
+    let pdb_remedies: Vec<_> = remedies.iter().filter(|remedy| remedy.name.contains("PodDisruptionBudget")).collect();
+    let [looser] = pdb_remedies[..] else { panic!("{pdb_remedies:?}") };
     let changed = looser.sets.iter().fold(scenario, |scenario, set| scenario.set(set)).load().expect("valid settings");
     let limit = changed.objects.disruption_budgets[0].limit;
     assert_eq!(limit, Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1))));
@@ -106,7 +100,7 @@ changes = [{ kind = "node_group.update", node_group = "general", at = "2m" }]"#;
 
 #[test]
 fn volumes_stay_the_reason_when_the_last_pod_is_lost_after_the_zone_returns() {
-    let place = Place::new();
+    let dir = Place::new();
     let scenario = r#"
 duration = "25m"
 warm_up = "1m"
@@ -121,14 +115,14 @@ changes = [
 objectives = { "workload.recovery" = "<= 5m" }
 "#;
     let web = r#"{ name = "web", replicas = 3, spread_zones = true, answers_after = "5m" }"#;
-    place.write("case.toml", &format!("{scenario}deployments = [{}, {web}]", with_volumes("db")));
-    let (_, text) = answer(&place, "run case.toml --replications 1");
+    dir.write("case.toml", &format!("{scenario}deployments = [{}, {web}]", with_volumes("db")));
+    let (_, text) = answer(&dir, "run case.toml --replications 1");
     says(&text, &["why: the EBS volume of data/db is in the failed zone eu-west-1a"]);
 }
 
 #[test]
 fn availability_that_was_lost_before_a_drain_is_not_blamed_on_it() {
-    let place = Place::new();
+    let dir = Place::new();
     let scenario = r#"
 duration = "8m"
 warm_up = "1m"
@@ -136,14 +130,14 @@ cluster.node_groups = [{ name = "general", desired = 3 }]
 changes = [{ kind = "node.drain", node_group = "general", at = "2m" }]
 objectives = { "workload.availability" = ">= 99%" }
 "#;
-    place.write("case.toml", &format!("{scenario}deployments = [{NEVER_FITS}, {{ name = 'api', replicas = 3 }}]"));
-    let (_, text) = answer(&place, "run case.toml --replications 1");
+    dir.write("case.toml", &format!("{scenario}deployments = [{NEVER_FITS}, {{ name = 'api', replicas = 3 }}]"));
+    let (_, text) = answer(&dir, "run case.toml --replications 1");
     says(&text, &["why: 4 pods of shop/web (nodeSelector lane=front) are unschedulable before the first change"]);
 }
 
 #[test]
 fn advice_changes_tolerations_and_spread_constraints_in_their_long_form() {
-    let place = Place::new();
+    let dir = Place::new();
     let web = r#"
 [[deployments]]
 name = "web"
@@ -151,16 +145,16 @@ replicas = 3
 timed_tolerations = [{ taint = "other", duration = "1h" }, { taint = "node.kubernetes.io/unreachable", duration = "1h" }]
 topology_spread = [{ topology_key = "topology.kubernetes.io/zone", min_domains = 3 }]
 "#;
-    place.write("case.toml", &format!("{CLUSTER}{web}"));
-    let scenario = ekssim::Simulation::new(place.path().join("case.toml").to_string_lossy());
+    dir.write("case.toml", &format!("{CLUSTER}{web}"));
+    let scenario = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
     let remedies = ekssim::studies::remedies_for(&scenario.load().expect("a valid scenario"));
-    let with = |name: &str| {
+    let template_after = |name: &str| {
         let remedy = remedies.iter().find(|remedy| remedy.name.starts_with(name)).expect("the remedy is offered");
         let model = remedy.sets.iter().fold(scenario.clone(), |scenario, set| scenario.set(set)).load();
         model.expect("valid settings").objects.workloads["default/web"].template.clone()
     };
-    let tolerations = with("set tolerationSeconds").timed_tolerations;
+    let tolerations = template_after("set tolerationSeconds").timed_tolerations;
     assert_eq!(tolerations.iter().map(|timed| timed.duration.as_secs_f64()).collect::<Vec<_>>(), [3600.0, 30.0]);
-    assert!(with("set whenUnsatisfiable ScheduleAnyway").scheduling.topology_spread[0].schedule_anyway);
+    assert!(template_after("set whenUnsatisfiable ScheduleAnyway").scheduling.topology_spread[0].schedule_anyway);
     assert!(remedies.iter().all(|remedy| !remedy.name.starts_with("add a topology spread across zones for web")));
 }

@@ -1,33 +1,33 @@
-//! What could make a verdict wrong stands beside it, and `size` recommends no node that is too small for the work.
+//! Caveats appear next to the verdict, and `size` recommends no node that is too small for the load.
 
 use super::Place;
 use serde_json::{Value, json};
 
 const NODES: &str = "duration = '1m'\nwarm_up = '10s'
     cluster.node_groups = [{ name = 'general', instance_type = 'm5.large', desired = 1, max = 9 }]";
-/// 2.06 cores of requests on 2 vCPUs. The backlog stays below the timeout until the run ends.
+/// Traffic that needs 2.06 cores on 2 vCPUs. The queueing delay stays below the timeout until the run ends.
 const SLIGHT_OVERLOAD: &str =
     "deployments = [{ name = 'web', replicas = 4, cpu = '100m', service_time = '20ms', cpu_per_request = '20ms' }]
     traffic = [{ name = 'web', rate = '103/s', arrivals = 'even' }]";
 
 fn scenario(tables: &str) -> Place {
-    let place = Place::new();
-    place.write("own.toml", &format!("{NODES}\n{tables}\n"));
-    place
+    let dir = Place::new();
+    dir.write("own.toml", &format!("{NODES}\n{tables}\n"));
+    dir
 }
 
-/// What a command prints, on one line.
-fn printed(place: &Place, command: &str) -> String {
-    let (_, out, errors) = place.run(command);
+/// Runs a command and returns its stdout and stderr as one line.
+fn printed(dir: &Place, command: &str) -> String {
+    let (_, out, errors) = dir.run(command);
     format!("{out} {errors}").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[test]
 fn overload_that_fails_no_request_yet_gives_a_warning() {
-    let place = scenario(SLIGHT_OVERLOAD);
-    let text = printed(&place, "run own.toml --replications 1");
+    let dir = scenario(SLIGHT_OVERLOAD);
+    let text = printed(&dir, "run own.toml --replications 1");
     assert!(text.contains("MET: ") && text.contains("Warning: web has no spare CPU"), "{text}");
-    let text = printed(&place, "run own.toml --replications 1 --set traffic.web.rate=70/s");
+    let text = printed(&dir, "run own.toml --replications 1 --set traffic.web.rate=70/s");
     assert!(text.contains("MET: ") && !text.contains("no spare CPU"), "{text}");
 }
 
@@ -38,31 +38,31 @@ fn size_rejects_a_slight_overload() {
 }
 
 #[test]
-fn size_has_room_for_a_load_unless_an_objective_allows_less() {
-    let place = scenario(
+fn size_provides_cpu_for_the_load_unless_an_objective_allows_saturation() {
+    let dir = scenario(
         "deployments = [{ name = 'web', replicas = 6, cpu = '100m', load = '4500m' }]
         objectives = { 'pods.pending.end' = '<= 0' }",
     );
     let command = "size own.toml --nodes 1..2 --replications 4";
-    let text = printed(&place, command);
+    let text = printed(&dir, command);
     assert!(text.contains("None of the 2 candidate sizes") && text.contains("cpu.starved <= 5%"), "{text}");
-    let text = printed(&place, &format!("{command} --set 'objectives.cpu.saturated=<= 1h'"));
+    let text = printed(&dir, &format!("{command} --set 'objectives.cpu.saturated=<= 1h'"));
     assert!(text.starts_with("The cheapest size that meets every objective is 1 × m5.large"), "{text}");
 }
 
 #[test]
 fn runs_without_starvation_decide_early_only_if_no_node_came_close_to_it() {
     let runs_at = |load: &str, target: &str| {
-        let place = scenario(&format!(
+        let dir = scenario(&format!(
             "deployments = [{{ name = 'web', replicas = 2, cpu = '100m', load = '{load}' }}]
             objectives = {{ 'cpu.starved' = '<= {target}' }}"
         ));
-        let (code, out, _) = place.run("run own.toml --sensitivity off --quiet --format json");
+        let (code, out, _) = dir.run("run own.toml --sensitivity off --quiet --format json");
         let findings = &serde_json::from_str::<Value>(&out).expect("JSON")["findings"];
         assert_eq!((code, &findings["decisions"][0]["value"]), (0, &json!(0.0)), "{load}");
         findings["replications"].clone()
     };
-    // Of 2 vCPUs.
+    // The node has 2 vCPUs.
     assert_eq!([runs_at("1000m", "5%"), runs_at("1700m", "5%"), runs_at("1000m", "0%")], [18, 72, 72]);
 }
 
@@ -85,9 +85,9 @@ fn unknown_entry_guess_and_undescribed_database_are_shown_among_other_warnings()
     let ingress = json!({"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": {"name": "web"},
         "spec": {"ingressClassName": "traefik", "defaultBackend": {"service": {"name": "web", "port": {"number": 80}}}}});
     let items = [&workload("web", env)[..], &workload("cart", json!([])), &[ingress]].concat();
-    let place = Place::new();
-    place.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string());
-    let text = printed(&place, "run rollout -f app.json --traffic web=2/s --set duration=2m --replications 1");
+    let dir = Place::new();
+    dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string());
+    let text = printed(&dir, "run rollout -f app.json --traffic web=2/s --set duration=2m --replications 1");
     for field in ["entry", "calls", "dependencies"] {
         assert!(text.contains(&format!("Warning: {field}: ")), "{field}: {text}");
     }
@@ -96,36 +96,36 @@ fn unknown_entry_guess_and_undescribed_database_are_shown_among_other_warnings()
 
 #[test]
 fn outage_of_a_dependency_is_timed_from_its_start_and_shown_in_words() {
-    let place = scenario(
+    let dir = scenario(
         "deployments = [{ name = 'web', replicas = 2 }]
         traffic = [{ name = 'web', rate = '20/s' }]
         dependencies = [{ name = 'db', type = 'rds', zone = 'a' }]
         calls = [{ from = 'web', to = 'db', timeout = '1s', stage = 1 }]
         faults = [{ kind = 'dependency.down', dependency = 'db', at = '30s', lasts = '5m' }]",
     );
-    let text = printed(&place, "run own.toml --replications 1");
+    let text = printed(&dir, "run own.toml --replications 1");
     assert!(text.contains("0:00:30 +0.000s"), "{text}");
     assert!(text.contains("Requests fail for more than 2"), "{text}");
-    let shown = printed(&place, "show own.toml");
+    let shown = printed(&dir, "show own.toml");
     assert!(shown.contains("web to db") && !shown.contains("{\""), "{shown}");
 }
 
 #[test]
 fn pods_that_get_no_node_count_in_the_wait_for_the_autoscaler() {
-    let place = scenario(
+    let dir = scenario(
         "autoscaler = { kind = 'cluster-autoscaler' }
         deployments = [{ name = 'web', replicas = 1, cpu = '1' }]
         changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '15s' }]
         objectives = { 'autoscaler.latency.max' = '<= 30s' }",
     );
-    let text = printed(&place, "run own.toml --set duration=4m --replications 1");
+    let text = printed(&dir, "run own.toml --set duration=4m --replications 1");
     assert!(text.contains("MISSED: "), "{text}");
 }
 
 #[test]
 fn objective_on_the_cpu_is_explained_by_its_node() {
-    let place = scenario(&format!("{SLIGHT_OVERLOAD}\nobjectives = {{ 'cpu.node.peak' = '<= 80%' }}"));
-    let text = printed(&place, "run own.toml --replications 1");
+    let dir = scenario(&format!("{SLIGHT_OVERLOAD}\nobjectives = {{ 'cpu.node.peak' = '<= 80%' }}"));
+    let text = printed(&dir, "run own.toml --replications 1");
     assert!(
         text.contains("why: web uses the CPU of the busiest node. Node 0 (m5.large, eu-west-1a) is saturated for"),
         "{text}"
@@ -134,7 +134,7 @@ fn objective_on_the_cpu_is_explained_by_its_node() {
 
 #[test]
 fn latency_is_explained_by_the_interruption_that_delayed_requests() {
-    let place = scenario(
+    let dir = scenario(
         "deployments = [{ name = 'web', replicas = 2 }]
         traffic = [{ name = 'web', rate = '20/s' }]
         dependencies = [{ name = 'db', type = 'rds', zone = 'b' }]
@@ -142,6 +142,6 @@ fn latency_is_explained_by_the_interruption_that_delayed_requests() {
         faults = [{ kind = 'zone.cut_off', zone = 'b', at = '30s', lasts = '3s' }]
         objectives = { 'traffic.latency.p99' = '<= 200ms' }",
     );
-    let text = printed(&place, "run own.toml --replications 1");
+    let text = printed(&dir, "run own.toml --replications 1");
     assert!(text.contains("MISSED: ") && text.contains("why: db is unreachable in eu-west-1b"), "{text}");
 }

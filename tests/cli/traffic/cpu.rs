@@ -1,4 +1,4 @@
-//! Nodes have finite CPU, which requests, `load`, stress and starting containers share.
+//! Nodes have finite CPU, shared by request handling, `load`, stress faults and container startup.
 
 use super::{Place, Seen};
 use scenarios::{Extras, Request};
@@ -9,20 +9,20 @@ use sim_study::Subject;
 use std::sync::Arc;
 
 const ONE_NODE: &str = "cluster.node_groups = [{ name = 'general', instance_type = 'm5.large', desired = 1 }]";
-/// Ten pods whose requests need eight cores.
+/// Ten pods whose traffic needs eight cores.
 const CROWDED: &str =
     "deployments = [{ name = 'web', replicas = 10, cpu = '100m', service_time = '20ms', cpu_per_request = '20ms' }]
     traffic = [{ name = 'web', rate = '400/s' }]";
 
 fn scenario(minutes: u32, cluster: &str, tables: &str) -> Place {
-    let place = Place::new();
-    place.write("own.toml", &format!("duration = '{minutes}m'\nwarm_up = '20s'\n{cluster}\n{tables}\n"));
-    place
+    let dir = Place::new();
+    dir.write("own.toml", &format!("duration = '{minutes}m'\nwarm_up = '20s'\n{cluster}\n{tables}\n"));
+    dir
 }
 
 fn simulate(minutes: u32, cluster: &str, tables: &str) -> (Seen, CpuRecord) {
-    let place = scenario(minutes, cluster, tables);
-    let path = place.path().join("own.toml");
+    let dir = scenario(minutes, cluster, tables);
+    let path = dir.path().join("own.toml");
     let request = Request { scenario: &path.to_string_lossy(), cluster: None, sets: &[], still: false };
     let model = scenarios::load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}"));
     let model = Arc::new(model);
@@ -32,7 +32,7 @@ fn simulate(minutes: u32, cluster: &str, tables: &str) -> (Seen, CpuRecord) {
     (Seen(record.record), record.details.cpu.unwrap_or_default())
 }
 
-/// The summary of a run, on one line.
+/// Runs the scenario once and returns its summary as one line.
 fn summary(minutes: u32, cluster: &str, tables: &str) -> String {
     let (_, out, errors) = scenario(minutes, cluster, tables).run("run own.toml --replications 1");
     format!("{out} {errors}").split_whitespace().collect::<Vec<_>>().join(" ")
@@ -49,14 +49,14 @@ fn assert_uses(cpu: &CpuRecord, name: &str, milli: f64) {
 }
 
 #[track_caller]
-fn assert_says(text: &str, words: &str) {
-    assert!(text.contains(words), "{words:?} is not in: {text}");
+fn assert_says(text: &str, expected: &str) {
+    assert!(text.contains(expected), "{expected:?} is not in: {text}");
 }
 
 #[test]
 fn overloaded_node_serves_what_its_cores_allow() {
-    let (seen, cpu) = simulate(1, ONE_NODE, CROWDED);
-    seen.has("traffic.availability", ..=0.25).has("cpu.node.mean", 0.97..=1.0).has("cpu.saturated", 35.0..);
+    let (result, cpu) = simulate(1, ONE_NODE, CROWDED);
+    result.has("traffic.availability", ..=0.25).has("cpu.node.mean", 0.97..=1.0).has("cpu.saturated", 35.0..);
     assert_uses(&cpu, "web", 200.0);
 }
 
@@ -96,20 +96,20 @@ fn busy_pods_share_a_node_by_their_requests_with_load_or_traffic() {
 }
 
 #[test]
-fn idle_share_goes_to_others_up_to_their_limits() {
+fn unused_cpu_goes_to_other_pods_up_to_their_limits() {
     let tables = "deployments = [
         { name = 'quiet', replicas = 1, cpu = '1', load = '300m' },
         { name = 'limited', replicas = 1, cpu = '250m', cpu_limit = '500m', load = '8' },
         { name = 'best-effort', replicas = 1, cpu = '0', memory = '0', load = '8' }]";
-    let (seen, cpu) = simulate(1, ONE_NODE, tables);
+    let (result, cpu) = simulate(1, ONE_NODE, tables);
     [("quiet", 300.0), ("limited", 500.0), ("best-effort", 1200.0)]
         .iter()
         .for_each(|(name, milli)| assert_uses(&cpu, name, *milli));
-    seen.has("cpu.throttled", 0.99..).has("cpu.starved", 0.99..);
+    result.has("cpu.throttled", 0.99..).has("cpu.starved", 0.99..);
 }
 
 #[test]
-fn daemon_sets_and_sidecars_take_their_part() {
+fn daemon_sets_and_sidecars_consume_cpu() {
     let tables = "daemon_sets = [{ name = 'logs', cpu = '500m', cpu_use = '400m' }]
         [[deployments]]
         name = 'web'
@@ -118,25 +118,25 @@ fn daemon_sets_and_sidecars_take_their_part() {
         containers = [
             { name = 'app', main = true, cpu = '100m', cpu_limit = '1' },
             { name = 'proxy', cpu = '100m', cpu_limit = '200m', cpu_use = '300m' }]";
-    let (seen, cpu) = simulate(1, ONE_NODE, tables);
+    let (result, cpu) = simulate(1, ONE_NODE, tables);
     assert_uses(&cpu, "logs", 400.0);
     assert_uses(&cpu, "web", 1200.0);
-    seen.has("cpu.node.mean", 0.79..0.81);
+    result.has("cpu.node.mean", 0.79..0.81);
 }
 
 #[test]
 fn autoscaler_sees_the_cpu_that_pods_get() {
-    // The limit holds each pod at 100 % of its request, which is the target.
+    // The limit caps each pod at 100 % of its request, which is the HPA target.
     let scales = |limit: &str| {
         let web = "name = 'web', replicas = 2, cpu = '200m', load = '1', hpa_max = 9, hpa_target = '100%'";
-        let (seen, _) = simulate(3, ONE_NODE, &format!("deployments = [{{ {web}{limit} }}]"));
-        seen.0.timeline.iter().any(|fact| fact.kind == "deployment/autoscaled")
+        let (result, _) = simulate(3, ONE_NODE, &format!("deployments = [{{ {web}{limit} }}]"));
+        result.0.timeline.iter().any(|event| event.kind == "deployment/autoscaled")
     };
     assert!(scales("") && !scales(", cpu_limit = '200m'"));
 }
 
 #[test]
-fn probes_fail_behind_load_that_gets_no_cpu() {
+fn probes_fail_when_a_pod_is_starved_of_cpu() {
     let probed = |probe: &str, load: &str| {
         let web = format!("name = 'web', replicas = 1, cpu = '100m', load = '{load}', {probe} = {{ timeout = '1s' }}");
         simulate(3, ONE_NODE, &format!("deployments = [{{ {web} }}]")).0
@@ -158,14 +158,14 @@ fn start_is_slower_under_a_limit_and_on_a_saturated_node() {
     };
     recovery("", "").has("workload.recovery", 20.0..26.0);
     recovery(", cpu_limit = '250m'", "").has("workload.recovery", 80.0..86.0);
-    // 20 s of CPU at 408m.
+    // Startup needs 20 s of CPU time and gets 408m.
     recovery("", ", load = '8'").has("workload.recovery", 49.0..55.0);
     let killed = recovery(", cpu_limit = '250m', liveness_probe = { period = '10s', failures = 4 }", "");
-    assert!(killed.0.timeline.iter().any(|fact| fact.is(sim_eks::record::EventKind::PodProbeFailed)));
+    assert!(killed.0.timeline.iter().any(|event| event.is(sim_eks::record::EventKind::PodProbeFailed)));
 }
 
 #[test]
-fn reason_tells_a_limit_from_requests_that_are_not_balanced() {
+fn diagnosis_distinguishes_cpu_throttling_from_unbalanced_requests() {
     let limited =
         "deployments = [{ name = 'web', replicas = 2, cpu = '100m', cpu_limit = '130m', cpu_per_request = '10ms' }]
         traffic = [{ name = 'web', rate = '60/s' }]";
@@ -190,7 +190,7 @@ fn fargate_pod_has_the_cpu_and_memory_of_its_size() {
         "deployments = [{{ {web}, cpu_per_request = '10ms' }}]\ntraffic = [{{ name = 'web', rate = '100/s' }}]"
     );
     assert_says(&summary(1, fargate, &served), "web is throttled at its Fargate pod size of 500m");
-    // Of its 1 GiB, Kubernetes keeps 256 MiB.
+    // Kubernetes reserves 256 MiB of the pod's 1 GiB.
     let using = |memory| simulate(1, fargate, &format!("deployments = [{{ {web}, memory_used = '{memory}' }}]")).0;
     using("768Mi").has("memory.killed", ..=0.0);
     using("800Mi").has("memory.killed", 1.0..);
@@ -203,7 +203,7 @@ fn burstable_node_falls_to_its_baseline_or_pays_for_credits() {
     };
     let web = "deployments = [{ name = 'web', replicas = 1, load = '1400m' }]";
     assert_uses(&simulate(1, &node(", cpu_credits = 'standard'"), web).1, "web", 400.0);
-    // One vCPU above the baseline, for 730 hours at 5 cents.
+    // One vCPU above the baseline costs 5 cents per hour, for 730 hours.
     simulate(1, &node(""), web).0.has("cpu.surplus_cost", 35.0..37.0);
     assert_says(&summary(1, &node(""), web), "above its baseline of 400m");
 
@@ -221,9 +221,9 @@ fn traffic_beyond_the_bandwidth_of_a_node_gets_a_warning() {
 }
 
 #[test]
-fn run_without_a_use_of_cpu_has_no_such_metrics() {
-    let (seen, cpu) = simulate(1, ONE_NODE, "deployments = [{ name = 'web' }]");
-    assert!(cpu == CpuRecord::default() && seen.0.measures.iter().all(|measure| !measure.name.starts_with("cpu.")));
+fn run_without_cpu_usage_has_no_cpu_metrics() {
+    let (result, cpu) = simulate(1, ONE_NODE, "deployments = [{ name = 'web' }]");
+    assert!(cpu == CpuRecord::default() && result.0.measures.iter().all(|metric| !metric.name.starts_with("cpu.")));
 }
 
 #[test]
@@ -241,7 +241,7 @@ fn requests_or_a_limit_protect_from_a_noisy_neighbour() {
     }
 }
 
-/// The CPU time of requests is counted by the traffic, apart from the accounts of the node.
+/// The traffic model counts the CPU time of requests independently of the node's own accounting.
 #[test]
 fn cpu_consumed_never_exceeds_capacity() {
     for seed in 0..24 {
@@ -273,13 +273,13 @@ fn cpu_consumed_never_exceeds_capacity() {
         }
         let [deployments, traffic, faults] = [deployments, traffic, faults].map(|list| list.join(", "));
         let tables = format!("deployments = [{deployments}]\ntraffic = [{traffic}]\nfaults = [{faults}]");
-        let (seen, cpu) = simulate(1, ONE_NODE, &tables);
+        let (result, cpu) = simulate(1, ONE_NODE, &tables);
         let used: f64 = cpu.workloads.iter().map(|workload| workload.cpu_seconds).sum();
         assert!(used <= 2.0 * 40.0, "seed {seed}: {used} s of CPU in 40 s\n{tables}");
         for workload in &cpu.workloads {
             let limit = workload.limit_milli.map_or(f64::INFINITY, |limit| limit as f64 * 1.02);
             assert!(workload.pods.iter().all(|pod| pod.milli_cpu <= limit), "seed {seed}: {workload:?}");
         }
-        seen.has("cpu.node.peak", ..=1.0);
+        result.has("cpu.node.peak", ..=1.0);
     }
 }

@@ -1,9 +1,9 @@
-//! What faults of single pods and nodes do to requests, and what is said of wrong ones.
+//! The effect of pod and node faults on requests, and the errors for invalid faults.
 
 use super::{Seen, run, written};
 use crate::support::Place;
 
-/// Four pods that take 10 ms for each of 100 requests a second, on connections that stay open.
+/// Four pods that serve 100 requests/s in 10 ms each, over persistent connections.
 const WEB: &str = r#"warm_up = "0s"
 deployments = [{ name = "web", replicas = 4, cpu = "100m", service_time = "10ms" }]
 traffic = [{ name = "web", rate = "100/s" }]
@@ -11,7 +11,8 @@ traffic = [{ name = "web", rate = "100/s" }]
 const NEW_CONNECTIONS: &str = "traffic.web.via=cluster-ip; traffic.web.connections=per-request";
 const PROBED: &str = "deployments.web.readiness_probe.timeout=1s";
 
-/// Each fault lasts from just after the first minute to the third; it is given as its kind and its other keys.
+/// Returns the scenario tables for `faults`, each given as its kind followed by its keys. All last from just after 1m
+/// until 3m.
 fn tables(faults: &[&str]) -> String {
     let table = |fault: &&str| {
         let (kind, keys) = fault.split_once(' ').unwrap_or((fault, ""));
@@ -24,43 +25,44 @@ fn with(faults: &[&str], sets: &str) -> Seen {
     run(&written(&tables(faults), sets).unwrap_or_else(|errors| panic!("{errors}")))
 }
 
-/// Asserts what a quantile of the latency gains during the faults, within the resolution of the histogram, and that it is gone after.
+/// Asserts that a latency quantile rises by `by` seconds during the faults, within the histogram's resolution, and
+/// recovers afterwards.
 #[track_caller]
-fn slower(seen: &Seen, quantile: &str, by: f64) {
+fn slower(result: &Seen, quantile: &str, by: f64) {
     let name = format!("traffic.latency.{quantile}");
-    let usual = seen.value(&format!("{name}.before"));
-    seen.has(&format!("{name}.during"), 0.95 * (usual + by)..1.05 * (usual + by));
-    seen.has(&format!("{name}.after"), ..1.05 * usual);
+    let baseline = result.value(&format!("{name}.before"));
+    result.has(&format!("{name}.during"), 0.95 * (baseline + by)..1.05 * (baseline + by));
+    result.has(&format!("{name}.after"), ..1.05 * baseline);
 }
 
 #[test]
 fn latencies_of_a_pod_and_its_node_add_up_on_each_round_trip() {
     let faults = ["network.latency deployment = 'web', latency = '200ms'", "network.latency latency = '100ms'"];
     slower(&with(&faults, ""), "p50", 0.3);
-    // A handshake and a request, after a query to CoreDNS, whose nodes are slow too.
+    // The handshake and the request are delayed, and so is the preceding CoreDNS query, because its nodes are slow too.
     slower(&with(&faults, NEW_CONNECTIONS), "p50", 0.3 + 0.3 + 0.1);
 }
 
 #[test]
-fn a_lost_packet_costs_a_retransmission_time_out() {
-    // Of two round trips, one loses a packet in 8 % of the requests; more are lost in 0.5 %.
-    let seen = with(&["network.loss deployment = 'web', loss = '4%'"], NEW_CONNECTIONS);
-    slower(&seen, "p50", 0.0);
-    slower(&seen, "p95", 0.2);
+fn lost_packet_costs_a_retransmission_timeout() {
+    // With two round trips, 8 % of the requests lose one packet and 0.5 % lose more.
+    let result = with(&["network.loss deployment = 'web', loss = '4%'"], NEW_CONNECTIONS);
+    slower(&result, "p50", 0.0);
+    slower(&result, "p95", 0.2);
 }
 
 #[test]
-fn a_slow_zone_delays_only_the_requests_that_stay_in_it() {
-    let seen = with(&["zone.slowdown zone = 'a', latency = '200ms'"], NEW_CONNECTIONS);
-    slower(&seen, "p50", 0.0);
-    slower(&seen, "p99", 0.4);
+fn slow_zone_delays_only_the_requests_that_stay_in_it() {
+    let result = with(&["zone.slowdown zone = 'a', latency = '200ms'"], NEW_CONNECTIONS);
+    slower(&result, "p50", 0.0);
+    slower(&result, "p99", 0.4);
 }
 
 #[test]
 fn probes_find_a_blackholed_port_and_miss_a_partition() {
     let sets = format!("{NEW_CONNECTIONS}; {PROBED}");
-    // A quarter of the requests: until the third probe has failed and kube-proxy knows, or else for 105 s. In the last 15 s of
-    // the partition, the fifth SYN gets through.
+    // A quarter of the requests fail until the third probe fails and kube-proxy syncs, or else for 105 s. In the last
+    // 15 s of the partition, the fifth SYN gets through.
     for (kind, failed) in [("network.partition", 2_470.0..2_780.0), ("network.port_blackhole", 450.0..900.0)] {
         with(&[&format!("{kind} deployment = 'web', count = 1")], &sets)
             .has("traffic.failed", failed)
@@ -69,7 +71,7 @@ fn probes_find_a_blackholed_port_and_miss_a_partition() {
 }
 
 #[test]
-fn a_webhook_times_out_behind_a_slow_link() {
+fn webhook_times_out_behind_a_slow_link() {
     let sets = "traffic=[]; webhooks=[{ name = 'guard', deployment = 'web', timeout = '2s' }];
         changes=[{ kind = 'deployment.scale', deployment = 'coredns', replicas = 3, at = '70s' }]";
     with(&["network.latency deployment = 'web', latency = '1s'"], sets).has("workload.growth", 1.0..30.0);
@@ -91,10 +93,10 @@ fn aborts_are_independent_and_a_delay_holds_no_worker() {
 }
 
 #[test]
-fn faults_of_dns_strike_new_connections() {
+fn dns_faults_affect_new_connections() {
     slower(&with(&["dns.slow by = '500ms'"], NEW_CONNECTIONS), "p50", 0.5);
     with(&["dns.error share = '50%'"], NEW_CONNECTIONS).has("traffic.availability.during", 0.486..0.514);
-    // A resolver that gets no answer asks once more.
+    // The resolver retries once if it gets no response.
     with(&["dns.error share = '50%', answer = 'silent'"], NEW_CONNECTIONS)
         .has("traffic.availability.during", 0.738..0.762);
 }
@@ -106,7 +108,8 @@ fn cpu_stress_throttles_a_server_that_needs_more_than_is_left() {
     let in_pods = "pod.stress deployment = 'web', cpu = 4";
     let is_overloaded =
         |fault, more: &str| with(&[fault], &format!("{busy}; {more}")).value("traffic.latency.p50.during") > 1.0;
-    // One thread of five gets a fifth of the limit; on a stressed node a pod gets its request.
+    // The server is one of five threads, so it gets a fifth of the limit. On a stressed node, a pod gets its CPU
+    // request.
     assert!(is_overloaded(in_pods, "deployments.web.cpu_limit=800m"));
     assert!(!is_overloaded(in_pods, "deployments.web.cpu_limit=1300m"));
     assert!(is_overloaded("node.stress cpu = '100%'", "deployments.web.cpu=160m"));
@@ -114,27 +117,27 @@ fn cpu_stress_throttles_a_server_that_needs_more_than_is_left() {
 }
 
 #[test]
-fn the_autoscaler_sees_stress_in_pods_with_and_without_traffic() {
+fn hpa_sees_pod_stress_with_and_without_traffic() {
     let sets = "deployments.web.hpa_min=4; deployments.web.hpa_max=20; deployments.web.hpa_target=50%";
     for traffic in ["traffic.web.rate=1/s", "traffic=[]; deployments.web.load=1m"] {
-        // 4 x 95m at 50m a pod.
-        let seen = with(&["pod.stress deployment = 'web', cpu = '95m'"], &format!("{sets}; {traffic}"));
-        let scaled: Vec<_> = seen.0.timeline.iter().filter(|fact| fact.kind == "deployment/autoscaled").collect();
+        // 4 pods at 95m each need 8 pods at the target of 50m.
+        let result = with(&["pod.stress deployment = 'web', cpu = '95m'"], &format!("{sets}; {traffic}"));
+        let scaled: Vec<_> = result.0.timeline.iter().filter(|event| event.kind == "deployment/autoscaled").collect();
         assert!(matches!(scaled[..], [only] if only.text.contains("from 4 to 8 pods")), "{scaled:?}");
     }
 }
 
 #[test]
-fn a_container_is_killed_only_above_its_requests_in_flight() {
+fn container_is_oom_killed_only_above_its_in_flight_limit() {
     let oom = "pod.oom deployment = 'web', in_flight = 20";
     with(&[oom], "").has("memory.killed", ..=0.0);
-    // 25 requests a second pile up in each pod.
-    let seen = with(&[oom, "deployment.impair deployment = 'web', slowdown = '200x'"], "");
-    assert!((60.5..62.5).contains(&seen.has("memory.killed", 4.0..).first("memory/limit")));
+    // In each pod, 25 requests per second pile up.
+    let result = with(&[oom, "deployment.impair deployment = 'web', slowdown = '200x'"], "");
+    assert!((60.5..62.5).contains(&result.has("memory.killed", 4.0..).first("memory/limit")));
 }
 
 #[test]
-fn a_pod_on_a_paused_volume_answers_nothing_and_is_ready_again_afterwards() {
+fn pod_on_a_paused_volume_stops_responding_and_then_recovers() {
     let sets = format!("{NEW_CONNECTIONS}; {PROBED}; deployments.web.kind=StatefulSet; deployments.web.volume=1Gi");
     with(&["volume.pause_io deployment = 'web', count = 1"], &sets)
         .has("traffic.failed.timeout", 450.0..900.0)
@@ -142,21 +145,21 @@ fn a_pod_on_a_paused_volume_answers_nothing_and_is_ready_again_afterwards() {
 }
 
 #[test]
-fn a_step_repeats_and_draws_its_targets_each_time() {
+fn repeated_fault_draws_new_targets_each_time() {
     let kills = "faults=[{ kind = 'pod.kill', deployment = 'web', count = 2, at = 'PT1M', repeat = 3, every = '1m' }]";
     with(&[], kills).has("pods.recreated", 6.0..=6.0);
 }
 
 #[test]
-fn a_stop_condition_ends_a_fault_and_its_phase() {
+fn stop_condition_ends_a_fault_and_its_phase() {
     let stop = "stop_conditions=[{ measure = 'traffic.availability', below = '95%', for = '30s' }]";
-    let seen = with(&["http.fault deployment = 'web', abort = '100%'"], stop);
-    assert!((80.0..91.0).contains(&seen.first("fault/ends")));
-    seen.has("traffic.availability.during", ..0.34).has("traffic.failed.after", ..=0.0);
+    let result = with(&["http.fault deployment = 'web', abort = '100%'"], stop);
+    assert!((80.0..91.0).contains(&result.first("fault/ends")));
+    result.has("traffic.availability.during", ..0.34).has("traffic.failed.after", ..=0.0);
 }
 
 #[test]
-fn a_fault_without_a_target_says_so() {
+fn fault_without_a_target_is_reported() {
     for (fault, sets) in [
         ("http.fault deployment = 'coredns', abort = '5%'", ""),
         ("network.latency deployment = 'web', latency = '1s'", "traffic=[]"),
@@ -168,13 +171,13 @@ fn a_fault_without_a_target_says_so() {
 }
 
 #[test]
-fn the_summary_names_the_fault() {
-    let place = Place::new();
+fn summary_names_the_fault() {
+    let dir = Place::new();
     let head = "duration = '4m'\nreplications = 2\ncluster.node_groups = [{ name = 'general', desired = 3 }]";
     let objectives = "objectives = { 'traffic.latency.p99' = '<= 500ms', 'traffic.availability' = '>= 99%' }";
     let faults = tables(&["http.fault deployment = 'web', abort = '50%', delay = '1s'"]);
-    place.write("own.toml", &format!("{head}\n{objectives}\n{faults}"));
-    let summary = place.run("run own.toml --quiet").1.split_whitespace().collect::<Vec<_>>().join(" ");
+    dir.write("own.toml", &format!("{head}\n{objectives}\n{faults}"));
+    let summary = dir.run("run own.toml --quiet").1.split_whitespace().collect::<Vec<_>>().join(" ");
     let (reasons, _) = summary.split_once("effects:").expect("the headline");
     assert_eq!(
         reasons.matches("all web pods abort 50 % of requests and delay responses by 1s").count(),
@@ -184,7 +187,7 @@ fn the_summary_names_the_fault() {
 }
 
 #[test]
-fn wrong_faults_are_told_what_to_write() {
+fn invalid_faults_are_rejected_with_a_hint() {
     for (fault, message) in [
         ("network.corrupt", "use network.loss"),
         ("clock.skew", "clock skew is not simulated"),

@@ -1,4 +1,4 @@
-//! What users write about traffic, rightly and wrongly.
+//! Valid and invalid traffic settings.
 
 use super::{Place, run, written};
 use sim_kernel::{Purpose, RunKey};
@@ -19,17 +19,17 @@ fn each_shape_sends_the_area_under_its_curve() {
         let plan = written(TABLES, &format!(r#"traffic=[{{ name = "web", arrivals = "even", {keys} }}]"#));
         run(&plan.expect("a plan")).has("traffic.answered", requests - 5.0..=requests + 1.0);
     }
-    // Little's law: 10 users, each with a request in 1.5 s + 2 x 0.24 s + 0.02 s.
+    // Little's law: each of the 10 users completes a request every 1.5 s + 2 x 0.24 s + 0.02 s.
     let users = written(TABLES, "traffic.web.users=10; traffic.web.think_time=1.5s; server.service_time=240ms");
     run(&users.expect("a plan")).has("traffic.answered", 1480.0..1510.0);
 }
 
 #[test]
-fn a_file_of_rates_is_read_as_people_save_it() {
-    let place = Place::new();
+fn rate_file_is_read_in_common_csv_dialects() {
+    let dir = Place::new();
     let read = |text: &str| {
-        place.write("rates.csv", text);
-        written(TABLES, &format!("traffic.web.file={}", place.path().join("rates.csv").display()))
+        dir.write("rates.csv", text);
+        written(TABLES, &format!("traffic.web.file={}", dir.path().join("rates.csv").display()))
             .map(|plan| plan.traffic)
     };
     let plain = read("time_s,requests_per_s\n0,10.5\n60,20\n").expect("a plan");
@@ -40,7 +40,7 @@ fn a_file_of_rates_is_read_as_people_save_it() {
     ] {
         assert_eq!(read(text).as_ref(), Ok(&plain));
     }
-    for (text, told) in [
+    for (text, expected) in [
         ("time_s,rps\n7,1\n9,1\n8,1\n", "rates.csv:4: time_s: expected times in ascending order"),
         ("time_s,rps\n0,NaN\n", "rates.csv:2: rps: expected a number from 0"),
         ("time_s,rps\n0,1,200\n", "rates.csv:2: rps: expected 2 fields as in the header, found 3"),
@@ -49,13 +49,13 @@ fn a_file_of_rates_is_read_as_people_save_it() {
         ("", "expected the columns time_s and requests_per_s"),
     ] {
         let errors = read(text).expect_err(text);
-        assert!(errors.contains(told), "{errors}");
+        assert!(errors.contains(expected), "{errors}");
     }
 }
 
 #[test]
-fn what_is_wrong_is_named_with_what_is_allowed() {
-    for (sets, told) in [
+fn invalid_settings_are_rejected_with_the_allowed_values() {
+    for (sets, expected) in [
         ("traffic.web.rate=fast", "expected a rate from 0/s"),
         ("traffic.wep.rate=1/s", "did you mean web"),
         ("traffic.web.shape=spike", "the shape spike requires peak, at, duration"),
@@ -71,12 +71,12 @@ fn what_is_wrong_is_named_with_what_is_allowed() {
         ("traffic=[]; objectives.traffic.failed=<1", "requires traffic"),
     ] {
         let errors = written(TABLES, &format!("traffic.web.rate=1/s; {sets}")).map(|_| ()).expect_err(sets);
-        assert!(errors.contains(told), "{sets}: {errors}");
+        assert!(errors.contains(expected), "{sets}: {errors}");
     }
 }
 
 #[test]
-fn any_mix_of_extreme_settings_is_refused_or_runs() {
+fn any_mix_of_extreme_settings_is_rejected_or_runs() {
     let choices = [
         (
             "traffic.web.",

@@ -1,4 +1,4 @@
-//! A fault that is shorter than every timeout delays requests, and whatever hangs at the end of a run is counted.
+//! A fault shorter than every timeout only delays requests. Requests that still hang at the end of a run are counted.
 
 use super::{Seen, run, written};
 
@@ -16,7 +16,7 @@ fn shop_with(fault: &str, times: &str, sets: &str) -> Seen {
 }
 
 #[test]
-fn an_interruption_of_three_seconds_delays_requests_and_fails_none() {
+fn three_second_interruption_delays_requests_and_fails_none() {
     let faults = [
         "network.partition deployment = 'web'",
         "network.partition deployment = 'cart'",
@@ -41,9 +41,9 @@ fn an_interruption_of_three_seconds_delays_requests_and_fails_none() {
     ];
     for fault in faults {
         for entry in entries {
-            let seen = shop_with(fault, "at = '20s', lasts = '3s'", entry);
-            assert_eq!(seen.0.failed_requests, [], "{fault} with {entry}");
-            assert!(seen.value("traffic.latency.p99.during") > 0.9, "{fault} with {entry}");
+            let result = shop_with(fault, "at = '20s', lasts = '3s'", entry);
+            assert_eq!(result.0.failed_requests, [], "{fault} with {entry}");
+            assert!(result.value("traffic.latency.p99.during") > 0.9, "{fault} with {entry}");
         }
     }
 }
@@ -76,19 +76,19 @@ fn short_faults_that_end_processes_still_fail_requests() {
 }
 
 #[test]
-fn a_service_that_hangs_at_the_end_is_not_available() {
+fn service_that_hangs_at_the_end_is_not_available() {
     for fault in ["volume.pause_io deployment = 'web'", "network.partition deployment = 'cart'"] {
-        let seen = shop_with(fault, "at = '40s'", "traffic.web.arrivals=even");
-        seen.has("traffic.open_at_end", 300.0..305.0).has("traffic.failed", 300.0..305.0);
-        seen.has("traffic.availability", 0.88..0.89);
-        assert!(seen.0.unfinished.contains(&"traffic.error_burst".to_owned()));
+        let result = shop_with(fault, "at = '40s'", "traffic.web.arrivals=even");
+        result.has("traffic.open_at_end", 300.0..305.0).has("traffic.failed", 300.0..305.0);
+        result.has("traffic.availability", 0.88..0.89);
+        assert!(result.0.unfinished.contains(&"traffic.error_burst".to_owned()));
     }
 }
 
 #[test]
 fn requests_in_flight_at_the_end_of_a_healthy_run_succeed() {
-    let seen = run(&written(SHOP, "duration=20s; deployments.cart.service_time=1s").expect("a plan"));
-    seen.has("traffic.open_at_end", 35.0..90.0).has("traffic.failed", ..=0.0);
+    let result = run(&written(SHOP, "duration=20s; deployments.cart.service_time=1s").expect("a plan"));
+    result.has("traffic.open_at_end", 35.0..90.0).has("traffic.failed", ..=0.0);
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn pods_that_still_wait_for_their_image_count_in_its_percentiles() {
     let tables = r#"deployments = [{ name = "web", replicas = 1, image = "docker.io/library/web:1", image_size = "100Mi" }]
         faults = [{ kind = "aws_api.outage", service = "ecr.dkr", at = "20s" }, { kind = "registry.outage", at = "20s" }]
         changes = [{ kind = "deployment.update", deployment = "web", at = "1m" }]"#;
-    let seen = run(&written(tables, "").unwrap_or_else(|errors| panic!("{errors}")));
-    seen.has("pods.image.p99", 230.0..240.0);
-    assert!(seen.0.unfinished.contains(&"pods.image.p99".to_owned()));
+    let result = run(&written(tables, "").unwrap_or_else(|errors| panic!("{errors}")));
+    result.has("pods.image.p99", 230.0..240.0);
+    assert!(result.0.unfinished.contains(&"pods.image.p99".to_owned()));
 }

@@ -1,4 +1,4 @@
-//! Each built-in scenario about traffic shows what it is there to show.
+//! Each built-in traffic scenario demonstrates its intended effect.
 
 use super::{Place, Seen, load, plan, run, shop};
 use sim_eks::plan::{Change, Modes};
@@ -7,7 +7,7 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_study::Subject;
 use std::sync::Arc;
 
-/// A run of a scenario, and one of each of its variants.
+/// Runs a scenario and each of its variants once.
 fn columns<const N: usize>(scenario: &str) -> [Seen; N] {
     let plan = plan(scenario, "");
     assert_eq!(plan.variants.len() + 1, N);
@@ -15,14 +15,14 @@ fn columns<const N: usize>(scenario: &str) -> [Seen; N] {
 }
 
 #[test]
-fn an_alb_needs_a_pre_stop_of_seconds_and_an_nlb_one_of_minutes() {
-    let failed = columns("rollout-by-preStop").map(|seen| seen.value("traffic.failed"));
+fn pre_stop_must_last_seconds_for_an_alb_and_minutes_for_an_nlb() {
+    let failed = columns("rollout-by-preStop").map(|result| result.value("traffic.failed"));
     let [none, short, enough, nlb_short, nlb_enough] = failed;
     assert!(none > short && short > 0.0 && enough == 0.0 && nlb_short > 0.0 && nlb_enough == 0.0, "{failed:?}");
 }
 
 #[test]
-fn a_disruption_budget_alone_loses_requests_in_a_node_update() {
+fn pdb_alone_does_not_prevent_failed_requests_in_a_node_update() {
     let [budget, hooked, _] = columns("node-update-with-traffic");
     budget.has("traffic.failed.http_502", 50.0..);
     hooked.has("traffic.failed", ..=0.0).has("node_groups.update", ..1400.0);
@@ -30,13 +30,13 @@ fn a_disruption_budget_alone_loses_requests_in_a_node_update() {
 
 #[test]
 fn only_unlimited_retries_on_a_long_queue_keep_a_service_down() {
-    let [storm, cures @ ..] = columns::<4>("retry-storm");
+    let [storm, mitigations @ ..] = columns::<4>("retry-storm");
     storm.has("traffic.availability.after", ..0.05);
-    cures.iter().for_each(|cure| _ = cure.has("traffic.availability.after", 0.95..));
+    mitigations.iter().for_each(|mitigation| _ = mitigation.has("traffic.availability.after", 0.95..));
 }
 
 #[test]
-fn a_scale_out_ends_the_errors_sooner_with_fresh_metrics() {
+fn scale_out_ends_the_errors_sooner_with_fresh_metrics() {
     let [cold, fresh, _] = columns("cold-scale-out");
     cold.has("traffic.error_burst", 90.0..480.0).has("nodes.launched", 1.0..);
     fresh.has("traffic.failed", ..cold.value("traffic.failed"));
@@ -55,7 +55,7 @@ fn two_of_three_hops_cross_zones_and_are_billed_on_both_sides() {
 }
 
 #[test]
-fn incidents_have_their_shapes() {
+fn incident_scenarios_reproduce_their_failure_patterns() {
     let [stale, gated] = columns("stale-targets");
     stale
         .has("traffic.worst_minute", ..=0.0)
@@ -66,7 +66,7 @@ fn incidents_have_their_shapes() {
     few.has("traffic.failed.before", ..=0.0).has("traffic.availability.during", 0.5..0.99);
     many.has("traffic.failed", ..few.value("traffic.failed") / 2.0);
     let [rollover] = columns("botched-node-rollover");
-    // Nine minutes until the second attempt, then the start of nodes and pods.
+    // The second attempt comes after nine minutes, and then nodes and pods have to start.
     rollover.has("traffic.worst_minute", ..=0.0).has("traffic.error_burst", 560.0..900.0);
     let [new, kept] = columns("dns-outage");
     new.has("traffic.worst_minute", ..=0.0).has("traffic.error_burst", 280.0..330.0);
@@ -74,7 +74,7 @@ fn incidents_have_their_shapes() {
 }
 
 #[test]
-fn a_rate_is_enough_for_every_built_in_scenario() {
+fn setting_a_rate_adds_traffic_to_every_built_in_scenario() {
     for scenario in scenarios::library() {
         let plan = plan(scenario.name, "traffic.api.rate=200/s");
         for plan in plan.variants.iter().map(|variant| &variant.plan).chain([&plan]) {
@@ -86,7 +86,7 @@ fn a_rate_is_enough_for_every_built_in_scenario() {
 }
 
 #[test]
-fn load_balancers_keep_serving_while_the_control_plane_is_in_trouble() {
+fn load_balancers_keep_serving_during_a_control_plane_outage() {
     run(&plan("api-away", "traffic.api.rate=2/s")).has("traffic.failed", ..=0.0);
     // All nodes turn NotReady, so the Service has no endpoint; the ALB keeps its pods.
     run(&plan("sts-outage", "traffic.api.rate=2/s")).has("traffic.availability", 0.99..);
@@ -94,16 +94,16 @@ fn load_balancers_keep_serving_while_the_control_plane_is_in_trouble() {
 }
 
 #[test]
-fn the_scenario_in_the_manual_meets_its_objectives() {
+fn example_in_the_manual_meets_its_objectives() {
     let manual = include_str!("../../../docs/traffic.md");
     let example = manual.split("```").find_map(|block| block.strip_prefix("toml")).expect("an example");
     let plan = super::written(example, "").expect("a plan");
-    let seen = run(&plan);
-    assert_eq!(plan.objectives.iter().filter(|it| it.keeps(seen.value(&it.measure))).count(), 2);
+    let result = run(&plan);
+    assert_eq!(plan.objectives.iter().filter(|it| it.keeps(result.value(&it.measure))).count(), 2);
 }
 
 #[test]
-fn a_scenario_about_traffic_is_about_the_workload_that_the_user_names() {
+fn traffic_scenario_targets_the_workload_that_the_user_names() {
     let plan = load("rollout-by-preStop", &shop(), "traffic.frontend-external.rate=9/s").expect("a plan");
     let deployment = plan.traffic.servers[0].deployment;
     assert_eq!(plan.deployments[deployment].name, "frontend");
@@ -115,39 +115,39 @@ fn a_scenario_about_traffic_is_about_the_workload_that_the_user_names() {
 #[test]
 fn traffic_is_the_same_in_a_clone_without_probes_and_with_shuffled_ties() {
     let plan = plan("rollout", "traffic.web.rate=20/s");
-    let (usual, with) = (run(&plan).0, |modes| run(&Plan { modes, ..plan.clone() }).0);
-    assert_eq!(with(Modes { probes_off: true, ..Modes::default() }).digest, usual.digest);
-    assert_eq!(with(Modes { shuffle_ties: true, ..Modes::default() }).failed_requests, usual.failed_requests);
+    let (baseline, run_with) = (run(&plan).0, |modes| run(&Plan { modes, ..plan.clone() }).0);
+    assert_eq!(run_with(Modes { probes_off: true, ..Modes::default() }).digest, baseline.digest);
+    assert_eq!(run_with(Modes { shuffle_ties: true, ..Modes::default() }).failed_requests, baseline.failed_requests);
     let mut original = Run::start(&Arc::new(plan.clone()), 1, 0);
     original.run_until(SimTime::ZERO + SimDuration::from_secs(65)).expect("it runs");
     let mut clone = original.clone();
     clone.run_until(plan.end()).expect("it runs");
-    assert_eq!(clone.finish(), usual);
+    assert_eq!(clone.finish(), baseline);
 }
 
 #[test]
-fn the_first_screen_says_why_requests_failed() {
-    let place = Place::new();
-    let (_, out, _) = place.run("run rollout --replications 2 --out out");
+fn summary_explains_why_requests_failed() {
+    let dir = Place::new();
+    let (_, out, _) = dir.run("run rollout --replications 2 --out out");
     let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
-    for told in ["why: web has no preStop hook", "Clients see HTTP 502", "web, ALB", "receives SIGTERM"] {
-        assert!(words.contains(told), "{told}: {out}");
+    for expected in ["why: web has no preStop hook", "Clients see HTTP 502", "web, ALB", "receives SIGTERM"] {
+        assert!(words.contains(expected), "{expected}: {out}");
     }
-    assert!(place.read("out/plots/traffic.svg").contains("Requests per second"));
+    assert!(dir.read("out/plots/traffic.svg").contains("Requests per second"));
 }
 
 #[test]
 fn retries_keep_coredns_in_a_restart_loop_after_the_fault_has_ended() {
-    let [small, cures @ ..] = columns::<4>("dns-overload");
+    let [small, mitigations @ ..] = columns::<4>("dns-overload");
     small.has("traffic.availability.after", ..0.1);
     assert!((60.0..80.0).contains(&small.first("dns/out-of-memory")));
-    for cured in cures {
-        cured.has("traffic.availability.after", 0.99..);
+    for mitigated in mitigations {
+        mitigated.has("traffic.availability.after", 0.99..);
     }
 }
 
 #[test]
-fn an_overloaded_api_reaches_users_only_through_records_that_expire() {
+fn api_server_overload_affects_users_only_through_expiring_dns_records() {
     let [expiring, kept, fair] = columns("dns-needs-the-api");
     expiring.has("traffic.failed.before", ..=0.0).has("traffic.worst_minute", ..0.9);
     assert!(expiring.first("dns/records-expire") < expiring.first("traffic/failing"));
@@ -156,7 +156,7 @@ fn an_overloaded_api_reaches_users_only_through_records_that_expire() {
 }
 
 #[test]
-fn a_built_in_peak_grows_with_the_rate() {
+fn built_in_peak_scales_with_the_rate() {
     for scenario in ["balancer-without-addresses", "cold-scale-out", "retry-storm"] {
         let plan = plan(scenario, "traffic.web.rate=400/s");
         let [start, peak] = plan.traffic.sources[0].demand.rates(1.0);
@@ -165,26 +165,26 @@ fn a_built_in_peak_grows_with_the_rate() {
 }
 
 #[test]
-fn an_alb_in_full_subnets_stays_at_its_capacity_and_an_nlb_grows() {
-    let [full, roomy] = columns("balancer-without-addresses");
-    // 60 of 90 requests a second.
+fn alb_cannot_scale_in_full_subnets_but_nlb_can() {
+    let [full, large_subnets] = columns("balancer-without-addresses");
+    // The ALB serves 60 of the 90 requests per second.
     full.has("traffic.worst_minute", 0.66..0.67);
-    roomy.has("traffic.failed", ..=0.0);
+    large_subnets.has("traffic.failed", ..=0.0);
     run(&plan("balancer-without-addresses", "load_balancers.web.type=nlb")).has("traffic.failed", ..=0.0);
 }
 
 #[test]
-fn the_time_after_a_rollout_begins_when_its_last_target_has_changed() {
+fn after_phase_of_a_rollout_begins_when_its_last_target_has_changed() {
     run(&plan("rollout", "")).has("traffic.availability.during", ..0.95).has("traffic.failed.after", ..=0.0);
 }
 
 #[test]
-fn a_replica_of_coredns_that_no_query_reaches_does_not_run_out_of_memory() {
+fn unreachable_coredns_replica_does_not_run_out_of_memory() {
     let tables = r#"deployments = [{ name = "web", replicas = 3 }]
         traffic = [{ name = "web", rate = "10/s" }]
         faults = [{ kind = "network.partition", deployment = "kube-system/coredns", count = 1, at = "10s" }]
         changes = [{ kind = "parameter.set", parameter = "coredns.names_per_second", value = "100000", at = "4m58s" }]"#;
-    let seen = run(&super::written(tables, "").expect("a plan"));
-    let kills = seen.0.timeline.iter().filter(|fact| fact.kind == "dns/out-of-memory");
-    assert_eq!(kills.map(|fact| fact.count).collect::<Vec<_>>(), [1]);
+    let result = run(&super::written(tables, "").expect("a plan"));
+    let kills = result.0.timeline.iter().filter(|event| event.kind == "dns/out-of-memory");
+    assert_eq!(kills.map(|event| event.count).collect::<Vec<_>>(), [1]);
 }

@@ -1,4 +1,4 @@
-//! Services and Ingresses become load balancers by their annotations.
+//! Import of Services and Ingresses as load balancers, based on their annotations.
 
 use super::{Place, load, shop};
 use sim_eks::Plan;
@@ -16,17 +16,17 @@ fn with_service(annotations: &[&str], spec: &str, more: &str) -> Plan {
     let annotations: Vec<String> =
         annotations.iter().map(|it| format!("service.beta.kubernetes.io/aws-load-balancer-{it}")).collect();
     let metadata = format!("metadata: {{name: front, namespace: shop, annotations: {{{}}}}}", annotations.join(", "));
-    let place = Place::new();
-    place.write(
+    let dir = Place::new();
+    dir.write(
         "shop.yaml",
         &format!("{WEB}kind: Service\n{metadata}\nspec: {{selector: {{app: web}}, {spec}}}\n---\n{more}"),
     );
-    load("rollout", &[place.path().join("shop.yaml")], "traffic.front.rate=1/s")
+    load("rollout", &[dir.path().join("shop.yaml")], "traffic.front.rate=1/s")
         .unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 #[test]
-fn a_service_gets_the_load_balancer_and_the_checks_of_its_controller() {
+fn service_gets_the_load_balancer_and_health_checks_of_its_controller() {
     use {LoadBalancerKind::*, TargetType::*};
     for (annotations, spec, expected) in [
         (&[][..], "", (Classic, Instance, 10, 6)),
@@ -46,7 +46,7 @@ fn a_service_gets_the_load_balancer_and_the_checks_of_its_controller() {
 }
 
 #[test]
-fn an_ingress_becomes_an_alb_and_what_is_not_taken_is_told() {
+fn ingress_becomes_an_alb_and_ignored_annotations_are_reported() {
     let more = "kind: Ingress
 metadata:
   name: public
@@ -80,7 +80,7 @@ metadata: {name: web, namespace: shop, annotations: {eks.amazonaws.com/role-arn:
 }
 
 #[test]
-fn the_shop_has_the_calls_that_its_environment_names() {
+fn calls_are_inferred_from_environment_variables() {
     let traffic = load("az-failure", &shop(), "traffic.frontend.rate=200/s").expect("a plan").traffic;
     let front = &traffic.servers[0];
     assert_eq!((traffic.servers.len(), traffic.calls().count(), front.calls.len()), (11, 10, 7));

@@ -1,25 +1,26 @@
-//! Pods as servers: how they end, start, and bear load.
+//! Pods as servers: shutdown, startup and overload.
 
 use super::{plan, run, written};
 
-/// Errors = the rate to a pod x (the time that the load balancer needs - the time that the pod keeps accepting).
+/// Failed requests = request rate per pod x (deregistration time - time for which the pod keeps accepting requests).
 #[test]
-fn a_rollout_loses_what_arrives_between_sigterm_and_the_end_of_traffic() {
-    // One pod at a time, so that there are seven targets while an old pod leaves. The load balancer needs 1 s + 9 s.
+fn rollout_fails_requests_that_arrive_between_sigterm_and_deregistration() {
+    // Pods are replaced one at a time, so there are seven targets while an old pod terminates. Deregistration takes 1
+    // s + 9 s.
     let sets = "deployments.web.max_surge=1; deployments.web.max_unavailable=0; load_balancers.web.readiness_gate=true;
         lb_controller.reconcile_time=1s; alb.deregistration_time=9s; alb.registration_time=12s";
     let with_pre_stop = |seconds: f64| run(&plan("rollout", &format!("{sets}; deployments.web.pre_stop={seconds}s")));
     for pre_stop in [0.0, 3.0, 6.0] {
-        let rule = 6.0 * 200.0 / 7.0 * (10.0 - pre_stop);
+        let expected = 6.0 * 200.0 / 7.0 * (10.0 - pre_stop);
         with_pre_stop(pre_stop)
-            .has("traffic.failed", 0.9 * rule..1.1 * rule)
-            .has("traffic.failed.http_502", 0.9 * rule..);
+            .has("traffic.failed", 0.9 * expected..1.1 * expected)
+            .has("traffic.failed.http_502", 0.9 * expected..);
     }
     with_pre_stop(12.0).has("traffic.failed", ..=0.0).has("deployments.rollout", 90.0..290.0);
 }
 
 #[test]
-fn the_grace_period_cuts_a_pre_stop_hook_short() {
+fn grace_period_cuts_a_pre_stop_hook_short() {
     let sets = "load_balancers.web.readiness_gate=true; deployments.web.pre_stop=20s; alb.deregistration_time=9s";
     run(&plan("rollout", sets)).has("traffic.failed", ..=0.0);
     run(&plan("rollout", &format!("{sets}; deployments.web.termination_grace=3s")))
@@ -27,7 +28,7 @@ fn the_grace_period_cuts_a_pre_stop_hook_short() {
 }
 
 #[test]
-fn a_server_that_exits_on_sigterm_drops_its_long_requests() {
+fn server_that_exits_on_sigterm_drops_its_long_requests() {
     let sets = "load_balancers.web.readiness_gate=true; deployments.web.pre_stop=15s; traffic.web.rate=5/s;
         deployments.web.service_time=12s; alb.deregistration_time=9s";
     run(&plan("rollout", sets)).has("traffic.failed", ..=0.0);
@@ -40,26 +41,26 @@ fn new_pods_that_need_credentials_wait_for_sts() {
     let first_new_pod = |more: &str| run(&plan("rollout", &format!("{sets};{more}"))).first("traffic/endpoint-added");
     assert!(first_new_pod("") < 90.0);
     for credentials in ["irsa", "pod-identity"] {
-        let serves = first_new_pod(&format!("deployments.web.credentials={credentials}"));
-        assert!((155.0..230.0).contains(&serves), "{credentials}: {serves}");
+        let added_at = first_new_pod(&format!("deployments.web.credentials={credentials}"));
+        assert!((155.0..230.0).contains(&added_at), "{credentials}: {added_at}");
     }
 }
 
 #[test]
 fn overloaded_pods_fail_their_probes() {
-    let with =
+    let run_with_probe =
         |probe: &str| run(&plan("retry-storm", &format!("deployments.web.{probe}.period=2s; traffic.web.retries=0")));
-    let unready = with("readiness_probe");
+    let unready = run_with_probe("readiness_probe");
     assert!((60.0..90.0).contains(&unready.first("traffic/unready")));
     assert!(unready.first("traffic/endpoint-added") > unready.first("traffic/endpoint-removed"));
-    let restarted = with("liveness_probe");
+    let restarted = run_with_probe("liveness_probe");
     assert!((60.0..90.0).contains(&restarted.first("traffic/restarted")));
     restarted.has("traffic.failed.http_502", 100.0..);
 }
 
 #[test]
-fn the_autoscaler_follows_the_cpu_that_requests_use() {
-    // 65 requests of 10 ms a second are 650m: 7 pods at half of 200m each.
+fn hpa_follows_the_cpu_usage_of_requests() {
+    // 65 requests/s at 10 ms each use 650m, which needs 7 pods at 50 % of 200m.
     let tables = r#"deployments = [{ name = "web", cpu = "200m", hpa_max = 20, hpa_target = "50%", service_time = "10ms", cpu_per_request = "10ms" }]
         traffic = [{ name = "web", rate = "65/s", arrivals = "even" }]"#;
     let mut plan = written(tables, "").expect("a plan");
@@ -69,7 +70,7 @@ fn the_autoscaler_follows_the_cpu_that_requests_use() {
 }
 
 #[test]
-fn a_call_that_fails_fails_its_request_unless_it_is_optional() {
+fn failed_call_fails_its_request_unless_it_is_optional() {
     let tables = r#"deployments = [{ name = "web" }, { name = "ads" }]
         calls = [{ from = "web", to = "ads", fan_out = 2 }]
         traffic = [{ name = "web", rate = "100/s" }]

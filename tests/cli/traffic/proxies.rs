@@ -1,4 +1,4 @@
-//! Requests take their path through ingress controllers, gateways and sidecars.
+//! Request routing through ingress controllers, gateways and sidecars.
 
 use super::{Place, Seen};
 use scenarios::{Extras, Filenames, Request};
@@ -13,7 +13,7 @@ warm_up = "10s"
 cluster.node_groups = [{ name = "general", desired = 6 }]
 "#;
 
-/// web in zone b, behind a proxy in zone a.
+/// The web workload in zone b, behind a proxy in zone a.
 const EDGE: &str = r#"
 deployments = [
   { name = "web", replicas = 4, node_selector = { "topology.kubernetes.io/zone" = "eu-west-1b" } },
@@ -29,9 +29,9 @@ const TRAFFIC: &str = "traffic = [{ name = 'web', rate = '20/s' }]\n";
 const ROLL_WEB: &str = "changes = [{ kind = 'deployment.update', deployment = 'web', at = '1m' }]\n";
 
 fn load(scenario: &str, given: Option<&str>, sets: &str) -> Result<Model, String> {
-    let place = Place::new();
-    place.write("given.toml", given.unwrap_or_default());
-    let paths = [place.path().join("given.toml")];
+    let dir = Place::new();
+    dir.write("given.toml", given.unwrap_or_default());
+    let paths = [dir.path().join("given.toml")];
     let imported = given.map(|_| scenarios::import(&Filenames { paths: &paths, ..Filenames::default() }).unwrap());
     let sets: Vec<String> = sets.split_whitespace().map(str::to_owned).collect();
     let request = Request { scenario, cluster: None, sets: &sets, still: false };
@@ -40,9 +40,9 @@ fn load(scenario: &str, given: Option<&str>, sets: &str) -> Result<Model, String
 }
 
 fn try_model(tables: &[&str], sets: &str) -> Result<Model, String> {
-    let place = Place::new();
-    place.write("own.toml", &format!("{HEAD}{}", tables.concat()));
-    load(&place.path().join("own.toml").to_string_lossy(), None, sets)
+    let dir = Place::new();
+    dir.write("own.toml", &format!("{HEAD}{}", tables.concat()));
+    load(&dir.path().join("own.toml").to_string_lossy(), None, sets)
 }
 
 fn model(tables: &[&str], sets: &str) -> Model {
@@ -67,7 +67,7 @@ fn warnings(model: &Model) -> Vec<String> {
 }
 
 #[test]
-fn traffic_takes_its_route_unless_via_says_otherwise() {
+fn traffic_follows_its_route_unless_via_overrides_it() {
     assert_eq!(path(&model(&[EDGE, TRAFFIC], "")).unwrap(), "NLB -> ingress-nginx -> web");
     for via in ["direct", "cluster-ip"] {
         let bypassed = model(&[EDGE, TRAFFIC], &format!("traffic.web.via={via}"));
@@ -84,17 +84,17 @@ fn proxies_form_chains() {
     let sets = "proxies.api.preset=istio-gateway routes.web.proxy=api deployments.web.sidecar=istio-sidecar";
     let chain = model(&[EDGE, TRAFFIC], sets);
     assert_eq!(path(&chain).unwrap(), "NLB -> ingress-nginx -> Istio gateway -> sidecar -> web");
-    let seen = run(&chain);
-    let sent = seen.has("traffic.failed", ..=0.0).value("traffic.answered");
-    seen.has("call.edge-api.answered", sent - 3.0..=sent + 3.0).has("call.api-web.answered", sent - 3.0..=sent + 3.0);
+    let result = run(&chain);
+    let sent = result.has("traffic.failed", ..=0.0).value("traffic.answered");
+    result.has("call.edge-api.answered", sent - 3.0..=sent + 3.0).has("call.api-web.answered", sent - 3.0..=sent + 3.0);
 }
 
 #[test]
 fn sources_share_a_proxy_and_keep_their_own_routes() {
-    let seen = run(&model(&[EDGE, TRAFFIC], "traffic.api.rate=5/s"));
+    let result = run(&model(&[EDGE, TRAFFIC], "traffic.api.rate=5/s"));
     for name in ["web", "api"] {
-        let sent = seen.value(&format!("traffic.{name}.answered"));
-        seen.has(&format!("service.{name}.answered"), sent - 3.0..=sent + 3.0);
+        let sent = result.value(&format!("traffic.{name}.answered"));
+        result.has(&format!("service.{name}.answered"), sent - 3.0..=sent + 3.0);
     }
     let spread = run(&model(&[EDGE], "traffic.edge.rate=20/s"));
     spread.has("service.web.answered", 2_100.0..2_500.0).has("service.api.answered", 2_100.0..2_500.0);
@@ -114,7 +114,7 @@ fn weights_split_routes_and_mesh_calls() {
 }
 
 #[test]
-fn a_route_overrides_the_mesh_policy_and_the_proxy() {
+fn route_overrides_the_mesh_policy_and_the_proxy() {
     let sets = "proxies.edge.retries=5 proxies.edge.connect_timeout=4s proxies.edge.timeout=9s routes.web.timeout=0s \
         mesh_policies.web.connect_timeout=2s mesh_policies.web.retries=7";
     for (preset, connect_s) in [("ingress-nginx", 4.0), ("istio-gateway", 2.0)] {
@@ -126,10 +126,10 @@ fn a_route_overrides_the_mesh_policy_and_the_proxy() {
 
 #[test]
 fn losing_the_zone_of_the_proxy_fails_every_request_and_names_it() {
-    let place = Place::new();
+    let dir = Place::new();
     let fault = "faults = [{ kind = 'zone.power_loss', zone = 'a', at = '125s' }]\n";
-    place.write("own.toml", &format!("{HEAD}{EDGE}{TRAFFIC}{fault}"));
-    let (code, out, _) = place.run("run own.toml --replications 1");
+    dir.write("own.toml", &format!("{HEAD}{EDGE}{TRAFFIC}{fault}"));
+    let (code, out, _) = dir.run("run own.toml --replications 1");
     let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(code == 99 && out.contains("Path of web: NLB -> ingress-nginx -> web"), "{out}");
     assert!(out.contains("why: both replicas of edge run in the failed zone"), "{out}");
@@ -146,7 +146,7 @@ fn nginx_hides_the_errors_of_a_rollout_that_an_alb_shows() {
 }
 
 #[test]
-fn a_gateway_accepts_while_it_drains_and_a_pre_stop_hook_outlasts_its_load_balancer() {
+fn gateway_rollout_fails_no_requests_if_it_accepts_until_deregistered() {
     let roll = ROLL_WEB.replace("'web'", "'edge'");
     let alb = EDGE.replace(r#"type = "nlb""#, "readiness_gate = true");
     let failed = |sets: &str| run(&model(&[&alb, TRAFFIC, &roll], sets)).value("traffic.failed");
@@ -159,7 +159,7 @@ fn a_gateway_accepts_while_it_drains_and_a_pre_stop_hook_outlasts_its_load_balan
 }
 
 #[test]
-fn a_classic_sidecar_exits_during_the_pre_stop_hook_and_a_native_one_does_not() {
+fn classic_sidecar_exits_during_the_pre_stop_hook_and_a_native_one_does_not() {
     let sets = "traffic.web.via=direct load_balancers.web.readiness_gate=true deployments.web.pre_stop=20s \
         deployments.web.sidecar=istio-sidecar proxies.istio-sidecar.drain_time=1s";
     let classic = run(&model(&[EDGE, TRAFFIC, ROLL_WEB], sets));
@@ -169,7 +169,7 @@ fn a_classic_sidecar_exits_during_the_pre_stop_hook_and_a_native_one_does_not() 
 }
 
 #[test]
-fn a_sidecar_adds_its_latency() {
+fn sidecar_adds_its_latency() {
     let sets = "traffic.web.via=cluster-ip deployments.web.service_time=10ms";
     let p50 = |more: &str| run(&model(&[EDGE, TRAFFIC], &format!("{sets} {more}"))).value("traffic.latency.p50");
     let added = p50("deployments.web.sidecar=istio-sidecar proxies.istio-sidecar.latency=5ms") - p50("");
@@ -200,7 +200,7 @@ fn outlier_detection_ejects_pods_and_is_counted() {
 }
 
 #[test]
-fn a_built_in_rollout_rolls_the_workload_behind_the_proxy() {
+fn built_in_rollout_updates_the_workload_behind_the_proxy() {
     let given =
         EDGE.replace(r#"{ name = "api", proxy = "edge" }"#, r#"{ name = "front", proxy = "edge", service = "api" }"#);
     for (traffic, rolled) in [("api", "api"), ("front", "api"), ("edge", "edge")] {
@@ -212,15 +212,15 @@ fn a_built_in_rollout_rolls_the_workload_behind_the_proxy() {
 }
 
 #[test]
-fn the_variants_of_a_built_in_scenario_change_the_users_route() {
+fn built_in_variants_change_the_users_route() {
     let model = load("rollout-behind-nginx", Some(EDGE), "traffic.api.rate=5/s").unwrap();
     let retries = |model: &Model| model.proxy_policy("edge-api").map(|policy| policy.retries);
-    let of_variants: Vec<Option<u32>> = model.variant_models().map(|variant| retries(&variant)).collect();
-    assert_eq!((retries(&model), of_variants), (Some(2), vec![Some(0), None]));
+    let variant_retries: Vec<Option<u32>> = model.variant_models().map(|variant| retries(&variant)).collect();
+    assert_eq!((retries(&model), variant_retries), (Some(2), vec![Some(0), None]));
 }
 
 #[test]
-fn an_unknown_or_undescribed_entry_is_a_warning() {
+fn unknown_or_undescribed_entry_point_gives_a_warning() {
     let given = "deployments = [{ name = 'shop' }]\n";
     let undescribed = load("rollout", Some(given), "traffic.shop.rate=5/s").unwrap();
     assert!(warnings(&undescribed)[0].contains("no input file shows how requests reach shop"));
@@ -238,14 +238,14 @@ fn an_unknown_or_undescribed_entry_is_a_warning() {
 
 #[test]
 fn advice_has_no_readiness_gate_for_the_load_balancer_of_a_proxy() {
-    let place = Place::new();
-    place.write("own.toml", &format!("{HEAD}{EDGE}{TRAFFIC}{ROLL_WEB}objectives = {{ 'traffic.failed' = '<= 0' }}\n"));
-    let (_, out, _) = place.run("advise own.toml --set routes.web.retries=0 --replications 2");
+    let dir = Place::new();
+    dir.write("own.toml", &format!("{HEAD}{EDGE}{TRAFFIC}{ROLL_WEB}objectives = {{ 'traffic.failed' = '<= 0' }}\n"));
+    let (_, out, _) = dir.run("advise own.toml --set routes.web.retries=0 --replications 2");
     assert!(out.contains("web.pre_stop=10s") && !out.contains("readiness") && !out.contains("edge.pre_stop"), "{out}");
 }
 
 #[test]
-fn wrong_proxies_are_refused_with_their_key() {
+fn invalid_proxy_settings_are_rejected() {
     for (sets, expected) in [
         ("routes.web.proxy=egde", "did you mean edge"),
         ("routes.web.retry_on=conect-failure", "did you mean connect-failure"),

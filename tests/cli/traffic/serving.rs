@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 const CLUSTER: &str = r#"cluster.node_groups = [{ name = "general", instance_type = "m5.4xlarge", desired = 3 }]"#;
 
-/// A Deployment with one container. `labels` and `container` are further entries of those mappings.
+/// Returns a Deployment with one container. `labels` and `container` are extra entries for those YAML mappings.
 fn deployment(name: &str, replicas: u32, labels: &str, container: &str) -> String {
     let (namespace, name) = name.split_once('/').unwrap_or(("default", name));
     format!(
@@ -52,16 +52,16 @@ fn load_files(scenario: &str, file: Option<&Path>, sets: &[&str]) -> Result<Mode
     scenarios::load_model(&request, extras).map_err(|errors| errors.to_string())
 }
 
-/// Loads a scenario, given as its text or the name of a built-in one, on some manifests. Also checks that what
-/// `ekssim import` writes of them gives the same model.
+/// Loads a scenario (its text or a built-in name) with `manifests`. Also asserts that the output of `ekssim import` for
+/// the manifests gives the same model.
 fn try_load(scenario: &str, manifests: &str, sets: &[&str]) -> Result<Model, String> {
     let folder = tempfile::tempdir().expect("a folder");
     let write = |name: &str, text: &str| {
         std::fs::write(folder.path().join(name), text).expect("a file");
         folder.path().join(name)
     };
-    let own = write("question.toml", &format!("{CLUSTER}\n{scenario}"));
-    let scenario = if scenario.contains('=') { own.to_str().expect("UTF-8") } else { scenario };
+    let scenario_path = write("question.toml", &format!("{CLUSTER}\n{scenario}"));
+    let scenario = if scenario.contains('=') { scenario_path.to_str().expect("UTF-8") } else { scenario };
     if manifests.is_empty() {
         return load_files(scenario, None, sets);
     }
@@ -97,15 +97,15 @@ fn run(model: &Model) -> Record {
 
 #[track_caller]
 fn metric(record: &Record, name: &str) -> f64 {
-    let found = record.measures.iter().find(|measure| measure.name == name);
-    found.and_then(|measure| measure.value).unwrap_or_else(|| panic!("{name} has no value"))
+    let found = record.measures.iter().find(|found_metric| found_metric.name == name);
+    found.and_then(|found_metric| found_metric.value).unwrap_or_else(|| panic!("{name} has no value"))
 }
 
 fn events<'r>(record: &'r Record, kind: &str) -> Vec<&'r Fact> {
     record.timeline.iter().filter(|event| event.kind == kind).collect()
 }
 
-/// The pods that serve at the end, without the two of CoreDNS.
+/// Returns the number of serving pods at the end of the run, excluding the two CoreDNS pods.
 fn serving_at_end(record: &Record) -> f64 {
     let series = record.series.iter().find(|series| series.name == "pods.serving").expect("the series");
     series.values.last().copied().flatten().expect("a last value") - 2.0

@@ -1,4 +1,5 @@
-//! The default warm-up hides no fault, change, spike, ramp or recorded rate, and an explicit one that does is warned of.
+//! The default warm-up hides no fault, change, spike, ramp or recorded rate. An explicit warm-up that does gets a
+//! warning.
 
 use super::{run, written};
 use crate::support::Place;
@@ -23,30 +24,30 @@ fn warns_of_warm_up(plan: &Plan) -> bool {
 }
 
 #[test]
-fn the_default_ends_before_the_first_step_and_an_explicit_one_is_warned_of() {
+fn default_warm_up_ends_before_the_first_step_and_a_longer_one_gets_a_warning() {
     for tables in [SPIKE, RAMP, FAULT, CHANGE] {
-        let seen = |sets| {
+        let warm_up_and_warning = |sets| {
             let plan = plan(tables, sets);
             (plan.warm_up.as_secs_f64(), warns_of_warm_up(&plan))
         };
-        assert_eq!(seen("duration=1h"), (10.0, false), "{tables}");
-        assert_eq!(seen("duration=1m"), (6.0, false), "{tables}");
-        assert_eq!(seen("warm_up=21s"), (21.0, true), "{tables}");
-        assert_eq!(seen("warm_up=20s"), (20.0, false), "{tables}");
+        assert_eq!(warm_up_and_warning("duration=1h"), (10.0, false), "{tables}");
+        assert_eq!(warm_up_and_warning("duration=1m"), (6.0, false), "{tables}");
+        assert_eq!(warm_up_and_warning("warm_up=21s"), (21.0, true), "{tables}");
+        assert_eq!(warm_up_and_warning("warm_up=20s"), (20.0, false), "{tables}");
     }
 }
 
 #[test]
-fn a_longer_run_has_the_same_failed_requests() {
+fn longer_run_has_the_same_failed_requests() {
     let [short, long] = ["duration=1m", "duration=10m"].map(|sets| run(&plan(SPIKE, sets)).value("traffic.failed"));
     assert!(short > 500.0 && long == short, "{short} and {long}");
 }
 
 #[test]
-fn recorded_rates_count_whole() {
-    let place = Place::new();
-    place.write("rates.csv", "time_s,requests_per_s\n0,100\n10,1\n300,1\n");
-    let tables = format!("traffic = [{{ name = 'web', file = '{}' }}]", place.path().join("rates.csv").display());
+fn recorded_rates_have_no_warm_up_by_default() {
+    let dir = Place::new();
+    dir.write("rates.csv", "time_s,requests_per_s\n0,100\n10,1\n300,1\n");
+    let tables = format!("traffic = [{{ name = 'web', file = '{}' }}]", dir.path().join("rates.csv").display());
     assert_eq!(plan(&tables, "").warm_up.as_secs_f64(), 0.0);
     assert!(warns_of_warm_up(&plan(&tables, "warm_up=10s")));
 }

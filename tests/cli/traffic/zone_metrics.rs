@@ -1,8 +1,8 @@
-//! The metrics that stand in for traffic rank one zone against three as simulated requests do.
+//! The proxy metrics for traffic rank one zone against three zones in the same order as simulated requests.
 
 use super::{run, written};
 
-/// Requests through an ALB, and from the pods of the cluster on new connections.
+/// Two traffic sources: users through an ALB, and in-cluster pods on new connections.
 const WEB: &str = r#"warm_up = "10s"
 deployments = [{ name = "web", replicas = 12, spread_zones = true }]
 traffic = [
@@ -11,7 +11,7 @@ traffic = [
 ]
 "#;
 
-/// What fails, as shares, during and after a fault of four minutes.
+/// Failure fractions during and after a four-minute fault.
 #[derive(Debug)]
 struct Failing {
     users: f64,
@@ -20,7 +20,7 @@ struct Failing {
     replicas: f64,
 }
 
-/// Steps are separated by semicolons, and given as their kind and their other keys. The control plane avoids zone a.
+/// Runs semicolon-separated `steps`, each given as its kind followed by its keys. The control plane is outside zone a.
 fn failing(steps: &str, zones: &str) -> Failing {
     let table = |step: &str| {
         let (kind, keys) = step.split_once(' ').expect("a kind and a zone");
@@ -32,12 +32,12 @@ fn failing(steps: &str, zones: &str) -> Failing {
         "cluster.node_groups.general.zones={zones}; placement.api_server_zones=b,c; placement.etcd_leader_zone=b;
         placement.controllers_zone=b; node_group.replace_instances=false"
     );
-    let seen = run(&written(&tables, &sets).unwrap_or_else(|errors| panic!("{errors}")));
+    let result = run(&written(&tables, &sets).unwrap_or_else(|errors| panic!("{errors}")));
     Failing {
-        users: 1.0 - seen.value("traffic.users.availability"),
-        pods: 1.0 - seen.value("traffic.pods.availability"),
-        connections: seen.value("workload.connections.failed"),
-        replicas: 1.0 - seen.value("workload.availability"),
+        users: 1.0 - result.value("traffic.users.availability"),
+        pods: 1.0 - result.value("traffic.pods.availability"),
+        connections: result.value("workload.connections.failed"),
+        replicas: 1.0 - result.value("workload.availability"),
     }
 }
 
@@ -46,7 +46,7 @@ fn one_and_three_zones(steps: &str) -> [Failing; 2] {
 }
 
 #[test]
-fn a_zone_fault_that_fails_requests_is_worse_in_one_zone_by_every_metric() {
+fn zone_fault_that_fails_requests_is_worse_in_one_zone_by_every_metric() {
     for steps in [
         "zone.power_loss zone = 'a'",
         "zone.power_loss zone = 'a'; cluster.zonal_shift zone = 'a'",
@@ -62,13 +62,14 @@ fn a_zone_fault_that_fails_requests_is_worse_in_one_zone_by_every_metric() {
     ] {
         let [one, three] = one_and_three_zones(steps);
         let both = format!("{steps}: {one:?} in one zone, {three:?} in three");
-        // An ALB fails open without kubelets, so that only the requests of pods tell the two apart.
+        // Without kubelets an ALB fails open, so only in-cluster requests distinguish the two layouts.
         assert!((one.users, one.pods) > (three.users, three.pods), "{both}");
         assert!(one.connections > three.connections && one.replicas > three.replicas, "{both}");
-        // Connections stand for requests from outside where a zone is cut off, and for those of pods otherwise.
-        for all in [one, three] {
-            let (least, most) = (all.users.min(all.pods), all.users.max(all.pods));
-            assert!((least - 0.15..most + 0.15).contains(&all.connections), "{both}");
+        // The connection metric approximates external requests if a zone is partitioned, and in-cluster requests
+        // otherwise.
+        for rates in [one, three] {
+            let (low, high) = (rates.users.min(rates.pods), rates.users.max(rates.pods));
+            assert!((low - 0.15..high + 0.15).contains(&rates.connections), "{both}");
         }
     }
 }
@@ -76,13 +77,13 @@ fn a_zone_fault_that_fails_requests_is_worse_in_one_zone_by_every_metric() {
 #[test]
 fn heavy_packet_loss_fails_connections_as_it_fails_requests() {
     let [one, three] = one_and_three_zones("network.loss zone = 'a', loss = '90%'");
-    // Five SYNs fit into the connect timeout, and the fault takes 240 of 290 s.
+    // Five SYNs fit into the connect timeout, and the fault lasts for 240 of the 290 s.
     assert!((one.connections - 0.9_f64.powi(5) * 240.0 / 290.0).abs() < 0.01, "{one:?}");
     assert!(one.users > three.users && one.connections > 2.0 * three.connections, "{one:?} {three:?}");
 }
 
 #[test]
-fn a_zone_fault_that_fails_no_requests_fails_no_connections() {
+fn zone_fault_that_fails_no_requests_fails_no_connections() {
     for steps in [
         "zone.impair zone = 'a', loss = '5%', latency = '100ms'",
         "zone.slowdown zone = 'a', latency = '1s'",
@@ -91,8 +92,8 @@ fn a_zone_fault_that_fails_no_requests_fails_no_connections() {
         "nat.loss zone = 'a'",
         "eni.loss zone = 'a'",
     ] {
-        for all in one_and_three_zones(steps) {
-            assert!(all.users.max(all.pods).max(all.connections) < 0.005, "{steps}: {all:?}");
+        for rates in one_and_three_zones(steps) {
+            assert!(rates.users.max(rates.pods).max(rates.connections) < 0.005, "{steps}: {rates:?}");
         }
     }
 }

@@ -1,9 +1,9 @@
 //! desque 0.4.
 
 use super::Contender;
-use crate::workload::{Answer, Payload, Workload, World, of_burst};
+use crate::workload::{Action, Payload, Workload, World, burst_event};
 
-/// desque 0.4: events are boxed, executed with the simulation at hand, and schedule their successors.
+/// desque 0.4: events are boxed, receive the simulation when they execute, and schedule their successors.
 pub struct Desque(desque::serial::Simulation<DesqueWorld, u64>);
 
 #[derive(Debug)]
@@ -35,12 +35,12 @@ impl desque::SimState<u64> for DesqueWorld {
 impl desque::serial::Event<DesqueWorld, u64> for DesqueEvent {
     fn execute(&mut self, simulation: &mut desque::serial::Simulation<DesqueWorld, u64>) -> desque::Result {
         let now = *simulation.current_time();
-        match simulation.state_mut().world.answer(now, self.0) {
-            Answer::Nothing => {}
-            Answer::Again { delay, payload } => simulation.schedule(DesqueEvent(payload), now + delay)?,
-            Answer::Burst { count, delay } => {
+        match simulation.state_mut().world.process(now, self.0) {
+            Action::Nothing => {}
+            Action::Again { delay, payload } => simulation.schedule(DesqueEvent(payload), now + delay)?,
+            Action::Burst { count, delay } => {
                 for number in 0..=count {
-                    simulation.schedule(DesqueEvent(of_burst(number, count)), now + delay)?;
+                    simulation.schedule(DesqueEvent(burst_event(number, count)), now + delay)?;
                 }
             }
         }

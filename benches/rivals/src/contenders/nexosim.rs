@@ -9,11 +9,10 @@ use nexosim::time::MonotonicTime;
 use serde::{Deserialize, Serialize};
 
 use super::Contender;
-use crate::workload::{Answer, Payload, Workload, World, of_burst};
+use crate::workload::{Action, Payload, Workload, World, burst_event};
 
-/// nexosim 1.0: one model on one thread whose input schedules itself, as in its own examples. That is more than a
-/// queue does (an address, a mailbox, a future for each event), and is what an event costs there. A step handles
-/// one instant with all its events.
+/// nexosim 1.0: a single-threaded model whose input schedules itself, as in nexosim's examples. Each event involves an
+/// address, a mailbox and a future, so it costs more than a queue operation. A step handles all events of one instant.
 pub struct Nexosim(Simulation);
 
 #[derive(Serialize, Deserialize)]
@@ -22,7 +21,7 @@ struct NexosimWorld {
     pending: Vec<(u64, Payload)>,
 }
 
-/// What the model of the present run has handled, and its trace: a model cannot be read from outside.
+/// The event count and trace of the current run. They are statics because a model cannot be read from outside.
 static NEXOSIM_HANDLED: AtomicU64 = AtomicU64::new(0);
 static NEXOSIM_TRACE: AtomicU64 = AtomicU64::new(0);
 
@@ -49,11 +48,11 @@ impl NexosimWorld {
     fn event(&mut self, payload: Payload, context: &Context<Self>) {
         let since = context.time().duration_since(MonotonicTime::EPOCH);
         let now = since.as_secs() * 1_000_000_000 + u64::from(since.subsec_nanos());
-        match self.world.answer(now, payload) {
-            Answer::Nothing => {}
-            Answer::Again { delay, payload } => self.schedule(delay, payload, context),
-            Answer::Burst { count, delay } => {
-                (0..=count).for_each(|number| self.schedule(delay, of_burst(number, count), context));
+        match self.world.process(now, payload) {
+            Action::Nothing => {}
+            Action::Again { delay, payload } => self.schedule(delay, payload, context),
+            Action::Burst { count, delay } => {
+                (0..=count).for_each(|number| self.schedule(delay, burst_event(number, count), context));
             }
         }
         NEXOSIM_HANDLED.store(self.world.handled, Ordering::Relaxed);

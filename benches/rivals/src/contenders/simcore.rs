@@ -6,10 +6,10 @@ use std::rc::Rc;
 use serde::Serialize;
 
 use super::Contender;
-use crate::workload::{Answer, Payload, Workload, World, of_burst};
+use crate::workload::{Action, Payload, Workload, World, burst_event};
 
-/// simcore 0.1, the engine of DSLab: one component that emits events to itself. Its clock counts in `f64`; whole
-/// nanoseconds up to 2^53 are exact in it, so order and times are the same.
+/// simcore 0.1, the engine of DSLab: one component that emits events to itself. Its `f64` clock represents whole
+/// nanoseconds up to 2^53 exactly, so event order and times match the other engines.
 pub struct Simcore {
     simulation: simcore::Simulation,
     component: Rc<RefCell<SimcoreWorld>>,
@@ -43,14 +43,14 @@ impl simcore::EventHandler for SimcoreWorld {
         let now = event.time as u64;
         simcore::cast!(match event.data {
             SimcoreEvent { payload } => {
-                match self.world.answer(now, payload) {
-                    Answer::Nothing => {}
-                    Answer::Again { delay, payload } => {
+                match self.world.process(now, payload) {
+                    Action::Nothing => {}
+                    Action::Again { delay, payload } => {
                         self.context.emit_self(SimcoreEvent { payload }, delay as f64);
                     }
-                    Answer::Burst { count, delay } => {
+                    Action::Burst { count, delay } => {
                         for number in 0..=count {
-                            let payload = of_burst(number, count);
+                            let payload = burst_event(number, count);
                             self.context.emit_self(SimcoreEvent { payload }, delay as f64);
                         }
                     }

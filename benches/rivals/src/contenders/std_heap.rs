@@ -1,10 +1,10 @@
-//! What most simulators take: the heap of the standard library.
+//! The standard library's binary heap, which most simulators use.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::Contender;
-use crate::workload::{Answer, Payload, Workload, World, of_burst};
+use crate::workload::{Action, Payload, Workload, World, burst_event};
 
 /// The standard heap on (time, order of scheduling, payload).
 pub struct StdHeap {
@@ -31,11 +31,11 @@ impl Contender for StdHeap {
     fn run(&mut self, events: u64) -> u64 {
         for _ in 0..events {
             let Some(Reverse((now, _, payload))) = self.heap.pop() else { unreachable!("a workload never ends") };
-            match self.world.answer(now, payload) {
-                Answer::Nothing => {}
-                Answer::Again { delay, payload } => self.push(now + delay, payload),
-                Answer::Burst { count, delay } => {
-                    (0..=count).for_each(|number| self.push(now + delay, of_burst(number, count)));
+            match self.world.process(now, payload) {
+                Action::Nothing => {}
+                Action::Again { delay, payload } => self.push(now + delay, payload),
+                Action::Burst { count, delay } => {
+                    (0..=count).for_each(|number| self.push(now + delay, burst_event(number, count)));
                 }
             }
         }

@@ -5,14 +5,15 @@ use super::*;
 const CPU: &str = "{type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 50}}}";
 const QUEUE: &str = "{type: External, external: {metric: {name: queue}, target: {type: Value, value: 5}}}";
 
-/// `rest` follows the spec's metrics: more of its fields, or a status.
+/// Returns `web` with a HorizontalPodAutoscaler. `rest` is appended after `spec.metrics`: more spec fields, or a
+/// status.
 fn autoscaled(replicas: u32, metrics: &str, rest: &str) -> String {
     let target = "scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}";
     let spec = format!("spec:\n  {target}\n  minReplicas: 2\n  maxReplicas: 20\n  metrics: [{metrics}]\n{rest}");
     deployment("web", replicas, "", "") + &object("autoscaling/v2", "HorizontalPodAutoscaler", "web", &spec)
 }
 
-/// A scenario in which the load changes after ten seconds.
+/// Returns a scenario in which the CPU load changes after ten seconds.
 fn load_becomes(cpu: &str, duration: &str) -> String {
     let change = format!(r#"{{ kind = "workload.load", deployment = "web", cpu = "{cpu}", at = "10s" }}"#);
     format!("duration = \"{duration}\"\nwarm_up = \"0s\"\nchanges = [{change}]")
@@ -25,12 +26,12 @@ fn replicas_after(cpu: &str, duration: &str, manifests: &str) -> f64 {
 #[test]
 fn scale_down_window_keeps_the_replicas() {
     assert_eq!(replicas_after("200m", "8m", &autoscaled(8, CPU, "")), 2.0);
-    let patient = autoscaled(8, CPU, "  behavior: {scaleDown: {stabilizationWindowSeconds: 1800}}");
-    assert_eq!(replicas_after("200m", "8m", &patient), 8.0);
+    let long_window = autoscaled(8, CPU, "  behavior: {scaleDown: {stabilizationWindowSeconds: 1800}}");
+    assert_eq!(replicas_after("200m", "8m", &long_window), 8.0);
 }
 
 #[test]
-fn scale_up_policy_limits_the_growth_and_set_reaches_it() {
+fn scale_up_policy_limits_growth_and_can_be_overridden_with_set() {
     let slow = autoscaled(2, CPU, "  behavior: {scaleUp: {policies: [{type: Pods, value: 3, periodSeconds: 600}]}}");
     assert_eq!(replicas_after("1200m", "3m", &slow), 5.0);
     let sets = ["deployments.web.hpa_scale_up.policies.0.value=30", "deployments.web.hpa_max=9"];
@@ -38,7 +39,7 @@ fn scale_up_policy_limits_the_growth_and_set_reaches_it() {
 }
 
 #[test]
-fn metric_that_asks_for_most_replicas_decides() {
+fn metric_with_the_highest_desired_replicas_decides() {
     let value = "{type: Resource, resource: {name: cpu, target: {type: AverageValue, averageValue: 80m}}}";
     assert_eq!(replicas_after("400m", "3m", &autoscaled(2, &format!("{CPU}, {value}"), "")), 5.0);
 }
@@ -107,7 +108,7 @@ hpa_target = "50%""#;
 }
 
 #[test]
-fn invalid_autoscalers_are_refused() {
+fn invalid_autoscalers_are_rejected() {
     let window = autoscaled(2, CPU, "  behavior: {scaleUp: {stabilizationWindowSeconds: 4000}}");
     let error = try_load("duration = \"1m\"", &window, &[]).expect_err("too long");
     assert!(error.contains("stabilizationWindowSeconds") && error.contains("0 to 3600"), "{error}");
@@ -126,7 +127,7 @@ fn invalid_autoscalers_are_refused() {
     }
 }
 
-/// The autoscaled Deployment with a second container.
+/// Returns the autoscaled Deployment with a second container.
 fn with_sidecar(fields: &str, metrics: &str) -> String {
     let sidecar = format!("      containers:\n      - {{name: logs, image: logs, {fields}}}\n");
     let manifests = autoscaled(2, metrics, "").replace("      containers:\n", &sidecar);
@@ -146,13 +147,16 @@ fn container_without_a_request_stops_a_utilization_target() {
 #[test]
 fn container_resource_counts_only_its_container() {
     let target = "target: {type: Utilization, averageUtilization: 50}";
-    let of = |name: &str| {
+    let container_metric = |name: &str| {
         format!("{{type: ContainerResource, containerResource: {{name: cpu, container: {name}, {target}}}}}")
     };
     let requests = "resources: {requests: {cpu: 200m}}";
     assert_eq!(replicas_after("600m", "3m", &with_sidecar(requests, CPU)), 3.0);
-    assert_eq!(replicas_after("600m", "3m", &with_sidecar("", &of("app"))), 6.0);
-    assert!(warns(&load("duration = \"1m\"", &autoscaled(2, &of("ap"), ""), &[]), "no container named ap"));
+    assert_eq!(replicas_after("600m", "3m", &with_sidecar("", &container_metric("app"))), 6.0);
+    assert!(warns(
+        &load("duration = \"1m\"", &autoscaled(2, &container_metric("ap"), ""), &[]),
+        "no container named ap"
+    ));
 }
 
 #[test]
@@ -180,7 +184,7 @@ fn scaled_object_and_its_own_autoscaler_count_once() {
 }
 
 #[test]
-fn autoscaler_of_a_custom_resource_leaves_its_namesake_alone() {
+fn autoscaler_of_a_custom_resource_ignores_a_deployment_of_the_same_name() {
     let manifests = autoscaled(2, CPU, "").replace("kind: Deployment, name", "kind: Kafka, name");
     let model = load("duration = \"1m\"", &manifests, &[]);
     assert!(warns(&model, "is a custom resource") && model.deployments[0].control.autoscaler.is_none());

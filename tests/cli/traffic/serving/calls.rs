@@ -1,9 +1,9 @@
-//! Call graphs in scenario files: classes, stages, alternatives, balancing, and the age of connections.
+//! Call graphs in scenario files: request classes, stages, alternatives, load balancing and maximum connection age.
 
 use super::*;
 use crate::support::Place;
 
-/// `web` and two backends whose requests take 100 and 200 ms, with these calls.
+/// Returns a scenario with `web`, two backends with service times of 100 and 200 ms, and the given calls.
 fn shop(calls: &str) -> String {
     format!(
         r#"duration = "1m"
@@ -37,7 +37,7 @@ fn calls_of_one_stage_run_in_parallel() {
 }
 
 #[test]
-fn a_class_decides_calls_and_service_times_at_any_depth() {
+fn request_class_selects_calls_and_service_times_at_any_depth() {
     let calls = r#"{ from = "web", to = "cart" }, { from = "cart", to = "stock", classes = ["order"] }"#;
     let record =
         run(&load(&shop(calls), "", &[r#"deployments.cart.classes=[{name = "order", service_time = "500ms"}]"#]));
@@ -47,7 +47,7 @@ fn a_class_decides_calls_and_service_times_at_any_depth() {
 }
 
 #[test]
-fn a_class_has_its_own_cpu_time() {
+fn request_class_has_its_own_cpu_time() {
     let class = r#"deployments.stock.classes=[{name = "order", cpu_per_request = "200ms"}]"#;
     let availability = |sets: &[&str]| metric(&run(&load(&shop(BOTH), "", sets)), "traffic.availability");
     assert_eq!(availability(&["deployments.stock.cpu_limit=500m"]), 1.0);
@@ -55,16 +55,16 @@ fn a_class_has_its_own_cpu_time() {
 }
 
 #[test]
-fn a_request_makes_exactly_one_alternative_by_weight() {
+fn request_calls_exactly_one_alternative_by_weight() {
     let sets = ["calls.0.one_of=x", "calls.1.one_of=x", "calls.0.weight=3"];
     let record = run(&load(&shop(BOTH), "", &sets));
     let [cart, stock, all] =
-        ["call.web-cart", "call.web-stock", "traffic"].map(|whose| metric(&record, &format!("{whose}.answered")));
+        ["call.web-cart", "call.web-stock", "traffic"].map(|prefix| metric(&record, &format!("{prefix}.answered")));
     assert!((cart + stock - all).abs() < 5.0, "{cart} + {stock} of {all}");
     assert_near(cart / all, 0.75);
 }
 
-/// Two callers send 120 calls a second to eight pods that take 50 each.
+/// Two callers send 120 calls/s to eight pods, each of which can handle 50 calls/s.
 const GRPC: &str = r#"duration = "2m"
 deployments = [{ name = "front", replicas = 2 }, { name = "backend", replicas = 8, cpu = "500m", cpu_limit = "500m", cpu_per_request = "10ms" }]
 calls = [{ from = "front", to = "backend", connections = "multiplexed" }]
@@ -81,10 +81,10 @@ fn client_side_balancing_and_a_connection_age_spread_grpc_calls() {
 }
 
 #[test]
-fn pinned_calls_are_the_reason_and_balancing_is_the_advice() {
-    let place = Place::new();
-    place.write("grpc.toml", &format!("{CLUSTER}\n{GRPC}"));
-    let words = |line: &str| place.run(line).1.split_whitespace().collect::<Vec<_>>().join(" ");
+fn pinned_connections_are_diagnosed_and_balancing_is_advised() {
+    let dir = Place::new();
+    dir.write("grpc.toml", &format!("{CLUSTER}\n{GRPC}"));
+    let words = |line: &str| dir.run(line).1.split_whitespace().collect::<Vec<_>>().join(" ");
     let summary = words("run grpc.toml --replications 1");
     assert!(summary.contains("pin the calls from front to backend to at most 2 of 8 pods"), "{summary}");
     let advice = words("advise grpc.toml --replications 3");
@@ -106,7 +106,7 @@ traffic = [{ name = "web", via = "cluster-ip", rate = "10/s", shape = "spike", p
 }
 
 #[test]
-fn a_pod_that_fails_its_health_check_leaves_an_nlb_before_its_deregistration() {
+fn pod_that_fails_its_health_check_leaves_an_nlb_before_its_deregistration() {
     let scenario = r#"duration = "6m"
 deployments = [{ name = "web", replicas = 2, pre_stop = "75s", termination_grace = "90s" }]
 load_balancers = [{ name = "web", type = "nlb", cross_zone = true, check_protocol = "HTTP", check_interval = "5s", unhealthy_threshold = 2 }]
@@ -120,7 +120,7 @@ changes = [{ kind = "deployment.scale", deployment = "web", replicas = 1, at = "
 }
 
 #[test]
-fn a_tail_objective_warns_of_a_constant_or_default_service_time() {
+fn tail_latency_objective_warns_of_a_constant_or_default_service_time() {
     let model = |objective: &str, sets: &[&str]| {
         load(&format!("{}\nobjectives = {{ \"{objective}\" = \"<= 1s\" }}", shop(BOTH)), "", sets)
     };
@@ -138,7 +138,7 @@ fn a_tail_objective_warns_of_a_constant_or_default_service_time() {
 }
 
 #[test]
-fn invalid_call_graphs_are_refused_and_an_unknown_class_is_a_warning() {
+fn invalid_call_graphs_are_rejected_and_an_unknown_class_is_a_warning() {
     for (sets, expected) in [
         (["calls.0.weight=2", "calls.0.stage=1"], "requires one_of"),
         (["calls.0.balancing=random", "calls.0.connections=pooled"], "requires connections"),

@@ -7,7 +7,7 @@ fn service(name: &str, spec: &str) -> String {
     object("v1", "Service", name, &format!("spec: {{selector: {{name: {name}}}, {spec}}}"))
 }
 
-/// A Deployment and its Service, configured with the addresses of others.
+/// Returns a Deployment and its Service, with the URLs of `others` in its environment.
 fn knowing(name: &str, others: &[impl AsRef<str>]) -> String {
     let variable = |other: &str| format!("{{name: URL_{other}, value: 'http://{other}'}}");
     let variables: Vec<String> = others.iter().map(|other| variable(other.as_ref())).collect();
@@ -67,7 +67,7 @@ fn every_way_of_configuring_an_address_gives_the_same_call() {
 }
 
 #[test]
-fn a_variable_overrides_its_config_map_and_a_missing_config_map_is_reported() {
+fn env_variable_overrides_its_config_map_and_a_missing_config_map_is_reported() {
     let web = deployment("web", 1, "", "envFrom: [{configMapRef: {name: settings}}], env: [{name: URL, value: none}]");
     let manifests = web + &leaf("stock");
     let missing = |model: &Model| format!("{:?}", model.notes).contains("a ConfigMap that is not in the input");
@@ -77,7 +77,7 @@ fn a_variable_overrides_its_config_map_and_a_missing_config_map_is_reported() {
 }
 
 #[test]
-fn a_shared_list_of_addresses_reaches_each_service_at_most_once_in_any_order() {
+fn shared_address_list_reaches_each_service_at_most_once_in_any_order() {
     for count in [4, 18, 120] {
         let all = names("s", count);
         let mut documents: Vec<String> = all.iter().map(|name| knowing(name, &all)).collect();
@@ -102,7 +102,7 @@ traffic = [{ name = "web", rate = "1/s" }, { name = "b", rate = "1/s" }]"#;
 }
 
 #[test]
-fn a_router_loses_only_the_share_of_a_dead_backend_but_needs_its_database() {
+fn router_fails_only_requests_to_a_failed_backend_but_always_calls_its_database() {
     let backends = names("b", 10);
     let stores = deployment("db", 1, "", "") + &service("db", "ports: [{port: 5432}]") + &leaf("cache");
     let manifests = knowing("router", &[&backends[..], &["db".to_owned()]].concat())
@@ -111,13 +111,13 @@ fn a_router_loses_only_the_share_of_a_dead_backend_but_needs_its_database() {
     let record = run(&load(&traffic_to("router"), &manifests, &["deployments.b3.replicas=0"]));
     assert!((0.86..0.94).contains(&metric(&record, "traffic.availability")));
     for store in ["db", "cache"] {
-        let share = metric(&record, &format!("service.{store}.answered")) / metric(&record, "traffic.answered");
-        assert!((0.99..1.15).contains(&share), "{store}: {share}");
+        let fraction = metric(&record, &format!("service.{store}.answered")) / metric(&record, "traffic.answered");
+        assert!((0.99..1.15).contains(&fraction), "{store}: {fraction}");
     }
 }
 
 #[test]
-fn a_listed_call_replaces_a_guess_and_a_guess_yields_to_it() {
+fn declared_call_takes_precedence_over_a_guessed_one() {
     let manifests = knowing("web", &["cart"]) + &leaf("cart");
     let with = |call: &str| load(&format!("{}\ncalls = [{call}]", traffic_to("web")), &manifests, &[]);
     for (call, name) in
@@ -130,7 +130,7 @@ fn a_listed_call_replaces_a_guess_and_a_guess_yields_to_it() {
 }
 
 #[test]
-fn a_dns_target_on_a_headless_service_balances_on_the_client() {
+fn dns_target_on_a_headless_service_uses_client_side_balancing() {
     let balances = |address: &str, spec: &str| {
         let web = deployment("web", 1, "", &format!("args: ['{address}']"));
         let model = load(&traffic_to("web"), &(web + &deployment("cart", 2, "", "") + &service("cart", spec)), &[]);
@@ -141,13 +141,12 @@ fn a_dns_target_on_a_headless_service_balances_on_the_client() {
 }
 
 #[test]
-fn the_reason_names_a_guess_and_import_keeps_its_mark() {
-    let place = Place::new();
-    place.write("shop.yaml", &(knowing("web", &["cart"]) + &leaf("cart")));
-    place.write("question.toml", &format!("{CLUSTER}\n{}", traffic_to("web")));
-    assert!(place.run("import -f shop.yaml").1.contains("guessed = true"));
-    let (_, summary, _) =
-        place.run("run question.toml -f shop.yaml --replications 1 --set deployments.cart.replicas=0");
+fn diagnosis_and_import_mark_guessed_calls() {
+    let dir = Place::new();
+    dir.write("shop.yaml", &(knowing("web", &["cart"]) + &leaf("cart")));
+    dir.write("question.toml", &format!("{CLUSTER}\n{}", traffic_to("web")));
+    assert!(dir.run("import -f shop.yaml").1.contains("guessed = true"));
+    let (_, summary, _) = dir.run("run question.toml -f shop.yaml --replications 1 --set deployments.cart.replicas=0");
     let summary = summary.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(summary.contains("through the guessed call web-cart"), "{summary}");
     assert!(summary.contains("depends on calls guessed"), "{summary}");

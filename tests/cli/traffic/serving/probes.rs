@@ -19,7 +19,7 @@ fn liveness_probe_kills_a_slow_start_with_and_without_traffic() {
         assert!(warns(&model, "takes 1m20s, its liveness probe allows 20s"), "{:?}", model.notes);
         let kills = events(&record, "pod/probe-failed");
         assert!((30.0..60.0).contains(&kills[0].first.as_secs_f64()), "{kills:?}");
-        // Starts of 20 to 30 s, and back-offs of 0, 10, 20, 40 and 80 s.
+        // Each start lasts 20 to 30 s, with backoffs of 0, 10, 20, 40 and 80 s in between.
         assert!((5..=6).contains(&kills.iter().map(|kill| kill.count).sum::<u64>()), "{kills:?}");
         assert!(metric(&record, "deployments.rollout") > 285.0, "it never ends");
     }
@@ -32,7 +32,7 @@ fn liveness_probe_spares_a_start_within_its_threshold() {
     assert!(metric(&record, "deployments.rollout") < 80.0);
 }
 
-/// The rollout of one pod that answers after 80 s, with these probes in its manifest.
+/// Runs the rollout of one pod that takes 80 s to start, with `probes` in its manifest.
 fn imported_rollout(probes: &str) -> (Model, Record) {
     let model = load(UPDATE, &deployment("web", 1, "", probes), &["deployments.web.answers_after=80s"]);
     let record = run(&model);

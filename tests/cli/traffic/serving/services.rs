@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// The Service `web` over three pods of `stable` and one of `canary`.
+/// Returns the Service `web`, which selects three `stable` pods and one `canary` pod.
 fn canary() -> String {
     let service = object("v1", "Service", "web", "spec: {selector: {app: web}, ports: [{port: 80}]}");
     deployment("canary", 1, "app: web", "") + &deployment("stable", 3, "app: web", "") + &service
@@ -16,17 +16,17 @@ fn service_survives_the_loss_of_its_largest_workload() {
     let scenario = format!("duration = \"2m\"\nwarm_up = \"1m\"\n{TRAFFIC}\nchanges = [{change}]");
     let record = run(&load(&scenario, &canary(), &[]));
     assert_eq!(metric(&record, "service.web.availability"), 1.0);
-    assert!(record.measures.iter().all(|measure| !measure.name.starts_with("service.stable")));
+    assert!(record.measures.iter().all(|entry| !entry.name.starts_with("service.stable")));
 }
 
 #[test]
-fn each_workload_gets_its_share_and_serves_by_its_own_settings() {
+fn each_workload_gets_its_fraction_of_requests_and_uses_its_own_settings() {
     let calls = r#"calls = [{ from = "canary", to = "cache" }]"#;
     let manifests = canary() + &deployment("cache", 1, "", "");
     let sets = ["deployments.canary.service_time=500ms", "deployments.stable.service_time=10ms"];
     let record = run(&load(&format!("duration = \"1m\"\n{TRAFFIC}\n{calls}"), &manifests, &sets));
-    let share = metric(&record, "call.canary-cache.answered") / metric(&record, "traffic.answered");
-    assert!((0.22..0.28).contains(&share), "{share}");
+    let fraction = metric(&record, "call.canary-cache.answered") / metric(&record, "traffic.answered");
+    assert!((0.22..0.28).contains(&fraction), "{fraction}");
     assert!(metric(&record, "traffic.latency.p50") < 0.05 && metric(&record, "traffic.latency.p95") > 0.45);
 }
 
@@ -40,7 +40,7 @@ fn autoscaler_sees_only_the_pods_of_its_own_workload() {
 }
 
 #[test]
-fn readiness_gate_of_a_shared_service_holds_each_of_its_workloads() {
+fn readiness_gate_of_a_shared_service_applies_to_each_workload() {
     let change = r#"{ kind = "deployment.update", deployment = "canary", at = "10s" }"#;
     let balancer = r#"load_balancers = [{ name = "web", readiness_gate = true }]"#;
     let record = run(&load(&format!("duration = \"2m\"\n{TRAFFIC}\n{balancer}\nchanges = [{change}]"), &canary(), &[]));
@@ -56,7 +56,7 @@ fn built_in_rollout_updates_the_largest_workload_of_the_service() {
 }
 
 #[test]
-fn invalid_services_are_refused() {
+fn invalid_services_are_rejected() {
     for (tables, expected) in [
         (r#"calls = [{ from = "canary", to = "web" }]"#, "form a cycle"),
         (r#"services = [{ name = "other", selector = { app = "wbe" } }]"#, "matches no Deployment"),

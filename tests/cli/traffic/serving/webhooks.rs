@@ -1,10 +1,11 @@
-//! Admission webhooks from their configurations.
+//! Import of admission webhooks from their configuration objects.
 
 use super::*;
 
 const PODS: &str = "rules: [{operations: [CREATE], apiGroups: [''], apiVersions: [v1], resources: [pods]}]";
 
-/// The Deployment `guard` behind a webhook with these fields, and workloads inside and outside the namespace `shop`.
+/// Returns a webhook with `fields`, served by the Deployment `guard`, and workloads inside and outside the namespace
+/// `shop`.
 fn guarded(fields: &str) -> String {
     let client = "clientConfig: {service: {name: guard, namespace: default}}";
     let webhook = format!("webhooks: [{{name: guard.example.com, {client}, sideEffects: None, {fields}}}]");
@@ -20,7 +21,7 @@ fn guarded(fields: &str) -> String {
     .concat()
 }
 
-/// The workloads that get no second pod while the webhook has none.
+/// Returns the workloads that cannot scale to a second pod while the webhook has no pods.
 fn blocked(fields: &str) -> Vec<&'static str> {
     let names = ["cart", "cache", "blog"];
     let scale = |name: &str, replicas: u32, at: &str| {

@@ -1,29 +1,29 @@
-//! The kernel: its calendar alone, and as a whole.
+//! Adapters for the kernel's calendar alone and for its full simulation loop.
 
 use sim_kernel::{Calendar, Model, SimDuration, SimTime, Simulation};
 
 use super::Contender;
-use crate::workload::{Answer, Payload, Workload, World, of_burst};
+use crate::workload::{Action, Payload, Workload, World, burst_event};
 
-/// The kernel's calendar alone, with a loop as short as that of the heap.
-pub struct OurCalendar {
+/// The kernel's calendar alone, in the same minimal loop as the heap.
+pub struct KernelCalendar {
     calendar: Calendar<Payload>,
     world: World,
 }
 
-impl OurCalendar {
-    pub fn new(workload: Workload) -> OurCalendar {
+impl KernelCalendar {
+    pub fn new(workload: Workload) -> KernelCalendar {
         let mut calendar = Calendar::new();
         workload.pending.iter().for_each(|&(time, payload)| calendar.schedule(SimTime::from_nanos(time), payload));
-        OurCalendar { calendar, world: workload.world }
+        KernelCalendar { calendar, world: workload.world }
     }
 }
 
-impl Contender for OurCalendar {
+impl Contender for KernelCalendar {
     fn run(&mut self, events: u64) -> u64 {
         for _ in 0..events {
             let Some((now, payload)) = self.calendar.pop() else { unreachable!("a workload never ends") };
-            schedule(self.world.answer(now.as_nanos(), payload), &mut self.calendar);
+            schedule(self.world.process(now.as_nanos(), payload), &mut self.calendar);
         }
         events
     }
@@ -34,33 +34,33 @@ impl Contender for OurCalendar {
 }
 
 #[inline(always)]
-fn schedule(answer: Answer, calendar: &mut Calendar<Payload>) {
-    match answer {
-        Answer::Nothing => {}
-        Answer::Again { delay, payload } => calendar.schedule_after(SimDuration::from_nanos(delay), payload),
-        Answer::Burst { count, delay } => {
+fn schedule(action: Action, calendar: &mut Calendar<Payload>) {
+    match action {
+        Action::Nothing => {}
+        Action::Again { delay, payload } => calendar.schedule_after(SimDuration::from_nanos(delay), payload),
+        Action::Burst { count, delay } => {
             for number in 0..=count {
-                calendar.schedule_after(SimDuration::from_nanos(delay), of_burst(number, count));
+                calendar.schedule_after(SimDuration::from_nanos(delay), burst_event(number, count));
             }
         }
     }
 }
 
-/// The whole kernel: calendar, loop, count and digest of every event.
-pub struct OurSimulation {
+/// The full kernel: calendar, event loop, event count and digest.
+pub struct KernelSimulation {
     simulation: Simulation<World>,
-    /// About ten thousand events long: a run has a limit in time, not in events.
+    /// A duration that covers about 10,000 events, because a run is limited by time and not by event count.
     stride: SimDuration,
 }
 
-impl OurSimulation {
-    pub fn new(workload: Workload) -> OurSimulation {
+impl KernelSimulation {
+    pub fn new(workload: Workload) -> KernelSimulation {
         let stride = SimDuration::from_secs(10_000) / workload.pending.len() as u64;
         let mut simulation = Simulation::new(workload.world);
         for (time, payload) in workload.pending {
             simulation.future().schedule(SimTime::from_nanos(time), payload);
         }
-        OurSimulation { simulation, stride }
+        KernelSimulation { simulation, stride }
     }
 }
 
@@ -68,12 +68,12 @@ impl Model for World {
     type Event = Payload;
 
     #[inline]
-    fn handle(&mut self, now: SimTime, payload: Payload, future: &mut Calendar<Payload>) {
-        schedule(self.answer(now.as_nanos(), payload), future);
+    fn handle(&mut self, now: SimTime, payload: Payload, calendar: &mut Calendar<Payload>) {
+        schedule(self.process(now.as_nanos(), payload), calendar);
     }
 }
 
-impl Contender for OurSimulation {
+impl Contender for KernelSimulation {
     fn run(&mut self, events: u64) -> u64 {
         let before = self.simulation.handled();
         while self.simulation.handled() < before + events {

@@ -1,4 +1,4 @@
-//! HOLD in the barest loop, queue against queue: with 24 bytes, and with the size of a model's events, 12 bytes.
+//! The HOLD model in a minimal loop, comparing only the queues, with 24-byte events and with a model's 12-byte events.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -6,21 +6,21 @@ use std::collections::BinaryHeap;
 use cpu_time::ThreadTime;
 use sim_kernel::{Calendar, SimDuration, SimTime};
 
-use crate::workload::{Law, Random, draws};
+use crate::workload::{Distribution, Random, draws};
 
-/// A journey with its step, a slot, and a generation.
+/// An event like those of real models: a handler, a slot and a generation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Wake {
-    pub journey: u32,
+pub struct ModelEvent {
+    pub handler: u32,
     pub slot: u32,
     pub generation: u32,
 }
 
-const _: () = assert!(size_of::<Wake>() == 12);
+const _: () = assert!(size_of::<ModelEvent>() == 12);
 
-/// Nanoseconds per event of the calendar and of the standard heap, which take turns.
+/// Returns the nanoseconds per event of the calendar and of the standard heap, measured in alternating rounds.
 pub fn measure<E: Copy + Ord>(pending: usize, events: u64, rounds: usize, event: impl Fn(usize) -> E) -> [f64; 2] {
-    let draws = draws(Law::Exponential, 7);
+    let draws = draws(Distribution::Exponential, 7);
     let mut random = Random(11);
     let (mut calendar, mut heap) = (Calendar::new(), BinaryHeap::new());
     let mut scheduled = 0_u64;
@@ -32,7 +32,7 @@ pub fn measure<E: Copy + Ord>(pending: usize, events: u64, rounds: usize, event:
     }
     let mut fastest = [f64::INFINITY; 2];
     let (mut calendar_draw, mut heap_draw) = (0, 0);
-    // One round more than asked for: the first one warms up.
+    // The extra first round is a warm-up.
     for _ in 0..=rounds {
         let started = ThreadTime::now();
         for _ in 0..events {
