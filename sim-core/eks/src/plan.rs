@@ -317,6 +317,11 @@ impl Plan {
     /// Most windows that a series may have.
     pub const WINDOWS_MAX: u64 = 600;
 
+    /// Returns the name of a zone.
+    pub(crate) fn zone_name(&self, zone: ZoneId) -> String {
+        self.cluster.zones[zone.index()].name.clone()
+    }
+
     /// The window over which the Kubernetes service levels take their percentile.
     pub const SLO_WINDOW: SimDuration = SimDuration::from_mins(5);
     /// The Kubernetes service level of a list (sig-scalability/slos/api_call_latency.md).

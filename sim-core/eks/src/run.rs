@@ -266,7 +266,7 @@ impl Run {
             unreachable_tolerations: tolerations_of_last_pods(&world.model, &last_pods),
             pod_waits: world.finish_pod_waits(now),
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
-            private_clients: world.private_clients(),
+            private_clients: world.network_view().private_clients(),
             gateways: world.model.gateways(),
             calls: calls::notable_calls(&world.model),
             cpu,
@@ -445,8 +445,10 @@ impl World {
 
     fn control_plane_measures(&self, end: SimTime) -> Vec<Measure> {
         let up_to_the_end = |vacant: Option<(SimTime, Cause)>| vacant.map(|(since, _)| end.saturating_since(since));
-        let election =
-            self.etcd.election_time.max(up_to_the_end(self.etcd.raft.vacant_since().filter(|_| !self.has_journal())));
+        let election = self
+            .etcd
+            .election_time
+            .max(up_to_the_end(self.etcd.raft.vacant_since().filter(|_| !self.etcd.has_journal())));
         let vacant = self.api.leases[Component::ControllerManager.index()].vacant_since();
         let failover = self.api.failover_time.max(up_to_the_end(vacant));
         let jobs_failed = self.clients.externals.iter().map(|external| external.jobs_failed).sum();

@@ -160,7 +160,7 @@ impl World {
         self.cpu_begins(calendar);
         self.steps_begin(calendar);
         self.stop_conditions_begin(calendar);
-        self.etcd_storage_begins(calendar);
+        self.etcd_database().start(calendar);
         self.etcd_turn(SimTime::ZERO, None, calendar, |etcd, turn| etcd.begin(turn));
     }
 
@@ -380,7 +380,7 @@ impl World {
             Event::Etcd(step) => self.etcd_step(now, step, calendar),
             Event::EtcdStorage(step) => self.etcd_storage(now, step, calendar),
             Event::EtcdLink(server, member, generation, step) => {
-                self.etcd_link(now, server, member, generation, step, calendar)
+                self.etcd_links().handle_event(now, server, member, generation, step, calendar)
             }
             Event::Candidate(component, server, generation, step) => {
                 self.candidate(now, component, server, generation, step, calendar);

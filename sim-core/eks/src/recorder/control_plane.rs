@@ -73,7 +73,7 @@ fn server_state(world: &World, id: ApiServerId) -> ApiServerState {
 }
 
 fn sample_etcd(world: &World, ms: u64, recorded: &mut ControlPlane) {
-    let (raft, has_journal) = (&world.etcd.raft, world.has_journal());
+    let (raft, has_journal) = (&world.etcd.raft, world.etcd.has_journal());
     let leader = raft.leader().filter(|_| raft.vacant_since().is_none() && !has_journal);
     recorded.etcd_members.resize_with(world.etcd.places.len(), EtcdMember::default);
     for ((id, zone), member) in raft.ids().zip(&world.etcd.places).zip(&mut recorded.etcd_members) {

@@ -57,7 +57,7 @@ impl NetworkRecorder {
                 health.push(Health::Gone);
                 recorded.len() - 1
             });
-            health[index] = if !world.interface_passes(place) {
+            health[index] = if !world.network_view().is_interface_up(place) {
                 Health::Down
             } else if !world.api.servers[server].listens() {
                 Health::Unhealthy
@@ -118,12 +118,17 @@ fn paths(world: &World, groups: usize) -> Vec<(SiteId, ApiPath)> {
 
 fn path_state(world: &World, site: SiteId) -> PathState {
     // Tracing a path builds its hops as text, so it is done only where one may be closed.
-    let reason = if world.kept_answers(site).iter().any(Option::is_some) {
-        world.paths_of_hosts(site).into_iter().find(|path| !path.open).map(|path| path.decided_by)
+    let reason = if world.network_view().stale_dns_records(site).iter().any(Option::is_some) {
+        world
+            .network_view()
+            .host_paths_to_endpoint(site)
+            .into_iter()
+            .find(|path| !path.open)
+            .map(|path| path.decided_by)
     } else {
-        (!world.reaches_endpoint(site)).then(|| world.path_to_endpoint(site).decided_by)
+        (!world.network_view().can_reach_endpoint(site)).then(|| world.network_view().path_to_endpoint(site).decided_by)
     };
-    let is_private = world.uses_private_endpoint(site);
+    let is_private = world.network_view().uses_private_endpoint(site);
     let is_public = !is_private && world.vpc.view(site) != DnsView::Nothing;
     let nat_gateway = world.vpc.ways(site).public_nat.filter(|_| is_public).map(usize::from);
     PathState { is_open: reason.is_none(), is_private, nat_gateway, reason }
@@ -147,14 +152,14 @@ fn zone_status(world: &World, zone: ZoneId) -> ZoneStatus {
 }
 
 fn nat_state(world: &World, nat: u8) -> NatState {
-    let users = world.node_sites().filter(|site| {
+    let users = world.network_view().node_sites().filter(|site| {
         let ways = world.vpc.ways(*site);
         ways.nat == Some(nat) || ways.public_nat == Some(nat)
     });
     let mut used_by: Vec<usize> = users.filter_map(|site| world.vpc.zone_of(site)).map(ZoneId::index).collect();
     used_by.sort_unstable();
     used_by.dedup();
-    NatState { is_up: world.nat_lives(nat), used_by }
+    NatState { is_up: world.network_view().is_nat_up(nat), used_by }
 }
 
 fn load_balancers(world: &World) -> Vec<LoadBalancer> {

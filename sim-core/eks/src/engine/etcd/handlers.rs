@@ -3,6 +3,7 @@
 pub(crate) mod election;
 pub(crate) mod failure;
 pub(crate) mod journal;
+pub(crate) mod links;
 pub(crate) mod load_balancer;
 pub(crate) mod replacement;
 pub(crate) mod request;

@@ -97,7 +97,9 @@ impl World {
                 fault.parts.iter().for_each(|part| self.strike_part(now, *part, fault, calendar));
             }
             (Target::EtcdMembers(_), Partition) => self.etcd_ways_change(now, cause, calendar),
-            (Target::EtcdMembers(_), _) => fault.members().for_each(|member| self.disk_follows_faults(member)),
+            (Target::EtcdMembers(_), _) => {
+                fault.members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
+            }
             (Target::EtcdDatabase, _) => self.runaway_begins(now, step, cause, calendar),
             (Target::Sts, _) => self.sts_follows_faults(),
             (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
@@ -139,8 +141,10 @@ impl World {
                 let other = self.faults.etcd_partitions().last().map(|other| other.cause);
                 self.etcd_ways_change(now, other.unwrap_or(cause), calendar);
             }
-            (Target::EtcdMembers(_), _) => fault.members().for_each(|member| self.disk_follows_faults(member)),
-            (Target::EtcdDatabase, _) => self.runaway_ends(step),
+            (Target::EtcdMembers(_), _) => {
+                fault.members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
+            }
+            (Target::EtcdDatabase, _) => self.etcd.stop_runaway(step),
             (Target::Sts, _) => self.sts_follows_faults(),
             (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
 

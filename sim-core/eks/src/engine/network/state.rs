@@ -5,11 +5,12 @@ use crate::engine::clients::external::External;
 use crate::engine::ec2::api::Ec2Api;
 use crate::engine::kubelet::registry::Registries;
 use crate::engine::network::coredns::CoreDns;
-use crate::engine::network::dns::{Addresses, Dns};
+use crate::engine::network::dns::{Address, Addressed, Addresses, Dns};
 use crate::engine::network::interfaces::Interfaces;
 use crate::engine::network::regions::Distances;
 use crate::engine::network::vpc::{DnsView, SiteId, Vpc};
 use crate::engine::network::vpc_cni::PoolSettings;
+use crate::engine::network::zones::{Legs, Origin};
 use crate::engine::settings::{coredns_of, pool_settings, registry_limits};
 use crate::parameters::Parameters;
 use crate::plan::{Plan, ZoneId};
@@ -62,6 +63,37 @@ impl Network {
             address_stories: vec![None; plan.cluster.network.subnets.len()],
             vpc_story: None,
             site_stories: Vec::new(),
+        }
+    }
+
+    /// The zone of what has an address.
+    pub(crate) fn zone_of_address(&self, address: Address) -> ZoneId {
+        match address.of() {
+            Addressed::Balancer(zone) => zone,
+            Addressed::Interface(place) => self.interfaces.at(place).zone,
+        }
+    }
+
+    /// Why rules or routes close the way of a site: what was last said of it, or else of the VPC.
+    pub(crate) fn blocked_cause(&self, site: SiteId) -> Cause {
+        let said = self.site_stories.iter().rev().find(|(of, _)| *of == site).and_then(|(_, cause)| *cause);
+        said.or(self.vpc_story)
+    }
+
+    /// Returns the legs from a client to an API server in zone `to`: through the load balancer, and a NAT gateway if
+    /// the client's route has one, or through a network interface in the VPC.
+    #[inline]
+    pub(crate) fn legs(&self, vpc: &Vpc, origin: Origin, through: Address, to: ZoneId) -> Legs {
+        match through.of() {
+            Addressed::Balancer(zone) => match vpc.ways(origin.site).public_nat {
+                Some(nat) => Legs::over(origin.place, &[vpc.zone_of_nat(nat), zone, to]),
+                None => Legs::over(origin.place, &[zone, to]),
+            },
+            Addressed::Interface(place) => {
+                let zone = self.interfaces.at(place).zone;
+                let zones = [zone, to];
+                Legs::over(origin.place, if zone == to { &zones[..1] } else { &zones })
+            }
         }
     }
 }

@@ -7,6 +7,7 @@ mod nat;
 mod routing;
 
 use crate::cause::Cause;
+use crate::engine::network::dns::{Address, Addressed};
 use crate::parameters::NetworkParameters;
 use crate::plan::{AwsService, ClientPlace, Cluster, Connection, EndpointAccess, Family, Network, Plan, Rule, ZoneId};
 use ipnet::IpNet;
@@ -243,6 +244,16 @@ impl Vpc {
     /// Whether rules and routes let API servers call the pods of a webhook on the nodes of a site.
     pub fn admits_webhook(&self, webhook: usize, site: SiteId) -> bool {
         self.webhooks[webhook].admitted[site.index() - 1]
+    }
+
+    /// Returns whether routes and security rules allow new connections from a site to an address.
+    #[inline]
+    pub(crate) fn admits(&self, site: SiteId, address: Address) -> bool {
+        let ways = self.ways(site);
+        match address.of() {
+            Addressed::Balancer(_) => ways.public,
+            Addressed::Interface(_) => ways.private,
+        }
     }
 
     /// Which kind of client of the plan a site of clients is.

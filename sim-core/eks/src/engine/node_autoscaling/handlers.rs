@@ -218,9 +218,13 @@ impl World {
             Scaler::ClusterAutoscaler => [AwsService::Sts, AwsService::Autoscaling],
             Scaler::Karpenter => [AwsService::Sts, AwsService::Ec2],
         };
-        if let Some(service) = self.unreached(site, &needs) {
-            let why = format!("AWS {} is unreachable: {}", service.name(), self.why_unreached(site, service));
-            return Some((why, self.failed_nat_to_service(site, service)));
+        if let Some(service) = self.network_view().first_unreachable(site, &needs) {
+            let why = format!(
+                "AWS {} is unreachable: {}",
+                service.name(),
+                self.network_view().unreachable_reason(site, service)
+            );
+            return Some((why, self.network_view().failed_nat_to_service(site, service)));
         }
         if scaler == Scaler::ClusterAutoscaler || self.cluster.karpenter.has_started {
             return None;
@@ -244,7 +248,7 @@ impl World {
         let Some(node) = leader.and_then(|pod| self.cluster.pods[pod.index()].node) else { return true };
         let settings = &self.model.objects.node_autoscaling.karpenter;
         let ways = self.vpc.ways(self.origin_of(node).site);
-        let has_internet = ways.internet && self.way_out_is_whole(self.cluster.zone_of(node), ways.nat);
+        let has_internet = ways.internet && self.network_view().has_egress(self.cluster.zone_of(node), ways.nat);
         !settings.lacks_interruption_queue && (settings.has_sqs_endpoint || has_internet)
     }
 

@@ -120,7 +120,8 @@ impl World {
     /// Whether the way of an API server to the pods of a webhook on the nodes of a site is open: its interface, the network
     /// between the zones, and the security groups' rules.
     pub(crate) fn webhook_is_reached(&self, webhook: usize, server: ApiServerId, site: SiteId) -> bool {
-        let interface = self.network.interfaces.of(server).filter(|place| self.interface_reaches(*place, site));
+        let interface =
+            self.network.interfaces.of(server).filter(|place| self.network_view().can_interface_reach(*place, site));
         interface.is_some() && self.vpc.admits_webhook(webhook, site)
     }
 

@@ -49,7 +49,7 @@ impl World {
         match caller {
             Caller::Component(..) => true,                                         // by its signature
             Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true, // a service account, by its signature
-            Caller::External(_) => !self.runs_away(caller) && self.logs_in_by_oidc(caller),
+            Caller::External(_) => !self.etcd.is_runaway(caller) && self.logs_in_by_oidc(caller),
             Caller::Kubelet(node) => self.api.token_caches[server.index()].knows(node, now),
         }
     }

@@ -269,7 +269,7 @@ impl World {
         let draw = &mut self.key.draw(CHECK_ETCD, u64::from(server.0), now.as_nanos());
         let Some(member) = process.choose_member(now, draw) else { return false };
         let passes = process.links[member.index()].state == LinkState::Ready;
-        if self.has_journal() {
+        if self.etcd.has_journal() {
             return passes && self.etcd.raft.is_up(member);
         }
         let alive = self.living_members();

@@ -17,7 +17,7 @@ use crate::engine::event::steps::{ConnectionStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{Involved, Message};
 use crate::engine::network::dns::{Address, Addressed};
-use crate::engine::network::zones::{Legs, Origin, Place};
+use crate::engine::network::zones::{Origin, Place};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
 use crate::record::{EventKind, Weight};
@@ -35,11 +35,11 @@ impl World {
         let connection = self.connection_of(caller);
         let identity = self.identity(caller);
         let slot = self.requests.add(caller, op, identity, connection, now);
-        let body_bytes = self.bytes_written(caller, op);
+        let body_bytes = self.etcd.bytes_written(&self.model.parameters, caller, op);
         let request = self.requests.at_mut(slot);
         (request.cause, request.body_bytes) = (cause, body_bytes);
         self.put_on_connection(slot, connection);
-        if !self.runs_away(caller) {
+        if !self.etcd.is_runaway(caller) {
             self.metrics.requests.begins(now, op);
         }
         if !self.resample(now, slot, calendar) {
@@ -112,11 +112,6 @@ impl World {
         Event::Request(self.requests.life(slot), step)
     }
 
-    /// A step in etcd of the present try.
-    pub(crate) fn in_etcd(&self, slot: u32, step: fn(u8) -> RequestStep) -> Event {
-        self.at_step(slot, step(self.requests.at(slot).etcd_try))
-    }
-
     /// Puts a request on its open connection. Where the path is silent it goes nowhere.
     pub(crate) fn send(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(self.requests.at(slot).connection);
@@ -185,26 +180,9 @@ impl World {
         if let Caller::Component(..) = caller {
             return self.model.parameters.network.loopback.duration(draw);
         }
-        let legs = self.legs(origin, through, server);
+        let legs = self.network_view().legs(origin, through, server);
         let way = self.over(&legs, through, draw);
         self.zones.impaired(way, &legs, draw)
-    }
-
-    /// The way between a client and an API server: over the load balancer, by way of a NAT gateway where the client's
-    /// routes lead through one; or over an interface in the VPC.
-    pub(crate) fn legs(&self, origin: Origin, through: Address, server: ApiServerId) -> Legs {
-        let to = self.api.servers[server.index()].zone;
-        match through.of() {
-            Addressed::Balancer(zone) => match self.vpc.ways(origin.site).public_nat {
-                Some(nat) => Legs::over(origin.place, &[self.vpc.zone_of_nat(nat), zone, to]),
-                None => Legs::over(origin.place, &[zone, to]),
-            },
-            Addressed::Interface(place) => {
-                let zone = self.network.interfaces.at(place).zone;
-                let zones = [zone, to];
-                Legs::over(origin.place, if zone == to { &zones[..1] } else { &zones })
-            }
-        }
     }
 
     /// The answer goes out; nobody hears it if the client has given up or the path is silent.
@@ -320,7 +298,7 @@ impl World {
         if matches!(caller, Caller::External(_)) || self.connections.is_over(connection) {
             self.connections.remove(connection); // the command's process ends, or a retired connection
         }
-        if self.runs_away(caller) {
+        if self.etcd.is_runaway(caller) {
             return (caller, op, cause);
         }
         self.metrics.requests.ends(now, begun, op, outcome);

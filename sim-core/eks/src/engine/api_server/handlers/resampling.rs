@@ -101,7 +101,7 @@ impl World {
         let is_listed = match op {
             ApiOp::RenewLease(_) | ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) => true,
             ApiOp::ReportStatus(_) | ApiOp::BeginWatches(_) | ApiOp::ReadMetrics(_) => true,
-            ApiOp::Get(_) | ApiOp::Apply(_) => !self.runs_away(caller),
+            ApiOp::Get(_) | ApiOp::Apply(_) => !self.etcd.is_runaway(caller),
             ApiOp::List(_) => self.cluster.pod_objects() <= LISTED_PODS_MAX,
             ApiOp::ReportReplicaSet(_) | ApiOp::ReportDeployment(_) | ApiOp::ReportDaemonSet(_) => true,
             ApiOp::ReportPodStarted(_) | ApiOp::ReportPodReady(_) | ApiOp::ReportPodFinished(_) => true,
@@ -147,7 +147,7 @@ impl World {
         self.count_served(begun, caller, op, &resampled, 1);
         if op.work() == Work::Write {
             self.steady_state.unlogged_writes += 1;
-            self.revision_written(now, slot);
+            self.etcd.record_write(now, self.requests.at(slot), &self.model.parameters);
             self.committed(now, op, begun, cause, calendar);
         }
         if !self.requests.lives(request) {

@@ -194,7 +194,7 @@ impl World {
         self.takes_memory(now, slot, calendar);
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let cpu = self.cpu_time(slot);
-        if !self.runs_away(caller) {
+        if !self.etcd.is_runaway(caller) {
             self.metrics.api_causes.add_cpu(now, self.kind_of(caller), op.class(), cpu);
         }
         let job = Job::Request(self.requests.life(slot));
@@ -458,7 +458,8 @@ impl World {
     pub(crate) fn cpu_time(&self, slot: u32) -> SimDuration {
         let Request { aim: op, caller, server, .. } = *self.requests.at(slot);
         let (objects, parameters) = (self.answer_objects(caller, op), &self.model.parameters);
-        let bytes = if self.runs_away(caller) { self.body_bytes(slot) } else { op.object_bytes(parameters) };
+        let bytes =
+            if self.etcd.is_runaway(caller) { self.requests.at(slot).body_bytes } else { op.object_bytes(parameters) };
         let draw = &mut self.draw_for(slot, CPU);
         if self.is_streamed(op, server) {
             return op.cpu_uncompressed(caller, (objects, bytes), parameters, draw);

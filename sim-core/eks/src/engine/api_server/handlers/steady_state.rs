@@ -33,7 +33,7 @@ impl World {
         let can_only_succeed = has_fast_disks && has_short_steps(parameters) && has_long_timeouts(parameters);
         let is_judged = self.model.objectives.iter().any(could_be_met_falsely);
         let is_exact = self.model.objects.exact || is_judged || parameters.network.jitter == 0.0;
-        match !is_exact && can_only_succeed && !self.has_journal() {
+        match !is_exact && can_only_succeed && !self.etcd.has_journal() {
             true => self.steady_state.close(SimTime::ZERO),
             false => self.steady_state.close_forever(),
         }
@@ -98,9 +98,9 @@ impl World {
                 (known.is_healthy, known.lease_fan_out) = (is_healthy, lease_fan_out);
             }
         }
-        let zone = |member| self.is_member_healthy(member).then(|| self.member_zone(member));
+        let zone = |member| self.is_member_healthy(member).then(|| self.etcd.zone_of(member));
         let members = self.etcd.raft.ids().map(zone).collect();
-        let routes = if self.etcd_is_balanced() { self.etcd.routes.clone() } else { Vec::new() };
+        let routes = if self.etcd.is_load_balanced() { self.etcd.routes.clone() } else { Vec::new() };
         self.steady_state.set_etcd(EtcdLayout { leader: self.etcd.raft.leader(), members, routes });
     }
 
@@ -137,7 +137,7 @@ impl World {
     pub(crate) fn is_server_healthy(&self, id: ApiServerId) -> bool {
         let server = &self.api.servers[id.index()];
         let state = |member: MemberId| server.links[member.index()].state;
-        let is_called = |member: &MemberId| self.has_link(id, *member) && state(*member) != LinkState::Broken;
+        let is_called = |member: &MemberId| self.etcd.has_link(id, *member) && state(*member) != LinkState::Broken;
         let mut called = self.etcd.raft.ids().filter(is_called).peekable();
         server.is_ready()
             && !server.is_silent()
@@ -146,7 +146,7 @@ impl World {
             && called.all(|member| {
                 state(member) == LinkState::Ready
                     && self.is_member_healthy(member)
-                    && self.zones.reaches(server.zone, self.member_zone(member))
+                    && self.zones.reaches(server.zone, self.etcd.zone_of(member))
             })
     }
 
@@ -168,9 +168,9 @@ impl World {
     pub(crate) fn servers_behind(&self, origin: Origin, addresses: Addresses) -> Vec<ApiServerId> {
         let mut servers = Vec::new();
         for address in addresses.iter() {
-            let targets = self.targets_of(address);
-            let is_reached = |server: &ApiServerId| self.is_whole(origin, address, *server);
-            if !self.admits(origin.site, address) || targets.is_empty() || !targets.iter().all(is_reached) {
+            let targets = self.network_view().targets(address);
+            let is_reached = |server: &ApiServerId| self.network_view().is_path_up(origin, address, *server);
+            if !self.vpc.admits(origin.site, address) || targets.is_empty() || !targets.iter().all(is_reached) {
                 return Vec::new();
             }
             servers.extend(targets);

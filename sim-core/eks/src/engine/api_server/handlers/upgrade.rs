@@ -275,7 +275,7 @@ impl World {
         let took = now.saturating_since(roll.began);
         self.cluster.probe.control_plane_is_updated(took);
         self.price_control_plane(now);
-        if !self.has_journal() {
+        if !self.etcd.has_journal() {
             let parameters = self.parameters_of(self.api.fleet.kind());
             self.etcd.database.set_quota((parameters.etcd.quota_gb * GIGABYTE) as u64);
         }

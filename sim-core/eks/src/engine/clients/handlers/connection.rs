@@ -293,18 +293,11 @@ impl World {
     /// What a client finds behind an address: nothing if rules or routes close its way, or if something on it is dead or
     /// cut off.
     pub(crate) fn behind(&self, origin: Origin, address: Address, draw: &mut Draw) -> Far {
-        let target = self.admits(origin.site, address).then(|| self.target_of(address, draw)).flatten();
-        let Some(server) = target.filter(|server| self.is_whole(origin, address, *server)) else { return Far::Silent };
+        let target = self.vpc.admits(origin.site, address).then(|| self.target_of(address, draw)).flatten();
+        let Some(server) = target.filter(|server| self.network_view().is_path_up(origin, address, *server)) else {
+            return Far::Silent;
+        };
         if self.api.servers[server.index()].listens() { Far::Answers(server) } else { Far::Refuses(server) }
-    }
-
-    /// Whether rules and routes let new flows of a site pass to an address.
-    pub(crate) fn admits(&self, site: SiteId, address: Address) -> bool {
-        let ways = self.vpc.ways(site);
-        match address.of() {
-            Addressed::Balancer(_) => ways.public,
-            Addressed::Interface(_) => ways.private,
-        }
     }
 
     /// The API server that a new flow to an address is sent to.
@@ -321,7 +314,7 @@ impl World {
 
     /// One way of a dial's messages to an API server behind an address.
     fn one_way(&self, origin: Origin, address: Address, server: ApiServerId, draw: &mut Draw) -> SimDuration {
-        let legs = self.legs(origin, address, server);
+        let legs = self.network_view().legs(origin, address, server);
         self.over(&legs, address, draw)
     }
 
@@ -337,7 +330,7 @@ impl World {
 
     /// Time of TCP's and TLS's round trips.
     fn handshake(&self, origin: Origin, address: Address, server: ApiServerId, draw: &mut Draw) -> SimDuration {
-        let legs = self.legs(origin, address, server);
+        let legs = self.network_view().legs(origin, address, server);
         let one_way = self.over(&legs, address, draw);
         self.handshake_over(&legs, one_way, draw)
     }
@@ -360,8 +353,8 @@ impl World {
         let ConnectionState::Dialing { since, address, rest, .. } = self.connections.at(slot).state else { return };
         let origin = self.connections.at(slot).origin;
         self.metrics.api_causes.silent_addresses.insert(origin.site, address);
-        let is_closed = !self.admits(origin.site, address);
-        let cause = if is_closed { self.closing_story(origin.site) } else { self.cause_at(origin, address) };
+        let is_closed = !self.vpc.admits(origin.site, address);
+        let cause = if is_closed { self.network.blocked_cause(origin.site) } else { self.cause_at(origin, address) };
         self.connections.at_mut(slot).cause = cause;
         let (kind, subject) = match is_closed {
             true => (EventKind::DialClosed, u64::from(origin.site.0)),
@@ -370,9 +363,12 @@ impl World {
         // Most are repeats, which need no text.
         let mut timeline = std::mem::take(&mut self.metrics.timeline);
         timeline.record(now, Weight::Step, cause, kind, subject, || {
-            let text =
-                if is_closed { self.closed_text(origin.site, address) } else { self.silence_text(origin, address) };
-            Message::from(text).with_nat_gateway(self.failed_nat_to(origin, address))
+            let text = if is_closed {
+                self.network_view().blocked_message(origin.site, address)
+            } else {
+                self.network_view().timeout_message(origin, address)
+            };
+            Message::from(text).with_nat_gateway(self.network_view().failed_nat_to(origin, address))
         });
         self.metrics.timeline = timeline;
         self.try_next_address(now, slot, since, rest, Outcome::DialFailed, calendar);
@@ -404,9 +400,9 @@ impl World {
         }
         let nat = self.vpc.ways(origin.site).public_nat.filter(|_| matches!(address.of(), Addressed::Balancer(_)));
         let dark_gateway = |nat| self.zones.dark_since(self.vpc.zone_of_nat(nat));
-        let gateway = nat.filter(|nat| !self.nat_lives(*nat));
+        let gateway = nat.filter(|nat| !self.network_view().is_nat_up(*nat));
         let gateway = gateway.and_then(|nat| dark_gateway(nat).map_or(self.network.vpc_story, |(_, cause)| cause));
-        let zone = self.zone_of_address(address);
+        let zone = self.network.zone_of_address(address);
         let dark = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
         let lost = match address.of() {
             Addressed::Interface(_) => self.network.interfaces.struck(zone).and_then(|(_, cause)| cause),
@@ -426,7 +422,7 @@ impl World {
         let ConnectionState::Dialing { since, address, rest, far: Far::Answers(server), tried, until } = state else {
             return;
         };
-        let whole = self.is_whole(self.connections.at(slot).origin, address, server);
+        let whole = self.network_view().is_path_up(self.connections.at(slot).origin, address, server);
         if !whole || !self.api.servers[server.index()].listens() {
             let far = if whole { Far::Refuses(server) } else { Far::Silent };
             let state = ConnectionState::Dialing { since, address, rest, far, tried, until };
@@ -508,7 +504,7 @@ impl World {
 
     /// The present lives of what has an address, and of an API server.
     pub(crate) fn lives_on(&self, through: Address, server: ApiServerId) -> (u32, u32) {
-        (self.zones.losses(self.zone_of_address(through)), self.api.servers[server.index()].life())
+        (self.zones.losses(self.network.zone_of_address(through)), self.api.servers[server.index()].life())
     }
 
     /// Every open connection whose way is no longer whole falls silent: its client will find out by its timers alone.
@@ -517,7 +513,9 @@ impl World {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: None } = connection.state else { continue };
-            if matches!(connection.owner, Owner::Component(..)) || self.is_whole(connection.origin, through, server) {
+            if matches!(connection.owner, Owner::Component(..))
+                || self.network_view().is_path_up(connection.origin, through, server)
+            {
                 continue; // a component dies with its server
             }
             let connection = self.connections.at_mut(slot);
@@ -541,7 +539,7 @@ impl World {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: Some(_) } = connection.state else { continue };
-            if back(through, server) && self.is_whole(connection.origin, through, server) {
+            if back(through, server) && self.network_view().is_path_up(connection.origin, through, server) {
                 calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
         }
@@ -613,7 +611,7 @@ impl World {
             }
             let origin = connection.origin;
             let way = self.one_way(origin, through, server, &mut self.dial_draw(slot, RESET_PART));
-            let passes = self.passes_to(origin, through);
+            let passes = self.network_view().can_reach_address(origin, through);
             let connection = self.connections.at_mut(slot);
             (connection.cause, connection.is_forgotten) = (cause, true);
             if passes {

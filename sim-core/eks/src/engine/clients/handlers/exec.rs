@@ -95,7 +95,9 @@ impl World {
     /// What is dead or cut between an API server and a kubelet, if anything is.
     fn kubelet_is_dead(&self, server: ApiServerId, node: NodeId) -> Option<String> {
         let (zone, nodes_zone) = (self.zone_name(self.api.servers[server.index()].zone), self.cluster.zone_of(node));
-        let Some(place) = self.network.interfaces.of(server).filter(|place| self.interface_passes(*place)) else {
+        let Some(place) =
+            self.network.interfaces.of(server).filter(|place| self.network_view().is_interface_up(*place))
+        else {
             return Some(format!("the network interface of the API server in {zone} is unreachable"));
         };
         let name = self.zone_name(nodes_zone);
@@ -156,7 +158,7 @@ impl World {
                 continue;
             }
             let is_whole = process.life() == life
-                && self.is_whole(stream.origin, stream.through, server)
+                && self.network_view().is_path_up(stream.origin, stream.through, server)
                 && self.cluster.nodes[stream.node.0.index()].life() == stream.node.1
                 && self.kubelet_is_dead(server, stream.node.0).is_none(); // rules that change leave open streams alone
             match (is_whole, stream.silent) {

@@ -24,7 +24,7 @@ const COMMAND: Purpose = Purpose::new("external/command");
 impl World {
     /// Sets the time of a client's next command.
     pub(crate) fn external_waits(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
-        if self.runs_away(Caller::External(client)) {
+        if self.etcd.is_runaway(Caller::External(client)) {
             return; // its fault sets its pace
         }
         let external = &mut self.clients.externals[client as usize];
@@ -100,7 +100,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let ApiOp::Apply(job) = op else { return self.deletion_answered(now, client, op, outcome, cause) };
-        if self.runs_away(Caller::External(client)) {
+        if self.etcd.is_runaway(Caller::External(client)) {
             return; // it does not care
         }
         let external = &mut self.clients.externals[client as usize];

@@ -11,17 +11,26 @@
 //!
 //! A member gives up whatever it has when its request time-out is over.
 
+use super::request::{attempt_draw, attempt_event, request_timeout};
 use crate::api_op::{Outcome, Work};
 use crate::cause::Cause;
+use crate::engine::api_server::requests::Requests;
 use crate::engine::api_server::requests::{Entry, MemberCall, Request};
+use crate::engine::api_server::server::ApiServer;
 use crate::engine::api_server::server::LinkState;
 use crate::engine::etcd::raft::Fate;
-use crate::engine::event::steps::{EtcdStep, RequestStep};
+use crate::engine::etcd::state::EtcdCluster;
+use crate::engine::event::steps::{EtcdStep, LinkStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::faults::state::Faults;
+use crate::engine::metrics::timeline::Timeline;
+use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
-use crate::ids::MemberId;
+use crate::ids::{ApiServerId, MemberId};
+use crate::model::Model;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimDuration, SimTime};
+use sim_kernel::RunKey;
+use sim_kernel::{Purpose, SimTime};
 
 const WAKE: Purpose = Purpose::new("request/etcd-wake");
 
@@ -36,135 +45,30 @@ enum Lost {
     OnTheWay,
 }
 
+/// The state needed to stall, retry or fail a request in etcd. Successful requests never build it.
+pub(crate) struct EtcdFailures<'a> {
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) zones: &'a Zones,
+    faults: &'a Faults,
+    pub(super) etcd: &'a mut EtcdCluster,
+    pub(super) requests: &'a mut Requests,
+    pub(super) servers: &'a mut [ApiServer],
+    pub(super) timeline: &'a mut Timeline,
+}
+
 impl World {
-    /// A call to a dead member waits until the connection is given up.
-    pub(crate) fn stall(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.at(slot);
-        let (server, member) = (request.server, request.member);
-        let (from, to) = (self.api.servers[server.index()].zone, self.member_zone(member));
-        let cut = if self.zones.reaches(from, to) { None } else { self.faults.stories[from.index()] };
-        let here = self.faults.stories[to.index()].or(cut);
-        let trouble = self.etcd.raft.down_since(member).map_or(here, |(_, cause)| cause);
-        self.requests.at_mut(slot).call = MemberCall::Stalled(now);
-        let given_up = self.call_on_silent_link(now, server, member, calendar);
-        self.fails_at(now, slot, given_up, trouble, calendar);
-    }
-
-    /// A member has the call, but its answer will not come: the call fails with its connection.
-    pub(crate) fn fails_with_connection(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.at(slot);
-        let (server, member, trouble) = (request.server, request.member, request.trouble);
-        // A connection that is open was opened since: the one with the call on it is long broken.
-        let open = self.api.servers[server.index()].links[member.index()].state == LinkState::Ready;
-        let renewed = open && self.etcd.raft.is_up(member);
-        let given_up = if renewed { now } else { self.call_on_silent_link(now, server, member, calendar) };
-        let dead = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
-        self.fails_at(now, slot, given_up, trouble.or(dead), calendar);
-    }
-
-    /// The present try fails at a time, or at the API server's own time-out if that is earlier.
-    pub(crate) fn fails_at(&mut self, now: SimTime, slot: u32, at: SimTime, trouble: Cause, calendar: &mut Calendar) {
-        let request = self.requests.at_mut(slot);
-        request.trouble = request.trouble.or(trouble);
-        let latest = request.begun + self.model.parameters.api_server.request_timeout;
-        calendar.schedule(at.min(latest).max(now), self.in_etcd(slot, RequestStep::EtcdFailed));
-    }
-
-    /// The member knows no leader: the request waits there, at most for the member's request time-out.
-    pub(crate) fn wait_for_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        self.etcd.raft.wait(self.requests.at(slot).member, self.requests.life(slot));
-        let trouble = self.etcd_trouble();
-        self.member_times_out(now, slot, trouble, calendar);
-    }
-
-    /// A member has heard of a leader: the requests that waited there go on to it.
-    pub(crate) fn leader_found(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let law = self.model.parameters.network.loopback.clone();
-        for request in self.etcd.raft.found(member) {
-            let waits = |entry: &Request| entry.is_in_hand() && entry.member == member;
-            if self.requests.lives(request) && waits(self.requests.at(request.slot)) {
-                let cause = self.etcd.story.or(self.requests.at(request.slot).trouble);
-                self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdWaited, (), || {
-                    "etcd request resumes after waiting for a leader".to_owned()
-                });
-                // Drawn, so that requests that waited together do not go on at one instant.
-                let wakes = law.duration(&mut self.draw_for_try(request.slot, WAKE));
-                calendar.schedule(now + wakes, self.in_etcd(request.slot, RequestStep::AtMember));
-            }
+    pub(crate) fn etcd_failures(&mut self) -> EtcdFailures<'_> {
+        EtcdFailures {
+            model: &self.model,
+            key: self.key,
+            zones: &self.zones,
+            faults: &self.faults,
+            etcd: &mut self.etcd,
+            requests: &mut self.requests,
+            servers: &mut self.api.servers,
+            timeline: &mut self.metrics.timeline,
         }
-    }
-
-    /// What a member forwarded meets a cut. TCP repeats it until the members close the connection.
-    pub(crate) fn sent_into_a_cut(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.at(slot);
-        let (member, leader) = (request.member, request.leader);
-        let closes = self.stream_closes(member, leader);
-        if request.asks != Work::Write || closes <= now {
-            return self.lost_on_the_way(now, slot, calendar);
-        }
-        if self.etcd.raft.keep_on_the_way(member, leader, self.requests.life(slot)) {
-            calendar.schedule(closes, Event::Etcd(EtcdStep::StreamClosed(member, leader)));
-        }
-        let trouble = self.etcd_trouble();
-        self.member_times_out(now, slot, trouble, calendar);
-    }
-
-    /// The connection between two members carries on: the writes on it reach their leader.
-    pub(crate) fn writes_get_through(&mut self, now: SimTime, (a, b): (MemberId, MemberId), calendar: &mut Calendar) {
-        let law = self.model.parameters.network.loopback.clone();
-        for request in self.etcd.raft.were_on_the_way(a, b) {
-            if self.requests.lives(request) && self.requests.at(request.slot).is_in_hand() {
-                // Drawn, so that writes that waited together do not arrive at one instant.
-                let arrives = law.duration(&mut self.draw_for_try(request.slot, WAKE));
-                calendar.schedule(now + arrives, self.in_etcd(request.slot, RequestStep::AtLeader));
-            }
-        }
-    }
-
-    /// The connection between two members is closed: the writes on it are lost.
-    pub(crate) fn writes_lost_on_the_way(&mut self, now: SimTime, (a, b): (MemberId, MemberId)) {
-        let trouble = self.etcd_trouble();
-        for request in self.etcd.raft.were_on_the_way(a, b) {
-            if self.requests.lives(request) {
-                self.write_is_lost(now, trouble, Lost::OnTheWay);
-            }
-        }
-    }
-
-    /// What a member forwarded found no leader. It asks again for a read; a write is lost, and the member waits in vain.
-    pub(crate) fn lost_on_the_way(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.at(slot);
-        let dead = self.etcd.raft.down_since(request.leader).and_then(|(_, cause)| cause);
-        let trouble = dead.or_else(|| self.etcd_trouble());
-        if request.asks != Work::Write {
-            return self.member_asks_again(now, slot, calendar);
-        }
-        self.write_is_lost(now, trouble, if dead.is_some() { Lost::Forwarded } else { Lost::OnTheWay });
-        self.member_times_out(now, slot, trouble, calendar);
-    }
-
-    /// A member that was not told how far a read must see asks again after a while.
-    pub(crate) fn member_asks_again(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let again = now + self.model.parameters.etcd.read_retry;
-        let trouble = self.etcd_trouble();
-        self.member_times_out(now, slot, trouble, calendar);
-        if again < self.requests.at(slot).at_member + self.etcd_request_timeout() {
-            calendar.schedule(again, self.in_etcd(slot, RequestStep::AtMember));
-        }
-    }
-
-    /// The leader takes the write, but no quorum is to be seen: it has lost the one that it had, or is new and has none yet.
-    pub(crate) fn without_a_quorum(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let cause = self.etcd_trouble();
-        let led = self.etcd.raft.leads_since(self.requests.at(slot).leader);
-        if self.etcd.raft.vacant_since().is_some_and(|(since, _)| led < since) {
-            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdNoQuorum, (), || {
-                "etcd has no quorum: a write stays uncommitted in the leader's log until the request times out"
-                    .to_owned()
-            });
-        }
-        self.etcd.raft.hold(self.requests.life(slot));
-        self.member_times_out(now, slot, cause, calendar);
     }
 
     /// An entry is not committed at the time that was computed for it.
@@ -173,97 +77,31 @@ impl World {
         if !self.server_lives_on(slot) {
             self.drop_from_server(slot);
         } else if request.is_in_hand() && self.etcd.raft.life(request.member) != request.member_life {
-            self.fails_with_connection(now, slot, calendar);
+            self.etcd_failures().fail_with_connection(now, slot, calendar);
         }
         self.ask_consensus(now, slot, calendar);
     }
 
-    /// Something has happened among the members: the writes that wait may be decided.
-    pub(crate) fn held_writes_ask(&mut self, now: SimTime, calendar: &mut Calendar) {
-        for request in self.etcd.raft.held() {
-            if self.requests.lives(request) {
-                self.ask_consensus(now, request.slot, calendar);
-            }
-        }
-    }
-
     /// What was computed for a write is void: consensus tells what becomes of its entry.
     pub(crate) fn ask_consensus(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let commit = match self.fate(now, slot) {
-            Fate::Lost => return self.entry_is_lost(now, slot, calendar),
-            Fate::Open => return self.await_fate(now, slot, calendar),
+        let commit = match self.etcd.entry_fate(now, self.requests.at(slot)) {
+            Fate::Lost => return self.etcd_failures().on_entry_lost(now, slot, calendar),
+            Fate::Open => return self.etcd_failures().await_fate(now, slot, calendar),
             Fate::Committed => now,
             Fate::Due(at) => at,
         };
         let request = self.requests.at(slot);
         let by = self.etcd.raft.leader().unwrap_or(request.leader);
-        let back = self.zones.present_mean(self.member_zone(by), self.member_zone(request.member));
+        let back = self.zones.present_mean(self.etcd.zone_of(by), self.etcd.zone_of(request.member));
         let learns = self.etcd.raft.learns(request.member, now, request.index, back);
-        match (self.call_lives(slot), learns) {
+        let is_proposed = request.entry == Entry::Proposed;
+        match (self.etcd_failures().is_call_pending(slot), learns) {
             (true, Some(at)) => self.answer_reaches_server(slot, at.max(commit), calendar),
-            _ if request.entry == Entry::Proposed => {
-                calendar.schedule(commit, self.in_etcd(slot, RequestStep::Committed));
+            _ if is_proposed => {
+                calendar.schedule(commit, attempt_event(&self.requests, slot, RequestStep::Committed));
             }
-            (true, None) => self.await_fate(now, slot, calendar),
+            (true, None) => self.etcd_failures().await_fate(now, slot, calendar),
             (false, _) => self.requests.free_if_over(slot),
-        }
-    }
-
-    /// What becomes of the entry of a write, as far as is known now.
-    pub(crate) fn fate(&mut self, now: SimTime, slot: u32) -> Fate {
-        let request = self.requests.at(slot);
-        self.etcd.raft.fate(now, request.term, request.index)
-    }
-
-    /// Whether an API server still waits for its call, and the member that it asked has lived on.
-    fn call_lives(&self, slot: u32) -> bool {
-        let request = self.requests.at(slot);
-        request.is_in_hand() && self.server_lives_on(slot) && self.etcd.raft.life(request.member) == request.member_life
-    }
-
-    /// A write waits until the fate of its entry is known, or until its member learns of it.
-    fn await_fate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        self.etcd.raft.hold(self.requests.life(slot));
-        if self.call_lives(slot) {
-            let trouble = self.etcd_trouble();
-            self.member_times_out(now, slot, trouble, calendar);
-        }
-    }
-
-    /// Another entry has the place of a write's: it never was.
-    fn entry_is_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.at_mut(slot);
-        let trouble = request.trouble;
-        if std::mem::replace(&mut request.entry, Entry::Absent) == Entry::Proposed {
-            self.write_is_lost(now, trouble, Lost::Unshared);
-        }
-        match self.requests.at(slot).is_in_hand() {
-            true => self.member_times_out(now, slot, trouble, calendar),
-            false => self.requests.free_if_over(slot),
-        }
-    }
-
-    /// A write is lost: on the way to its leader, where nobody sends it again, or out of its log.
-    fn write_is_lost(&mut self, now: SimTime, cause: Cause, how: Lost) {
-        self.etcd.writes_lost += 1;
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdWriteLost, how as u64, || {
-            let lost = match how {
-                Lost::Forwarded => "a follower had forwarded it to the failed leader",
-                Lost::Unshared => "the leader failed before replicating it",
-                Lost::OnTheWay => "the follower cannot reach the leader",
-            };
-            format!("etcd write is lost and times out: {lost}")
-        });
-    }
-
-    /// The member that took the request gives it up when its request time-out is over.
-    pub(crate) fn member_times_out(&mut self, now: SimTime, slot: u32, trouble: Cause, calendar: &mut Calendar) {
-        let request = self.requests.at_mut(slot);
-        request.trouble = request.trouble.or(trouble);
-        if request.call == MemberCall::UnderWay {
-            request.call = MemberCall::TimesOut;
-            let fails = request.at_member + self.etcd_request_timeout();
-            self.fails_at(now, slot, fails, trouble, calendar);
         }
     }
 
@@ -277,17 +115,245 @@ impl World {
         let out_of_time = now >= request.begun + self.model.parameters.api_server.request_timeout;
         let is_silent = matches!(link, LinkState::Silent { given_up } if given_up > now);
         if is_silent && !out_of_time && request.asks != Work::List {
-            return self.fails_with_connection(now, slot, calendar); // the member's error does not get through
+            return self.etcd_failures().fail_with_connection(now, slot, calendar); // the member's error does not get through
         }
         if request.asks == Work::QuorumRead && link != LinkState::Ready && !out_of_time {
             return self.ask_etcd(now, slot, calendar);
         }
         self.leave_server(now, slot, Outcome::ServerError, calendar);
     }
+}
 
-    /// How long a member waits for what it was asked: `ReqTimeout` of etcd.
-    pub(crate) fn etcd_request_timeout(&self) -> SimDuration {
-        let etcd = &self.model.parameters.etcd;
-        etcd.request_timeout + etcd.election_timeout * 2
+impl EtcdFailures<'_> {
+    /// A call to a dead member waits until the connection is given up.
+    pub(crate) fn stall(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let request = self.requests.at(slot);
+        let (server, member) = (request.server, request.member);
+        let (from, to) = (self.servers[server.index()].zone, self.etcd.zone_of(member));
+        let cut = if self.zones.reaches(from, to) { None } else { self.faults.stories[from.index()] };
+        let here = self.faults.stories[to.index()].or(cut);
+        let trouble = self.etcd.raft.down_since(member).map_or(here, |(_, cause)| cause);
+        self.requests.at_mut(slot).call = MemberCall::Stalled(now);
+        let given_up = self.call_on_silent_link(now, server, member, calendar);
+        self.fail_at(now, slot, given_up, trouble, calendar);
+    }
+
+    /// A member has the call, but its answer will not come: the call fails with its connection.
+    pub(crate) fn fail_with_connection(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let request = self.requests.at(slot);
+        let (server, member, trouble) = (request.server, request.member, request.trouble);
+        // A connection that is open was opened since: the one with the call on it is long broken.
+        let open = self.servers[server.index()].links[member.index()].state == LinkState::Ready;
+        let renewed = open && self.etcd.raft.is_up(member);
+        let given_up = if renewed { now } else { self.call_on_silent_link(now, server, member, calendar) };
+        let dead = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        self.fail_at(now, slot, given_up, trouble.or(dead), calendar);
+    }
+
+    /// The present try fails at a time, or at the API server's own time-out if that is earlier.
+    pub(crate) fn fail_at(&mut self, now: SimTime, slot: u32, at: SimTime, trouble: Cause, calendar: &mut Calendar) {
+        let request = self.requests.at_mut(slot);
+        request.trouble = request.trouble.or(trouble);
+        let latest = request.begun + self.model.parameters.api_server.request_timeout;
+        calendar.schedule(at.min(latest).max(now), attempt_event(self.requests, slot, RequestStep::EtcdFailed));
+    }
+
+    /// The member knows no leader: the request waits there, at most for the member's request time-out.
+    pub(crate) fn wait_for_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        self.etcd.raft.wait(self.requests.at(slot).member, self.requests.life(slot));
+        let trouble = self.etcd.failure_cause();
+        self.start_request_timeout(now, slot, trouble, calendar);
+    }
+
+    /// A member has heard of a leader: the requests that waited there go on to it.
+    pub(crate) fn on_leader_found(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        let law = &self.model.parameters.network.loopback;
+        for request in self.etcd.raft.found(member) {
+            let waits = |entry: &Request| entry.is_in_hand() && entry.member == member;
+            if self.requests.lives(request) && waits(self.requests.at(request.slot)) {
+                let cause = self.etcd.story.or(self.requests.at(request.slot).trouble);
+                self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWaited, (), || {
+                    "etcd request resumes after waiting for a leader".to_owned()
+                });
+                // Drawn, so that requests that waited together do not go on at one instant.
+                let wakes = law.duration(&mut attempt_draw(self.key, self.requests.at(request.slot), WAKE));
+                calendar.schedule(now + wakes, attempt_event(self.requests, request.slot, RequestStep::AtMember));
+            }
+        }
+    }
+
+    /// What a member forwarded meets a cut. TCP repeats it until the members close the connection.
+    pub(crate) fn on_forwarded_into_partition(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let request = self.requests.at(slot);
+        let (member, leader) = (request.member, request.leader);
+        let closes = self.etcd.peer_timeout_at(self.key, &self.model.parameters.etcd, member, leader);
+        if request.asks != Work::Write || closes <= now {
+            return self.on_forward_lost(now, slot, calendar);
+        }
+        if self.etcd.raft.keep_on_the_way(member, leader, self.requests.life(slot)) {
+            calendar.schedule(closes, Event::Etcd(EtcdStep::StreamClosed(member, leader)));
+        }
+        let trouble = self.etcd.failure_cause();
+        self.start_request_timeout(now, slot, trouble, calendar);
+    }
+
+    /// The connection between two members carries on: the writes on it reach their leader.
+    pub(crate) fn deliver_forwarded_writes(
+        &mut self,
+        now: SimTime,
+        (a, b): (MemberId, MemberId),
+        calendar: &mut Calendar,
+    ) {
+        let law = &self.model.parameters.network.loopback;
+        for request in self.etcd.raft.were_on_the_way(a, b) {
+            if self.requests.lives(request) && self.requests.at(request.slot).is_in_hand() {
+                // Drawn, so that writes that waited together do not arrive at one instant.
+                let arrives = law.duration(&mut attempt_draw(self.key, self.requests.at(request.slot), WAKE));
+                calendar.schedule(now + arrives, attempt_event(self.requests, request.slot, RequestStep::AtLeader));
+            }
+        }
+    }
+
+    /// The connection between two members is closed: the writes on it are lost.
+    pub(crate) fn drop_forwarded_writes(&mut self, now: SimTime, (a, b): (MemberId, MemberId)) {
+        let trouble = self.etcd.failure_cause();
+        for request in self.etcd.raft.were_on_the_way(a, b) {
+            if self.requests.lives(request) {
+                self.record_lost_write(now, trouble, Lost::OnTheWay);
+            }
+        }
+    }
+
+    /// What a member forwarded found no leader. It asks again for a read; a write is lost, and the member waits in vain.
+    pub(crate) fn on_forward_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let request = self.requests.at(slot);
+        let dead = self.etcd.raft.down_since(request.leader).and_then(|(_, cause)| cause);
+        let trouble = dead.or_else(|| self.etcd.failure_cause());
+        if request.asks != Work::Write {
+            return self.retry_read_index(now, slot, calendar);
+        }
+        self.record_lost_write(now, trouble, if dead.is_some() { Lost::Forwarded } else { Lost::OnTheWay });
+        self.start_request_timeout(now, slot, trouble, calendar);
+    }
+
+    /// A member that was not told how far a read must see asks again after a while.
+    pub(crate) fn retry_read_index(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let again = now + self.model.parameters.etcd.read_retry;
+        let trouble = self.etcd.failure_cause();
+        self.start_request_timeout(now, slot, trouble, calendar);
+        if again < self.requests.at(slot).at_member + request_timeout(&self.model.parameters.etcd) {
+            calendar.schedule(again, attempt_event(self.requests, slot, RequestStep::AtMember));
+        }
+    }
+
+    /// The leader takes the write, but no quorum is to be seen: it has lost the one that it had, or is new and has none yet.
+    pub(crate) fn on_no_quorum(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let cause = self.etcd.failure_cause();
+        let led = self.etcd.raft.leads_since(self.requests.at(slot).leader);
+        if self.etcd.raft.vacant_since().is_some_and(|(since, _)| led < since) {
+            self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdNoQuorum, (), || {
+                "etcd has no quorum: a write stays uncommitted in the leader's log until the request times out"
+                    .to_owned()
+            });
+        }
+        self.etcd.raft.hold(self.requests.life(slot));
+        self.start_request_timeout(now, slot, cause, calendar);
+    }
+
+    /// Whether an API server still waits for its call, and the member that it asked has lived on.
+    pub(crate) fn is_call_pending(&self, slot: u32) -> bool {
+        let request = self.requests.at(slot);
+        request.is_in_hand()
+            && self.servers[request.server.index()].life() == request.server_life
+            && self.etcd.raft.life(request.member) == request.member_life
+    }
+
+    /// A write waits until the fate of its entry is known, or until its member learns of it.
+    pub(crate) fn await_fate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        self.etcd.raft.hold(self.requests.life(slot));
+        if self.is_call_pending(slot) {
+            let trouble = self.etcd.failure_cause();
+            self.start_request_timeout(now, slot, trouble, calendar);
+        }
+    }
+
+    /// Another entry has the place of a write's: it never was.
+    pub(crate) fn on_entry_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let request = self.requests.at_mut(slot);
+        let trouble = request.trouble;
+        if std::mem::replace(&mut request.entry, Entry::Absent) == Entry::Proposed {
+            self.record_lost_write(now, trouble, Lost::Unshared);
+        }
+        match self.requests.at(slot).is_in_hand() {
+            true => self.start_request_timeout(now, slot, trouble, calendar),
+            false => self.requests.free_if_over(slot),
+        }
+    }
+
+    /// A write is lost: on the way to its leader, where nobody sends it again, or out of its log.
+    pub(crate) fn record_lost_write(&mut self, now: SimTime, cause: Cause, how: Lost) {
+        self.etcd.writes_lost += 1;
+        self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWriteLost, how as u64, || {
+            let lost = match how {
+                Lost::Forwarded => "a follower had forwarded it to the failed leader",
+                Lost::Unshared => "the leader failed before replicating it",
+                Lost::OnTheWay => "the follower cannot reach the leader",
+            };
+            format!("etcd write is lost and times out: {lost}")
+        });
+    }
+
+    /// The member that took the request gives it up when its request time-out is over.
+    pub(crate) fn start_request_timeout(&mut self, now: SimTime, slot: u32, trouble: Cause, calendar: &mut Calendar) {
+        let request = self.requests.at_mut(slot);
+        request.trouble = request.trouble.or(trouble);
+        if request.call == MemberCall::UnderWay {
+            request.call = MemberCall::TimesOut;
+            let fails = request.at_member + request_timeout(&self.model.parameters.etcd);
+            self.fail_at(now, slot, fails, trouble, calendar);
+        }
+    }
+
+    /// A call goes out on a connection to a dead member: when the connection will be given up.
+    pub(crate) fn call_on_silent_link(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        member: MemberId,
+        calendar: &mut Calendar,
+    ) -> SimTime {
+        let soon = now + self.model.parameters.etcd.member_give_up;
+        let link = &mut self.servers[server.index()].links[member.index()];
+        match link.state {
+            LinkState::Silent { given_up } if given_up <= soon => given_up,
+            LinkState::Silent { .. } | LinkState::Ready => {
+                link.state = LinkState::Silent { given_up: soon };
+                link.generation += 1;
+                calendar.schedule(soon, Event::EtcdLink(server, member, link.generation, LinkStep::GivenUp));
+                soon
+            }
+            LinkState::Broken => now,
+        }
+    }
+
+    /// The calls that stalled on a connection to a member get through at TCP's next repetition.
+    pub(crate) fn resume_stalled_calls(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        member: MemberId,
+        calendar: &mut Calendar,
+    ) {
+        let way = self.zones.mean(self.servers[server.index()].zone, self.etcd.zone_of(member));
+        for slot in 0..self.requests.peak() as u32 {
+            let request = self.requests.at_mut(slot);
+            let MemberCall::Stalled(since) = request.call else { continue };
+            if !request.is_in_hand() || request.server != server || request.member != member {
+                continue;
+            }
+            request.next_try(); // the time-out of the stalled one does nothing
+            let at = self.zones.next_repeat(since, way, now) + way;
+            calendar.schedule(at, attempt_event(self.requests, slot, RequestStep::AtMember));
+        }
     }
 }

@@ -8,35 +8,30 @@
 //! Every member that lives takes every request; there is no leader to lose. The journal acknowledges while two of the
 //! control plane's three zones have power.
 
+use super::request::attempt_draw;
 use crate::api_op::Work;
 use crate::engine::api_server::requests::Entry;
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
-use crate::quantity::Backend;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
 const JOURNAL: Purpose = Purpose::new("etcd/journal");
 
 impl World {
-    /// Whether consensus lies in a journal.
-    pub(crate) fn has_journal(&self) -> bool {
-        self.model.parameters.etcd.backend == Backend::Journal
-    }
-
     /// A request reaches a living member that has no leader and needs none.
     pub(crate) fn journal_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let zones = self.etcd.raft.ids().map(|member| self.member_zone(member));
+        let zones = self.etcd.raft.ids().map(|member| self.etcd.zone_of(member));
         if zones.filter(|zone| self.zones.has_power(*zone)).count() < 2 {
             let trouble = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
                 "etcd request times out: the journal is unavailable because two zones are down".to_owned()
             });
-            return self.member_times_out(now, slot, trouble, calendar);
+            return self.etcd_failures().start_request_timeout(now, slot, trouble, calendar);
         }
         let request = self.requests.at(slot);
         let (member, write) = (request.member, request.aim.work() == Work::Write);
         let part = self.etcd.journal.part_of(request.entity);
-        let mut draw = self.draw_for_try(slot, JOURNAL);
+        let mut draw = attempt_draw(self.key, self.requests.at(slot), JOURNAL);
         let latency = self.model.parameters.etcd.journal_latency.duration(&mut draw);
         let pace = self.etcd_pace(slot);
         let (decided, answered) = if write {

@@ -6,38 +6,17 @@
 //!   |-- the member dies: calls stall until the connection is given up
 //! ```
 
+use super::links::EtcdLinks;
 use crate::engine::api_server::server::LinkState;
 use crate::engine::event::steps::LinkStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::ROUTE;
-use crate::engine::world::World;
 use crate::ids::{ApiServerId, MemberId};
-use crate::quantity::Access;
-use sim_kernel::{Draw, SimTime};
+use sim_kernel::SimTime;
 
-impl World {
-    /// Whether API servers reach etcd through a balancer.
-    pub(crate) fn etcd_is_balanced(&self) -> bool {
-        self.model.parameters.etcd.access == Access::Balancer
-    }
-
-    /// The member that a call of an API server goes to; `None` while it has no connection.
-    pub(crate) fn etcd_route(&self, now: SimTime, server: usize, draw: &mut Draw) -> Option<MemberId> {
-        let from = &self.api.servers[server];
-        if !self.etcd_is_balanced() {
-            return from.choose_member(now, draw);
-        }
-        let through = *self.etcd.routes.get(server)?;
-        (from.links[through.index()].state != LinkState::Broken).then_some(through)
-    }
-
-    /// Whether a server's connection to a member exists at all: through a balancer there is only one.
-    pub(crate) fn has_link(&self, server: ApiServerId, member: MemberId) -> bool {
-        !self.etcd_is_balanced() || self.etcd.routes.get(server.index()) == Some(&member)
-    }
-
+impl EtcdLinks<'_> {
     /// An API server without a connection dials through the balancer.
-    pub(crate) fn dial_etcd(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+    pub(crate) fn dial(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let etcd = &self.model.parameters.etcd;
         let found_out = etcd.balancer_check_interval * etcd.balancer_threshold;
         let passes = |member: &MemberId| match self.etcd.raft.down_since(*member) {
@@ -49,18 +28,17 @@ impl World {
             self.etcd.routes.resize(server.index() + 1, MemberId(0)); // a server that joins
         }
         let before = self.etcd.routes[server.index()];
-        let dials =
-            self.api.servers[server.index()].links.iter().map(|link| u64::from(link.generation)).sum::<u64>() + 1;
+        let dials = self.servers[server.index()].links.iter().map(|link| u64::from(link.generation)).sum::<u64>() + 1;
         let mut draw = self.key.draw(ROUTE, u64::from(server.0), dials);
         let chosen = if passing.is_empty() { before } else { passing[draw.below(passing.len() as u64) as usize] };
         self.etcd.routes[server.index()] = chosen;
-        let zone = self.api.servers[server.index()].zone;
+        let zone = self.servers[server.index()].zone;
         let (ends, step) = if self.etcd.raft.serves(chosen) {
-            (now + self.zones.delay(zone, self.member_zone(chosen), &mut draw) * 2, LinkStep::Reconnected)
+            (now + self.zones.delay(zone, self.etcd.zone_of(chosen), &mut draw) * 2, LinkStep::Reconnected)
         } else {
             (now + etcd.dial_timeout, LinkStep::GivenUp)
         };
-        let link = &mut self.api.servers[server.index()].links[chosen.index()];
+        let link = &mut self.servers[server.index()].links[chosen.index()];
         link.generation += 1;
         link.state = LinkState::Broken;
         calendar.schedule(ends, Event::EtcdLink(server, chosen, link.generation, step));

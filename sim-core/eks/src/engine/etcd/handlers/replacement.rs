@@ -14,11 +14,11 @@
 //! One change of the members is under way at a time, and each is an entry that a quorum has to have. The old member leaves
 //! before the new one comes: with the dead one in the list, another vote would raise the quorum beyond the living.
 
-use super::election::{Surroundings, surroundings};
-use crate::control_plane_placement::CONTROL_PLANE_ZONES;
+use super::election::EtcdMembers;
 use crate::engine::etcd::consensus::MemberReplacement;
+use crate::engine::etcd::environment::{Surroundings, surroundings};
 use crate::engine::etcd::raft::{Fate, MemberChange};
-use crate::engine::event::steps::{MemberStep, Part};
+use crate::engine::event::steps::MemberStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::fault::Effect;
@@ -30,36 +30,8 @@ use sim_kernel::{Purpose, SimTime};
 const DETECTION: Purpose = Purpose::new("etcd/detection");
 const LAUNCH: Purpose = Purpose::new("etcd/launch");
 const VOLUME: Purpose = Purpose::new("etcd/volume-move");
-const ZONE: Purpose = Purpose::new("etcd/zone");
 
 impl World {
-    /// The zone of an etcd member.
-    pub(crate) fn member_zone(&self, member: MemberId) -> ZoneId {
-        self.etcd.places[member.index()]
-    }
-
-    /// The etcd members of a zone.
-    pub(crate) fn members_in(&self, zone: ZoneId) -> Vec<MemberId> {
-        self.etcd.raft.ids().filter(|member| self.member_zone(*member) == zone).collect()
-    }
-
-    /// A living etcd member of a zone, or else a dead one.
-    pub(crate) fn member_in(&self, zone: ZoneId) -> Option<MemberId> {
-        self.members_in(zone).into_iter().max_by_key(|member| (self.etcd.raft.is_up(*member), member.0 == zone.0))
-    }
-
-    /// The machine of a member has died: its Auto Scaling group will find out.
-    pub(crate) fn member_will_be_found_dead(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        self.etcd.replacements[member.index()] = None;
-        if !self.model.parameters.control_plane.repair {
-            return;
-        }
-        let life = self.etcd.raft.life(member);
-        let draw = &mut self.key.draw(DETECTION, u64::from(member.0), u64::from(life));
-        let found = now + self.model.parameters.etcd.detection.duration(draw);
-        calendar.schedule(found, Event::Member(member, life, MemberStep::FoundDead));
-    }
-
     /// Handles a step of the replacement of a member; one of an earlier life does nothing.
     #[cold]
     pub(crate) fn member_life(
@@ -75,37 +47,26 @@ impl World {
         }
         match step {
             MemberStep::FoundDead if self.etcd.raft.is_up(member) => {} // power came back first
-            MemberStep::FoundDead if self.boots(member) => self.look_again(now, member, step, calendar),
-            MemberStep::FoundDead => self.member_found_dead(now, member, calendar),
+            MemberStep::FoundDead if self.etcd.is_rebooting(&self.zones, &self.faults, member) => {
+                self.etcd_members().retry_later(now, member, step, calendar)
+            }
+            MemberStep::FoundDead => self.etcd_members().launch_replacement(now, member, calendar),
             MemberStep::Launched => self.member_launched(now, member, calendar),
             MemberStep::Looked => self.membership_goes_on(now, member, calendar),
             MemberStep::GoesHome => self.member_goes_home(now, member, calendar),
         }
     }
 
-    /// The zone that a member was in when the run began.
-    fn home_of(&self, member: MemberId) -> ZoneId {
-        ZoneId(member.0)
-    }
-
-    /// The group will look whether a member that is away from its zone can go back.
-    fn member_will_go_home(&self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        if self.member_zone(member) != self.home_of(member) {
-            let at = now + self.model.parameters.etcd.home_after;
-            calendar.schedule(at, Event::Member(member, self.etcd.raft.life(member), MemberStep::GoesHome));
-        }
-    }
-
     /// A machine is launched in a member's own zone, if that has power and all members are well.
     fn member_goes_home(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let home = self.home_of(member);
+        let home = home_zone(member);
         let is_calm = self.etcd.raft.vacant_since().is_none() && self.etcd.replacements.iter().all(Option::is_none);
         let are_well = self.etcd.raft.ids().all(|other| self.etcd.raft.is_up(other));
         if !is_calm || !are_well || !self.zones.has_power(home) {
-            return self.member_will_go_home(now, member, calendar);
+            return self.etcd_members().schedule_rebalance(now, member, calendar);
         }
         let life = self.etcd.raft.life(member);
-        let (from, to) = (self.zone_name(self.member_zone(member)), self.zone_name(home));
+        let (from, to) = (self.zone_name(self.etcd.zone_of(member)), self.zone_name(home));
         let subject = u64::from(life) << 8 | u64::from(member.0);
         self.metrics.timeline.record(now, Weight::Step, self.etcd.story, EventKind::EtcdGoesHome, subject, || {
             format!("EKS moves the etcd member in {from} back to {to} to restore one member per zone")
@@ -117,69 +78,16 @@ impl World {
         calendar.schedule(now + ready, Event::Member(member, life, MemberStep::Launched));
     }
 
-    /// Whether the machine of a dead member starts by itself: its zone was dark and has power again.
-    fn boots(&self, member: MemberId) -> bool {
-        self.zones.has_power(self.member_zone(member)) && !self.faults.hold_down(Part::EtcdMember(member))
-    }
-
-    fn look_again(&self, now: SimTime, member: MemberId, step: MemberStep, calendar: &mut Calendar) {
-        let again = now + self.model.parameters.etcd.member_change_retry;
-        calendar.schedule(again, Event::Member(member, self.etcd.raft.life(member), step));
-    }
-
-    /// The group gives a dead machine up and launches another one.
-    fn member_found_dead(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let (old, life) = (self.member_zone(member), self.etcd.raft.life(member));
-        let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
-        let from = self.zone_name(old);
-        let key = |purpose| self.key.draw(purpose, u64::from(member.0), u64::from(life));
-        let etcd = &self.model.parameters.etcd;
-        let mut ready = now + etcd.launch_time.duration(&mut key(LAUNCH));
-        let subject = u64::from(life) << 8 | u64::from(member.0);
-        if self.zones.has_power(old) {
-            ready += etcd.volume_move.duration(&mut key(VOLUME));
-            self.etcd.replacements[member.index()] = Some(MemberReplacement::InPlace);
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdReplaced, subject, || {
-                format!("EKS replaces the instance of the etcd member in {from} and reattaches its volume")
-            });
-        } else {
-            let Some(zone) =
-                self.zone_for_member(member).filter(|_| self.has_journal() || self.etcd.raft.vacant_since().is_none())
-            else {
-                self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdNotReplaced, subject, || {
-                    format!("etcd member in {from} cannot be replaced: a membership change requires a quorum")
-                });
-                return self.look_again(now, member, MemberStep::FoundDead, calendar);
-            };
-            let to = self.zone_name(zone);
-            self.etcd.replacements[member.index()] = Some(MemberReplacement::Elsewhere(zone));
-            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdReplaced, subject, || {
-                format!("EKS replaces the etcd member in {from} with a new, empty member in {to}")
-            });
-        }
-        calendar.schedule(ready, Event::Member(member, life, MemberStep::Launched));
-    }
-
-    /// A zone with power that holds the fewest living members.
-    fn zone_for_member(&self, member: MemberId) -> Option<ZoneId> {
-        let holds = |zone: &ZoneId| self.members_in(*zone).iter().filter(|other| self.etcd.raft.is_up(**other)).count();
-        let lit = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| self.zones.has_power(*zone));
-        let fewest = lit().map(|zone| holds(&zone)).min()?;
-        let best: Vec<ZoneId> = lit().filter(|zone| holds(zone) == fewest).collect();
-        let mut draw = self.key.draw(ZONE, u64::from(member.0), u64::from(self.etcd.raft.life(member)));
-        Some(best[draw.below(best.len() as u64) as usize])
-    }
-
     /// The machine that takes a dead one's place runs, unless its zone is dark by now.
     fn member_launched(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let replacement = self.etcd.replacements[member.index()];
         let zone = match replacement {
             Some(MemberReplacement::Elsewhere(zone)) => zone,
-            _ => self.member_zone(member),
+            _ => self.etcd.zone_of(member),
         };
         if !self.zones.has_power(zone) {
-            self.member_will_go_home(now, member, calendar);
-            return self.member_will_be_found_dead(now, member, calendar);
+            self.etcd_members().schedule_rebalance(now, member, calendar);
+            return self.etcd_members().schedule_failure_detection(now, member, calendar);
         }
         self.faults.release_member(member, |effect| *effect == Effect::Stop);
         if replacement == Some(MemberReplacement::InPlace) {
@@ -187,12 +95,6 @@ impl World {
             return self.member_starts(now, member, calendar);
         }
         self.membership_goes_on(now, member, calendar);
-    }
-
-    /// A learner starts: it will vote once it has caught up.
-    pub(crate) fn learner_starts(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        self.etcd.replacements[member.index()] = Some(MemberReplacement::Learns);
-        self.look_again(now, member, MemberStep::Looked, calendar);
     }
 
     /// The next step of a replacement by an empty member: the old one leaves, the new one learns, and votes.
@@ -206,6 +108,7 @@ impl World {
             MemberReplacement::Elsewhere(_) => MemberChange::Replace(member),
             MemberReplacement::Learns => MemberChange::Promote(member),
         };
+        let ready_share = self.model.parameters.etcd.learner_ready_share;
         let (life, mut next) = (self.etcd.raft.life(member), None);
         match self.etcd.raft.change_under_way(now) {
             Some((decided, Fate::Committed)) => {
@@ -217,7 +120,8 @@ impl World {
             Some((_, Fate::Lost)) => self.etcd_turn(now, None, calendar, |etcd, turn| etcd.settle_change(turn)),
             Some((_, Fate::Due(at))) => next = Some(at),
             Some(_) => {}
-            None if replacement == MemberReplacement::Learns && !self.is_ready_to_vote(now, member) => {}
+            None if replacement == MemberReplacement::Learns
+                && !self.etcd.raft.has_caught_up(now, member, ready_share) => {}
             None => {
                 let ground = surroundings!(self, (u64::MAX - u64::from(member.0), now.as_nanos()));
                 next = self.etcd.raft.propose_change(now, change, &ground);
@@ -225,12 +129,8 @@ impl World {
         }
         match next {
             Some(at) => calendar.schedule(at.max(now), Event::Member(member, life, MemberStep::Looked)),
-            None => self.look_again(now, member, MemberStep::Looked, calendar),
+            None => self.etcd_members().retry_later(now, member, MemberStep::Looked, calendar),
         }
-    }
-
-    fn is_ready_to_vote(&self, now: SimTime, member: MemberId) -> bool {
-        self.etcd.raft.has_caught_up(now, member, self.model.parameters.etcd.learner_ready_share)
     }
 
     /// A quorum has agreed on a change.
@@ -238,7 +138,7 @@ impl World {
         if let MemberChange::Replace(member) = change
             && self.etcd.raft.is_up(member)
         {
-            self.member_closes_its_links(now, member, calendar);
+            self.etcd_links().close_gracefully(now, member, calendar);
         }
         self.etcd_turn(now, None, calendar, |etcd, turn| etcd.settle_change(turn));
         match change {
@@ -254,7 +154,7 @@ impl World {
 
     fn learner_votes(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         self.etcd.replacements[member.index()] = None;
-        let name = self.zone_name(self.member_zone(member));
+        let name = self.zone_name(self.etcd.zone_of(member));
         let (voters, quorum) = self.etcd.raft.voters();
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
         self.metrics.timeline.record(now, Weight::Turn, self.etcd.story, EventKind::EtcdPromoted, subject, || {
@@ -262,14 +162,14 @@ impl World {
                 "etcd learner in {name} has caught up and is promoted to a voting member (quorum: {quorum} of {voters})"
             )
         });
-        self.member_is_dialled(now, member, calendar);
-        self.member_will_go_home(now, member, calendar);
+        self.etcd_links().reconnect_all(now, member, calendar);
+        self.etcd_members().schedule_rebalance(now, member, calendar);
     }
 
     /// The old member has left: an empty one is in its place, in another zone.
     fn learner_takes_the_place(&mut self, now: SimTime, member: MemberId, zone: ZoneId, calendar: &mut Calendar) {
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
-        let (from, to) = (self.zone_name(self.member_zone(member)), self.zone_name(zone));
+        let (from, to) = (self.zone_name(self.etcd.zone_of(member)), self.zone_name(zone));
         let (voters, quorum) = self.etcd.raft.voters();
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
         let noted = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdLeft, subject, || {
@@ -285,4 +185,77 @@ impl World {
         self.etcd_ways_change(now, noted.or(cause), calendar);
         self.member_starts(now, member, calendar);
     }
+}
+
+impl EtcdMembers<'_> {
+    /// The machine of a member has died: its Auto Scaling group will find out.
+    pub(crate) fn schedule_failure_detection(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        self.etcd.replacements[member.index()] = None;
+        if !self.model.parameters.control_plane.repair {
+            return;
+        }
+        let life = self.etcd.raft.life(member);
+        let draw = &mut self.key.draw(DETECTION, u64::from(member.0), u64::from(life));
+        let found = now + self.model.parameters.etcd.detection.duration(draw);
+        calendar.schedule(found, Event::Member(member, life, MemberStep::FoundDead));
+    }
+
+    /// The group will look whether a member that is away from its zone can go back.
+    pub(crate) fn schedule_rebalance(&self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        if self.etcd.zone_of(member) != home_zone(member) {
+            let at = now + self.model.parameters.etcd.home_after;
+            calendar.schedule(at, Event::Member(member, self.etcd.raft.life(member), MemberStep::GoesHome));
+        }
+    }
+
+    pub(crate) fn retry_later(&self, now: SimTime, member: MemberId, step: MemberStep, calendar: &mut Calendar) {
+        let again = now + self.model.parameters.etcd.member_change_retry;
+        calendar.schedule(again, Event::Member(member, self.etcd.raft.life(member), step));
+    }
+
+    /// The group gives a dead machine up and launches another one.
+    pub(crate) fn launch_replacement(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        let (old, life) = (self.etcd.zone_of(member), self.etcd.raft.life(member));
+        let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        let from = self.model.zone_name(old);
+        let key = |purpose| self.key.draw(purpose, u64::from(member.0), u64::from(life));
+        let etcd = &self.model.parameters.etcd;
+        let mut ready = now + etcd.launch_time.duration(&mut key(LAUNCH));
+        let subject = u64::from(life) << 8 | u64::from(member.0);
+        if self.zones.has_power(old) {
+            ready += etcd.volume_move.duration(&mut key(VOLUME));
+            self.etcd.replacements[member.index()] = Some(MemberReplacement::InPlace);
+            self.timeline.record(now, Weight::Step, cause, EventKind::EtcdReplaced, subject, || {
+                format!("EKS replaces the instance of the etcd member in {from} and reattaches its volume")
+            });
+        } else {
+            let Some(zone) = self
+                .etcd
+                .replacement_zone(self.key, self.zones, member)
+                .filter(|_| self.etcd.has_journal() || self.etcd.raft.vacant_since().is_none())
+            else {
+                self.timeline.record(now, Weight::Step, cause, EventKind::EtcdNotReplaced, subject, || {
+                    format!("etcd member in {from} cannot be replaced: a membership change requires a quorum")
+                });
+                return self.retry_later(now, member, MemberStep::FoundDead, calendar);
+            };
+            let to = self.model.zone_name(zone);
+            self.etcd.replacements[member.index()] = Some(MemberReplacement::Elsewhere(zone));
+            self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdReplaced, subject, || {
+                format!("EKS replaces the etcd member in {from} with a new, empty member in {to}")
+            });
+        }
+        calendar.schedule(ready, Event::Member(member, life, MemberStep::Launched));
+    }
+
+    /// A learner starts: it will vote once it has caught up.
+    pub(crate) fn on_learner_started(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        self.etcd.replacements[member.index()] = Some(MemberReplacement::Learns);
+        self.retry_later(now, member, MemberStep::Looked, calendar);
+    }
+}
+
+/// Returns the zone in which a member started the run.
+fn home_zone(member: MemberId) -> ZoneId {
+    ZoneId(member.0)
 }

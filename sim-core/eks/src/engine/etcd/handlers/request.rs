@@ -9,23 +9,23 @@
 //! What a leader has computed for an entry or a read holds unless something has been cut since: then, when it would have
 //! come true, consensus is asked. `etcd_failure.rs` has that, and what happens where something on the way is dead.
 
-use super::election::{Surroundings, surroundings};
 use crate::api_op::{Outcome, Work};
-use crate::cause::Cause;
-use crate::engine::api_server::requests::{Entry, Request};
+use crate::engine::api_server::requests::{Entry, Request, Requests};
 use crate::engine::api_server::server::LinkState;
 use crate::engine::etcd::cpu::{ObjectTimes, Pace};
+use crate::engine::etcd::environment::{Surroundings, surroundings};
 use crate::engine::etcd::raft::{Fate, Ground, View};
 use crate::engine::event::steps::{EtcdStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
+use crate::parameters::EtcdParameters;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
+use sim_kernel::{Draw, Purpose, RunKey, SimDuration, SimTime};
 
 const ETCD: Purpose = Purpose::new("request/etcd");
 const FORWARD: Purpose = Purpose::new("request/forward");
 const PACE: Purpose = Purpose::new("request/etcd-pace");
-const ETCD_BACK: Purpose = Purpose::new("request/etcd-back");
+pub(super) const ETCD_BACK: Purpose = Purpose::new("request/etcd-back");
 
 impl World {
     /// A request goes on to etcd: a write once its webhooks let it pass.
@@ -41,13 +41,13 @@ impl World {
         let request = self.requests.at_mut(slot);
         request.next_try();
         let (server, work) = (request.server.index(), request.asks);
-        let mut draw = self.draw_for_try(slot, ETCD);
+        let mut draw = attempt_draw(self.key, self.requests.at(slot), ETCD);
         let from = &self.api.servers[server];
-        let Some(member) = self.etcd_route(now, server, &mut draw) else {
+        let Some(member) = self.etcd.route(now, server, from, &mut draw) else {
             return self.leave_server(now, slot, Outcome::ServerError, calendar);
         };
         let parameters = &self.model.parameters;
-        let mut way = self.zones.delay(from.zone, self.member_zone(member), &mut draw);
+        let mut way = self.zones.delay(from.zone, self.etcd.zone_of(member), &mut draw);
         if work == Work::List && parameters.api_server.lists_from_cache {
             let pause = parameters.api_server.list_progress.duration(&mut draw);
             let (resource, server) = (self.requests.at(slot).aim.resource(), self.requests.at(slot).server);
@@ -55,36 +55,32 @@ impl World {
                 way += asks.saturating_since(now) + way * 2;
             }
             let patience = now + parameters.api_server.list_freshness_wait;
-            calendar.schedule(patience, self.in_etcd(slot, RequestStep::EtcdFailed));
+            calendar.schedule(patience, attempt_event(&self.requests, slot, RequestStep::EtcdFailed));
         }
         let request = self.requests.at_mut(slot);
         (request.member, request.at_member) = (member, now + way);
         if self.api.servers[server].links[member.index()].state == LinkState::Ready {
-            calendar.schedule(now + way, self.in_etcd(slot, RequestStep::AtMember));
+            calendar.schedule(now + way, attempt_event(&self.requests, slot, RequestStep::AtMember));
         } else {
-            self.stall(now, slot, calendar);
+            self.etcd_failures().stall(now, slot, calendar);
         }
-    }
-
-    /// The draws of a request's present try to ask etcd.
-    pub(crate) fn draw_for_try(&self, slot: u32, purpose: Purpose) -> Draw {
-        let request = self.requests.at(slot);
-        self.key.draw(purpose, request.entity, request.ordinal << 8 | u64::from(request.etcd_try))
     }
 
     /// The member takes the request, sends it on to its leader, or keeps it until it knows one.
     pub(crate) fn request_at_member(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let member = self.requests.at(slot).member;
         self.requests.at_mut(slot).member_life = self.etcd.raft.life(member);
-        match self.etcd.raft.view(member) {
-            View::Down => self.stall(now, slot, calendar),
-            _ if self.is_put(slot) && self.is_too_large(now, slot) => self.refused_by_member(now, slot, None, calendar),
-            _ if self.is_put(slot) && self.lacks_room(now, slot, calendar) => {
-                let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
-                self.refused_by_member(now, slot, cause, calendar);
-            }
-            _ if self.has_journal() => self.journal_request(now, slot, calendar),
-            View::Leaderless => self.wait_for_leader(now, slot, calendar),
+        let view = self.etcd.raft.view(member);
+        if view != View::Down
+            && let Some(rejection) = self.etcd.rejection(self.requests.at(slot), &self.model.parameters)
+        {
+            let pace = self.etcd_pace(slot);
+            return self.etcd_failures().reject_put(now, slot, rejection, pace, calendar);
+        }
+        match view {
+            View::Down => self.etcd_failures().stall(now, slot, calendar),
+            _ if self.etcd.has_journal() => self.journal_request(now, slot, calendar),
+            View::Leaderless => self.etcd_failures().wait_for_leader(now, slot, calendar),
             View::Leads => {
                 self.requests.at_mut(slot).leader = member;
                 self.request_at_leader(now, slot, calendar);
@@ -93,38 +89,25 @@ impl World {
                 self.requests.at_mut(slot).leader = leader;
                 let handled = self.leaves_follower(now, slot);
                 let sent = self.etcd.raft.sends(member, handled);
-                if sent > now + self.etcd_request_timeout() {
+                if sent > now + request_timeout(&self.model.parameters.etcd) {
                     let trouble = self.etcd.volumes.trouble(member);
-                    self.member_times_out(now, slot, trouble, calendar);
+                    self.etcd_failures().start_request_timeout(now, slot, trouble, calendar);
                 }
                 // Drawn, so that requests that waited together do not arrive together.
-                let mut draw = self.draw_for_try(slot, FORWARD);
-                let way = self.zones.delay(self.member_zone(member), self.member_zone(leader), &mut draw);
-                calendar.schedule(sent + way, self.in_etcd(slot, RequestStep::AtLeader));
+                let mut draw = attempt_draw(self.key, self.requests.at(slot), FORWARD);
+                let way = self.zones.delay(self.etcd.zone_of(member), self.etcd.zone_of(leader), &mut draw);
+                calendar.schedule(sent + way, attempt_event(&self.requests, slot, RequestStep::AtLeader));
             }
         }
-    }
-
-    fn is_put(&self, slot: u32) -> bool {
-        self.requests.at(slot).asks == Work::Write
-    }
-
-    /// The member answers at once that it does not take a put.
-    fn refused_by_member(&mut self, now: SimTime, slot: u32, cause: Cause, calendar: &mut Calendar) {
-        let request = self.requests.at(slot);
-        let (member, server) = (request.member, self.api.servers[request.server.index()].zone);
-        let handled = self.etcd.machines.handle(member, now, self.etcd_pace(slot));
-        let back = self.zones.delay(self.member_zone(member), server, &mut self.draw_for_try(slot, ETCD_BACK));
-        self.fails_at(now, slot, handled + back, cause, calendar);
     }
 
     /// How fast a request gets on at the members. Drawn anew where it is asked for: the same try has the same pace.
     pub(crate) fn etcd_pace(&self, slot: u32) -> Pace {
         let etcd = &self.model.parameters.etcd;
-        let rate = if self.is_put(slot) { etcd.write_mb_per_s } else { etcd.read_mb_per_s };
-        let bytes = self.listed_by_etcd(slot).unwrap_or_else(|| self.body_bytes(slot));
+        let rate = if self.requests.at(slot).asks == Work::Write { etcd.write_mb_per_s } else { etcd.read_mb_per_s };
+        let bytes = self.listed_by_etcd(slot).unwrap_or_else(|| self.requests.at(slot).body_bytes);
         let copying = SimDuration::from_secs_f64(bytes as f64 * 1e-6 / rate);
-        self.etcd.machines.pace(&mut self.draw_for_try(slot, PACE), copying)
+        self.etcd.machines.pace(&mut attempt_draw(self.key, self.requests.at(slot), PACE), copying)
     }
 
     /// When a follower, done with a request, sends it on: a write by itself, reads together.
@@ -145,18 +128,18 @@ impl World {
         let request = self.requests.at(slot);
         let (member, leader, work) = (request.member, request.leader, request.asks);
         if !self.etcd.raft.is_linked(member, leader) {
-            return self.sent_into_a_cut(now, slot, calendar);
+            return self.etcd_failures().on_forwarded_into_partition(now, slot, calendar);
         }
         match self.etcd.raft.view(leader) {
-            View::Down | View::Leaderless => self.lost_on_the_way(now, slot, calendar),
+            View::Down | View::Leaderless => self.etcd_failures().on_forward_lost(now, slot, calendar),
             View::Follows(other) => {
                 let way = self.zones.delay(
-                    self.member_zone(leader),
-                    self.member_zone(other),
-                    &mut self.draw_for_try(slot, FORWARD),
+                    self.etcd.zone_of(leader),
+                    self.etcd.zone_of(other),
+                    &mut attempt_draw(self.key, self.requests.at(slot), FORWARD),
                 );
                 self.requests.at_mut(slot).leader = other;
-                calendar.schedule(now + way, self.in_etcd(slot, RequestStep::AtLeader));
+                calendar.schedule(now + way, attempt_event(&self.requests, slot, RequestStep::AtLeader));
             }
             View::Leads if work == Work::Write => self.propose(now, slot, calendar),
             View::Leads => self.confirm(now, slot, calendar),
@@ -169,7 +152,7 @@ impl World {
         let (member, leader, write) = (request.member, request.leader, (request.entity, request.ordinal));
         self.etcd.raft.append_unlogged(leader, std::mem::take(&mut self.steady_state.unlogged_writes));
         let pace = self.etcd_pace(slot);
-        let object = ObjectTimes::of(self.body_bytes(slot), &self.model.parameters.etcd);
+        let object = ObjectTimes::of(self.requests.at(slot).body_bytes, &self.model.parameters.etcd);
         let arrives = if member == leader { object.network } else { object.network * 2 };
         let ways = surroundings!(self, write);
         // The object goes to the followers only, but of a round trip only the sum counts.
@@ -191,17 +174,17 @@ impl World {
         let request = self.requests.at_mut(slot);
         (request.entry, request.term, request.index) = (Entry::Proposed, entry.term, entry.index);
         request.breaks = breaks;
-        let Some(done) = done else { return self.without_a_quorum(now, slot, calendar) };
+        let Some(done) = done else { return self.etcd_failures().on_no_quorum(now, slot, calendar) };
         request.commit = done.decided;
         if member == leader {
             return self.answer_reaches_server(slot, done.answered, calendar);
         }
-        let back = self.zones.present_mean(self.member_zone(leader), self.member_zone(member));
+        let back = self.zones.present_mean(self.etcd.zone_of(leader), self.etcd.zone_of(member));
         match self.etcd.raft.learns(member, now, entry.index, back) {
             Some(at) => self.answer_reaches_server(slot, at.max(done.answered), calendar),
             None => {
                 self.requests.at_mut(slot).breaks = breaks.wrapping_sub(1); // committed, but not answered yet
-                calendar.schedule(done.decided, self.in_etcd(slot, RequestStep::Committed));
+                calendar.schedule(done.decided, attempt_event(&self.requests, slot, RequestStep::Committed));
             }
         }
     }
@@ -216,7 +199,9 @@ impl World {
         let done = self.etcd.machines.read(member, leader, (now, pace), |a, b| ground.delay(a, b), confirm);
         let (index, back) = (self.etcd.raft.read_index(leader, now), ground.delay(leader, member));
         let seen = if member == leader { Some(now) } else { self.etcd.raft.learns(member, now, index, back) };
-        let (Some(done), Some(seen)) = (done, seen) else { return self.member_asks_again(now, slot, calendar) };
+        let (Some(done), Some(seen)) = (done, seen) else {
+            return self.etcd_failures().retry_read_index(now, slot, calendar);
+        };
         let breaks = self.etcd.raft.breaks();
         let request = self.requests.at_mut(slot);
         (request.commit, request.breaks) = (done.decided, breaks);
@@ -227,25 +212,29 @@ impl World {
     pub(crate) fn answer_reaches_server(&mut self, slot: u32, answered: SimTime, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let server = self.api.servers[request.server.index()].zone;
-        let way = self.zones.delay(self.member_zone(request.member), server, &mut self.draw_for_try(slot, ETCD_BACK));
-        if answered > request.at_member + self.etcd_request_timeout() {
+        let way = self.zones.delay(
+            self.etcd.zone_of(request.member),
+            server,
+            &mut attempt_draw(self.key, self.requests.at(slot), ETCD_BACK),
+        );
+        if answered > request.at_member + request_timeout(&self.model.parameters.etcd) {
             let trouble = self.etcd.volumes.trouble(request.leader);
-            self.member_times_out(calendar.now(), slot, trouble, calendar);
+            self.etcd_failures().start_request_timeout(calendar.now(), slot, trouble, calendar);
         }
-        let step = if self.is_put(slot) { RequestStep::Committed } else { RequestStep::Read };
-        calendar.schedule(answered + way, self.in_etcd(slot, step));
+        let step = if self.requests.at(slot).asks == Work::Write { RequestStep::Committed } else { RequestStep::Read };
+        calendar.schedule(answered + way, attempt_event(&self.requests, slot, step));
     }
 
     /// etcd's answer to a read is due.
     pub(crate) fn request_read(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        self.etcd_has_answered(now, slot, self.is_as_computed(slot), calendar);
+        self.etcd_has_answered(now, slot, self.etcd.is_precomputed_valid(self.requests.at(slot)), calendar);
     }
 
     /// etcd's answer to a write is due. The write takes effect even where its API server has died or given it up.
     pub(crate) fn request_committed(&mut self, now: SimTime, slot: u32, of: u8, calendar: &mut Calendar) {
-        let as_computed = self.is_as_computed(slot);
+        let as_computed = self.etcd.is_precomputed_valid(self.requests.at(slot));
         if self.requests.at(slot).entry == Entry::Proposed {
-            if !as_computed && self.fate(now, slot) != Fate::Committed {
+            if !as_computed && self.etcd.entry_fate(now, self.requests.at(slot)) != Fate::Committed {
                 return self.commit_fails_to_come(now, slot, calendar);
             }
             self.write_takes_effect(now, slot, as_computed, calendar);
@@ -260,11 +249,6 @@ impl World {
         }
     }
 
-    /// Whether nothing has broken since etcd's answer was computed.
-    fn is_as_computed(&self, slot: u32) -> bool {
-        self.requests.at(slot).breaks == self.etcd.raft.breaks() || self.has_journal()
-    }
-
     /// The entry of a write is committed: what it changes, changes.
     fn write_takes_effect(&mut self, now: SimTime, slot: u32, as_computed: bool, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
@@ -275,7 +259,7 @@ impl World {
                 "the new etcd leader commits a write from the previous leader's log".to_owned()
             });
         }
-        self.revision_written(now, slot);
+        self.etcd.record_write(now, self.requests.at(slot), &self.model.parameters);
         self.committed(now, op, begun, cause, calendar);
     }
 
@@ -283,30 +267,14 @@ impl World {
     fn etcd_has_answered(&mut self, now: SimTime, slot: u32, as_computed: bool, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if self.etcd.raft.life(request.member) != request.member_life {
-            self.fails_with_connection(now, slot, calendar); // it leads to the dead member
-        } else if as_computed || self.member_knows(now, slot) {
+            self.etcd_failures().fail_with_connection(now, slot, calendar); // it leads to the dead member
+        } else if as_computed || self.etcd.can_respond(now, request, &self.zones) {
             self.done_in_etcd(now, slot, calendar);
         } else if request.asks == Work::Write {
             self.ask_consensus(now, slot, calendar);
         } else {
-            self.member_asks_again(now, slot, calendar);
+            self.etcd_failures().retry_read_index(now, slot, calendar);
         }
-    }
-
-    /// Whether the member knows by now what a request waits for, though something broke meanwhile.
-    fn member_knows(&self, now: SimTime, slot: u32) -> bool {
-        let request = self.requests.at(slot);
-        let (member, leader) = (request.member, request.leader);
-        let back = if member == leader {
-            SimDuration::ZERO
-        } else {
-            self.zones.present_mean(self.member_zone(leader), self.member_zone(member))
-        };
-        if request.asks == Work::Write {
-            return self.etcd.raft.learns(member, now, request.index, back).is_some_and(|at| at <= now);
-        }
-        let (from, at) = (request.at_member, request.commit);
-        self.etcd.raft.was_confirmed((leader, member), from, (at, at + back))
     }
 
     /// The request is done; one that has read the object that it deletes goes on.
@@ -321,4 +289,22 @@ impl World {
         self.requests.at_mut(slot).asks = wants;
         self.goes_to_etcd(now, slot, calendar);
     }
+}
+
+/// Returns the random draw for a request's current attempt.
+#[inline]
+pub(super) fn attempt_draw(key: RunKey, request: &Request, purpose: Purpose) -> Draw {
+    key.draw(purpose, request.entity, request.ordinal << 8 | u64::from(request.etcd_try))
+}
+
+/// Returns the event for a step of a request's current attempt. A later attempt ignores it.
+#[inline]
+pub(super) fn attempt_event(requests: &Requests, slot: u32, step: fn(u8) -> RequestStep) -> Event {
+    Event::Request(requests.life(slot), step(requests.at(slot).etcd_try))
+}
+
+/// Returns how long a member waits for a request to complete (etcd's `ReqTimeout`).
+#[inline]
+pub(super) fn request_timeout(etcd: &EtcdParameters) -> SimDuration {
+    etcd.request_timeout + etcd.election_timeout * 2
 }

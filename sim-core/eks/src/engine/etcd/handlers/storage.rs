@@ -8,18 +8,28 @@
 //!    -> the alarm is taken back
 //! ```
 
-use crate::api_op::{ApiOp, Call, Caller};
+use super::failure::EtcdFailures;
+use super::request::{ETCD_BACK, attempt_draw};
+use crate::api_op::{ApiOp, Caller};
 use crate::cause::Cause;
+use crate::engine::api_server::state::Api;
+use crate::engine::cluster::ClusterState;
+use crate::engine::etcd::cpu::Pace;
+use crate::engine::etcd::state::EtcdCluster;
+use crate::engine::etcd::state::Rejection;
 use crate::engine::etcd::storage::Database;
 use crate::engine::etcd::storage::defragmentation_time;
-use crate::engine::event::steps::{Part, StorageStep};
+use crate::engine::event::steps::StorageStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::world::World;
 use crate::fault::Effect;
 use crate::ids::MemberId;
+use crate::model::Model;
 use crate::quantity::counted;
 use crate::quantity::{GIGABYTE, show_elapsed};
 use crate::record::{EventKind, Weight};
+use sim_kernel::RunKey;
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const REPAIR_DELAY: Purpose = Purpose::new("etcd/repair-delay");
@@ -28,19 +38,26 @@ const FILL: Purpose = Purpose::new("etcd/fill");
 
 const MEGABYTE: f64 = 1e6;
 
+/// The state needed to size, compact and repair the database.
+pub(crate) struct EtcdStorage<'a> {
+    model: &'a Model,
+    key: RunKey,
+    api: &'a Api,
+    cluster: &'a ClusterState,
+    etcd: &'a mut EtcdCluster,
+    timeline: &'a mut Timeline,
+}
+
 impl World {
-    /// The database as it stands when the run begins; its clocks begin.
-    pub(crate) fn etcd_storage_begins(&mut self, calendar: &mut Calendar) {
-        let etcd = &self.model.parameters.etcd;
-        let members = self.etcd.raft.ids().count() as u8;
-        let quota_gb = if self.has_journal() { etcd.journal_quota_gb } else { etcd.quota_gb };
-        self.etcd.database = Database::new(members, self.live_bytes(), (quota_gb * GIGABYTE) as u64);
-        self.etcd.database_gauge.set(SimTime::ZERO, self.etcd.database.used() as f64 / GIGABYTE);
-        // Somewhere in their rounds.
-        let phase = |clock, interval: SimDuration| interval.scaled(self.key.draw(PHASE, clock, 0).uniform());
-        let (compacts, polled) = (phase(0, etcd.compaction_interval), phase(1, etcd.database_poll));
-        calendar.schedule(SimTime::ZERO + compacts, Event::EtcdStorage(StorageStep::Compacts));
-        calendar.schedule(SimTime::ZERO + polled, Event::EtcdStorage(StorageStep::Polled));
+    pub(crate) fn etcd_database(&mut self) -> EtcdStorage<'_> {
+        EtcdStorage {
+            model: &self.model,
+            key: self.key,
+            api: &self.api,
+            cluster: &self.cluster,
+            etcd: &mut self.etcd,
+            timeline: &mut self.metrics.timeline,
+        }
     }
 
     /// Handles a step of the database.
@@ -51,126 +68,55 @@ impl World {
                 self.etcd.database_gauge.set(now, self.etcd.database.largest_file() as f64 / GIGABYTE);
                 calendar.schedule(now + self.model.parameters.etcd.database_poll, Event::EtcdStorage(step));
             }
-            StorageStep::Compacts => self.compaction_due(now, calendar),
+            StorageStep::Compacts => self.etcd_database().compact(now, calendar),
             StorageStep::Creates(runaway, number) => self.runaway_creates(now, runaway, number, calendar),
             StorageStep::RepairBegins(alarm) => {
                 if self.etcd.database.alarm().is_some() && self.etcd.database.alarms() == alarm {
-                    self.repair_begins(now, calendar);
+                    self.etcd_database().start_repair(now, calendar);
                 }
             }
-            StorageStep::Deleted => self.superfluous_deleted(now, calendar),
+            StorageStep::Deleted => self.etcd_database().on_objects_deleted(now, calendar),
             StorageStep::Defragmented(member) => {
                 self.etcd.database.defragment(MemberId(member));
-                self.defragment_next(now, calendar);
+                self.etcd_database().defragment_next(now, calendar);
             }
         }
     }
 
-    /// A member's disk is as slow as the worst of its faults, or sound.
-    pub(crate) fn disk_follows_faults(&mut self, member: MemberId) {
+    /// The client of a step begins to fill the database.
+    pub(crate) fn runaway_begins(&mut self, now: SimTime, step: u32, cause: Cause, calendar: &mut Calendar) {
+        let Some(number) = self.etcd.runaways.iter().position(|runaway| runaway.step == step) else { return };
+        self.etcd.fill_cause = cause;
+        self.etcd.runaways[number].active = true;
+        self.runaway_creates(now, number as u32, 0, calendar);
+    }
+
+    /// A runaway client creates its next object, and goes on whatever the answer.
+    fn runaway_creates(&mut self, now: SimTime, number: u32, object: u32, calendar: &mut Calendar) {
+        let runaway = self.etcd.runaways[number as usize];
+        let fault = self.faults.active().find(|fault| fault.step == runaway.step && runaway.active);
+        let Some(Effect::CreateObjects { per_second }) = fault.map(|fault| &fault.effect) else { return };
+        let mut draw = self.key.draw(FILL, u64::from(number), u64::from(object));
+        // Between none and twice the mean, so that no two clients keep step.
+        let pause = SimDuration::from_secs_f64(2.0 * draw.uniform() / f64::from(*per_second));
+        calendar.schedule(now + pause, Event::EtcdStorage(StorageStep::Creates(number, object + 1)));
+        self.call(now, Caller::External(runaway.client), ApiOp::Apply(object), self.etcd.fill_cause, calendar);
+    }
+}
+
+impl EtcdStorage<'_> {
+    /// The database as it stands when the run begins; its clocks begin.
+    pub(crate) fn start(&mut self, calendar: &mut Calendar) {
         let etcd = &self.model.parameters.etcd;
-        let (mut slow, mut stalled_until, mut latest) = (Vec::new(), SimTime::ZERO, None);
-        for fault in self.faults.active().filter(|fault| fault.parts.contains(&Part::EtcdMember(member))) {
-            match &fault.effect {
-                Effect::SlowFsync { law, times } => {
-                    let default = (*times <= 1).then_some(&etcd.slow_fsync);
-                    slow.push((law.as_ref().or(default).cloned(), (*times).max(1)));
-                }
-                Effect::StallDisk => stalled_until = stalled_until.max(fault.until.unwrap_or(self.model.end())),
-                _ => continue,
-            }
-            latest = fault.cause;
-        }
-        self.etcd.volumes.heal(member, etcd);
-        self.etcd.volumes.slow_down(member, &slow);
-        self.etcd.volumes.stall(member, stalled_until);
-        self.etcd.volumes.blame(member, latest);
-    }
-
-    /// Bytes of the revision that a request writes; a deletion leaves only a mark.
-    fn revision_bytes(&self, slot: u32) -> u64 {
-        self.model.parameters.object_bytes.revision + self.body_bytes(slot)
-    }
-
-    /// Bytes of the object that a request writes.
-    pub(crate) fn body_bytes(&self, slot: u32) -> u64 {
-        self.requests.at(slot).body_bytes
-    }
-
-    /// Bytes of the object that a caller's request with this aim writes.
-    pub(crate) fn bytes_written(&self, caller: Caller, op: ApiOp) -> u64 {
-        match self.runaway_of(caller) {
-            Some(runaway) => self.etcd.runaways[runaway].bytes,
-            None if op.deletes() => 0,
-            None => op.object_bytes(&self.model.parameters),
-        }
-    }
-
-    /// Whether a member refuses a request's put for its size: `etcdserver: request is too large`, which the API server
-    /// answers with 500.
-    pub(crate) fn is_too_large(&mut self, now: SimTime, slot: u32) -> bool {
-        let (bytes, most) = (self.body_bytes(slot), self.model.parameters.etcd.request_limit);
-        if bytes <= most {
-            return false;
-        }
-        let runaway = self.runaway_of(self.requests.at(slot).caller);
-        let cause = runaway.and(self.etcd.fill_cause);
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdTooLarge, (), || {
-            let megabytes = bytes as f64 / MEGABYTE;
-            format!("etcd rejects a {megabytes:.1} MB write (request is too large), and the client gets a 5xx")
-        });
-        true
-    }
-
-    fn runaway_of(&self, caller: Caller) -> Option<usize> {
-        let Caller::External(client) = caller else { return None };
-        self.etcd.runaways.iter().position(|runaway| runaway.client == client)
-    }
-
-    /// Whether a request comes from a client that runs away: no service level counts it.
-    pub(crate) fn runs_away(&self, caller: Caller) -> bool {
-        self.runaway_of(caller).is_some()
-    }
-
-    /// Whether a member refuses a request's put because there is no room; the first one raises the alarm.
-    pub(crate) fn lacks_room(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> bool {
-        let request = self.requests.at(slot);
-        let member = request.member;
-        if request.aim.deletes() || self.etcd.database.has_room(member, self.revision_bytes(slot)) {
-            return false;
-        }
-        if self.etcd.database.raise(now) {
-            self.alarm_raised(now, member, calendar);
-        }
-        let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdNoSpace, (), || {
-            "etcd rejects a write (database space exceeded), and the client gets a 5xx".to_owned()
-        });
-        true
-    }
-
-    fn alarm_raised(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let size = self.etcd.database.file(member) as f64 / GIGABYTE;
-        let alarm = self.etcd.database.alarms();
-        let cause = self.etcd.fill_cause;
-        let noted =
-            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdAlarm, u64::from(alarm), || {
-                format!("etcd raises the NOSPACE alarm at {size:.2} GB and rejects all writes except deletes")
-            });
-        self.etcd.database.blame(noted);
-        let delay =
-            self.model.parameters.etcd.repair_delay.duration(&mut self.key.draw(REPAIR_DELAY, 0, u64::from(alarm)));
-        calendar.schedule(now + delay, Event::EtcdStorage(StorageStep::RepairBegins(alarm)));
-    }
-
-    /// A write is in etcd: the database has a revision more.
-    pub(crate) fn revision_written(&mut self, now: SimTime, slot: u32) {
-        self.etcd.revisions.write(now, self.requests.at(slot).aim.resource());
-        self.etcd.database.write(self.revision_bytes(slot));
-        self.etcd.created += u64::from(matches!(self.requests.at(slot).aim, ApiOp::Workload(Call::Create, _)));
-        if let Some(runaway) = self.runaway_of(self.requests.at(slot).caller) {
-            self.etcd.runaways[runaway].objects += 1;
-        }
+        let members = self.etcd.raft.ids().count() as u8;
+        let quota_gb = if self.etcd.has_journal() { etcd.journal_quota_gb } else { etcd.quota_gb };
+        self.etcd.database = Database::new(members, self.live_bytes(), (quota_gb * GIGABYTE) as u64);
+        self.etcd.database_gauge.set(SimTime::ZERO, self.etcd.database.used() as f64 / GIGABYTE);
+        // Somewhere in their rounds.
+        let phase = |clock, interval: SimDuration| interval.scaled(self.key.draw(PHASE, clock, 0).uniform());
+        let (compacts, polled) = (phase(0, etcd.compaction_interval), phase(1, etcd.database_poll));
+        calendar.schedule(SimTime::ZERO + compacts, Event::EtcdStorage(StorageStep::Compacts));
+        calendar.schedule(SimTime::ZERO + polled, Event::EtcdStorage(StorageStep::Polled));
     }
 
     /// Bytes of all objects that exist, each with what etcd keeps besides.
@@ -188,7 +134,7 @@ impl World {
     }
 
     /// An API server compacts. It first writes a key of its own, so that with the alarm on it does not get so far.
-    fn compaction_due(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn compact(&mut self, now: SimTime, calendar: &mut Calendar) {
         let etcd = &self.model.parameters.etcd;
         calendar.schedule(now + etcd.compaction_interval, Event::EtcdStorage(StorageStep::Compacts));
         let served = self.api.servers.iter().any(|server| server.is_up());
@@ -197,39 +143,15 @@ impl World {
         }
     }
 
-    /// The client of a step begins to fill the database.
-    pub(crate) fn runaway_begins(&mut self, now: SimTime, step: u32, cause: Cause, calendar: &mut Calendar) {
-        let Some(number) = self.etcd.runaways.iter().position(|runaway| runaway.step == step) else { return };
-        self.etcd.fill_cause = cause;
-        self.etcd.runaways[number].active = true;
-        self.runaway_creates(now, number as u32, 0, calendar);
-    }
-
-    pub(crate) fn runaway_ends(&mut self, step: u32) {
-        self.etcd.runaways.iter_mut().filter(|runaway| runaway.step == step).for_each(|runaway| runaway.active = false);
-    }
-
-    /// A runaway client creates its next object, and goes on whatever the answer.
-    fn runaway_creates(&mut self, now: SimTime, number: u32, object: u32, calendar: &mut Calendar) {
-        let runaway = self.etcd.runaways[number as usize];
-        let fault = self.faults.active().find(|fault| fault.step == runaway.step && runaway.active);
-        let Some(Effect::CreateObjects { per_second }) = fault.map(|fault| &fault.effect) else { return };
-        let mut draw = self.key.draw(FILL, u64::from(number), u64::from(object));
-        // Between none and twice the mean, so that no two clients keep step.
-        let pause = SimDuration::from_secs_f64(2.0 * draw.uniform() / f64::from(*per_second));
-        calendar.schedule(now + pause, Event::EtcdStorage(StorageStep::Creates(number, object + 1)));
-        self.call(now, Caller::External(runaway.client), ApiOp::Apply(object), self.etcd.fill_cause, calendar);
-    }
-
     /// Somebody at the provider begins: first the superfluous objects are deleted, without grace.
-    pub(crate) fn repair_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn start_repair(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.etcd.repairing.is_some() {
             return;
         }
         let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
         let objects: u64 = self.etcd.runaways.iter().map(|runaway| runaway.objects).sum();
         let number = u64::from(self.etcd.database.alarms());
-        let noted = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdRepair, number, || {
+        let noted = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdRepair, number, || {
             format!("EKS starts to free space in etcd by force-deleting {}", counted(objects as usize, "object"))
         });
         self.etcd.repairing = Some((noted, Vec::new()));
@@ -238,7 +160,7 @@ impl World {
     }
 
     /// The superfluous objects are deleted: compaction follows, then defragmentation, one member after another.
-    fn superfluous_deleted(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn on_objects_deleted(&mut self, now: SimTime, calendar: &mut Calendar) {
         for runaway in &mut self.etcd.runaways {
             self.etcd.database.write(runaway.objects * self.model.parameters.object_bytes.revision);
             runaway.objects = 0;
@@ -250,39 +172,34 @@ impl World {
         let used = self.etcd.database.used() as f64 / GIGABYTE;
         let Some((cause, queue)) = &mut self.etcd.repairing else { return };
         *queue = members;
-        self.metrics.timeline.record(now, Weight::Step, *cause, EventKind::EtcdCompacted, (), || {
+        self.timeline.record(now, Weight::Step, *cause, EventKind::EtcdCompacted, (), || {
             format!("etcd is compacted: {used:.2} GB are in use, but the database files have not shrunk")
         });
         self.defragment_next(now, calendar);
     }
 
-    fn defragment_next(&mut self, now: SimTime, calendar: &mut Calendar) {
+    pub(crate) fn defragment_next(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((cause, queue)) = &mut self.etcd.repairing else { return };
         let cause = *cause;
-        let Some(member) = queue.pop() else { return self.repair_ends(now) };
+        let Some(member) = queue.pop() else { return self.finish_repair(now) };
         let length = defragmentation_time(&self.model.parameters.etcd, self.etcd.database.used());
         let (until, blocked) = (now + length, show_elapsed(length));
         self.etcd.machines.block(member, until);
-        let name = self.zone_name(self.member_zone(member));
-        self.metrics.timeline.record(
-            now,
-            Weight::Step,
-            cause,
-            EventKind::EtcdDefragmentation,
-            u64::from(member.0),
-            || format!("etcd member in {name} is defragmented and does not respond for {blocked}"),
-        );
+        let name = self.model.zone_name(self.etcd.zone_of(member));
+        self.timeline.record(now, Weight::Step, cause, EventKind::EtcdDefragmentation, u64::from(member.0), || {
+            format!("etcd member in {name} is defragmented and does not respond for {blocked}")
+        });
         calendar.schedule(until, Event::EtcdStorage(StorageStep::Defragmented(member.0)));
     }
 
-    fn repair_ends(&mut self, now: SimTime) {
+    pub(crate) fn finish_repair(&mut self, now: SimTime) {
         let Some((cause, _)) = self.etcd.repairing.take() else { return };
         let size = self.etcd.database.largest_file() as f64 / GIGABYTE;
         self.etcd.database_gauge.set(now, size);
         let Some((since, _)) = self.etcd.database.alarm() else { return };
         self.etcd.database.disarm(now);
         let lasted = show_elapsed(now.saturating_since(since));
-        self.metrics.timeline.record(
+        self.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -290,5 +207,73 @@ impl World {
             u64::from(self.etcd.database.alarms()),
             || format!("the etcd NOSPACE alarm is disarmed after {lasted} at {size:.2} GB, and writes resume"),
         );
+    }
+}
+
+impl EtcdFailures<'_> {
+    /// Whether a member refuses a request's put for its size: `etcdserver: request is too large`, which the API server
+    /// answers with 500.
+    pub(crate) fn record_too_large(&mut self, now: SimTime, slot: u32) {
+        let bytes = self.requests.at(slot).body_bytes;
+        let runaway = self.etcd.runaway_of(self.requests.at(slot).caller);
+        let cause = runaway.and(self.etcd.fill_cause);
+        self.timeline.record(now, Weight::Step, cause, EventKind::EtcdTooLarge, (), || {
+            let megabytes = bytes as f64 / MEGABYTE;
+            format!("etcd rejects a {megabytes:.1} MB write (request is too large), and the client gets a 5xx")
+        });
+    }
+
+    /// Whether a member refuses a request's put because there is no room; the first one raises the alarm.
+    pub(crate) fn on_no_space(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> Cause {
+        let member = self.requests.at(slot).member;
+        if self.etcd.database.raise(now) {
+            self.on_alarm_raised(now, member, calendar);
+        }
+        let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
+        self.timeline.record(now, Weight::Step, cause, EventKind::EtcdNoSpace, (), || {
+            "etcd rejects a write (database space exceeded), and the client gets a 5xx".to_owned()
+        });
+        cause
+    }
+
+    pub(crate) fn on_alarm_raised(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        let size = self.etcd.database.file(member) as f64 / GIGABYTE;
+        let alarm = self.etcd.database.alarms();
+        let cause = self.etcd.fill_cause;
+        let noted = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdAlarm, u64::from(alarm), || {
+            format!("etcd raises the NOSPACE alarm at {size:.2} GB and rejects all writes except deletes")
+        });
+        self.etcd.database.blame(noted);
+        let delay =
+            self.model.parameters.etcd.repair_delay.duration(&mut self.key.draw(REPAIR_DELAY, 0, u64::from(alarm)));
+        calendar.schedule(now + delay, Event::EtcdStorage(StorageStep::RepairBegins(alarm)));
+    }
+
+    /// The member answers at once that it does not take a put.
+    #[cold]
+    pub(crate) fn reject_put(
+        &mut self,
+        now: SimTime,
+        slot: u32,
+        rejection: Rejection,
+        pace: Pace,
+        calendar: &mut Calendar,
+    ) {
+        let cause = match rejection {
+            Rejection::TooLarge => {
+                self.record_too_large(now, slot);
+                None
+            }
+            Rejection::NoSpace => self.on_no_space(now, slot, calendar),
+        };
+        let request = self.requests.at(slot);
+        let (member, server) = (request.member, self.servers[request.server.index()].zone);
+        let handled = self.etcd.machines.handle(member, now, pace);
+        let back = self.zones.delay(
+            self.etcd.zone_of(member),
+            server,
+            &mut attempt_draw(self.key, self.requests.at(slot), ETCD_BACK),
+        );
+        self.fail_at(now, slot, handled + back, cause, calendar);
     }
 }

@@ -70,7 +70,7 @@ impl World {
     /// Why EBS moves no volume of a zone, if it does not: it is stuck, or the CSI driver's calls to EC2 fail.
     pub(crate) fn volumes_are_stuck(&self, zone: Option<ZoneId>) -> Option<Cause> {
         let stuck = |zone| self.faults.find(Target::Ebs(zone), Effect::Stop);
-        stuck(None).or(stuck(zone)).or(self.outage_of(AwsService::Ec2)).map(|fault| fault.cause)
+        stuck(None).or(stuck(zone)).or(self.network_view().outage_of(AwsService::Ec2)).map(|fault| fault.cause)
     }
 
     /// What faults add to each operation of EBS on a volume of a zone.

@@ -37,7 +37,7 @@ impl World {
         for server in self.servers_in(zone) {
             self.server_dies(now, server, cause, calendar);
         }
-        for member in self.members_in(zone) {
+        for member in self.etcd.members_in(zone) {
             self.member_dies(now, member, cause, calendar);
         }
         self.silence_broken(now, cause, calendar);
@@ -56,7 +56,7 @@ impl World {
         if self.api.nlb.has_node(zone) {
             self.address_lives(now, zone, calendar);
         }
-        for member in self.members_in(zone) {
+        for member in self.etcd.members_in(zone) {
             self.start_later(now, Part::EtcdMember(member), calendar);
         }
         let up: Vec<bool> = self.api.servers.iter().map(|server| server.is_up()).collect();
@@ -166,7 +166,7 @@ impl World {
                 }
             }
             Part::EtcdMember(member) => {
-                let has_power = self.zones.has_power(self.member_zone(member));
+                let has_power = self.zones.has_power(self.etcd.zone_of(member));
                 let is_replaced = self.etcd.replacements[member.index()].is_some();
                 if has_power && !is_replaced && self.etcd.raft.life(member) == life && !self.etcd.raft.is_up(member) {
                     self.member_starts(now, member, calendar);
@@ -188,8 +188,8 @@ impl World {
         let answers = |member: MemberId| etcd.serves(member) && zones.reaches(zone, places[member.index()]);
         self.api.servers[server.index()].start(answers);
         self.api.servers[server.index()].watch_cache.starts(now);
-        if self.etcd_is_balanced() {
-            self.dial_etcd(now, server, calendar);
+        if self.etcd.is_load_balanced() {
+            self.etcd_links().dial(now, server, calendar);
         }
         self.reset_silent(now, |_, other| other == server, calendar);
         self.dials_hear(now, calendar);

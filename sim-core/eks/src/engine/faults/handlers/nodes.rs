@@ -109,7 +109,7 @@ impl World {
                 self.is_drawn(node, fault) && now >= fault.since + left
             }
             (&Target::Client(client), Effect::RevokeCredentials { .. }, Caller::External(_)) => {
-                !self.runs_away(caller) && self.kind_of(caller) == Some(client)
+                !self.etcd.is_runaway(caller) && self.kind_of(caller) == Some(client)
             }
             _ => false,
         };

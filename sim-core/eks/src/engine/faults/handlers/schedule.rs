@@ -73,7 +73,7 @@ impl World {
     fn write_is_rejected(&mut self, now: SimTime, index: u32, step: &Step, calendar: &mut Calendar) {
         let text = || format!("{}: the API server rejects writes, and kubectl keeps retrying", step.description);
         let dead = self.api.servers.iter().find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
-        let cause = dead.or_else(|| self.etcd_trouble());
+        let cause = dead.or_else(|| self.etcd.failure_cause());
         self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
         calendar.schedule(now + self.model.parameters.ci.retry_backoff, Event::StepAgain(index));
     }
@@ -90,7 +90,9 @@ impl World {
             Change::UpgradeControlPlane => self.upgrade_begins(now, calendar),
             Change::ChangeTier { tier } => self.tier_change_begins(now, tier, calendar),
             Change::RestartApiServers => self.restarts_begin(now, calendar),
-            Change::EtcdStorage { what: StorageChange::SpaceRepair, .. } => self.repair_begins(now, calendar),
+            Change::EtcdStorage { what: StorageChange::SpaceRepair, .. } => {
+                self.etcd_database().start_repair(now, calendar)
+            }
             Change::SetParameter { ref path, ref value } => self.parameter_changes(now, index, change, (path, value)),
 
             Change::ScaleDeployment { deployment, replicas } => {
@@ -151,6 +153,6 @@ impl World {
             process.is_up() && !process.is_silent()
         };
         let (members, alive) = (self.etcd.raft.ids().count(), self.living_members());
-        self.server_ids().any(serves) && if self.has_journal() { alive > 0 } else { 2 * alive > members }
+        self.server_ids().any(serves) && if self.etcd.has_journal() { alive > 0 } else { 2 * alive > members }
     }
 }

@@ -184,8 +184,8 @@ impl World {
             Members::Leader => leader.into_iter().collect(),
             Members::Follower => raft.ids().filter(|id| raft.is_up(*id) && Some(*id) != leader).take(1).collect(),
             // A zone holds a second member while it stands in for another zone.
-            Members::InZone(zone) if *effect == Partition => self.members_in(zone),
-            Members::InZone(zone) => self.member_in(zone).into_iter().collect(),
+            Members::InZone(zone) if *effect == Partition => self.etcd.members_in(zone),
+            Members::InZone(zone) => self.etcd.member_in(zone).into_iter().collect(),
             Members::All => raft.ids().collect(),
         };
         selected.into_iter().map(Part::EtcdMember).collect()

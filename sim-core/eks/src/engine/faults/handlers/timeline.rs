@@ -184,7 +184,7 @@ impl World {
     fn zone_of_part(&self, part: Part) -> ZoneId {
         match part {
             Part::ApiServer(server) => self.api.servers[server.index()].zone,
-            Part::EtcdMember(member) => self.member_zone(member),
+            Part::EtcdMember(member) => self.etcd.zone_of(member),
         }
     }
 }

@@ -22,7 +22,7 @@ impl World {
         let site = self.origin_of(node).site;
         let image = (self.cluster.images.own(state.deployment), state.revision);
         let has_image = self.cluster.nodes[node.index()].has_image(image);
-        let address = self.unreached(site, &[AwsService::Ec2]);
+        let address = self.network_view().first_unreachable(site, &[AwsService::Ec2]);
         address.or_else(|| (!has_image).then(|| self.ecr_unreached(site)).flatten())
     }
 
@@ -44,9 +44,9 @@ impl World {
     /// A pod of a node waits for a service of AWS.
     pub(crate) fn note_no_service(&mut self, now: SimTime, node: NodeId, service: AwsService) -> Cause {
         let site = self.origin_of(node).site;
-        let why = self.why_unreached(site, service);
+        let why = self.network_view().unreachable_reason(site, service);
         let (nodes, name) = (self.vpc.site(site).name.clone(), service.name());
-        let nat_gateway = self.failed_nat_to_service(site, service);
+        let nat_gateway = self.network_view().failed_nat_to_service(site, service);
         let subject = u64::from(site.0) << 8 | service as u64;
         self.metrics.timeline.record(
             now,

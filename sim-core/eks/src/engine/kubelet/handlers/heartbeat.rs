@@ -108,7 +108,7 @@ impl World {
     /// Whether an API server learns of what is committed. Where nobody can commit anything, it knows all that there is.
     fn server_learns(&self, server: ApiServerId) -> bool {
         let zone = self.api.servers[server.index()].zone;
-        if self.has_journal() {
+        if self.etcd.has_journal() {
             return !self.cluster.cut_off.contains(zone);
         }
         let Some(leader) = self.etcd.raft.leader().filter(|_| self.etcd.raft.vacant_since().is_none()) else {
@@ -119,7 +119,7 @@ impl World {
             View::Follows(followed) => followed == leader && self.etcd.raft.is_linked(member, leader),
             View::Down | View::Leaderless => false,
         };
-        self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.member_zone(member)) && hears(member))
+        self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.etcd.zone_of(member)) && hears(member))
     }
 
     fn watchers_are_informed(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {

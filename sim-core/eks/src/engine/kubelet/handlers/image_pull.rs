@@ -65,7 +65,7 @@ impl World {
 
     /// The first service of AWS on the way to a site's images that does not answer there.
     pub(crate) fn ecr_unreached(&self, site: SiteId) -> Option<AwsService> {
-        self.unreached(site, &ECR)
+        self.network_view().first_unreachable(site, &ECR)
     }
 
     /// The image that a pod needs next, and whether the registry is asked for it in any case.
@@ -189,7 +189,7 @@ impl World {
     /// The NAT gateway through which a node reaches registries on the internet, if there is one in between.
     fn way_to_registries(&self, node: NodeId) -> Result<Option<u8>, Refusal> {
         let ways = self.vpc.ways(self.origin_of(node).site);
-        let is_open = ways.internet && self.way_out_is_whole(self.cluster.zone_of(node), ways.nat);
+        let is_open = ways.internet && self.network_view().has_egress(self.cluster.zone_of(node), ways.nat);
         if is_open && self.outage_of_registries().is_none() { Ok(ways.nat) } else { Err(Refusal::NoInternet) }
     }
 

@@ -18,14 +18,16 @@ impl World {
     pub(crate) fn count_api_failure(&mut self, now: SimTime, slot: u32, outcome: Outcome, event: Cause) {
         let request = self.requests.at(slot);
         let (caller, op, begun) = (request.caller, request.aim, request.begun);
-        if !self.metrics.api_causes.counts(begun) || self.runs_away(caller) {
+        if !self.metrics.api_causes.counts(begun) || self.etcd.is_runaway(caller) {
             return;
         }
         let origin = self.connections.at(request.connection).origin;
         let is_unanswered = matches!(outcome, Outcome::TimedOut | Outcome::DialFailed | Outcome::ConnectionLost);
         let may_be_blocked = is_unanswered && !matches!(caller, Caller::Component(..));
         let address = self.address_in_use(request.connection, outcome).filter(|address| {
-            may_be_blocked && (!self.admits(origin.site, *address) || self.failed_nat_to(origin, *address).is_some())
+            may_be_blocked
+                && (!self.vpc.admits(origin.site, *address)
+                    || self.network_view().failed_nat_to(origin, *address).is_some())
         });
         let kind = FailureKind {
             client: self.kind_of(caller),
@@ -56,14 +58,14 @@ impl World {
     }
 
     fn blockage(&self, origin: Origin, address: Address) -> Option<Blockage> {
-        if let Some(zone) = self.failed_nat_to(origin, address) {
+        if let Some(zone) = self.network_view().failed_nat_to(origin, address) {
             return Some(Blockage::NatGateway(self.zone_name(zone)));
         }
         // A client that a fresh lookup would not help either is blocked by what closes the published address.
         let published = self.network.dns.published(self.vpc.view(origin.site));
-        if published.iter().any(|other| self.admits(origin.site, other)) {
+        if published.iter().any(|other| self.vpc.admits(origin.site, other)) {
             return Some(Blockage::CachedAddress);
         }
-        self.trace_to(origin, published.nth(0).unwrap_or(address)).closed.map(Blockage::Setting)
+        self.network_view().trace_to(origin, published.nth(0).unwrap_or(address)).closed.map(Blockage::Setting)
     }
 }

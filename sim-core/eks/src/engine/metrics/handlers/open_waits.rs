@@ -10,7 +10,7 @@ use sim_study::Measure;
 impl World {
     /// Counts each such wait up to the end where it is the longest of its measure, and names those measures.
     pub(crate) fn count_open_waits(&self, end: SimTime, measures: &mut [Measure]) -> Vec<String> {
-        let leaderless = self.etcd.raft.vacant_since().filter(|_| !self.has_journal());
+        let leaderless = self.etcd.raft.vacant_since().filter(|_| !self.etcd.has_journal());
         let vacant = self.api.leases[Component::ControllerManager.index()].vacant_since();
         let (for_fargate, for_room) = (self.unbound_since(true), self.unbound_since(false));
         let beyond_p99 = |waiting: &[SimTime], ended: u64| beyond_percentile(99, waiting, ended);

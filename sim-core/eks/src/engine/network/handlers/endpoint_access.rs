@@ -12,11 +12,9 @@
 //!
 //! Nothing here knows who is locked out: whoever has no way left finds out by dialling.
 
-use crate::cause::Cause;
 use crate::engine::api_server::fleet::Reason;
 use crate::engine::event::steps::AccessStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::plan::EndpointAccess;
 use crate::quantity::show_elapsed;
@@ -88,7 +86,7 @@ impl World {
     /// Says whose way to the endpoint rules and routes close.
     pub(crate) fn note_locked_out(&mut self, now: SimTime) {
         let sites = self.vpc.sites().map(|(site, _)| site).skip(1);
-        let ways: Vec<_> = sites.map(|site| (site, self.path_to_endpoint(site))).collect();
+        let ways: Vec<_> = sites.map(|site| (site, self.network_view().path_to_endpoint(site))).collect();
         for (site, path) in ways.into_iter().filter(|(_, path)| !path.open) {
             let noted = self.metrics.timeline.record(
                 now,
@@ -105,11 +103,5 @@ impl World {
             );
             self.network.site_stories.push((site, noted));
         }
-    }
-
-    /// Why rules or routes close the way of a site: what was last said of it, or else of the VPC.
-    pub(crate) fn closing_story(&self, site: SiteId) -> Cause {
-        let said = self.network.site_stories.iter().rev().find(|(of, _)| *of == site).and_then(|(_, cause)| *cause);
-        said.or(self.network.vpc_story)
     }
 }

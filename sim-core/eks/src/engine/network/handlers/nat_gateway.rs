@@ -58,7 +58,7 @@ impl World {
             return;
         }
         for nat in 0..self.vpc.network().nat_gateways.len() as u8 {
-            if self.wanted_nat(nat) != self.vpc.serving_nat(nat) {
+            if self.network_view().desired_nat(nat) != self.vpc.serving_nat(nat) {
                 let mut draw = self.key.draw(REROUTE, u64::from(nat), now.as_nanos());
                 let time = self.model.parameters.nat.reroute_time.duration(&mut draw);
                 self.steady_state.expect_change(now + time);
@@ -73,11 +73,12 @@ impl World {
             self.vpc.nat_arrives(nat);
             self.bill.gateways.add(now, 1);
         }
-        let (zone, before, after) = (self.vpc.zone_of_nat(nat), self.vpc.serving_nat(nat), self.wanted_nat(nat));
+        let (zone, before, after) =
+            (self.vpc.zone_of_nat(nat), self.vpc.serving_nat(nat), self.network_view().desired_nat(nat));
         if before == after {
             return;
         }
-        let was_lost = !self.nat_lives(before);
+        let was_lost = !self.network_view().is_nat_up(before);
         self.vpc.reroute_nat(nat, after);
         self.ways_out_change(now, zone);
         let there = if after == nat { "the same zone".to_owned() } else { self.zone_name(self.vpc.zone_of_nat(after)) };
@@ -88,14 +89,6 @@ impl World {
         }
         self.silence_broken(now, cause, calendar);
         self.dials_hear(now, calendar);
-    }
-
-    /// Which gateway should serve a zone. Where that is dark nobody asks.
-    fn wanted_nat(&self, nat: u8) -> u8 {
-        match self.zones.has_power(self.vpc.zone_of_nat(nat)) {
-            true => self.vpc.wanted_nat(nat, |nat| self.nat_lives(nat)),
-            false => self.vpc.serving_nat(nat),
-        }
     }
 
     /// Another gateway knows nothing of the connections of the one that was lost: what is sent on them is answered by a reset.

@@ -17,7 +17,7 @@ use crate::cause::Cause;
 use crate::control_plane_placement::CONTROL_PLANE_ZONES;
 use crate::engine::event::steps::InterfaceStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::network::dns::{Address, Addressed};
+use crate::engine::network::dns::Address;
 use crate::engine::network::vpc::{DnsView, SiteId};
 use crate::engine::network::zones::{Origin, Place};
 use crate::engine::world::World;
@@ -90,23 +90,10 @@ impl World {
         self.silence_broken(now, cause, calendar);
     }
 
-    /// Whether an interface exists and lets messages through.
-    pub(crate) fn interface_passes(&self, place: usize) -> bool {
-        let interface = self.network.interfaces.at(place);
-        interface.exists
-            && self.network.interfaces.struck(interface.zone).is_none()
-            && self.zones.has_power(interface.zone)
-    }
-
-    fn interface_works(&self, place: usize) -> bool {
-        let server = &self.api.servers[self.network.interfaces.at(place).server.index()];
-        self.interface_passes(place) && server.is_ready()
-    }
-
     /// Something has happened to servers or zones: names follow what an interface leads to, endpoints follow the servers.
     pub(crate) fn interfaces_turn(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         for place in 0..self.network.interfaces.count() {
-            let works = self.interface_works(place);
+            let works = self.network_view().is_interface_serving(place);
             let interface = self.network.interfaces.at(place);
             let serves = interface.exists && self.api.servers[interface.server.index()].is_ready();
             if serves != interface.serves {
@@ -126,7 +113,8 @@ impl World {
     /// The provider takes an address out of the name soon where that is in order, and else when it has found out.
     fn name_follows(&mut self, now: SimTime, place: usize, works: bool, calendar: &mut Calendar) {
         let interface = self.network.interfaces.at(place);
-        let is_orderly = self.interface_passes(place) && self.api.servers[interface.server.index()].listens();
+        let is_orderly =
+            self.network_view().is_interface_up(place) && self.api.servers[interface.server.index()].listens();
         let (entity, turns) = (place as u64, u64::from(interface.turns));
         let endpoint = &self.model.parameters.endpoint;
         let (law, purpose) = match works || is_orderly {
@@ -181,7 +169,8 @@ impl World {
         if !self.vpc.network().access.private || gone.is_empty() && back.is_empty() {
             return; // nobody asks for it
         }
-        let (cause, text) = (self.network.interfaces.at(place).cause, self.address_text(Address::interface(place)));
+        let (cause, text) =
+            (self.network.interfaces.at(place).cause, self.network_view().describe_address(Address::interface(place)));
         let what = if back.is_empty() {
             "is removed from the private endpoint's DNS record (cached until the TTL expires)"
         } else {
@@ -189,37 +178,6 @@ impl World {
         };
         let kind = if back.is_empty() { EventKind::DnsPrivateWithdrawn } else { EventKind::DnsPrivateListed };
         self.metrics.timeline.record(now, Weight::Step, cause, kind, place as u64, || format!("{text} {what}"));
-    }
-
-    /// The zone of what has an address.
-    pub(crate) fn zone_of_address(&self, address: Address) -> ZoneId {
-        match address.of() {
-            Addressed::Balancer(zone) => zone,
-            Addressed::Interface(place) => self.network.interfaces.at(place).zone,
-        }
-    }
-
-    /// An address, for people.
-    pub(crate) fn address_text(&self, address: Address) -> String {
-        match address.of() {
-            Addressed::Balancer(zone) => format!("the NLB address in {}", self.zone_name(zone)),
-            Addressed::Interface(place) => {
-                let interface = self.network.interfaces.at(place);
-                format!("{} (network interface in {})", interface.address, self.zone_name(interface.zone))
-            }
-        }
-    }
-
-    /// Whether a NAT gateway lets anything through.
-    pub(crate) fn nat_lives(&self, nat: u8) -> bool {
-        self.vpc.nat_is_up(nat as usize) && self.zones.has_power(self.vpc.zone_of_nat(nat))
-    }
-
-    /// Whether messages pass between a zone and public addresses, through a NAT gateway where routes lead through one.
-    pub(crate) fn way_out_is_whole(&self, from: ZoneId, nat: Option<u8>) -> bool {
-        let leaves = nat.map_or(from, |nat| self.vpc.zone_of_nat(nat));
-        let lives = nat.is_none_or(|nat| self.nat_lives(nat));
-        lives && self.zones.reaches(from, leaves) && self.zones.passes((Place::Internet(0), leaves))
     }
 
     /// Where a node is.

@@ -6,26 +6,22 @@
 use crate::engine::metrics::reachability::SiteWay;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
-use crate::plan::{AwsService, EndpointAccess, ZoneId};
-use crate::record::Path;
-use crate::record::{ClosedWay, InterfaceRecord, NetworkMoment, NetworkRecord, PlacedClient, WayRecord};
+use crate::plan::EndpointAccess;
+use crate::record::{ClosedWay, NetworkMoment, NetworkRecord, PlacedClient, WayRecord};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
 impl World {
-    /// Most sites of nodes whose flows a record has.
-    const SITES_MOST: usize = 24;
-
     /// The run begins: how the network stands. `full` keeps whole moments.
     pub(crate) fn ways_begin(&mut self, full: bool) {
         if self.metrics.ways.off {
             return;
         }
         self.metrics.ways.full = full;
-        self.metrics.ways.first = self.ways_of_clients();
+        self.metrics.ways.first = self.network_view().client_path_records();
         self.look_at_ways(SimTime::ZERO);
         if full {
-            let moment = self.network_moment(SimTime::ZERO, "at the start of the run");
+            let moment = self.network_view().snapshot(SimTime::ZERO, "at the start of the run");
             self.metrics.ways.moments = vec![moment];
             self.metrics.ways.worst = self.closed_sites();
         }
@@ -44,9 +40,9 @@ impl World {
         let mut known = Vec::new();
         self.metrics.ways.sites.resize_with(sites.len(), SiteWay::default);
         for (at, site) in sites.into_iter().enumerate() {
-            let alike = (self.typical(site).place, self.vpc.ways(site), self.vpc.view(site));
+            let alike = (self.network_view().sample_origin(site).place, self.vpc.ways(site), self.vpc.view(site));
             let found = known.iter().find(|(other, _)| *other == alike).map(|(_, open)| *open);
-            let open = found.unwrap_or_else(|| self.reaches_endpoint(site));
+            let open = found.unwrap_or_else(|| self.network_view().can_reach_endpoint(site));
             if found.is_none() {
                 known.push((alike, open));
             }
@@ -54,7 +50,7 @@ impl World {
         }
         let closed = self.closed_sites();
         if self.metrics.ways.full && closed > self.metrics.ways.worst {
-            let moment = self.network_moment(now, "when the most network paths were blocked");
+            let moment = self.network_view().snapshot(now, "when the most network paths were blocked");
             self.metrics.ways.worst = closed;
             self.metrics.ways.moments.truncate(1);
             self.metrics.ways.moments.push(moment);
@@ -70,14 +66,18 @@ impl World {
         if open != was_closed {
             return;
         }
-        let dark = self.vpc.zone_of(site).filter(|zone| !self.zones.has_power(*zone) && self.nodes_at(site).is_none());
+        let dark = self
+            .vpc
+            .zone_of(site)
+            .filter(|zone| !self.zones.has_power(*zone) && self.network_view().nodes_at(site).is_none());
         let why = match dark {
             _ if open => String::new(),
             Some(zone) => format!("the host is down because zone {} has no power", self.zone_name(zone)),
-            None => self.path_to_endpoint(site).decided_by,
+            None => self.network_view().path_to_endpoint(site).decided_by,
         };
         let address = self.network.dns.published(self.vpc.view(site)).nth(0);
-        let nat_gateway = address.and_then(|address| self.failed_nat_to(self.typical(site), address));
+        let nat_gateway = address
+            .and_then(|address| self.network_view().failed_nat_to(self.network_view().sample_origin(site), address));
         let way = &mut self.metrics.ways.sites[at];
         if open {
             way.closed.last_mut().expect("a closed way has been closed").1 = Some(now);
@@ -88,14 +88,9 @@ impl World {
         }
     }
 
-    fn ways_of_clients(&self) -> Vec<WayRecord> {
-        let kinds = 0..self.model.clients.len();
-        kinds.map(|kind| WayRecord::of(&self.paths_of_hosts(self.vpc.client(kind))[0])).collect()
-    }
-
     /// What each kind of client saw, and by which way.
     pub(crate) fn placed_clients(&self) -> Vec<PlacedClient> {
-        let last = self.ways_of_clients();
+        let last = self.network_view().client_path_records();
         let first = if self.metrics.ways.first.is_empty() { &last } else { &self.metrics.ways.first };
         let clients = self.model.clients.iter().zip(first).zip(&last).enumerate();
         let of = |(kind, ((client, first), last)): (usize, ((&crate::plan::Client, &WayRecord), &WayRecord))| {
@@ -121,7 +116,7 @@ impl World {
         let closed = sites.filter(|(_, way)| !way.closed.is_empty());
         let of = |((site, named), way): ((SiteId, &crate::engine::network::vpc::Site), &SiteWay)| ClosedWay {
             from: named.name.clone(),
-            nodes: self.nodes_at(site),
+            nodes: self.network_view().nodes_at(site),
             closed: way.closed.clone(),
             why: way.why.clone(),
         };
@@ -134,81 +129,17 @@ impl World {
         closed.filter_map(|(index, way)| Some((index, self.zone_name(way.nat_gateway?)))).collect()
     }
 
-    /// The indices of the plan's clients that use the private endpoint.
-    pub(crate) fn private_clients(&self) -> Vec<usize> {
-        (0..self.model.clients.len()).filter(|kind| self.uses_private_endpoint(self.vpc.client(*kind))).collect()
-    }
-
     /// How the network stood: when the run began, when most ways were closed, and now if something is different.
     pub(crate) fn network_record(&mut self, now: SimTime) -> Option<NetworkRecord> {
         if !self.metrics.ways.full || self.metrics.ways.off {
             return None;
         }
-        let last = self.network_moment(now, "at the end of the run");
+        let last = self.network_view().snapshot(now, "at the end of the run");
         let mut moments = std::mem::take(&mut self.metrics.ways.moments);
         if moments.last().is_none_or(|known| !known.is_like(&last)) {
             moments.push(last);
         }
         Some(NetworkRecord { moments })
-    }
-
-    fn network_moment(&self, at: SimTime, called: &str) -> NetworkMoment {
-        let network = self.vpc.network();
-        let zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
-        let interfaces = self.network.interfaces.all().map(|(place, interface)| InterfaceRecord {
-            subnet: usize::from(interface.subnet),
-            zone: interface.zone,
-            address: interface.address.to_string(),
-            leads_to: self.api.servers[interface.server.index()].zone,
-            works: self.interface_passes(place) && self.api.servers[interface.server.index()].listens(),
-            is_named: interface.is_named,
-        });
-        NetworkMoment {
-            at,
-            called: called.to_owned(),
-            access: network.access.clone(),
-            free_addresses: (0..network.subnets.len()).map(|subnet| self.network.interfaces.free_in(subnet)).collect(),
-            nat_lives: (0..network.nat_gateways.len() as u8).map(|nat| self.nat_lives(nat)).collect(),
-            endpoints_dead: AwsService::ALL
-                .into_iter()
-                .filter(|service| network.vpc_endpoints.contains(service) && !self.vpc.has_endpoint(*service))
-                .collect(),
-            interfaces: interfaces.collect(),
-            balancer: zones.clone().filter(|zone| self.api.nlb.has_node(*zone)).collect(),
-            servers: self.api.servers.iter().map(|server| (server.zone, server.listens())).collect(),
-            dark: zones.filter(|zone| !self.zones.has_power(*zone)).collect(),
-            paths: self.paths_in_short(),
-        }
-    }
-
-    /// The flows of all clients, and of nodes as far as groups in a subnet differ.
-    fn paths_in_short(&self) -> Vec<Path> {
-        let mut told: Vec<(SiteId, crate::engine::network::vpc::Ways)> = Vec::new();
-        for site in self.node_sites() {
-            let ways = self.vpc.ways(site);
-            let is_known = |(other, known): &(SiteId, crate::engine::network::vpc::Ways)| {
-                self.vpc.subnet_of(*other) == self.vpc.subnet_of(site) && *known == ways
-            };
-            if !told.iter().any(is_known) && told.len() < Self::SITES_MOST {
-                told.push((site, ways));
-            }
-        }
-        let clients = (0..self.model.clients.len()).flat_map(|kind| self.paths_of_client(self.vpc.client(kind)));
-        clients.chain(told.into_iter().flat_map(|(site, _)| self.paths_of_nodes(site))).collect()
-    }
-
-    pub(crate) fn reaches_endpoint(&self, site: SiteId) -> bool {
-        let origin = self.typical(site);
-        let is_dark = self.vpc.zone_of(site).is_some_and(|zone| !self.zones.has_power(zone));
-        !is_dark && self.network.dns.published(self.vpc.view(site)).iter().any(|address| self.opens(origin, address))
-    }
-}
-
-impl WayRecord {
-    fn of(path: &Path) -> Self {
-        let hops: Vec<&str> = path.way.iter().skip(1).map(|hop| hop.name.as_str()).collect();
-        let text = if path.open { hops.join(" → ") } else { path.decided_by.clone() };
-        WayRecord { open: path.open, text, opened_by: path.opened_by.clone(), round_trip_s: path.round_trip_s }
     }
 }
 

@@ -105,10 +105,11 @@ impl World {
             return;
         }
         let site = self.clients.externals[client as usize].origin.site;
-        let (path, eks) = (self.path_to_endpoint(site), self.path_to_aws(site, AwsService::Eks));
+        let (path, eks) =
+            (self.network_view().path_to_endpoint(site), self.network_view().path_to_aws(site, AwsService::Eks));
         let because = match outcome {
             Outcome::Succeeded => self.network.vpc_story,
-            _ => cause.or(self.closing_story(self.clients.externals[client as usize].origin.site)),
+            _ => cause.or(self.network.blocked_cause(self.clients.externals[client as usize].origin.site)),
         };
         let (kind, text) = match outcome {
             Outcome::Succeeded if !eks.open => (

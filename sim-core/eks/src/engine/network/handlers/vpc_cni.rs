@@ -10,18 +10,24 @@
 //! find nothing are left out: whatever changes a pool sets the next one that does something. In an IPv6 cluster addresses
 //! never run short.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::ec2::api::Ec2Action;
 use crate::engine::event::steps::PoolStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
+use crate::engine::metrics::addresses::AddressProbe;
 use crate::engine::metrics::timeline::Message;
+use crate::engine::metrics::timeline::Timeline;
+use crate::engine::network::state::Network;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, Want};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
+use crate::model::Model;
 use crate::plan::{AwsService, Cluster, Family, ZoneId};
 use crate::record::{EventKind, Weight};
+use sim_kernel::RunKey;
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const PHASE: Purpose = Purpose::new("vpc-cni/phase");
@@ -29,23 +35,44 @@ const CALL: Purpose = Purpose::new("vpc-cni/call");
 const RETRY: Purpose = Purpose::new("vpc-cni/retry");
 const SANDBOX: Purpose = Purpose::new("pod/sandbox-retry");
 
+/// The state needed by the VPC CNI's IP address manager (ipamd).
+pub(crate) struct Ipam<'a> {
+    model: &'a Model,
+    key: RunKey,
+    cluster: &'a mut ClusterState,
+    network: &'a mut Network,
+    addresses: &'a mut AddressProbe,
+    timeline: &'a mut Timeline,
+}
+
 impl World {
+    pub(crate) fn ipam(&mut self) -> Ipam<'_> {
+        Ipam {
+            model: &self.model,
+            key: self.key,
+            cluster: &mut self.cluster,
+            network: &mut self.network,
+            addresses: &mut self.metrics.addresses,
+            timeline: &mut self.metrics.timeline,
+        }
+    }
+
     /// Every node has the addresses that it has had for long, and the subnets have given them.
     pub(crate) fn address_pools_begin(&mut self, calendar: &mut Calendar) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            let subnet = self.subnet_of(node);
+            let subnet = self.ipam().subnet_of(node);
             self.network.interfaces.charge(subnet, 1);
             if self.cluster.nodes[node.index()].has_network() && self.has_pool(node) {
                 self.pool_is_settled(node, subnet);
-                self.look_at_pool(SimTime::ZERO, node, calendar);
+                self.ipam().schedule_reconcile(SimTime::ZERO, node, calendar);
             }
-            self.subnet_is_used(subnet);
+            self.ipam().record_subnet_usage(subnet);
         }
     }
 
     /// Pods that run have their addresses, whether the subnet has so many or not: the more it lacks, the fewer are warm.
     fn pool_is_settled(&mut self, node: NodeId, subnet: usize) {
-        let settings = self.pool_settings_of(node);
+        let settings = self.ipam().settings_of(node);
         let of = &self.cluster.nodes[node.index()];
         let with_address =
             of.pods().iter().copied().filter(|pod| !self.is_in_host_network(&self.cluster.pods[pod.index()]));
@@ -76,19 +103,6 @@ impl World {
         self.pods_need_addresses() && !self.is_micro_vm(node)
     }
 
-    fn pool_settings_of(&self, node: NodeId) -> PoolSettings {
-        self.network.pool_settings[self.cluster.nodes[node.index()].offering.index()]
-    }
-
-    fn subnet_of(&self, node: NodeId) -> usize {
-        let of = &self.cluster.nodes[node.index()];
-        subnet_in(&self.model.cluster, of.group.index(), of.zone)
-    }
-
-    fn subnet_is_used(&mut self, subnet: usize) {
-        self.metrics.addresses.subnet_has(self.network.interfaces.free_in(subnet));
-    }
-
     /// Whether the subnet of a node group, or of a Fargate profile counted after, in a zone has an address for another instance.
     pub(crate) fn has_address_for_node(&self, group: usize, zone: ZoneId) -> bool {
         self.network.interfaces.free_in(subnet_in(&self.model.cluster, group, zone)) > 0
@@ -96,14 +110,14 @@ impl World {
 
     /// An instance is launched: its primary interface has an address.
     pub(crate) fn node_takes_address(&mut self, node: NodeId) {
-        let subnet = self.subnet_of(node);
+        let subnet = self.ipam().subnet_of(node);
         self.network.interfaces.take(subnet, 1);
-        self.subnet_is_used(subnet);
+        self.ipam().record_subnet_usage(subnet);
     }
 
     /// An instance is terminated: its interfaces go, and all addresses are free.
     pub(crate) fn node_returns_addresses(&mut self, node: NodeId) {
-        let (subnet, settings) = (self.subnet_of(node), self.pool_settings_of(node));
+        let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().settings_of(node));
         let pool = &mut self.cluster.pools[node.index()];
         self.network.interfaces.give_back(subnet, pool.addresses_of_subnet(&settings));
         *pool = AddressPool::new(SimTime::ZERO);
@@ -111,13 +125,13 @@ impl World {
 
     /// All pods of an instance have died with it; what EC2 was asked for it has.
     pub(crate) fn pool_loses_all_pods(&mut self, now: SimTime, node: NodeId) {
-        let settings = self.pool_settings_of(node);
+        let settings = self.ipam().settings_of(node);
         let pool = &mut self.cluster.pools[node.index()];
         if let Some(coming) = pool.coming.take() {
             pool.gains(now, coming, &settings);
         }
         for pod in pool.loses_all_pods() {
-            self.pod_lacks_no_address(pod);
+            self.ipam().stop_waiting(pod);
         }
     }
 
@@ -126,14 +140,14 @@ impl World {
         if !self.has_pool(node) {
             return;
         }
-        let settings = self.pool_settings_of(node);
+        let settings = self.ipam().settings_of(node);
         if let Some(want) = self.cluster.pools[node.index()].wants(now, &settings) {
             let granted = self.pool_asks(now, node, want);
             if let Some(granted) = granted {
                 self.cluster.pools[node.index()].gains(now, granted, &settings);
             }
         }
-        self.look_at_pool(now, node, calendar);
+        self.ipam().schedule_reconcile(now, node, calendar);
     }
 
     /// A pod that starts takes an address of its node. Whether there is one, or it needs none.
@@ -148,43 +162,20 @@ impl World {
         if state.eni.is_some() || self.is_in_host_network(state) || !self.has_pool(node) {
             return true;
         }
-        let settings = self.pool_settings_of(node);
+        let settings = self.ipam().settings_of(node);
         let eni = self.cluster.pools[node.index()].assign(now, &settings);
         let state = &mut self.cluster.pods[pod.index()];
         state.eni = eni;
         match (eni.is_some(), state.lacks_address) {
             (true, true) => {
                 self.cluster.pools[node.index()].waits_no_more(pod);
-                self.pod_lacks_no_address(pod);
+                self.ipam().stop_waiting(pod);
             }
-            (false, false) => self.pod_lacks_address(now, pod, node),
+            (false, false) => self.ipam().start_sandbox_retries(now, pod, node),
             _ => {}
         }
-        self.look_at_pool(now, node, calendar);
+        self.ipam().schedule_reconcile(now, node, calendar);
         eni.is_some()
-    }
-
-    /// A pod finds no address on its node: its kubelet tries again and again.
-    fn pod_lacks_address(&mut self, now: SimTime, pod: PodId, node: NodeId) {
-        let subnet = self.subnet_of(node);
-        let name = &self.model.cluster.network.subnets[subnet].name;
-        let cause = self.network.address_stories[subnet];
-        let kept_by =
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodNoAddress, subnet as u64, || {
-                format!("pod is stuck in ContainerCreating: its node in subnet {name} has no free IP address yet")
-            });
-        self.metrics.addresses.pod_waits();
-        let state = &mut self.cluster.pods[pod.index()];
-        state.lacks_address = true;
-        state.way.kept_by = kept_by;
-        let (entity, ordinal) = (state.entity(), state.next_draw());
-        let pause = self.model.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
-        self.cluster.pools[node.index()].waits(now, pod, pause);
-    }
-
-    fn pod_lacks_no_address(&mut self, pod: PodId) {
-        self.cluster.pods[pod.index()].lacks_address = false;
-        self.metrics.addresses.pod_waits_no_more();
     }
 
     /// A pod's containers have stopped, or it is gone: its address rests.
@@ -194,53 +185,14 @@ impl World {
         let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
         if let Some(node) = state.node.filter(|_| is_over && state.lacks_address) {
             self.cluster.pools[node.index()].waits_no_more(pod);
-            self.pod_lacks_no_address(pod);
+            self.ipam().stop_waiting(pod);
         }
         let state = &mut self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| is_over || is_stopped) else { return };
         let Some(eni) = state.eni.take() else { return };
-        let settings = self.pool_settings_of(node);
+        let settings = self.ipam().settings_of(node);
         self.cluster.pools[node.index()].unassign(now, eni, &settings);
-        self.look_at_pool(now, node, calendar);
-    }
-
-    /// A pool has changed: the next look that will find something to do is set, and the next try that will find an address.
-    fn look_at_pool(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.await_turn(now, node, calendar);
-        let state = &self.cluster.nodes[node.index()];
-        let (life, has_network) = (state.life(), state.has_network());
-        let settings = self.pool_settings_of(node);
-        let pool = &mut self.cluster.pools[node.index()];
-        self.metrics.addresses.node_holds(pool.addresses_of_subnet(&settings));
-        let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
-        if pool.alarm.is_some_and(|alarm| alarm > now && alarm <= due) {
-            return;
-        }
-        let alarm = self.round_after(due.max(now), node);
-        let pool = &mut self.cluster.pools[node.index()];
-        if pool.alarm.is_none_or(|set| set <= now || set > alarm) {
-            pool.alarm = Some(alarm);
-            calendar.schedule(alarm, Event::AddressPool(node, life, PoolStep::Looks));
-        }
-    }
-
-    fn await_turn(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let (life, settings) = (self.cluster.nodes[node.index()].life(), self.pool_settings_of(node));
-        let pool = &mut self.cluster.pools[node.index()];
-        let turn = pool.next_turn(now, &settings);
-        if let Some((at, _)) = turn.filter(|_| turn != pool.turn) {
-            calendar.schedule(at, Event::AddressPool(node, life, PoolStep::Turn));
-        }
-        pool.turn = turn;
-    }
-
-    /// The first look of a node's VPC CNI after a time.
-    fn round_after(&self, time: SimTime, node: NodeId) -> SimTime {
-        let period = self.model.parameters.vpc_cni.pool_check;
-        let phase = period.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform()).as_nanos();
-        let since = time.saturating_since(SimTime::ZERO).as_nanos();
-        let rounds = (since + period.as_nanos() - phase) / period.as_nanos();
-        SimTime::ZERO + SimDuration::from_nanos(phase + rounds * period.as_nanos())
+        self.ipam().schedule_reconcile(now, node, calendar);
     }
 
     /// The VPC CNI of a node looks at its pool, or has got what it asked for.
@@ -255,7 +207,7 @@ impl World {
         if self.cluster.nodes[node.index()].life() != life {
             return;
         }
-        let settings = self.pool_settings_of(node);
+        let settings = self.ipam().settings_of(node);
         let pool = &mut self.cluster.pools[node.index()];
         match step {
             PoolStep::Gains => {
@@ -272,29 +224,29 @@ impl World {
                 pool.alarm = None;
                 if let Some(want) = pool.wants(now, &settings) {
                     let granted = self.pool_asks(now, node, want);
-                    self.pool_awaits(now, node, granted, calendar);
+                    self.ipam().await_allocation(now, node, granted, calendar);
                 }
             }
         }
-        self.look_at_pool(now, node, calendar);
+        self.ipam().schedule_reconcile(now, node, calendar);
     }
 
     /// The VPC CNI of a node asks EC2 for what its pool wants: what it will get.
     fn pool_asks(&mut self, now: SimTime, node: NodeId, want: Want) -> Option<Want> {
-        let (subnet, settings) = (self.subnet_of(node), self.pool_settings_of(node));
+        let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().settings_of(node));
         let action = match want {
             Want::Interface { .. } => Ec2Action::CreateInterface,
             _ => Ec2Action::AssignAddresses,
         };
         let site = self.origin_of(node).site;
-        if self.unreached(site, &[AwsService::Ec2]).is_some() {
+        if self.network_view().first_unreachable(site, &[AwsService::Ec2]).is_some() {
             self.note_unreached(now, site, subnet);
-            self.pool_tries_again(now, node);
+            self.ipam().back_off(now, node);
             return None;
         }
         if let Some(error) = self.aws_call_fails(now, AwsCall::Addresses, u64::from(node.0)) {
             self.network.address_stories[subnet] = error;
-            self.pool_tries_again(now, node);
+            self.ipam().back_off(now, node);
             return None;
         }
         if matches!(want, Want::Release { .. } | Want::Detach { .. }) {
@@ -303,82 +255,22 @@ impl World {
             return None;
         }
         if !self.network.ec2.call(now, action) {
-            self.note_throttled(now, subnet);
-            self.pool_tries_again(now, node);
+            self.ipam().record_throttling(now, subnet);
+            self.ipam().back_off(now, node);
             return None;
         }
-        let granted = self.granted(now, subnet, want, settings.block());
-        self.subnet_is_used(subnet);
+        let granted = self.ipam().allocate(now, subnet, want, settings.block());
+        self.ipam().record_subnet_usage(subnet);
         if granted.is_none() {
-            self.subnet_refuses(now, node, subnet);
+            self.ipam().on_subnet_exhausted(now, node, subnet);
         }
         granted
     }
 
-    /// What a subnet has of what is wanted: all of it, or of addresses at least one.
-    fn granted(&mut self, now: SimTime, subnet: usize, want: Want, block: u32) -> Option<Want> {
-        match want {
-            Want::Interface { count } => self.network.interfaces.take_all(subnet, 1 + count * block).then_some(want),
-            Want::Blocks { eni, count } => {
-                if self.network.interfaces.take_all(subnet, count * block) {
-                    return Some(want);
-                }
-                let again = count > 1 && self.network.ec2.call(now, Ec2Action::AssignAddresses);
-                (again && self.network.interfaces.take_all(subnet, block)).then_some(Want::Blocks { eni, count: 1 })
-            }
-            Want::Release { .. } | Want::Detach { .. } => None,
-        }
-    }
-
-    fn pool_awaits(&mut self, now: SimTime, node: NodeId, granted: Option<Want>, calendar: &mut Calendar) {
-        let Some(granted) = granted else { return };
-        let parameters = &self.model.parameters.vpc_cni;
-        let law = match granted {
-            Want::Interface { .. } => &parameters.attach_time,
-            _ => &parameters.assign_time,
-        };
-        let life = self.cluster.nodes[node.index()].life();
-        let pool = &mut self.cluster.pools[node.index()];
-        pool.draws += 1;
-        let took = law.duration(&mut self.key.draw(CALL, u64::from(node.0), u64::from(pool.draws)));
-        pool.coming = Some(granted);
-        calendar.schedule(now + took, Event::AddressPool(node, life, PoolStep::Gains));
-    }
-
-    /// A call has failed: the next one follows after a pause that doubles.
-    fn pool_tries_again(&mut self, now: SimTime, node: NodeId) {
-        let parameters = &self.model.parameters.vpc_cni;
-        let pool = &mut self.cluster.pools[node.index()];
-        pool.draws += 1;
-        let doublings = f64::from(1u32 << (pool.fails() - 1).min(20));
-        let mut draw = self.key.draw(RETRY, u64::from(node.0), u64::from(pool.draws));
-        let pause = parameters.retry_base.duration(&mut draw).scaled(doublings).min(parameters.retry_max);
-        pool.waits_until(now + pause);
-    }
-
-    /// A subnet has too few addresses: the node asks for none for a while.
-    fn subnet_refuses(&mut self, now: SimTime, node: NodeId, subnet: usize) {
-        let pause = self.model.parameters.vpc_cni.subnet_pause;
-        self.cluster.pools[node.index()].waits_until(now + pause);
-        let (name, free) = (&self.model.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
-        let what = if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
-        let cause = self.cluster.nodes[node.index()].story;
-        let note = || format!("subnet {name} has {what}, and the VPC CNI retries after {pause}");
-        let story = self.metrics.timeline.record(
-            now,
-            Weight::Turn,
-            cause,
-            EventKind::SubnetShort,
-            subnet as u64 * 2 + u64::from(free == 0),
-            note,
-        );
-        self.network.address_stories[subnet] = story.or(self.network.address_stories[subnet]);
-    }
-
     fn note_unreached(&mut self, now: SimTime, site: SiteId, subnet: usize) {
         let (nodes, name) = (self.vpc.site(site).name.clone(), AwsService::Ec2.name());
-        let why = self.why_unreached(site, AwsService::Ec2);
-        let nat_gateway = self.failed_nat_to_service(site, AwsService::Ec2);
+        let why = self.network_view().unreachable_reason(site, AwsService::Ec2);
+        let nat_gateway = self.network_view().failed_nat_to_service(site, AwsService::Ec2);
         let note = || {
             let text =
                 format!("{nodes} cannot allocate more pod IP addresses because AWS {name} is unreachable: {why}");
@@ -394,11 +286,153 @@ impl World {
         );
         self.network.address_stories[subnet] = story.or(self.network.vpc_story);
     }
+}
 
-    fn note_throttled(&mut self, now: SimTime, subnet: usize) {
+impl Ipam<'_> {
+    pub(crate) fn settings_of(&self, node: NodeId) -> PoolSettings {
+        self.network.pool_settings[self.cluster.nodes[node.index()].offering.index()]
+    }
+
+    pub(crate) fn subnet_of(&self, node: NodeId) -> usize {
+        let of = &self.cluster.nodes[node.index()];
+        subnet_in(&self.model.cluster, of.group.index(), of.zone)
+    }
+
+    pub(crate) fn record_subnet_usage(&mut self, subnet: usize) {
+        self.addresses.subnet_has(self.network.interfaces.free_in(subnet));
+    }
+
+    /// A pod finds no address on its node: its kubelet tries again and again.
+    pub(crate) fn start_sandbox_retries(&mut self, now: SimTime, pod: PodId, node: NodeId) {
+        let subnet = self.subnet_of(node);
+        let name = &self.model.cluster.network.subnets[subnet].name;
+        let cause = self.network.address_stories[subnet];
+        let kept_by = self.timeline.record(now, Weight::Step, cause, EventKind::PodNoAddress, subnet as u64, || {
+            format!("pod is stuck in ContainerCreating: its node in subnet {name} has no free IP address yet")
+        });
+        self.addresses.pod_waits();
+        let state = &mut self.cluster.pods[pod.index()];
+        state.lacks_address = true;
+        state.way.kept_by = kept_by;
+        let (entity, ordinal) = (state.entity(), state.next_draw());
+        let pause = self.model.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
+        self.cluster.pools[node.index()].waits(now, pod, pause);
+    }
+
+    pub(crate) fn stop_waiting(&mut self, pod: PodId) {
+        self.cluster.pods[pod.index()].lacks_address = false;
+        self.addresses.pod_waits_no_more();
+    }
+
+    /// A pool has changed: the next look that will find something to do is set, and the next try that will find an address.
+    pub(crate) fn schedule_reconcile(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.schedule_sandbox_retry(now, node, calendar);
+        let state = &self.cluster.nodes[node.index()];
+        let (life, has_network) = (state.life(), state.has_network());
+        let settings = self.settings_of(node);
+        let pool = &mut self.cluster.pools[node.index()];
+        self.addresses.node_holds(pool.addresses_of_subnet(&settings));
+        let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
+        if pool.alarm.is_some_and(|alarm| alarm > now && alarm <= due) {
+            return;
+        }
+        let alarm = self.next_reconcile_after(due.max(now), node);
+        let pool = &mut self.cluster.pools[node.index()];
+        if pool.alarm.is_none_or(|set| set <= now || set > alarm) {
+            pool.alarm = Some(alarm);
+            calendar.schedule(alarm, Event::AddressPool(node, life, PoolStep::Looks));
+        }
+    }
+
+    pub(crate) fn schedule_sandbox_retry(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let (life, settings) = (self.cluster.nodes[node.index()].life(), self.settings_of(node));
+        let pool = &mut self.cluster.pools[node.index()];
+        let turn = pool.next_turn(now, &settings);
+        if let Some((at, _)) = turn.filter(|_| turn != pool.turn) {
+            calendar.schedule(at, Event::AddressPool(node, life, PoolStep::Turn));
+        }
+        pool.turn = turn;
+    }
+
+    /// The first look of a node's VPC CNI after a time.
+    pub(crate) fn next_reconcile_after(&self, time: SimTime, node: NodeId) -> SimTime {
+        let period = self.model.parameters.vpc_cni.pool_check;
+        let phase = period.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform()).as_nanos();
+        let since = time.saturating_since(SimTime::ZERO).as_nanos();
+        let rounds = (since + period.as_nanos() - phase) / period.as_nanos();
+        SimTime::ZERO + SimDuration::from_nanos(phase + rounds * period.as_nanos())
+    }
+
+    /// What a subnet has of what is wanted: all of it, or of addresses at least one.
+    pub(crate) fn allocate(&mut self, now: SimTime, subnet: usize, want: Want, block: u32) -> Option<Want> {
+        match want {
+            Want::Interface { count } => self.network.interfaces.take_all(subnet, 1 + count * block).then_some(want),
+            Want::Blocks { eni, count } => {
+                if self.network.interfaces.take_all(subnet, count * block) {
+                    return Some(want);
+                }
+                let again = count > 1 && self.network.ec2.call(now, Ec2Action::AssignAddresses);
+                (again && self.network.interfaces.take_all(subnet, block)).then_some(Want::Blocks { eni, count: 1 })
+            }
+            Want::Release { .. } | Want::Detach { .. } => None,
+        }
+    }
+
+    pub(crate) fn await_allocation(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        granted: Option<Want>,
+        calendar: &mut Calendar,
+    ) {
+        let Some(granted) = granted else { return };
+        let parameters = &self.model.parameters.vpc_cni;
+        let law = match granted {
+            Want::Interface { .. } => &parameters.attach_time,
+            _ => &parameters.assign_time,
+        };
+        let life = self.cluster.nodes[node.index()].life();
+        let pool = &mut self.cluster.pools[node.index()];
+        pool.draws += 1;
+        let took = law.duration(&mut self.key.draw(CALL, u64::from(node.0), u64::from(pool.draws)));
+        pool.coming = Some(granted);
+        calendar.schedule(now + took, Event::AddressPool(node, life, PoolStep::Gains));
+    }
+
+    /// A call has failed: the next one follows after a pause that doubles.
+    pub(crate) fn back_off(&mut self, now: SimTime, node: NodeId) {
+        let parameters = &self.model.parameters.vpc_cni;
+        let pool = &mut self.cluster.pools[node.index()];
+        pool.draws += 1;
+        let doublings = f64::from(1u32 << (pool.fails() - 1).min(20));
+        let mut draw = self.key.draw(RETRY, u64::from(node.0), u64::from(pool.draws));
+        let pause = parameters.retry_base.duration(&mut draw).scaled(doublings).min(parameters.retry_max);
+        pool.waits_until(now + pause);
+    }
+
+    /// A subnet has too few addresses: the node asks for none for a while.
+    pub(crate) fn on_subnet_exhausted(&mut self, now: SimTime, node: NodeId, subnet: usize) {
+        let pause = self.model.parameters.vpc_cni.subnet_pause;
+        self.cluster.pools[node.index()].waits_until(now + pause);
+        let (name, free) = (&self.model.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
+        let what = if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
+        let cause = self.cluster.nodes[node.index()].story;
+        let note = || format!("subnet {name} has {what}, and the VPC CNI retries after {pause}");
+        let story = self.timeline.record(
+            now,
+            Weight::Turn,
+            cause,
+            EventKind::SubnetShort,
+            subnet as u64 * 2 + u64::from(free == 0),
+            note,
+        );
+        self.network.address_stories[subnet] = story.or(self.network.address_stories[subnet]);
+    }
+
+    pub(crate) fn record_throttling(&mut self, now: SimTime, subnet: usize) {
         let cause = self.network.address_stories[subnet];
         let note = || "EC2 throttles the VPC CNI's requests for IP addresses, and the nodes retry".to_owned();
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::Ec2Throttled, (), note);
+        self.timeline.record(now, Weight::Step, cause, EventKind::Ec2Throttled, (), note);
     }
 }
 

@@ -33,7 +33,7 @@ impl World {
         let (parameters, draw) = (&self.model.parameters, &mut self.key.draw(STS, state.entity(), u64::from(life)));
         let (timeout, pause) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
         let verdict = self.api.sts.ask(parameters.authentication.sts_latency.duration(draw), timeout);
-        let (takes, trouble) = match self.unreached(self.origin_of(node).site, &[service]) {
+        let (takes, trouble) = match self.network_view().first_unreachable(self.origin_of(node).site, &[service]) {
             Some(_) => (timeout + pause, Some((self.network.vpc_story, format!("it cannot reach {}", service.name())))),
             None if verdict.known => (verdict.after, None),
             None => (verdict.after + pause, Some((self.api.sts.cause(), "STS requests fail".to_owned()))),

@@ -105,8 +105,11 @@ impl World {
         let own = self.serving.as_ref().and_then(|serving| serving.controller);
         let has_pod = own.is_none_or(|own| self.cluster.deployments[own.index()].serving > 0);
         let is_connected = |node: NodeId| {
-            let reaches_elb =
-                || self.unreached(self.origin_of(node).site, &[AwsService::Elasticloadbalancing]).is_none();
+            let reaches_elb = || {
+                self.network_view()
+                    .first_unreachable(self.origin_of(node).site, &[AwsService::Elasticloadbalancing])
+                    .is_none()
+            };
             self.cluster.nodes[node.index()].lives() && self.kubelet_hears(node) && reaches_elb()
         };
         self.model.has_auto_mode() || has_pod && (0..self.cluster.node_count()).map(NodeId).any(is_connected)

@@ -1,0 +1,178 @@
+//! The API servers' connections to the etcd members.
+//!
+//! ```text
+//! member fails or is partitioned -> calls stall -> GivenUp: the connection is closed
+//! member is reachable again      -> Reconnected
+//! ```
+
+use crate::engine::api_server::server::{ApiServer, LinkState};
+use crate::engine::etcd::state::EtcdCluster;
+use crate::engine::event::steps::LinkStep;
+use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::timeline::Timeline;
+use crate::engine::network::zones::Zones;
+use crate::engine::world::World;
+use crate::ids::{ApiServerId, MemberId};
+use crate::model::Model;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, RunKey, SimTime};
+
+const RECONNECT: Purpose = Purpose::new("etcd/reconnect");
+
+/// The state needed to close and reopen connections from API servers to etcd members.
+pub(crate) struct EtcdLinks<'a> {
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) zones: &'a Zones,
+    pub(super) etcd: &'a mut EtcdCluster,
+    pub(super) servers: &'a mut [ApiServer],
+    timeline: &'a mut Timeline,
+}
+
+impl World {
+    pub(crate) fn etcd_links(&mut self) -> EtcdLinks<'_> {
+        EtcdLinks {
+            model: &self.model,
+            key: self.key,
+            zones: &self.zones,
+            etcd: &mut self.etcd,
+            servers: &mut self.api.servers,
+            timeline: &mut self.metrics.timeline,
+        }
+    }
+
+    /// The API servers' connections to etcd members that they reach again: those not yet given up carry on, the others
+    /// are opened anew.
+    pub(crate) fn links_return(&mut self, now: SimTime, calendar: &mut Calendar) {
+        for (server, member) in self.etcd_links().all() {
+            let from = &self.api.servers[server.index()];
+            let whole = self.zones.reaches(from.zone, self.etcd.zone_of(member)) && self.etcd.raft.serves(member);
+            if !from.is_up() || !whole {
+                continue;
+            }
+            match from.links[member.index()].state {
+                LinkState::Ready => {}
+                LinkState::Broken => self.etcd_links().reconnect(now, server, member, calendar),
+                LinkState::Silent { .. } => {
+                    let link = &mut self.api.servers[server.index()].links[member.index()];
+                    link.generation += 1;
+                    link.state = LinkState::Ready;
+                    self.etcd_failures().resume_stalled_calls(now, server, member, calendar);
+                }
+            }
+        }
+    }
+}
+
+impl EtcdLinks<'_> {
+    pub(crate) fn all(&self) -> Vec<(ApiServerId, MemberId)> {
+        let members: Vec<MemberId> = self.etcd.raft.ids().collect();
+        (0..self.servers.len() as u16)
+            .map(ApiServerId)
+            .flat_map(|server| members.iter().map(move |member| (server, *member)))
+            .collect()
+    }
+
+    /// A connection to a dead member: with no call on it, the keepalive finds out.
+    pub(crate) fn start_keepalive_timeout(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        member: MemberId,
+        calendar: &mut Calendar,
+    ) {
+        let etcd = &self.model.parameters.etcd;
+        self.schedule_close(now + etcd.keepalive + etcd.member_give_up, server, member, calendar);
+    }
+
+    pub(crate) fn on_partition(&mut self, now: SimTime, calendar: &mut Calendar) {
+        for (server, member) in self.all() {
+            let zone = self.servers[server.index()].zone;
+            if !self.zones.reaches(zone, self.etcd.zone_of(member)) {
+                self.start_keepalive_timeout(now, server, member, calendar);
+            }
+        }
+    }
+
+    pub(crate) fn schedule_close(
+        &mut self,
+        at: SimTime,
+        server: ApiServerId,
+        member: MemberId,
+        calendar: &mut Calendar,
+    ) {
+        let up = self.servers[server.index()].is_up() && self.etcd.has_link(server, member);
+        let link = &mut self.servers[server.index()].links[member.index()];
+        if up && link.state == LinkState::Ready {
+            link.state = LinkState::Silent { given_up: at };
+            link.generation += 1;
+            calendar.schedule(at, Event::EtcdLink(server, member, link.generation, LinkStep::GivenUp));
+        }
+    }
+
+    /// A member stops in good order: its API servers hear of it at once.
+    pub(crate) fn close_gracefully(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        for server in 0..self.servers.len() as u16 {
+            let way = self.zones.mean(self.etcd.zone_of(member), self.servers[usize::from(server)].zone);
+            self.schedule_close(now + way, ApiServerId(server), member, calendar);
+        }
+    }
+
+    /// Handles a step of a connection to a member; one of an earlier life does nothing.
+    pub(crate) fn handle_event(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        member: MemberId,
+        generation: u32,
+        step: LinkStep,
+        calendar: &mut Calendar,
+    ) {
+        let zone = self.model.zone_name(self.etcd.zone_of(member));
+        let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        let up = self.servers[server.index()].is_up();
+        let link = &mut self.servers[server.index()].links[member.index()];
+        if !up || link.generation != generation {
+            return; // a server that starts has new connections
+        }
+        match step {
+            LinkStep::GivenUp => {
+                link.state = LinkState::Broken;
+                self.timeline.record(now, Weight::Step, cause, EventKind::EtcdLink, u64::from(member.0), || {
+                    format!(
+                        "API server closes its unresponsive connection to the etcd member in {zone}, \
+                        and requests in flight fail"
+                    )
+                });
+                if self.etcd.is_load_balanced() {
+                    self.dial(now, server, calendar);
+                }
+            }
+            LinkStep::Reconnected => link.state = LinkState::Ready,
+        }
+    }
+
+    /// The API servers open connections to a member that takes requests again.
+    pub(crate) fn reconnect_all(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+        for server in 0..self.servers.len() as u16 {
+            self.reconnect(now, ApiServerId(server), member, calendar);
+        }
+    }
+
+    /// An API server finds out, at its next try, that a member answers again.
+    pub(crate) fn reconnect(&mut self, now: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
+        if self.etcd.is_load_balanced() {
+            return; // it dials until it has a connection, to whichever member
+        }
+        let link = &mut self.servers[server.index()].links[member.index()];
+        link.generation += 1;
+        link.state = LinkState::Broken;
+        let entity = u64::from(server.0) << 8 | u64::from(member.0);
+        let pause = self.model.parameters.etcd.reconnect_time.duration(&mut self.key.draw(
+            RECONNECT,
+            entity,
+            u64::from(link.generation),
+        ));
+        calendar.schedule(now + pause, Event::EtcdLink(server, member, link.generation, LinkStep::Reconnected));
+    }
+}

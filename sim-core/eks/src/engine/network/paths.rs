@@ -1,0 +1,415 @@
+//! Describes the network paths of a cluster: their hops, whether they are open, and what blocks them.
+//!
+//! The same checks decide real connections, so `ekssim paths` shows what requests experience.
+
+use crate::engine::network::dns::{Address, Addressed, Addresses};
+use crate::engine::network::path_failure::Breach;
+use crate::engine::network::trace::{Closure, Hop, NO_NAMES, Trace};
+use crate::engine::network::view::NetworkView;
+use crate::engine::network::vpc::{DnsView, SiteAt, SiteId, Target, Ways};
+use crate::engine::network::zones::Origin;
+use crate::fault;
+use crate::ids::ApiServerId;
+use crate::plan::{AwsService, Family, Network, ZoneId};
+use crate::record::{Flow, InterfaceRecord, NetworkMoment, NodesAt, Path, WayRecord};
+use sim_kernel::{SimDuration, SimTime};
+
+/// The port of the service that pods need of each other in any case.
+const DNS_PORT: u16 = 53;
+
+/// The maximum number of node sites whose paths a snapshot lists.
+const MAX_NODE_SITES: usize = 24;
+
+impl NetworkView<'_> {
+    pub(crate) fn client_paths(&self, site: SiteId) -> Vec<Path> {
+        let mut paths = self.host_paths_to_endpoint(site);
+        paths.push(self.path_to_aws(site, AwsService::Eks));
+        paths
+    }
+
+    /// The outdated DNS answer for the endpoint that each host of a site keeps, if it does.
+    pub(crate) fn stale_dns_records(&self, site: SiteId) -> Vec<Option<Addresses>> {
+        let view = self.vpc.view(site);
+        let hosts = (0..).zip(self.externals).filter(|(_, external)| external.origin.site == site);
+        // The resolvers of external clients follow those of the zones.
+        let kept = |client: u32| self.network.dns.kept(self.model.cluster.zones.len() + client as usize, view);
+        hosts.map(|(client, _)| kept(client)).collect()
+    }
+
+    /// The ways of the hosts of a kind of client to the endpoint: those that know what is published, and those that keep an
+    /// answer for ever.
+    pub(crate) fn host_paths_to_endpoint(&self, site: SiteId) -> Vec<Path> {
+        let answers = self.stale_dns_records(site);
+        let mut old: Vec<Addresses> = answers.iter().copied().flatten().collect();
+        old.sort_unstable();
+        old.dedup();
+        let of_old = |answer: Addresses| {
+            let hosts = answers.iter().filter(|kept| **kept == Some(answer)).count();
+            let path = self.path_to_addresses(Flow::Endpoint, site, "API endpoint", answer);
+            let share = if hosts == answers.len() { String::new() } else { format!(", {hosts} of {}", answers.len()) };
+            let decided_by = format!("{} (using a stale cached DNS record)", path.decided_by);
+            let opened_by = if path.open {
+                String::new()
+            } else {
+                "restart the host so that it resolves the name again".to_owned()
+            };
+            Path { from: format!("{}{share}", path.from), decided_by, opened_by, ..path }
+        };
+        let knows = (old.is_empty() || answers.contains(&None)).then(|| self.path_to_endpoint(site));
+        knows.into_iter().chain(old.iter().copied().map(of_old)).collect()
+    }
+
+    pub(crate) fn node_paths(&self, site: SiteId) -> Vec<Path> {
+        let mut paths = vec![
+            self.path_to_name(site, "API endpoint (kubelet, kube-proxy)"),
+            self.path_to_service(site),
+            self.host_path(Flow::Kubelet, SiteId::CONTROL_PLANE, site, Network::KUBELET_PORT, "kubelet (exec, logs)"),
+        ];
+        let has_endpoint = |service: &AwsService| self.vpc.network().vpc_endpoints.contains(service);
+        let needed = |service: &AwsService| AwsService::OF_NODES.contains(service) || has_endpoint(service);
+        paths.extend(AwsService::ALL.into_iter().filter(needed).map(|service| self.path_to_aws(site, service)));
+        paths
+    }
+
+    /// The sites of nodes.
+    pub(crate) fn node_sites(&self) -> impl Iterator<Item = SiteId> + use<> {
+        (1..self.vpc.client(0).0).map(SiteId)
+    }
+
+    /// The way of a site to the API endpoint.
+    pub(crate) fn path_to_endpoint(&self, site: SiteId) -> Path {
+        self.path_to_name(site, "API endpoint")
+    }
+
+    /// A dial of the endpoint's name.
+    pub(crate) fn path_to_name(&self, site: SiteId, to: &str) -> Path {
+        let view = self.vpc.view(site);
+        let addresses = self.network.dns.published(view);
+        if addresses.is_empty() {
+            let why = match view {
+                DnsView::Nothing => NO_NAMES.to_owned(),
+                _ => "it has no DNS records".to_owned(),
+            };
+            let trace = self.vpc.trace(site, Target::Interface);
+            let trace = Trace { closed: Some(Closure::NoAddress { why }), ..trace };
+            return self.path(Flow::Endpoint, site, to, trace, None);
+        }
+        self.path_to_addresses(Flow::Endpoint, site, to, addresses)
+    }
+
+    /// A pod's dial of the service `kubernetes`.
+    pub(crate) fn path_to_service(&self, site: SiteId) -> Path {
+        let from = pods(&self.vpc.site(site).name);
+        let to = format!("kubernetes Service, {}:443", self.vpc.network().kubernetes_service());
+        let path = self.path_to_addresses(Flow::Service, site, &to, self.network.interfaces.endpoints());
+        Path { from, ..path }
+    }
+
+    pub(crate) fn path_to_addresses(&self, flow: Flow, site: SiteId, to: &str, addresses: Addresses) -> Path {
+        let origin = self.sample_origin(site);
+        let open: Vec<Address> = addresses.iter().filter(|address| self.can_connect(origin, *address)).collect();
+        let shown = open.first().copied().or_else(|| addresses.nth(0));
+        let Some(address) = shown else {
+            let trace = self.vpc.trace(site, Target::Interface);
+            let why = "it has no endpoints".to_owned();
+            let trace = Trace { closed: Some(Closure::NoAddress { why }), ..trace };
+            return self.path(flow, site, to, trace, None);
+        };
+        let mut trace = self.trace_to(origin, address);
+        if trace.closed.is_none() && !open.contains(&address) {
+            trace.closed = Some(self.failed_hop(origin, address));
+        }
+        let answer = if self.zone_outage_at(site).is_some() { 0 } else { open.len() as u32 };
+        let counted = (addresses.len() > 1).then_some((addresses.len() as u32, answer));
+        let time = open.first().and_then(|address| self.round_trip(origin, *address));
+        let path = self.path(flow, site, to, trace, None);
+        Path { addresses: counted, round_trip_s: time.filter(|_| path.open), ..path }
+    }
+
+    /// The way to an address by rules and routes, with the hops behind it.
+    pub(crate) fn trace_to(&self, origin: Origin, address: Address) -> Trace {
+        let target = match address.of() {
+            Addressed::Balancer(_) => Target::PublicEndpoint,
+            Addressed::Interface(_) => Target::Interface,
+        };
+        let mut trace = self.vpc.trace(origin.site, target);
+        let zone = self.network.zone_of_address(address);
+        if let Some(last) =
+            trace.hops.last_mut().filter(|hop| hop.name.contains("interface") || hop.name.contains("NLB"))
+        {
+            last.zone = Some(zone);
+            if let Addressed::Interface(place) = address.of() {
+                last.address = self.interface_address(place, trace.family);
+            }
+        }
+        if trace.closed.is_none() {
+            let server = self.targets(address).first().map(|server| self.api.servers[server.index()].zone);
+            trace.hops.push(Hop { name: "API server".to_owned(), address: String::new(), zone: server });
+        }
+        trace
+    }
+
+    /// An interface's address: in an IPv6 cluster it has one of each family.
+    pub(crate) fn interface_address(&self, place: usize, family: Family) -> String {
+        let interface = self.network.interfaces.at(place);
+        self.vpc.network().address_in(usize::from(interface.subnet), interface.address, family).to_string()
+    }
+
+    pub(crate) fn failed_hop(&self, origin: Origin, address: Address) -> Closure {
+        let targets = self.targets(address);
+        let breach = targets.iter().find_map(|server| self.path_failure(origin, address, *server));
+        let zone = |zone| self.model.zone_name(zone);
+        let what = match (breach, targets.first()) {
+            (Some(Breach::Host), _) => "the node's network".to_owned(),
+            (Some(Breach::Nat(nat)), _) => format!("the NAT gateway in {}", zone(self.vpc.zone_of_nat(nat))),
+            (Some(Breach::Zone(dark)), _) => format!("zone {}", zone(dark)),
+            (Some(Breach::Interface(place)), _) => {
+                format!("the EKS network interface in {}", zone(self.network.interfaces.at(place).zone))
+            }
+            (Some(Breach::Cut((_, cut))), _) => format!("the network to {}", zone(cut)),
+            (Some(Breach::Server(server)), _) | (None, Some(&server)) => {
+                format!("the API server in {}", zone(self.api.servers[server.index()].zone))
+            }
+            (None, None) => format!("zone {}", zone(self.network.zone_of_address(address))),
+        };
+        Closure::Dead { what }
+    }
+
+    /// Why a dial to an address that rules and routes open got no answer, for people.
+    pub(crate) fn timeout_message(&self, origin: Origin, address: Address) -> String {
+        let server = self.targets(address).first().copied();
+        match server.and_then(|server| self.path_failure(origin, address, server)) {
+            Some(Breach::Nat(nat)) => {
+                let zone = self.model.zone_name(self.vpc.zone_of_nat(nat));
+                format!("connection to the API server times out: the NAT gateway in {zone} is down")
+            }
+            Some(Breach::Cut(_) | Breach::Host) => {
+                format!("connection to {} times out: the network is partitioned", self.describe_address(address))
+            }
+            None if server.is_some() => {
+                format!(
+                    "connection to {} timed out, but the address is reachable again",
+                    self.describe_address(address)
+                )
+            }
+            _ => format!("connection to {} times out: the address is unreachable", self.describe_address(address)),
+        }
+    }
+
+    /// What closes the way of a site to an address by its rules, for people.
+    #[cold]
+    pub(crate) fn blocked_message(&self, site: SiteId, address: Address) -> String {
+        let origin = self.sample_origin(site);
+        let trace = self.trace_to(origin, address);
+        let why = trace.closed.map_or_else(String::new, |closed| format!(": {closed}"));
+        format!("connection from {} to the API server times out{why}", self.vpc.site(site).name)
+    }
+
+    pub(crate) fn path_to_aws(&self, site: SiteId, service: AwsService) -> Path {
+        let mut trace = self.vpc.trace(site, Target::Service(service));
+        if trace.decided_by.is_empty() {
+            trace.decided_by = "its own internet access".to_owned();
+        }
+        let zone = self.vpc.zone_of(site).filter(|_| !self.vpc.has_endpoint(service));
+        let nat = trace.nat.map(|nat| nat as u8);
+        if let Some(zone) = zone.filter(|zone| trace.closed.is_none() && !self.has_egress(*zone, nat)) {
+            let what = match nat.filter(|nat| !self.is_nat_up(*nat)) {
+                Some(nat) => format!("the NAT gateway in {}", self.model.zone_name(self.vpc.zone_of_nat(nat))),
+                None => format!("egress from {}", self.model.zone_name(zone)),
+            };
+            trace.closed = Some(Closure::Dead { what });
+        }
+        if let Some(fault) =
+            self.outage_of(service).filter(|_| trace.closed.is_none() && self.vpc.zone_of(site).is_some())
+        {
+            let what = match fault.target {
+                fault::Target::UpstreamDns => "the VPC resolver".to_owned(),
+                _ => format!("AWS {}", service.name()),
+            };
+            trace.closed = Some(Closure::Dead { what });
+        }
+        self.path(Flow::Aws, site, &format!("AWS {}", service.name()), trace, None)
+    }
+
+    /// Why a site does not reach a service.
+    pub(crate) fn unreachable_reason(&self, site: SiteId, service: AwsService) -> String {
+        self.outage_of(service).map_or_else(
+            || self.path_to_aws(site, service).decided_by,
+            |fault| self.faults.step(fault.step).summary.clone(),
+        )
+    }
+
+    /// Whether the first of a site's [`World::paths_of_hosts`] leads to the private endpoint.
+    pub(crate) fn uses_private_endpoint(&self, site: SiteId) -> bool {
+        let answers = self.stale_dns_records(site);
+        let published = self.network.dns.published(self.vpc.view(site));
+        let addresses = answers.into_iter().min().flatten().unwrap_or(published);
+        addresses.nth(0).is_some_and(|address| matches!(address.of(), Addressed::Interface(_)))
+    }
+
+    /// From a node's pods to those of other nodes: one flow where all are alike open, else one for each that is closed.
+    pub(crate) fn paths_to_other_nodes(&self, from: SiteId) -> Option<Vec<Path>> {
+        const MOST: usize = 4;
+        let others: Vec<SiteId> = self.node_sites().filter(|site| *site != from).collect();
+        let is_closed = |site: &SiteId| self.vpc.trace(from, Target::Host(*site, DNS_PORT)).closed.is_some();
+        let closed: Vec<SiteId> = others.iter().copied().filter(is_closed).collect();
+        let of = |to: SiteId| {
+            let path = self.host_path(Flow::Pods, from, to, DNS_PORT, "DNS");
+            Path { from: pods(&path.from), to: pods(&path.to), nodes: self.nodes_at(from), ..path }
+        };
+        if !closed.is_empty() {
+            return Some(closed.into_iter().take(MOST).map(of).collect());
+        }
+        let is_heard =
+            |to: &&SiteId| self.zone_outage_at(**to).is_none() && self.partition_between(from, **to).is_none();
+        let path = of(*others.iter().find(is_heard).or(others.first())?);
+        let other = Hop { name: "other nodes".to_owned(), address: String::new(), zone: None };
+        let way = path.way.into_iter().take(1).chain([other]).collect();
+        Some(vec![Path { to: format!("pods on other nodes: DNS, port {DNS_PORT}"), way, ..path }])
+    }
+
+    pub(crate) fn paths_from_bastions(&self) -> Vec<Path> {
+        let bastions = self.vpc.sites().filter(|(site, _)| *site >= self.vpc.client(0));
+        let inside = bastions.filter(|(_, at)| !matches!(at.at, SiteAt::Internet(_)));
+        let ssh = |(from, to)| self.host_path(Flow::Ssh, from, to, Network::SSH_PORT, "ssh");
+        inside.flat_map(|(from, _)| self.node_sites().map(move |to| (from, to))).map(ssh).collect()
+    }
+
+    /// From a host of one site, or from an API server by its interface, to the hosts of a site.
+    pub(crate) fn host_path(&self, flow: Flow, from: SiteId, to: SiteId, port: u16, what: &str) -> Path {
+        let mut trace = self.vpc.trace(from, Target::Host(to, port));
+        let is_from_servers = from == SiteId::CONTROL_PLANE;
+        let places: Vec<usize> = (0..self.api.servers.len() as u16)
+            .map(ApiServerId)
+            .filter_map(|server| self.network.interfaces.of(server))
+            .collect();
+        let passing = places.iter().filter(|place| self.can_interface_reach(**place, to)).count();
+        if trace.closed.is_none() {
+            trace.closed = match is_from_servers {
+                true => self.zone_outage_at(to).or_else(|| (passing == 0).then(|| self.no_interface_to(to))),
+                false => self.zone_outage_at(to).or_else(|| self.partition_between(from, to)),
+            };
+        }
+        let kind = if flow == Flow::Webhook { pods(&self.vpc.site(to).name) } else { self.vpc.site(to).name.clone() };
+        let path = self.path(flow, from, &format!("{kind}: {what}, port {port}"), trace, None);
+        let addresses = (is_from_servers && places.len() > 1).then_some((places.len() as u32, passing as u32));
+        Path { nodes: self.nodes_at(to), addresses, ..path }
+    }
+
+    pub(crate) fn zone_outage_at(&self, site: SiteId) -> Option<Closure> {
+        let dark = self.vpc.zone_of(site).filter(|zone| !self.zones.has_power(*zone))?;
+        Some(Closure::Dead { what: format!("zone {}", self.model.zone_name(dark)) })
+    }
+
+    pub(crate) fn no_interface_to(&self, site: SiteId) -> Closure {
+        let zone = self.vpc.zone_of(site).map(|zone| self.model.zone_name(zone)).unwrap_or_default();
+        Closure::Dead { what: format!("every EKS network interface with a path to {zone}") }
+    }
+
+    pub(crate) fn partition_between(&self, from: SiteId, to: SiteId) -> Option<Closure> {
+        let (from, to) = (self.vpc.zone_of(from)?, self.vpc.zone_of(to)?);
+        let what = format!("the network between {} and {}", self.model.zone_name(from), self.model.zone_name(to));
+        (!self.zones.reaches(from, to)).then_some(Closure::Dead { what })
+    }
+
+    /// The nodes that a site is, if it is one of nodes.
+    pub(crate) fn nodes_at(&self, site: SiteId) -> Option<NodesAt> {
+        let zone = self.vpc.zone_of(site).filter(|_| self.node_sites().any(|known| known == site))?;
+        Some(NodesAt { group: self.vpc.group_of(self.model, site)?.to_owned(), zone })
+    }
+
+    pub(crate) fn path(&self, flow: Flow, from: SiteId, to: &str, trace: Trace, time: Option<f64>) -> Path {
+        let trace = Trace { closed: self.zone_outage_at(from).or(trace.closed), ..trace };
+        Path {
+            flow,
+            nodes: self.nodes_at(from),
+            from: self.vpc.site(from).name.clone(),
+            to: to.to_owned(),
+            family: trace.family,
+            open: trace.closed.is_none(),
+            addresses: None,
+            decided_by: trace.closed.as_ref().map_or(trace.decided_by, ToString::to_string),
+            opened_by: trace.closed.as_ref().map(Closure::remedy).unwrap_or_default(),
+            way: trace.hops,
+            round_trip_s: time,
+        }
+    }
+
+    /// Mean round trip between a site and an API server behind an address, nothing impaired and nothing queued.
+    pub(crate) fn round_trip(&self, origin: Origin, address: Address) -> Option<f64> {
+        let server = *self.targets(address).first()?;
+        let way: SimDuration = self.legs(origin, address, server).iter().map(|leg| self.zones.mean_of(*leg)).sum();
+        let balancer = match address.of() {
+            Addressed::Balancer(_) => self.model.parameters.nlb.added_latency.mean(),
+            Addressed::Interface(_) => 0.0,
+        };
+        Some(2.0 * (way.as_secs_f64() + balancer))
+    }
+
+    pub(crate) fn client_path_records(&self) -> Vec<WayRecord> {
+        let kinds = 0..self.model.clients.len();
+        kinds.map(|kind| WayRecord::of(&self.host_paths_to_endpoint(self.vpc.client(kind))[0])).collect()
+    }
+
+    /// The indices of the plan's clients that use the private endpoint.
+    pub(crate) fn private_clients(&self) -> Vec<usize> {
+        (0..self.model.clients.len()).filter(|kind| self.uses_private_endpoint(self.vpc.client(*kind))).collect()
+    }
+
+    pub(crate) fn snapshot(&self, at: SimTime, called: &str) -> NetworkMoment {
+        let network = self.vpc.network();
+        let zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
+        let interfaces = self.network.interfaces.all().map(|(place, interface)| InterfaceRecord {
+            subnet: usize::from(interface.subnet),
+            zone: interface.zone,
+            address: interface.address.to_string(),
+            leads_to: self.api.servers[interface.server.index()].zone,
+            works: self.is_interface_up(place) && self.api.servers[interface.server.index()].listens(),
+            is_named: interface.is_named,
+        });
+        NetworkMoment {
+            at,
+            called: called.to_owned(),
+            access: network.access.clone(),
+            free_addresses: (0..network.subnets.len()).map(|subnet| self.network.interfaces.free_in(subnet)).collect(),
+            nat_lives: (0..network.nat_gateways.len() as u8).map(|nat| self.is_nat_up(nat)).collect(),
+            endpoints_dead: AwsService::ALL
+                .into_iter()
+                .filter(|service| network.vpc_endpoints.contains(service) && !self.vpc.has_endpoint(*service))
+                .collect(),
+            interfaces: interfaces.collect(),
+            balancer: zones.clone().filter(|zone| self.api.nlb.has_node(*zone)).collect(),
+            servers: self.api.servers.iter().map(|server| (server.zone, server.listens())).collect(),
+            dark: zones.filter(|zone| !self.zones.has_power(*zone)).collect(),
+            paths: self.distinct_paths(),
+        }
+    }
+
+    /// The flows of all clients, and of nodes as far as groups in a subnet differ.
+    pub(crate) fn distinct_paths(&self) -> Vec<Path> {
+        let mut told: Vec<(SiteId, Ways)> = Vec::new();
+        for site in self.node_sites() {
+            let ways = self.vpc.ways(site);
+            let is_known = |(other, known): &(SiteId, Ways)| {
+                self.vpc.subnet_of(*other) == self.vpc.subnet_of(site) && *known == ways
+            };
+            if !told.iter().any(is_known) && told.len() < MAX_NODE_SITES {
+                told.push((site, ways));
+            }
+        }
+        let clients = (0..self.model.clients.len()).flat_map(|kind| self.client_paths(self.vpc.client(kind)));
+        clients.chain(told.into_iter().flat_map(|(site, _)| self.node_paths(site))).collect()
+    }
+}
+
+impl WayRecord {
+    fn of(path: &Path) -> Self {
+        let hops: Vec<&str> = path.way.iter().skip(1).map(|hop| hop.name.as_str()).collect();
+        let text = if path.open { hops.join(" → ") } else { path.decided_by.clone() };
+        WayRecord { open: path.open, text, opened_by: path.opened_by.clone(), round_trip_s: path.round_trip_s }
+    }
+}
+
+fn pods(nodes: &str) -> String {
+    nodes.replacen("nodes", "pods", 1)
+}
