@@ -56,6 +56,8 @@ pub mod record;
 mod recorder;
 pub mod replay;
 pub mod run;
+#[doc(hidden)]
+pub mod spec;
 
 pub use collection::Collection;
 #[doc(hidden)]

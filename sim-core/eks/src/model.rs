@@ -14,6 +14,7 @@ mod topology;
 use crate::collection::Collection;
 use crate::objects::{LabelIndex, Objects, Workload};
 use crate::plan::{Note, NoteKind, Plan};
+use crate::spec::Spec;
 use serde_json::Value;
 use sim_kernel::{Digest, SimTime};
 use std::collections::BTreeMap;
@@ -158,25 +159,17 @@ impl Model {
 
     /// The namespace of a workload's pods.
     pub fn namespace_of(&self, index: usize) -> &str {
-        match self.plan.deployments.get(index) {
-            Some(deployment) => &deployment.namespace,
-            None => self.workload(index).and_then(|set| set.namespace.as_deref()).unwrap_or("kube-system"),
-        }
+        Spec::of(self).workload(index).namespace()
     }
 
     /// The labels of a workload's pods.
     pub fn labels_of(&self, index: usize) -> &BTreeMap<String, String> {
-        static NONE: BTreeMap<String, String> = BTreeMap::new();
-        match self.plan.deployments.get(index) {
-            Some(deployment) => &deployment.control.labels,
-            None => self.workload(index).map_or(&NONE, |set| &set.template.labels),
-        }
+        Spec::of(self).workload(index).labels()
     }
 
     /// An index that finds the workloads of a selector. Build it once for many selectors.
     pub fn label_index(&self) -> LabelIndex<'_> {
-        let entry = |index| (self.plan.workload_name(index), self.namespace_of(index), self.labels_of(index));
-        LabelIndex::new((0..self.workload_count()).map(entry), self.plan.deployments.len())
+        Spec::of(self).label_index()
     }
 }
 

@@ -53,6 +53,7 @@ use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::{Images, Plan, WorkloadKind, ZoneId};
 use crate::record::LastPod;
+use crate::spec::Spec;
 use node::Node;
 use pod::ZoneSet;
 use pod_table::Pods;
@@ -371,8 +372,9 @@ fn load(planned: &crate::plan::Deployment) -> Load {
     load
 }
 
-fn fargate_at_start(plan: &Plan, begins_empty: bool) -> Fargate {
-    if begins_empty { Fargate::new(plan).begins_without_profiles() } else { Fargate::new(plan) }
+fn fargate_at_start(plan: &Model, begins_empty: bool) -> Fargate {
+    let fargate = Fargate::of_spec(Spec::of(plan));
+    if begins_empty { fargate.begins_without_profiles() } else { fargate }
 }
 
 fn node_group(planned: &crate::plan::NodeGroup, plan: &Model, begins_empty: bool) -> NodeGroup {

@@ -4,26 +4,31 @@ use super::Effect::*;
 use super::{Action, Effect, Fault, Launches, Members, Step, Target};
 use crate::ids::GroupId;
 use crate::model::Model;
-use crate::objects::{self, FaultKind, PodKill};
+use crate::objects::{self, FaultKind};
 use crate::plan::traffic::TrafficFault;
 use crate::plan::{
     Change, Disturbance, MemberChoice, NodeChoice, PartitionTarget, StorageChange, StsTrouble, Victims, WebhookTrouble,
+    ZoneId,
 };
+use crate::spec::{Spec, StepSpec, StoredStep};
 use sim_kernel::{SimDuration, SimTime};
 
 const TERMINATE: Effect = Terminate { grace: None };
 
 /// The steps of the plan, then the faults of the objects. A step's index keys its random draws.
 pub(crate) fn compile(model: &Model) -> Vec<Step> {
-    let planned = model.steps.iter().map(|step| Step::of_change(model, step.at, &step.change));
-    planned.chain(model.objects.faults.iter().map(Step::of_object)).collect()
+    let compile_step = |step: StepSpec<'_>| match step.stored() {
+        StoredStep::Change(change) => Step::of_change(model, step.at(), change),
+        StoredStep::Fault(fault) => Step::of_object(fault),
+    };
+    Spec::of(model).schedule().map(compile_step).collect()
 }
 
 impl Step {
     /// The step that makes a change at a time.
     pub fn of_change(model: &Model, start: SimTime, change: &Change) -> Step {
         if let Change::NodeLoss { zone, share, lasts } = *change {
-            let what = Disturbance::Stop(NodeChoice { zone: Some(zone), node_group: None, share, count: None });
+            let what = Disturbance::Stop(nodes_in(zone, share));
             return Step::of_change(model, start, &Change::Disturbance { what, lasts });
         }
         let action = match of_change(model, start, change) {
@@ -51,7 +56,7 @@ impl Step {
             is_fault: true,
             is_a_write: false,
             summary: stored.kind.describe(),
-            description: stored.scheduled().description,
+            description: stored.description(),
         }
     }
 }
@@ -103,8 +108,33 @@ fn of_change(model: &Model, start: SimTime, change: &Change) -> Option<(Target, 
         }
         Change::Traffic { what, .. } => of_traffic(what),
         Change::Disturbance { what, .. } => of_disturbance(model, start, what),
-        _ => return None,
+        Change::NodeLoss { zone, share, .. } => (Target::Nodes(nodes_in(zone, share)), Stop),
+
+        Change::EndpointAccess { .. }
+        | Change::SecurityRule { .. }
+        | Change::DeleteCluster { .. }
+        | Change::UpgradeControlPlane
+        | Change::ChangeTier { .. }
+        | Change::RestartApiServers
+        | Change::SetPriority { .. }
+        | Change::SetParameter { .. }
+        | Change::ScaleDeployment { .. }
+        | Change::UpdateDeployment { .. }
+        | Change::ChangeLoad { .. }
+        | Change::DrainNodes { .. }
+        | Change::UpdateDaemonSet { .. }
+        | Change::ForceDeletePods { .. }
+        | Change::UpdateNodeGroup { .. }
+        | Change::NewAmi { .. }
+        | Change::PatchFargate
+        | Change::StartWorkload { .. }
+        | Change::RestartWorkload { .. }
+        | Change::ScaleNodeGroup { .. } => return None,
     })
+}
+
+fn nodes_in(zone: ZoneId, share: f64) -> NodeChoice {
+    NodeChoice { zone: Some(zone), node_group: None, share, count: None }
 }
 
 fn of_storage(change: StorageChange) -> Option<(Target, Effect)> {
@@ -141,7 +171,9 @@ fn of_disturbance(model: &Model, start: SimTime, disturbance: Disturbance) -> (T
         Stored::NeverInitialises(nodes) => (Target::EachNode(nodes), NeverInitialise),
         Stored::NodeCredentials(nodes, within) => (Target::EachNode(nodes), RevokeCredentials { within }),
 
-        Stored::PodKill(pods) => (Target::Pods(pods), Terminate { grace: grace(model, start, pods.deployment) }),
+        Stored::PodKill(pods) => {
+            (Target::Pods(pods), Terminate { grace: Spec::of(model).pod_kill_grace(start, pods.deployment) })
+        }
         Stored::ContainerKill(pods) => (Target::Pods(pods), Restart),
         Stored::CrashLoop(pods) => (Target::Pods(pods), CrashLoop),
         Stored::PodStress(pods, uses) => (Target::Pods(pods), Stress(uses)),
@@ -175,12 +207,6 @@ fn of_disturbance(model: &Model, start: SimTime, disturbance: Disturbance) -> (T
         Stored::RevokedRole(client) => (Target::Client(client), RevokeCredentials { within: SimDuration::ZERO }),
         Stored::SlowWebhook(webhook, by) => (Target::Webhook(webhook), Delay(by)),
     }
-}
-
-/// The grace period of a `pod.kill`, which the objects hold.
-fn grace(model: &Model, start: SimTime, workload: usize) -> Option<SimDuration> {
-    let mut kills = model.objects.pod_kills.iter().filter(|kill| kill.at == start);
-    kills.find(|kill| kill.workload == model.workload_full_name(workload)).map(PodKill::effective_grace)
 }
 
 impl From<Victims> for Target {

@@ -3,6 +3,7 @@
 use super::Model;
 use crate::objects::InstanceZone;
 use crate::plan::ZoneId;
+use crate::spec::{Spec, StepSpec};
 
 impl Model {
     /// Whether studies judge the model in every zone. A single run strikes the zone that its steps name.
@@ -12,7 +13,7 @@ impl Model {
 
     /// The zone that the faults strike, if they strike exactly one or are moved from zone to zone.
     pub fn struck_zone(&self) -> Option<ZoneId> {
-        let mut struck = self.steps.iter().filter_map(|step| step.change.zone());
+        let mut struck = Spec::of(self).schedule().filter_map(StepSpec::zone);
         self.moving_zone().or_else(|| struck.next().filter(|first| struck.all(|other| other == *first)))
     }
 
@@ -49,7 +50,7 @@ impl Model {
     }
 
     fn moving_zone(&self) -> Option<ZoneId> {
-        self.steps.get(*self.objects.every_zone.first()?)?.change.limited_to()
+        Spec::of(self).every_zone_step()?.limited_to()
     }
 
     /// The zones with a subnet of the cluster, a NAT gateway or the primary of a dependency.

@@ -2,6 +2,7 @@
 
 use super::Model;
 use crate::objects::{Container, HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget};
+use crate::spec::Spec;
 use std::collections::BTreeMap;
 
 impl Model {
@@ -12,18 +13,7 @@ impl Model {
 
     /// The autoscaler of each of [`crate::Plan::deployments`].
     pub fn pod_autoscalers(&self) -> Vec<Option<HorizontalPodAutoscaler>> {
-        let objects: BTreeMap<&str, &HorizontalPodAutoscaler> =
-            self.objects.pod_autoscalers.iter().map(|object| (object.workload.as_str(), object)).collect();
-        let autoscaler = |index: usize| {
-            let workload = self.workload_full_name(index);
-            match objects.get(workload.as_str()) {
-                Some(&object) => Some(object.clone()),
-                None => {
-                    Some(HorizontalPodAutoscaler { workload, ..self.deployments[index].control.autoscaler?.into() })
-                }
-            }
-        };
-        (0..self.deployments.len()).map(autoscaler).collect()
+        Spec::of(self).autoscalers()
     }
 
     /// The request of one pod against which a metric of a Deployment's autoscaler is measured; 0 if its target needs none.

@@ -3,6 +3,7 @@
 use super::Objects;
 use crate::plan::Plan;
 use crate::quantity::show_duration;
+use crate::spec::{Spec, StepSpec};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 
@@ -60,14 +61,18 @@ impl Fault {
         is_cut
     }
 
-    pub(crate) fn scheduled(&self) -> ScheduledStep {
-        let (lasts, summary) = (self.lasts.filter(|_| !self.kind.is_momentary()), self.kind.describe());
-        let description = match lasts {
-            Some(lasts) => format!("{summary} for {}", show_duration(lasts)),
+    /// Returns the duration, or `None` for a fault that is instantaneous or permanent.
+    pub(crate) fn duration(&self) -> Option<SimDuration> {
+        self.lasts.filter(|_| !self.kind.is_momentary())
+    }
+
+    pub(crate) fn description(&self) -> String {
+        let summary = self.kind.describe();
+        match self.duration() {
+            Some(duration) => format!("{summary} for {}", show_duration(duration)),
             None if self.kind.is_momentary() => summary,
             None => format!("{summary} permanently"),
-        };
-        ScheduledStep { at: self.at, lasts, is_fault: true, description }
+        }
     }
 }
 
@@ -88,19 +93,19 @@ impl FaultKind {
 impl Objects {
     /// The steps of a plan and the faults of these objects, in the order of their times.
     pub fn schedule(&self, plan: &Plan) -> Vec<ScheduledStep> {
-        let planned = plan.steps.iter().map(|step| ScheduledStep {
-            at: step.at,
-            lasts: step.change.lasts(),
-            is_fault: step.change.is_fault(),
-            description: plan.describe(&step.change),
+        let steps = Spec::of_parts(plan, self).schedule().map(|step| ScheduledStep {
+            at: step.at(),
+            lasts: step.duration(),
+            is_fault: step.is_fault(),
+            description: step.description(),
         });
-        let mut schedule: Vec<ScheduledStep> = planned.chain(self.faults.iter().map(Fault::scheduled)).collect();
+        let mut schedule: Vec<ScheduledStep> = steps.collect();
         schedule.sort_by_key(|step| step.at);
         schedule
     }
 
     /// The time of the first entry of [`Objects::schedule`].
     pub fn first_step(&self, plan: &Plan) -> Option<SimTime> {
-        plan.steps.iter().map(|step| step.at).chain(self.faults.iter().map(|fault| fault.at)).min()
+        Spec::of_parts(plan, self).schedule().map(StepSpec::at).min()
     }
 }

@@ -23,6 +23,15 @@ pub enum PodSelector {
     },
 }
 
+impl PodSelector {
+    /// Returns whether this is a label selector that matches a pod with the given namespace and labels.
+    pub(crate) fn matches_labels(&self, namespace: &str, labels: &BTreeMap<String, String>) -> bool {
+        let PodSelector::Labels { namespaces, requirements } = self else { return false };
+        namespaces.as_ref().is_none_or(|names| names.iter().any(|name| name == namespace))
+            && requirements.iter().all(|each| each.is_met(labels.get(&each.key).map(String::as_str)))
+    }
+}
+
 /// Finds workloads by selector without comparing every pair. See [`crate::Model::label_index`].
 #[derive(Debug)]
 pub struct LabelIndex<'a> {
@@ -55,15 +64,14 @@ impl<'a> LabelIndex<'a> {
 
     /// The indices of the workloads whose pods match, in ascending order.
     pub fn select(&self, selector: &PodSelector) -> Vec<usize> {
-        let (namespaces, requirements) = match selector {
+        let requirements = match selector {
             PodSelector::Nothing => return Vec::new(),
             PodSelector::Workload(name) => return self.find(name).into_iter().collect(),
-            PodSelector::Labels { namespaces, requirements } => (namespaces, requirements),
+            PodSelector::Labels { requirements, .. } => requirements,
         };
         let matches = |index: &usize| {
             let (namespace, labels) = self.workloads[*index];
-            namespaces.as_ref().is_none_or(|names| names.iter().any(|name| name == namespace))
-                && requirements.iter().all(|each| each.is_met(labels.get(&each.key).map(String::as_str)))
+            selector.matches_labels(namespace, labels)
         };
         let exact = requirements.iter().filter(|each| each.operator == Operator::In && each.values.len() == 1);
         let with_label = |each: &NodeRequirement| {

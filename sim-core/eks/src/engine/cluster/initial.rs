@@ -15,6 +15,7 @@ use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects;
 use crate::plan::ZoneId;
+use crate::spec::Spec;
 use sim_kernel::{Draw, Purpose, RunKey};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -30,11 +31,7 @@ impl ClusterState {
     /// Creates the nodes and pods. Nodes that cannot reach the API server have not joined.
     pub(super) fn fill(&mut self, model: &Model, key: RunKey, joins: impl Joins) {
         self.volumes = Volumes::of_model(model);
-        for workload in (0..model.deployments.len() as u32).map(WorkloadId) {
-            if self.volumes.is_shared_by(workload) {
-                self.fargate.refuse(workload);
-            }
-        }
+
         if model.creation.is_none() {
             let nodes = self.add_initial_nodes(model, &joins);
             let observed = self.add_observed_pods(model, &nodes);
@@ -256,7 +253,7 @@ impl ClusterState {
             let set = &mut self.stateful_sets[at];
             let ordinal = ordinal.or_else(|| set.lacks()).expect("there are as many ordinals as pods");
             set.gains(ordinal, pod);
-            if model.deployments[workload.index()].control.volume_gib.is_some() {
+            if Spec::of(model).workload(workload.index()).claim_template_gib().is_some() {
                 self.volumes.is_claimed(workload, ordinal, pod);
             }
         }

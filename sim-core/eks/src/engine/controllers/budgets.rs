@@ -5,8 +5,8 @@
 use super::disruption_budget::desired_healthy;
 use crate::ids::WorkloadId;
 use crate::model::Model;
-use crate::objects::{PodDisruptionBudget, PodSelector};
 use crate::plan::{Amount, DisruptionBudget};
+use crate::spec::Spec;
 
 /// The index of a PodDisruptionBudget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +52,9 @@ struct Status {
 
 #[derive(Debug)]
 struct Budget {
-    object: PodDisruptionBudget,
+    name: String,
+    limit: Option<DisruptionBudget>,
+    always_evicts_unhealthy: bool,
     workloads: Vec<WorkloadId>,
 }
 
@@ -67,13 +69,18 @@ impl Budgets {
     pub(crate) fn new(model: &Model) -> Self {
         let index = model.label_index();
         let mut all = Budgets { budgets: Vec::new(), by_workload: vec![Vec::new(); model.workload_count()] };
-        for object in shorthand_budgets(model).chain(model.objects.disruption_budgets.iter().cloned()) {
-            let selected = index.select(&object.selector);
+        for budget in Spec::of(model).budgets() {
+            let selected = budget.workloads(&index);
             for &workload in &selected {
                 all.by_workload[workload].push(BudgetId(all.budgets.len() as u32));
             }
             let workloads = selected.into_iter().map(|workload| WorkloadId(workload as u32)).collect();
-            all.budgets.push(Budget { object, workloads });
+            all.budgets.push(Budget {
+                name: budget.name().to_owned(),
+                limit: budget.limit(),
+                always_evicts_unhealthy: budget.always_evicts_unhealthy(),
+                workloads,
+            });
         }
         all
     }
@@ -84,7 +91,7 @@ impl Budgets {
     }
 
     pub(crate) fn name(&self, budget: BudgetId) -> &str {
-        &self.budgets[budget.0 as usize].object.name
+        &self.budgets[budget.0 as usize].name
     }
 
     /// The `disruptionsAllowed` of a budget.
@@ -114,7 +121,7 @@ impl Budgets {
         }
         // An unready pod takes nothing from a budget that is met.
         let is_met = status.desired_healthy > 0 && status.healthy >= status.desired_healthy;
-        let may_go = is_met || self.budgets[budget.0 as usize].object.always_evicts_unhealthy;
+        let may_go = is_met || self.budgets[budget.0 as usize].always_evicts_unhealthy;
         (!may_go).then_some(Refusal::Unhealthy(budget))
     }
 
@@ -132,11 +139,11 @@ impl Budgets {
                 Scale::Unsupported => None,
             };
         }
-        let expected = match budget.object.limit {
+        let expected = match budget.limit {
             Some(DisruptionBudget::MinAvailable(Amount::Pods(_))) => Some(pods),
             _ => scale,
         };
-        match budget.object.limit.zip(expected) {
+        match budget.limit.zip(expected) {
             Some((limit, expected)) if expected > 0 => {
                 let desired_healthy = desired_healthy(limit, expected);
                 Status { healthy, desired_healthy, disruptions_allowed: healthy.saturating_sub(desired_healthy) }
@@ -145,15 +152,6 @@ impl Budgets {
             _ => Status { healthy, desired_healthy: 0, disruptions_allowed: 0 },
         }
     }
-}
-
-/// Expands the `budget` of each workload into an object that selects this workload.
-fn shorthand_budgets(model: &Model) -> impl Iterator<Item = PodDisruptionBudget> {
-    model.deployments.iter().enumerate().filter_map(|(index, workload)| {
-        let limit = Some(workload.control.budget?);
-        let selector = PodSelector::Workload(model.workload_full_name(index));
-        Some(PodDisruptionBudget { name: workload.name.clone(), selector, limit, ..PodDisruptionBudget::default() })
-    })
 }
 
 impl Model {
@@ -165,7 +163,9 @@ impl Model {
             let (pods, scale) = match self.deployments.get(id.index()) {
                 Some(workload) => match &workload.control.job {
                     Some(job) => (job.parallelism, Scale::Unsupported),
-                    None if self.rollout(id.index()).is_unmanaged => (workload.replicas, Scale::Unmanaged),
+                    None if Spec::of(self).workload(id.index()).rollout().is_unmanaged => {
+                        (workload.replicas, Scale::Unmanaged)
+                    }
                     None => (workload.replicas, Scale::Replicas(workload.replicas)),
                 },
                 None => (self.cluster.nodes().max(1), Scale::Unsupported),

@@ -3,6 +3,7 @@
 use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::objects::CronJob;
+use crate::spec::Spec;
 use std::collections::BTreeMap;
 
 /// The state of one CronJob.
@@ -27,7 +28,7 @@ impl CronJobs {
         let mut cron_jobs = CronJobs::default();
         let mut by_name = BTreeMap::new();
         for (index, job) in model.deployments.iter().enumerate().filter(|(_, each)| each.control.job.is_some()) {
-            let Some(spec) = &model.rollout(index).cron_job else { continue };
+            let Some(spec) = Spec::of(model).workload(index).cron_job() else { continue };
             let owner = *by_name.entry((&job.namespace, &spec.name)).or_insert_with(|| {
                 cron_jobs.all.push(CronJobState { spec: spec.clone(), latest: None, due: None });
                 cron_jobs.all.len() - 1

@@ -4,22 +4,11 @@
 //! as `maxSurge` allows, pods of old ones that are not available go first, and old ones shrink as far as
 //! `maxUnavailable` leaves enough pods available. Left out: rollbacks and the progress deadline.
 
-use super::disruption_budget::scaled;
 use super::replica_set::Status;
 use crate::cause::Cause;
 use crate::ids::ReplicaSetId;
-use crate::model::Model;
 use crate::objects::Rollout;
 use sim_kernel::SimTime;
-use std::sync::LazyLock;
-
-impl Model {
-    /// The controller settings of a workload that the plan does not hold.
-    pub(crate) fn rollout(&self, index: usize) -> &Rollout {
-        static DEFAULT: LazyLock<Rollout> = LazyLock::new(Rollout::default);
-        self.workload(index).map_or(&DEFAULT, |workload| &workload.rollout)
-    }
-}
 
 /// A Deployment.
 #[derive(Clone, Debug)]
@@ -83,8 +72,8 @@ impl Strategy {
 
     /// The bounds for the current replicas (`ResolveFenceposts`).
     pub(crate) fn of_rollout(replicas: u32, rollout: &Rollout) -> Self {
-        let max_surge = rollout.max_surge.map(|amount| scaled(amount, replicas, f64::ceil));
-        let max_unavailable = rollout.max_unavailable.map(|amount| scaled(amount, replicas, f64::floor));
+        let max_surge = rollout.max_surge.map(|amount| amount.scaled(replicas, f64::ceil));
+        let max_unavailable = rollout.max_unavailable.map(|amount| amount.scaled(replicas, f64::floor));
         Strategy { max_surge: 0, max_unavailable: 0 }.with(max_surge, max_unavailable)
     }
 

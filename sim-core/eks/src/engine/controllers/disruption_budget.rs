@@ -11,19 +11,10 @@ pub fn disruptions_allowed(budget: DisruptionBudget, wanted: u32, healthy: u32) 
 
 /// Pods that have to stay Ready.
 pub(crate) fn desired_healthy(budget: DisruptionBudget, wanted: u32) -> u32 {
-    let pods = |amount| scaled(amount, wanted, f64::ceil);
+    let pods = |amount: Amount| amount.scaled(wanted, f64::ceil);
     match budget {
         DisruptionBudget::MinAvailable(amount) => pods(amount),
         DisruptionBudget::MaxUnavailable(amount) => wanted.saturating_sub(pods(amount)),
-    }
-}
-
-/// An amount in pods, of `total` (`GetScaledValueFromIntOrPercent`).
-pub(crate) fn scaled(amount: Amount, total: u32, round: fn(f64) -> f64) -> u32 {
-    match amount {
-        Amount::Pods(pods) => pods,
-        // 0.55 has no exact binary form, and 55 % of 100 pods must not be rounded up to 56.
-        Amount::Share(share) => round((f64::from(total) * share * 1e6).round() / 1e6) as u32,
     }
 }
 

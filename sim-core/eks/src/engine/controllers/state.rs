@@ -8,7 +8,7 @@ use crate::engine::controllers::taint_eviction::TaintEviction;
 use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::objects::Rollout;
-use crate::plan::Amount;
+use crate::spec::Spec;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ impl Controllers {
             quotas: Quotas::new(model),
             taint_eviction: TaintEviction::new(model),
             cron_jobs: CronJobs::new(model),
-            rollouts: (0..model.workload_count()).map(|workload| expanded_rollout(model, workload)).collect(),
+            rollouts: Spec::of(model).workloads().map(|workload| workload.rollout()).collect(),
             progress: BTreeMap::new(),
             stable_revisions: BTreeMap::new(),
             delayed_syncs: BTreeMap::new(),
@@ -51,20 +51,4 @@ impl Controllers {
     pub(crate) fn rollout(&self, workload: WorkloadId) -> &Rollout {
         &self.rollouts[workload.index()]
     }
-}
-
-/// A workload's settings, with the bounds of its rolling update filled in from the plan and the parameters.
-fn expanded_rollout(model: &Model, workload: usize) -> Rollout {
-    let defaults = &model.parameters.controllers;
-    let (max_surge, max_unavailable) = match model.deployments.get(workload) {
-        Some(planned) => (
-            planned.control.max_surge.map_or(Amount::Share(defaults.max_surge), Amount::Pods),
-            planned.control.max_unavailable.map_or(Amount::Share(defaults.max_unavailable), Amount::Pods),
-        ),
-        None => (Amount::Pods(0), Amount::Pods(defaults.daemon_set_max_unavailable as u32)),
-    };
-    let mut rollout = model.rollout(workload).clone();
-    rollout.max_surge.get_or_insert(max_surge);
-    rollout.max_unavailable.get_or_insert(max_unavailable);
-    rollout
 }

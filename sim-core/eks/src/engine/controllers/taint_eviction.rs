@@ -6,6 +6,7 @@ use crate::engine::scheduler::framework::is_tolerated;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{Taint, TaintEffect, Toleration};
+use crate::spec::Spec;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -44,7 +45,7 @@ pub(crate) struct TaintEviction {
 
 impl TaintEviction {
     pub(crate) fn new(model: &Model) -> Self {
-        let tolerations = (0..model.workload_count()).map(|workload| admitted_tolerations(model, workload)).collect();
+        let tolerations = Spec::of(model).workloads().map(|workload| workload.admitted_tolerations()).collect();
         TaintEviction { tolerations, taints: BTreeMap::new(), due: BTreeMap::new() }
     }
 
@@ -133,7 +134,7 @@ impl TaintEviction {
 impl Model {
     /// How long the pods of a workload, by its index, stay on a node that is tainted unreachable; `None` if they are never evicted.
     pub fn unreachable_toleration(&self, workload: usize) -> Option<SimDuration> {
-        tolerated_for(&admitted_tolerations(self, workload), &[built_in_taint(UNREACHABLE)])
+        tolerated_for(&Spec::of(self).workload(workload).admitted_tolerations(), &[built_in_taint(UNREACHABLE)])
     }
 }
 
@@ -151,34 +152,4 @@ fn tolerated_for(tolerations: &[PodToleration], taints: &[Taint]) -> Option<SimD
 fn built_in_taint(key: &str) -> Taint {
     let value = if key == OUT_OF_SERVICE { "nodeshutdown" } else { "" };
     Taint { key: key.to_owned(), value: value.to_owned(), effect: TaintEffect::NoExecute }
-}
-
-/// The tolerations of a workload's pods once the API server has admitted them. This expands `evicted_after`.
-fn admitted_tolerations(model: &Model, workload: usize) -> Vec<PodToleration> {
-    let of_key =
-        |key: &str| Toleration { key: Some(key.to_owned()), value: None, effect: Some(TaintEffect::NoExecute) };
-    let mut all: Vec<PodToleration> = Vec::new();
-    let (untimed, evicted_after) = match model.deployments.get(workload) {
-        Some(planned) => (&planned.tolerations, planned.control.evicted_after),
-        None => {
-            // `AddOrUpdateDaemonPodTolerations`.
-            all.extend([NOT_READY, UNREACHABLE].map(|key| (of_key(key), None)));
-            (&model.cluster.daemon_sets[workload - model.deployments.len()].tolerations, None)
-        }
-    };
-    let timed = model.workload(workload).into_iter().flat_map(|workload| &workload.template.timed_tolerations);
-    all.extend(timed.map(|timed| (timed.toleration.clone(), Some(timed.duration))));
-    all.extend(untimed.iter().map(|toleration| (toleration.clone(), None)));
-    // The DefaultTolerationSeconds admission plugin. It looks at keys and effects, not at values.
-    let default = evicted_after.unwrap_or(model.parameters.node_lifecycle.toleration);
-    for key in [NOT_READY, UNREACHABLE] {
-        let is_covered = all.iter().any(|(toleration, _)| {
-            toleration.key.as_deref().is_none_or(|own| own == key)
-                && toleration.effect.is_none_or(|effect| effect == TaintEffect::NoExecute)
-        });
-        if !is_covered {
-            all.push((of_key(key), Some(default)));
-        }
-    }
-    all
 }

@@ -7,9 +7,11 @@ use crate::engine::conservation::Balance;
 use crate::engine::fargate::size::fargate_size;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::{count, measure, time};
+use crate::objects::Objects;
 use crate::parameters::FargateParameters;
 use crate::plan::{Plan, ZoneId};
 use crate::quantity::Resources;
+use crate::spec::{Spec, WorkloadSpec};
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::statistics::Histogram;
 use sim_kernel::{SimDuration, SimTime};
@@ -97,17 +99,22 @@ pub struct Fargate {
 impl Fargate {
     /// Fargate for a plan's profiles, with nothing running.
     pub fn new(plan: &Plan) -> Self {
-        let wish = |deployment: &crate::plan::Deployment| {
+        Fargate::of_spec(Spec::of_parts(plan, &Objects::default()))
+    }
+
+    /// Returns the initial state for a model's profiles. Fargate rejects pods with a GPU or an EBS volume.
+    pub(crate) fn of_spec(spec: Spec<'_>) -> Self {
+        let plan = spec.plan();
+        let wish = |(deployment, workload): (&crate::plan::Deployment, WorkloadSpec<'_>)| {
             let profiles = Some(plan.cluster.fargate_profiles_of(deployment)).filter(|found| !found.is_empty())?;
-            let control = &deployment.control;
-            let asks_for_more = control.placing.gpus > 0 || control.volume_gib.is_some();
+            let asks_for_more = workload.gpus() > 0 || workload.has_volume();
             let size = fargate_size(deployment.requests, &plan.parameters.cost).filter(|_| !asks_for_more);
             Some(Wish { profiles, size })
         };
         let profiles = plan.cluster.fargate_profiles.iter();
         let zones =
             profiles.map(|profile| profile.zones.iter().map(|&zone| InZone { zone, running: 0 }).collect()).collect();
-        Self::of(plan.deployments.iter().map(wish).collect(), zones, &plan.parameters.fargate)
+        Self::of(plan.deployments.iter().zip(spec.workloads()).map(wish).collect(), zones, &plan.parameters.fargate)
     }
 
     fn of(wishes: Vec<Option<Wish>>, profiles: Vec<Vec<InZone>>, parameters: &FargateParameters) -> Self {
@@ -154,13 +161,6 @@ impl Fargate {
     /// The size of the micro-VMs for a workload's pods.
     pub fn size_of(&self, workload: WorkloadId) -> Option<Resources> {
         self.wish_of(workload)?.size
-    }
-
-    /// Refuses the pods of a workload because they claim an EBS volume, which Fargate cannot mount.
-    pub(crate) fn refuse(&mut self, workload: WorkloadId) {
-        if let Some(Some(wish)) = self.wishes.get_mut(workload.index()) {
-            wish.size = None;
-        }
     }
 
     fn wish_of(&self, workload: WorkloadId) -> Option<&Wish> {

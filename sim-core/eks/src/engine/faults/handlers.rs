@@ -35,6 +35,38 @@ pub(crate) use aws::AwsCall;
 pub(crate) use network::impaired;
 use sim_kernel::SimTime;
 
+/// Matches every effect. Unlike `_`, it stops compiling when an effect is added, so that the new one is not forgotten.
+macro_rules! any_effect {
+    () => {
+        Stop | Restart
+            | CrashLoop
+            | Terminate { .. }
+            | Reclaim
+            | StallDisk
+            | Delay(_)
+            | Loss(_)
+            | Errors(_)
+            | Partition
+            | PartitionFromZones
+            | ImpairBorder { .. }
+            | Degrade { .. }
+            | Stress(_)
+            | StressNode { .. }
+            | Leak { .. }
+            | FillDisk(_)
+            | SlowFsync { .. }
+            | CreateObjects { .. }
+            | Limit(_)
+            | Taint(_)
+            | NeverJoin
+            | NeverInitialise
+            | RevokeCredentials { .. }
+            | ShiftEndpoint
+            | ShiftCluster
+            | OutOfService
+    };
+}
+
 impl World {
     /// Begins the fault of a step. It ends when planned, even if it begins late.
     pub(crate) fn begin_fault(&mut self, now: SimTime, step: u32, planned: &Fault, calendar: &mut Calendar) {
@@ -117,7 +149,25 @@ impl World {
                 self.workload_leaks(now, step, WorkloadId(workload as u32), (mib_per_minute, up_to_mib), calendar);
             }
             (Target::Dependency(name), Restart) => self.dependency_fails_over(now, name, cause, calendar),
-            _ => {}
+
+            // Components look up the other faults among the active ones when they need them.
+            (
+                Target::Zone(_)
+                | Target::ApiServer(_)
+                | Target::EachNode(_)
+                | Target::Workload(_)
+                | Target::Client(_)
+                | Target::ClusterDns
+                | Target::AwsApi(_)
+                | Target::Registries
+                | Target::Ebs(_)
+                | Target::Launches(_)
+                | Target::VcpuQuota { .. }
+                | Target::LoadBalancerController
+                | Target::HealthChecks
+                | Target::Dependency(_),
+                any_effect!(),
+            ) => {}
         }
     }
 
@@ -154,7 +204,28 @@ impl World {
 
             (Target::Nodes(_), Reclaim) => self.spot_recommendation_ends(now, step, calendar),
             (Target::Nodes(_) | Target::Kubelets(_), _) => self.release_nodes(now, fault, cause, calendar),
-            _ => {}
+
+            // The other faults end by leaving the active ones.
+            (
+                Target::Zone(_)
+                | Target::ApiServer(_)
+                | Target::EachNode(_)
+                | Target::Workload(_)
+                | Target::Client(_)
+                | Target::ClusterDns
+                | Target::AwsApi(_)
+                | Target::Registries
+                | Target::Ebs(_)
+                | Target::Launches(_)
+                | Target::VcpuQuota { .. }
+                | Target::LoadBalancerController
+                | Target::HealthChecks
+                | Target::Dependency(_)
+                | Target::UpstreamDns
+                | Target::Pods(_)
+                | Target::Volumes(_),
+                any_effect!(),
+            ) => {}
         }
     }
 

@@ -3,9 +3,10 @@
 use crate::engine::controllers::deployment::Deployment;
 use crate::ids::WorkloadId;
 use crate::measures::count;
-use crate::plan::Plan;
+use crate::model::Model;
 use crate::plan::metric_names::served_workloads;
 use crate::record::replica_measures_of;
+use crate::spec::Spec;
 use sim_study::Measure;
 use std::collections::BTreeMap;
 
@@ -43,12 +44,12 @@ impl PodCounts {
     }
 
     /// The replicas at the peak and at the end, of the workloads that have an autoscaler or an objective on them.
-    pub fn replicas(&self, plan: &Plan, deployments: &[Deployment]) -> Vec<Measure> {
+    pub fn replicas(&self, plan: &Model, deployments: &[Deployment]) -> Vec<Measure> {
         let mut measures = Vec::new();
         for (index, name) in served_workloads(plan) {
             let names = replica_measures_of(&name);
             let has_objective = plan.objectives.iter().any(|objective| names.contains(&objective.measure));
-            if has_objective || plan.deployments[index].control.autoscaler.is_some() {
+            if has_objective || Spec::of(plan).workload(index).has_autoscaler() {
                 let at_end = deployments[index].wanted();
                 let peak = self.peak_replicas.get(&index).map_or(at_end, |peak| at_end.max(*peak));
                 measures.extend(names.into_iter().zip([peak, at_end]).map(|(name, value)| count(name, value.into())));

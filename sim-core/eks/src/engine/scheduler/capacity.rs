@@ -5,6 +5,7 @@ use crate::engine::controllers::volumes::Volumes;
 use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::plan::ZoneId;
+use crate::spec::Spec;
 
 /// The kinds of nodes that a cluster can have, and the pods that can run on each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -65,13 +66,13 @@ impl Capacity {
                 volume_zone.is_none_or(|zone| zone == nodes[*kind].zone)
                     && groups.placement.fits_any(workload, &empty_nodes[*kind])
             };
-            let has_host_port = model.workload(index).is_some_and(|it| !it.template.scheduling.host_ports.is_empty());
+            let spec = Spec::of(model).workload(index);
             PodKind {
                 replicas,
                 needs: groups.placement.needs_of(workload),
                 fits: (0..nodes.len()).filter(takes_one).collect(),
-                is_alone: has_host_port || groups.placement.avoids_own_pods(workload),
-                has_volume: volumes.is_shared_by(workload) || model.deployments[index].control.volume_gib.is_some(),
+                is_alone: !spec.host_ports().is_empty() || groups.placement.avoids_own_pods(workload),
+                has_volume: spec.has_volume(),
             }
         };
         let pods = model.replicas_within_quotas().into_iter().enumerate().map(pod_kind).collect();

@@ -11,7 +11,6 @@ use crate::api_op::ApiOp;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::{Object, Pod};
-use crate::engine::controllers::disruption_budget::scaled;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
@@ -141,7 +140,7 @@ impl World {
             return;
         }
         // `UnavailableCount` rounds up, unlike a Deployment.
-        let most = rollout.max_unavailable.map_or(1, |amount| scaled(amount, set.desired_pods(), f64::ceil).max(1));
+        let most = rollout.max_unavailable.map_or(1, |amount| amount.scaled(set.desired_pods(), f64::ceil).max(1));
         let own_pods = |world: &World| world.cluster.daemon_sets[index].pods().collect();
         let most = most.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), own_pods, calendar));
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;

@@ -22,6 +22,7 @@ use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId, PodId, VolumeId, WorkloadId};
 use crate::record::{EventKind, Weight};
+use crate::spec::Spec;
 use sim_kernel::{Law, Purpose, SimDuration, SimTime};
 
 const ATTACH_DETACH: Controller = Controller::AttachDetach;
@@ -30,7 +31,7 @@ const STEP: Purpose = Purpose::new("volume/step");
 impl World {
     /// Whether the pods of a workload claim a volume each.
     pub(crate) fn claims_volumes(&self, workload: WorkloadId) -> bool {
-        self.model.deployments.get(workload.index()).is_some_and(|planned| planned.control.volume_gib.is_some())
+        Spec::of(&self.model).workload(workload.index()).claim_template_gib().is_some()
     }
 
     /// The bill of the volumes that are there from the start begins.
@@ -44,7 +45,7 @@ impl World {
 
     fn volume_is_billed(&mut self, now: SimTime, id: VolumeId) {
         let volume = self.cluster.volumes.at(id);
-        let of_template = self.model.deployments[volume.deployment.index()].control.volume_gib;
+        let of_template = Spec::of(&self.model).workload(volume.deployment.index()).claim_template_gib();
         let gib = volume.shared_gib().or(of_template).unwrap_or(0);
         self.bill.claimed_gib.add(now, gib);
     }

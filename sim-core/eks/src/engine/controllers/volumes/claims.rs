@@ -5,6 +5,7 @@ use crate::ids::{VolumeId, WorkloadId};
 use crate::model::Model;
 use crate::objects::VolumeClaim;
 use crate::plan::ZoneId;
+use crate::spec::Spec;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Claims that some pod mounts together, and the workloads that mount any of them. They move as one volume.
@@ -26,8 +27,7 @@ impl Volumes {
         let index = model.label_index();
         for claim in claims {
             let Some((name, ordinal)) = &claim.stateful_pod else { continue };
-            let has_template =
-                |set: &usize| model.deployments.get(*set).is_some_and(|set| set.control.volume_gib.is_some());
+            let has_template = |set: &usize| Spec::of(model).workload(*set).claim_template_gib().is_some();
             if let (Some(set), Some(zone)) = (index.find(name).filter(has_template), zone_of(claim)) {
                 let id = volumes.of_ordinal(WorkloadId(set as u32), *ordinal);
                 (volumes.at_mut(id).zone, volumes.at_mut(id).exists) = (Some(zone), true);
@@ -44,11 +44,6 @@ impl Volumes {
             volumes.of_workloads.extend(workloads().map(|workload| (workload, id)));
         }
         volumes
-    }
-
-    /// Whether the pods of a workload share a volume.
-    pub(crate) fn is_shared_by(&self, workload: WorkloadId) -> bool {
-        self.of_workloads.contains_key(&workload)
     }
 
     /// Whether a volume of a workload is in a zone already.
@@ -70,7 +65,7 @@ fn bundles(model: &Model) -> Vec<Bundle> {
         claims.map(|(at, claim)| ((&*claim.namespace, &*claim.name), at)).collect();
     let mut bundles: Vec<Bundle> = Vec::new();
     for workload in 0..model.deployments.len() {
-        let names = model.workload(workload).into_iter().flat_map(|objects| &objects.template.volume_claims);
+        let names = Spec::of(model).workload(workload).shared_claims().iter();
         let claims = names.filter_map(|name| by_name.get(&(model.namespace_of(workload), name)).copied()).collect();
         let mut merged = Bundle { claims, workloads: BTreeSet::from([workload]) };
         if merged.claims.is_empty() {

@@ -21,6 +21,7 @@ use crate::engine::fargate::launcher::Turn;
 use crate::engine::world::World;
 use crate::ids::{Component, GroupId, NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
+use crate::spec::Spec;
 use sim_kernel::{Purpose, SimTime};
 
 const CLOUD: Component = Component::CloudControllerManager;
@@ -97,13 +98,13 @@ impl World {
 
     /// Why Fargate can take no pod of a workload.
     fn fargate_refuses(&self, deployment: WorkloadId) -> &'static str {
-        let control = self.model.deployments.get(deployment.index()).map(|planned| &planned.control);
-        match control {
-            Some(control) if control.placing.gpus > 0 => "it requests a GPU",
-            _ if self.claims_volumes(deployment) || self.cluster.volumes.is_shared_by(deployment) => {
-                "it claims an EBS volume"
-            }
-            _ => "it exceeds the largest Fargate pod size",
+        let workload = Spec::of(&self.model).workload(deployment.index());
+        if workload.gpus() > 0 {
+            "it requests a GPU"
+        } else if workload.has_volume() {
+            "it claims an EBS volume"
+        } else {
+            "it exceeds the largest Fargate pod size"
         }
     }
 

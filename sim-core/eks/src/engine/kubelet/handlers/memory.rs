@@ -20,6 +20,7 @@ use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::count;
 use crate::record::{EventKind, Weight};
+use crate::spec::{Spec, StepSpec};
 use sim_kernel::{Purpose, SimTime};
 use sim_study::Measure;
 use std::collections::BTreeSet;
@@ -35,7 +36,7 @@ impl World {
     /// What runs from the start and uses other than it requests is known; each kubelet has its first look.
     pub(crate) fn memory_begins(&mut self, calendar: &mut Calendar) {
         // Every run has the same measures, even one in which a stop condition cancels the fault.
-        self.cluster.memory.is_watched = self.model.steps.iter().any(|step| step.change.takes_memory());
+        self.cluster.memory.is_watched = Spec::of(&self.model).schedule().any(StepSpec::takes_memory);
         if self.model.deployments.iter().all(|planned| planned.control.memory.used_mib.is_none()) {
             return;
         }

@@ -24,6 +24,7 @@ use crate::engine::world::World;
 use crate::ids::{ApiServerId, NodeId};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
+use crate::spec::Spec;
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const REACTION: Purpose = Purpose::new("interface/reaction");
@@ -192,7 +193,7 @@ impl World {
     /// Where the client is that submits pods. It is nobody's, so that no fault is meant for it: it sits at the control
     /// plane, in a zone that no step of the plan names.
     pub(crate) fn origin_of_submitter(&self) -> Origin {
-        let is_struck = |zone: &ZoneId| self.model.steps.iter().any(|step| step.change.zone() == Some(*zone));
+        let is_struck = |zone: &ZoneId| Spec::of(&self.model).schedule().any(|step| step.zone() == Some(*zone));
         let zone = (0..CONTROL_PLANE_ZONES).map(ZoneId).find(|zone| !is_struck(zone)).unwrap_or(ZoneId(0));
         Origin::new(Place::Zone(zone), SiteId::CONTROL_PLANE)
     }

@@ -5,8 +5,9 @@ use super::pod_groups::PodGroup;
 use super::taints::{SystemTaints, daemon_set_tolerations};
 use crate::engine::scheduler::preemption::Amounts;
 use crate::model::Model;
-use crate::objects::{HOSTNAME_LABEL, LabelIndex, PodSelector, PodTemplate, TopologySpread, ZONE_LABEL};
-use crate::plan::{self, WorkloadKind};
+use crate::objects::{HOSTNAME_LABEL, LabelIndex, PodSelector, ZONE_LABEL};
+use crate::plan::WorkloadKind;
+use crate::spec::{Pods, Spec, SpreadSpec, WorkloadSpec};
 use std::collections::BTreeMap;
 
 /// What a container without a request counts as in scores, in millicores and MiB (`GetNonzeroRequests`).
@@ -112,9 +113,9 @@ pub(super) struct Compiled {
 }
 
 pub(super) fn compile(model: &Model) -> Compiled {
-    let plain = PodTemplate::default();
+    let spec = Spec::of(model);
     let mut compiler = Compiler {
-        model,
+        spec,
         index: None,
         templates: vec![Template::default(); model.workload_count()],
         groups: Vec::new(),
@@ -124,12 +125,11 @@ pub(super) fn compile(model: &Model) -> Compiled {
         topology_keys: Vec::new(),
         extras: Vec::new(),
     };
-    for workload in 0..model.workload_count() {
-        let template = model.workload(workload).map_or(&plain, |objects| &objects.template);
-        compiler.add_requests(workload, template);
-        compiler.add_node_constraints(workload, template);
-        compiler.add_spread(workload, template);
-        compiler.add_affinity(workload, template);
+    for workload in spec.workloads() {
+        compiler.add_requests(&workload);
+        compiler.add_node_constraints(&workload);
+        compiler.add_spread(&workload);
+        compiler.add_affinity(&workload);
     }
     compiler.add_symmetric_terms();
     let classes = Classes::new(model, &compiler.constraints, &compiler.topology_keys, compiler.extras);
@@ -171,7 +171,7 @@ impl Effect {
 }
 
 struct Compiler<'a> {
-    model: &'a Model,
+    spec: Spec<'a>,
     /// Built when the first selector needs it.
     index: Option<LabelIndex<'a>>,
     templates: Vec<Template>,
@@ -185,13 +185,9 @@ struct Compiler<'a> {
 }
 
 impl<'a> Compiler<'a> {
-    fn add_requests(&mut self, workload: usize, template: &PodTemplate) {
-        let planned = self.model.deployments.get(workload);
-        let requests = match planned {
-            Some(planned) => super::amounts(planned.requests, planned.control.placing.gpus, 1),
-            None => super::amounts(self.daemon_set(workload).requests, 0, 1),
-        };
-        let containers = || template.containers.iter();
+    fn add_requests(&mut self, workload: &WorkloadSpec<'a>) {
+        let requests = super::amounts(workload.requests(), workload.gpus(), 1);
+        let containers = || workload.containers().iter();
         let missing = [
             containers().filter(|each| each.milli_cpu.is_none()).count(),
             containers().filter(|each| each.memory_mib.is_none()).count(),
@@ -200,101 +196,77 @@ impl<'a> Compiler<'a> {
             let missing = missing[kind].max(usize::from(requests[kind] == 0));
             requests[kind] + DEFAULT_REQUESTS[kind] * missing as i64
         };
-        let scheduling = &template.scheduling;
-        let mut ports: Vec<&String> = scheduling.host_ports.iter().collect();
+        let mut ports: Vec<&String> = workload.host_ports().iter().collect();
         ports.sort();
         ports.dedup();
-        let volumes = usize::from(planned.is_some_and(|planned| planned.control.volume_gib.is_some()));
-        let others = scheduling.other_requests.iter();
+        let others = workload.other_requests().iter();
         let extras = (ports.into_iter().map(|port| (Extra::HostPort(port.clone()), 1)))
             .chain(others.map(|(name, amount)| (Extra::Resource(name.clone()), (*amount).min(1 << 52) as i64)))
-            .chain([(Extra::Volumes, (volumes + template.volume_claims.len()) as i64)])
+            .chain([(Extra::Volumes, workload.volume_count() as i64)])
             .filter(|(_, amount)| *amount > 0);
-        let compiled = &mut self.templates[workload];
+        let compiled = &mut self.templates[workload.index()];
         compiled.extras = extras.map(|(extra, amount)| (intern(&mut self.extras, extra), amount)).collect();
         compiled.requests = requests;
         compiled.requests_for_score = [for_score(0), for_score(1)];
     }
 
-    fn daemon_set(&self, workload: usize) -> &'a plan::DaemonSet {
-        &self.model.cluster.daemon_sets[workload - self.model.deployments.len()]
-    }
-
-    fn add_node_constraints(&mut self, workload: usize, template: &'a PodTemplate) {
-        let scheduling = &template.scheduling;
-        let mut preferred: Vec<_> =
-            scheduling.preferred_node_terms.iter().map(|(weight, term)| (*weight, term.as_slice())).collect();
-        let (selector, required, mut tolerations) = match self.model.deployments.get(workload) {
-            Some(planned) => {
-                let placing = &planned.control.placing;
-                preferred
-                    .extend(placing.preferred_nodes.iter().map(|(weight, one)| (*weight, std::slice::from_ref(one))));
-                (&planned.node_selector, &placing.node_affinity, planned.tolerations.clone())
-            }
-            None => {
-                let set = self.daemon_set(workload);
-                (&set.node_selector, &set.node_affinity, [&set.tolerations[..], &daemon_set_tolerations()].concat())
-            }
-        };
-        let compiled = &mut self.templates[workload];
+    fn add_node_constraints(&mut self, workload: &WorkloadSpec<'a>) {
+        let mut tolerations = workload.permanent_tolerations().to_vec();
+        if workload.is_daemon_set() {
+            tolerations.extend(daemon_set_tolerations());
+        }
+        let compiled = &mut self.templates[workload.index()];
         compiled.permanent_tolerations = tolerations.len();
-        tolerations.extend(template.timed_tolerations.iter().map(|timed| timed.toleration.clone()));
+        tolerations.extend(workload.timed_tolerations().iter().map(|timed| timed.toleration.clone()));
         compiled.tolerated = SystemTaints::tolerated_by(&tolerations, compiled.is_best_effort());
-        let constraints = NodeConstraints { selector, required, terms: &scheduling.node_terms, preferred, tolerations };
+        let constraints = NodeConstraints {
+            selector: workload.node_selector(),
+            required: workload.node_requirements(),
+            terms: workload.node_terms(),
+            preferred: workload.preferred_node_terms().collect(),
+            tolerations,
+        };
         compiled.profile = intern(&mut self.constraints, constraints);
     }
 
-    fn add_spread(&mut self, workload: usize, template: &'a PodTemplate) {
-        for constraint in &template.scheduling.topology_spread {
-            self.add_constraint(workload, constraint);
+    fn add_spread(&mut self, workload: &WorkloadSpec<'a>) {
+        let index = workload.index();
+        for constraint in workload.topology_spread().chain(workload.add_on_spread()) {
+            self.add_constraint(index, &constraint);
         }
-        let Some(planned) = self.model.deployments.get(workload) else { return };
-        let placing = &planned.control.placing;
-        let zone_skew = placing.zone_skew.or(planned.spread_zones.then_some(1));
-        for (key, max_skew) in [(ZONE_LABEL, zone_skew), (HOSTNAME_LABEL, placing.host_skew)] {
-            if let Some(max_skew) = max_skew {
-                let spread = self.spread(workload, Members::of(workload), key, max_skew);
-                self.templates[workload].hard_spread.push(spread);
-            }
-        }
-        // The built-in CoreDNS has the constraint of the EKS add-on (eksctl, pkg/addons/default/assets/coredns-1.35.json).
-        let is_built_in_coredns =
-            (&*planned.namespace, &*planned.name) == ("kube-system", "coredns") && planned.control.labels.is_empty();
-        if is_built_in_coredns && template.scheduling.topology_spread.is_empty() {
-            let spread = self.spread(workload, Members::of(workload), ZONE_LABEL, 1);
-            self.templates[workload].soft_spread.push(spread);
-        }
+        let plan = self.spec.plan();
+        let Some(planned) = plan.deployments.get(index) else { return };
         // `buildDefaultConstraints` uses the selector of the pod's ReplicaSet or StatefulSet. Jobs and bare pods have none.
-        let has_own =
-            !self.templates[workload].hard_spread.is_empty() || !self.templates[workload].soft_spread.is_empty();
-        if has_own || planned.control.job.is_some() || self.model.is_bare(workload) {
+        let has_own = !self.templates[index].hard_spread.is_empty() || !self.templates[index].soft_spread.is_empty();
+        if has_own || planned.control.job.is_some() || plan.is_bare(index) {
             return;
         }
-        self.templates[workload].has_default_spread = true;
+        self.templates[index].has_default_spread = true;
         for (key, max_skew) in DEFAULT_SPREAD {
             let per_revision = planned.control.kind == WorkloadKind::Deployment;
-            let spread = self.spread(workload, Members { per_revision, ..Members::of(workload) }, key, max_skew);
-            self.templates[workload].soft_spread.push(spread);
+            let spread = self.spread(index, Members { per_revision, ..Members::of(index) }, key, max_skew);
+            self.templates[index].soft_spread.push(spread);
         }
     }
 
-    fn add_constraint(&mut self, workload: usize, constraint: &'a TopologySpread) {
-        // `countPodsMatchSelector` counts nothing for an empty selector.
-        let selector = match &constraint.selector {
-            PodSelector::Labels { requirements, .. } if requirements.is_empty() && !constraint.same_revision => {
-                &PodSelector::Nothing
+    fn add_constraint(&mut self, workload: usize, constraint: &SpreadSpec<'a>) {
+        let members = match constraint.pods() {
+            // `countPodsMatchSelector` counts nothing for an empty selector.
+            Pods::Selected { selector: PodSelector::Labels { requirements, .. }, same_revision: false }
+                if requirements.is_empty() =>
+            {
+                Members { workloads: Vec::new(), per_revision: false }
             }
-            selector => selector,
+            pods => self.members(workload, pods),
         };
-        let members = self.members(workload, selector, constraint.same_revision);
         let spread = Spread {
-            min_domains: constraint.min_domains.unwrap_or(1) as usize,
-            honors_affinity: !constraint.ignores_node_affinity,
-            honors_taints: constraint.honors_taints,
-            ..self.spread(workload, members, &constraint.topology_key, constraint.max_skew)
+            min_domains: constraint.min_domains().unwrap_or(1) as usize,
+            honors_affinity: constraint.honors_node_affinity(),
+            honors_taints: constraint.honors_taints(),
+            ..self.spread(workload, members, constraint.topology_key(), constraint.max_skew())
         };
         let compiled = &mut self.templates[workload];
-        if constraint.schedule_anyway { &mut compiled.soft_spread } else { &mut compiled.hard_spread }.push(spread);
+        if constraint.is_required() { &mut compiled.hard_spread } else { &mut compiled.soft_spread }.push(spread);
     }
 
     /// A constraint with the default policies.
@@ -305,27 +277,22 @@ impl<'a> Compiler<'a> {
         Spread { term, max_skew, min_domains: 1, honors_affinity: true, honors_taints: false }
     }
 
-    fn add_affinity(&mut self, workload: usize, template: &'a PodTemplate) {
-        let mut terms = Vec::new();
-        for term in &template.scheduling.affinity_terms {
-            let members = self.members(workload, &term.selector, term.same_revision);
-            terms.push((members, self.topology(&term.topology_key), Effect::of(term.is_anti, term.weight)));
+    fn add_affinity(&mut self, spec: &WorkloadSpec<'a>) {
+        let (workload, mut terms) = (spec.index(), Vec::new());
+        for term in spec.affinity() {
+            let (members, effect) = (self.members(workload, term.pods()), Effect::of(term.is_anti(), term.weight()));
+            // Required terms that name a workload are independent of each other.
+            let is_joint = effect == Effect::Requires && term.workload().is_none();
+            terms.push((members, self.topology(term.topology_key()), effect, is_joint));
         }
         // An existing pod satisfies required affinity only if it matches every term (`podMatchesAllAffinityTerms`).
-        let required = terms.iter().filter(|(.., effect)| *effect == Effect::Requires);
+        let required = terms.iter().filter(|(.., is_joint)| *is_joint);
         let common = required.map(|(members, ..)| members.clone()).reduce(|mut common, members| {
             common.workloads.retain(|workload| members.workloads.binary_search(workload).is_ok());
             Members { per_revision: common.per_revision || members.per_revision, ..common }
         });
-        let long_form = terms.len();
-        let shorthand =
-            self.model.deployments.get(workload).map_or(&[][..], |planned| &planned.control.placing.pod_terms);
-        for term in shorthand {
-            let key = if term.topology == plan::Topology::Zone { ZONE_LABEL } else { HOSTNAME_LABEL };
-            terms.push((Members::of(term.to), self.topology(key), Effect::of(term.anti, term.weight)));
-        }
-        for (at, (members, topology, effect)) in terms.into_iter().enumerate() {
-            let counted = common.as_ref().filter(|_| effect == Effect::Requires && at < long_form).unwrap_or(&members);
+        for (members, topology, effect, is_joint) in terms {
+            let counted = common.as_ref().filter(|_| is_joint).unwrap_or(&members);
             let term = self.term(workload, counted.clone(), topology, true);
             let compiled = &mut self.templates[workload];
             match effect {
@@ -356,8 +323,12 @@ impl<'a> Compiler<'a> {
     }
 
     /// The workloads that a selector of `owner` matches. No other workload shares its revision hash.
-    fn members(&mut self, owner: usize, selector: &PodSelector, same_revision: bool) -> Members {
-        let mut workloads = self.index.get_or_insert_with(|| self.model.label_index()).select(selector);
+    fn members(&mut self, owner: usize, pods: Pods<'_>) -> Members {
+        let (selector, same_revision) = match pods {
+            Pods::Workload(workload) => return Members::of(workload),
+            Pods::Selected { selector, same_revision } => (selector, same_revision),
+        };
+        let mut workloads = self.index.get_or_insert_with(|| self.spec.label_index()).select(selector);
         workloads.retain(|workload| !same_revision || *workload == owner);
         Members { workloads, per_revision: same_revision }
     }

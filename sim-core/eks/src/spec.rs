@@ -1,0 +1,88 @@
+//! The resolved model. This module is for ekssim's own crates, and is not part of the API.
+//!
+//! ```text
+//!   files ──> Model (Plan + Objects: the stored form) ──> Spec ──> engine, lint, diagnosis, studies
+//! ```
+//!
+//! The stored form has two places for many settings: a shorthand in the [`Plan`], such as `zone_skew`, and a full
+//! Kubernetes object in [`Objects`]. Faults are split between the two as well. [`Spec`] merges them, expands the
+//! shorthands and applies the defaults, so that no other reader has to know where a setting is stored.
+//!
+//! A `Spec` is a view of its model. It costs nothing to create, and cannot be out of date when a study or a stop condition
+//! changes the model. A workload is identified by its index: [`Plan::deployments`] first, then the DaemonSets.
+//!
+//! To add a setting, store it in [`crate::objects`] and give [`WorkloadSpec`] a method for it.
+
+mod budget;
+mod scheduling;
+mod step;
+mod workload;
+
+pub use budget::BudgetSpec;
+pub(crate) use scheduling::Pods;
+pub use scheduling::{AffinitySpec, SpreadSpec};
+pub use step::StepSpec;
+pub(crate) use step::StoredStep;
+pub use workload::WorkloadSpec;
+
+use crate::model::Model;
+use crate::objects::{HorizontalPodAutoscaler, LabelIndex, Objects};
+use crate::plan::Plan;
+use std::collections::BTreeMap;
+
+/// A model with its shorthands expanded and its defaults applied.
+#[derive(Clone, Copy, Debug)]
+pub struct Spec<'m> {
+    plan: &'m Plan,
+    objects: &'m Objects,
+}
+
+impl<'m> Spec<'m> {
+    /// Returns the view of a model.
+    #[inline]
+    pub fn of(model: &'m Model) -> Self {
+        Spec::of_parts(&model.plan, &model.objects)
+    }
+
+    /// Returns the view of a plan and its objects, for callers that store them separately.
+    #[inline]
+    pub fn of_parts(plan: &'m Plan, objects: &'m Objects) -> Self {
+        Spec { plan, objects }
+    }
+
+    /// Returns a workload of any kind by its index.
+    #[inline]
+    pub fn workload(self, index: usize) -> WorkloadSpec<'m> {
+        WorkloadSpec::new(self, index)
+    }
+
+    /// Returns all workloads in index order, including DaemonSets.
+    pub fn workloads(self) -> impl Iterator<Item = WorkloadSpec<'m>> {
+        let count = self.plan.deployments.len() + self.plan.cluster.daemon_sets.len();
+        (0..count).map(move |index| self.workload(index))
+    }
+
+    /// Returns the HorizontalPodAutoscaler of each of [`Plan::deployments`]. An object overrides the shorthand.
+    pub(crate) fn autoscalers(self) -> Vec<Option<HorizontalPodAutoscaler>> {
+        let objects: BTreeMap<&str, &HorizontalPodAutoscaler> =
+            self.objects.pod_autoscalers.iter().map(|object| (object.workload.as_str(), object)).collect();
+        let resolve = |(index, deployment): (usize, &crate::plan::Deployment)| {
+            let workload = self.plan.workload_full_name(index);
+            match objects.get(workload.as_str()) {
+                Some(&object) => Some(object.clone()),
+                None => Some(HorizontalPodAutoscaler { workload, ..deployment.control.autoscaler?.into() }),
+            }
+        };
+        self.plan.deployments.iter().enumerate().map(resolve).collect()
+    }
+
+    /// Builds an index from selectors to workloads.
+    pub(crate) fn label_index(self) -> LabelIndex<'m> {
+        let entries = self.workloads().map(|workload| (workload.name(), workload.namespace(), workload.labels()));
+        LabelIndex::new(entries, self.plan.deployments.len())
+    }
+
+    pub(crate) fn plan(self) -> &'m Plan {
+        self.plan
+    }
+}

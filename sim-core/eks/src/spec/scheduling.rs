@@ -1,0 +1,297 @@
+//! The resolved scheduling constraints of a workload: node affinity, pod affinity and topology spread.
+//!
+//! A `--set` path is relative to the workload's table, such as `deployments.web`.
+
+use super::WorkloadSpec;
+use crate::objects::{Container, HOSTNAME_LABEL, PodSelector, TopologySpread, ZONE_LABEL};
+use crate::plan::{NodeRequirement, Topology};
+use crate::quantity::Resources;
+use std::collections::BTreeMap;
+
+/// The pods that a constraint refers to.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Pods<'m> {
+    /// All pods of the workload with this index.
+    Workload(usize),
+    /// The pods that match a selector, optionally only those with the revision of the incoming pod.
+    Selected { selector: &'m PodSelector, same_revision: bool },
+}
+
+/// A topology spread constraint.
+#[derive(Clone, Copy, Debug)]
+pub struct SpreadSpec<'m> {
+    topology_key: &'m str,
+    max_skew: u32,
+    pods: Pods<'m>,
+    /// The index among the workload's constraints.
+    position: usize,
+    source: SpreadSource<'m>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum SpreadSource<'m> {
+    Listed(&'m TopologySpread),
+    /// The `max_skew` key of a shorthand, and the settings that remove the shorthand.
+    Shorthand(&'static str, &'static [&'static str]),
+    /// The constraint of the CoreDNS add-on.
+    AddOn,
+}
+
+/// A term of pod affinity or anti-affinity.
+#[derive(Clone, Copy, Debug)]
+pub struct AffinitySpec<'m> {
+    topology_key: &'m str,
+    is_anti: bool,
+    weight: Option<u32>,
+    pods: Pods<'m>,
+    /// The index among the workload's terms.
+    position: usize,
+}
+
+impl<'m> WorkloadSpec<'m> {
+    /// Returns the requests of one pod.
+    pub(crate) fn requests(&self) -> Resources {
+        self.deployment().map_or_else(|| self.daemon_set().requests, |deployment| deployment.requests)
+    }
+
+    /// Returns the number of GPUs that one pod requests.
+    pub(crate) fn gpus(&self) -> u32 {
+        self.deployment().map_or(0, |deployment| deployment.control.placing.gpus)
+    }
+
+    /// Returns the requests other than CPU, memory and GPUs, in bytes or units.
+    pub(crate) fn other_requests(&self) -> &'m BTreeMap<String, u64> {
+        &self.template().scheduling.other_requests
+    }
+
+    pub(crate) fn containers(&self) -> &'m [Container] {
+        &self.template().containers
+    }
+
+    /// Returns the host ports, such as `TCP/80`.
+    pub fn host_ports(&self) -> &'m [String] {
+        &self.template().scheduling.host_ports
+    }
+
+    pub(crate) fn node_selector(&self) -> &'m BTreeMap<String, String> {
+        self.deployment().map_or_else(|| &self.daemon_set().node_selector, |deployment| &deployment.node_selector)
+    }
+
+    /// Returns the requirements that a node must meet in addition to one of [`Self::node_terms`].
+    pub(crate) fn node_requirements(&self) -> &'m [NodeRequirement] {
+        match self.deployment() {
+            Some(deployment) => &deployment.control.placing.node_affinity,
+            None => &self.daemon_set().node_affinity,
+        }
+    }
+
+    /// Returns the `nodeSelectorTerms` of the required node affinity.
+    pub(crate) fn node_terms(&self) -> &'m [Vec<NodeRequirement>] {
+        &self.template().scheduling.node_terms
+    }
+
+    /// Returns each part of the required node affinity that is set, as its `--set` path and all its requirements.
+    pub fn node_affinity(&self) -> impl Iterator<Item = (&'static str, Vec<&'m NodeRequirement>)> + use<'m> {
+        let (requirements, terms) = (self.node_requirements(), self.node_terms());
+        let shorthand = (!requirements.is_empty()).then(|| ("node_affinity", requirements.iter().collect()));
+        let listed = (!terms.is_empty()).then(|| ("node_affinity_terms", terms.iter().flatten().collect()));
+        shorthand.into_iter().chain(listed)
+    }
+
+    /// Returns the terms of the preferred node affinity, each with its weight.
+    pub fn preferred_node_terms(&self) -> impl Iterator<Item = (u32, &'m [NodeRequirement])> + use<'m> {
+        let listed = self.template().scheduling.preferred_node_terms.iter().map(|(weight, term)| (*weight, &term[..]));
+        let shorthand =
+            self.deployment().into_iter().flat_map(|deployment| &deployment.control.placing.preferred_nodes);
+        listed.chain(shorthand.map(|(weight, requirement)| (*weight, std::slice::from_ref(requirement))))
+    }
+
+    /// Returns whether a node matches the node selector and the required node affinity. `label` returns its labels.
+    pub fn matches_node<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
+        let is_met =
+            |term: &[NodeRequirement]| term.iter().all(|requirement| requirement.is_met(label(&requirement.key)));
+        let terms = self.node_terms();
+        self.node_selector().iter().all(|(key, value)| label(key) == Some(value))
+            && is_met(self.node_requirements())
+            && (terms.is_empty() || terms.iter().any(|term| is_met(term)))
+    }
+
+    /// Returns the declared topology spread constraints: the listed ones, then the zone and host shorthands.
+    pub fn topology_spread(&self) -> impl Iterator<Item = SpreadSpec<'m>> + use<'m> {
+        let listed = self.template().scheduling.topology_spread.iter().map(|constraint| {
+            let pods = Pods::Selected { selector: &constraint.selector, same_revision: constraint.same_revision };
+            (constraint.topology_key.as_str(), constraint.max_skew, pods, SpreadSource::Listed(constraint))
+        });
+        let shorthands = self.deployment().map_or([None, None], |deployment| {
+            let placing = &deployment.control.placing;
+            let zone: Option<(u32, &'static [&'static str])> = match (placing.zone_skew, deployment.spread_zones) {
+                (Some(skew), true) => Some((skew, &["spread_zones=false", "zone_skew=null"])),
+                (Some(skew), false) => Some((skew, &["zone_skew=null"])),
+                (None, true) => Some((1, &["spread_zones=false"])),
+                (None, false) => None,
+            };
+            let (pods, host) = (Pods::Workload(self.index), SpreadSource::Shorthand("host_skew", &["host_skew=null"]));
+            [
+                zone.map(|(skew, removal)| (ZONE_LABEL, skew, pods, SpreadSource::Shorthand("zone_skew", removal))),
+                placing.host_skew.map(|skew| (HOSTNAME_LABEL, skew, pods, host)),
+            ]
+        });
+        let all = listed.chain(shorthands.into_iter().flatten()).enumerate();
+        all.map(|(position, (topology_key, max_skew, pods, source))| SpreadSpec {
+            topology_key,
+            max_skew,
+            pods,
+            position,
+            source,
+        })
+    }
+
+    /// Returns the zone constraint of the EKS add-on, if the workload is the built-in CoreDNS and lists no constraint.
+    /// Source: eksctl, `pkg/addons/default/assets/coredns-1.35.json`.
+    pub(crate) fn add_on_spread(&self) -> Option<SpreadSpec<'m>> {
+        let deployment = self.deployment()?;
+        let is_built_in = (&*deployment.namespace, &*deployment.name) == ("kube-system", "coredns")
+            && self.labels().is_empty()
+            && self.template().scheduling.topology_spread.is_empty();
+        let (pods, source) = (Pods::Workload(self.index), SpreadSource::AddOn);
+        is_built_in.then_some(SpreadSpec { topology_key: ZONE_LABEL, max_skew: 1, pods, position: 0, source })
+    }
+
+    /// Returns whether a constraint counts the workload's own pods.
+    pub fn is_counted_by(&self, spread: &SpreadSpec<'_>) -> bool {
+        match spread.pods {
+            Pods::Workload(index) => index == self.index,
+            Pods::Selected { selector, .. } => self.is_selected_by(selector),
+        }
+    }
+
+    /// Returns the terms of pod affinity and anti-affinity: the listed ones, then the shorthands.
+    pub fn affinity(&self) -> impl Iterator<Item = AffinitySpec<'m>> + use<'m> {
+        let listed = self.template().scheduling.affinity_terms.iter().map(|term| {
+            let pods = Pods::Selected { selector: &term.selector, same_revision: term.same_revision };
+            (term.topology_key.as_str(), term.is_anti, term.weight, pods)
+        });
+        let shorthands = self.deployment().into_iter().flat_map(|deployment| &deployment.control.placing.pod_terms);
+        let shorthands = shorthands.map(|term| {
+            let topology_key = if term.topology == Topology::Zone { ZONE_LABEL } else { HOSTNAME_LABEL };
+            (topology_key, term.anti, term.weight, Pods::Workload(term.to))
+        });
+        let all = listed.chain(shorthands).enumerate();
+        all.map(|(position, (topology_key, is_anti, weight, pods))| AffinitySpec {
+            topology_key,
+            is_anti,
+            weight,
+            pods,
+            position,
+        })
+    }
+}
+
+impl<'m> SpreadSpec<'m> {
+    fn listed(&self) -> Option<&'m TopologySpread> {
+        match self.source {
+            SpreadSource::Listed(constraint) => Some(constraint),
+            SpreadSource::Shorthand(..) | SpreadSource::AddOn => None,
+        }
+    }
+
+    /// Returns the node label whose values are the domains.
+    pub fn topology_key(&self) -> &'m str {
+        self.topology_key
+    }
+
+    /// Returns `maxSkew`.
+    pub fn max_skew(&self) -> u32 {
+        self.max_skew
+    }
+
+    /// Returns whether `whenUnsatisfiable` is `DoNotSchedule`.
+    pub fn is_required(&self) -> bool {
+        match self.source {
+            SpreadSource::Listed(constraint) => !constraint.schedule_anyway,
+            SpreadSource::Shorthand(..) => true,
+            SpreadSource::AddOn => false,
+        }
+    }
+
+    /// Returns `minDomains`, if it is set.
+    pub fn min_domains(&self) -> Option<u32> {
+        self.listed()?.min_domains
+    }
+
+    /// Returns whether `nodeTaintsPolicy` is `Honor`.
+    pub fn honors_taints(&self) -> bool {
+        self.listed().is_some_and(|constraint| constraint.honors_taints)
+    }
+
+    /// Returns whether `nodeAffinityPolicy` is `Honor`.
+    pub(crate) fn honors_node_affinity(&self) -> bool {
+        self.listed().is_none_or(|constraint| !constraint.ignores_node_affinity)
+    }
+
+    pub(crate) fn pods(&self) -> Pods<'m> {
+        self.pods
+    }
+
+    /// Returns the `--set` path of the constraint. That of a shorthand exists once [`Self::expansion`] has been applied
+    /// to it and to the shorthands before it.
+    pub fn path(&self) -> String {
+        format!("topology_spread.{}", self.position)
+    }
+
+    /// Returns the key that holds the `maxSkew` of a shorthand, or `None` for a listed constraint.
+    pub fn shorthand_key(&self) -> Option<&'static str> {
+        match self.source {
+            SpreadSource::Shorthand(key, _) => Some(key),
+            SpreadSource::Listed(_) | SpreadSource::AddOn => None,
+        }
+    }
+
+    /// Returns the settings that replace a shorthand with the same constraint at [`Self::path`]. Empty for a listed one.
+    pub fn expansion(&self) -> Vec<String> {
+        let SpreadSource::Shorthand(_, removal) = self.source else { return Vec::new() };
+        let path = self.path();
+        let listed =
+            [format!("{path}.topology_key={}", self.topology_key), format!("{path}.max_skew={}", self.max_skew)];
+        removal.iter().map(|&setting| setting.to_owned()).chain(listed).collect()
+    }
+}
+
+impl<'m> AffinitySpec<'m> {
+    /// Returns the node label whose values are the domains.
+    pub fn topology_key(&self) -> &'m str {
+        self.topology_key
+    }
+
+    /// Returns whether the term is anti-affinity.
+    pub fn is_anti(&self) -> bool {
+        self.is_anti
+    }
+
+    /// Returns the weight of a preferred term, 1 to 100, or `None` for a required one.
+    pub fn weight(&self) -> Option<u32> {
+        self.weight
+    }
+
+    /// Returns the workload that a shorthand names, or `None` for a term with a selector.
+    pub fn workload(&self) -> Option<usize> {
+        match self.pods {
+            Pods::Workload(index) => Some(index),
+            Pods::Selected { .. } => None,
+        }
+    }
+
+    pub(crate) fn pods(&self) -> Pods<'m> {
+        self.pods
+    }
+
+    /// Returns the `--set` path of the term. Shorthands of one kind share theirs.
+    pub fn path(&self) -> String {
+        let prefix = if self.weight.is_some() { "preferred_" } else { "" };
+        match self.pods {
+            Pods::Selected { .. } => format!("pod_affinity_terms.{}", self.position),
+            Pods::Workload(_) if self.is_anti => format!("{prefix}pod_anti_affinity"),
+            Pods::Workload(_) => format!("{prefix}pod_affinity"),
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! The schedule: the faults and planned changes of a model, from the plan and from the objects.
+
+use super::Spec;
+use crate::objects::{Fault, PodKill};
+use crate::plan::traffic::TrafficFault;
+use crate::plan::{Change, Disturbance, Victims, ZoneId};
+use sim_kernel::{SimDuration, SimTime};
+
+/// A fault or a planned change.
+#[derive(Clone, Copy, Debug)]
+pub struct StepSpec<'m> {
+    spec: Spec<'m>,
+    index: usize,
+    at: SimTime,
+    stored: StoredStep<'m>,
+}
+
+/// The two stored forms of a step.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum StoredStep<'m> {
+    Change(&'m Change),
+    Fault(&'m Fault),
+}
+
+impl<'m> Spec<'m> {
+    /// Returns the steps of the plan, then the faults of the objects. The order is not chronological: the position of a
+    /// step keys its random draws.
+    pub fn schedule(self) -> impl Iterator<Item = StepSpec<'m>> + Clone {
+        let changes = self.plan.steps.iter().map(|step| (step.at, StoredStep::Change(&step.change)));
+        let faults = self.objects.faults.iter().map(|fault| (fault.at, StoredStep::Fault(fault)));
+        changes.chain(faults).enumerate().map(move |(index, (at, stored))| StepSpec { spec: self, index, at, stored })
+    }
+
+    /// Returns the first step that is written with `zone = "every"`, which studies move from zone to zone.
+    pub fn every_zone_step(self) -> Option<StepSpec<'m>> {
+        self.schedule().nth(*self.objects.every_zone.first()?)
+    }
+
+    /// Returns the grace period of the `pod.kill` fault on a workload at a given time, if it overrides that of the pods.
+    pub(crate) fn pod_kill_grace(self, at: SimTime, workload: usize) -> Option<SimDuration> {
+        let mut kills = self.objects.pod_kills.iter().filter(|kill| kill.at == at);
+        kills.find(|kill| kill.workload == self.plan.workload_full_name(workload)).map(PodKill::effective_grace)
+    }
+}
+
+impl<'m> StepSpec<'m> {
+    /// Returns the position in [`Spec::schedule`].
+    pub fn index(self) -> usize {
+        self.index
+    }
+
+    /// Returns the start time.
+    pub fn at(self) -> SimTime {
+        self.at
+    }
+
+    /// Returns the duration, or `None` for a step that is instantaneous or permanent.
+    pub fn duration(self) -> Option<SimDuration> {
+        match self.stored {
+            StoredStep::Change(change) => change.lasts(),
+            StoredStep::Fault(fault) => fault.duration(),
+        }
+    }
+
+    /// Returns whether the step is a fault, rather than a planned change.
+    pub fn is_fault(self) -> bool {
+        self.change().is_none_or(Change::is_fault)
+    }
+
+    /// Describes what happens, and for how long.
+    pub fn description(self) -> String {
+        match self.stored {
+            StoredStep::Change(change) => self.spec.plan.describe(change),
+            StoredStep::Fault(fault) => fault.description(),
+        }
+    }
+
+    pub(crate) fn stored(self) -> StoredStep<'m> {
+        self.stored
+    }
+
+    /// Returns the stored [`Change`], for questions about one specific kind of step. `None` for a dependency fault.
+    pub fn change(self) -> Option<&'m Change> {
+        match self.stored {
+            StoredStep::Change(change) => Some(change),
+            StoredStep::Fault(_) => None,
+        }
+    }
+
+    /// Returns the zone that the step affects as a whole, or whose nodes it stops.
+    pub fn zone(self) -> Option<ZoneId> {
+        self.change()?.zone()
+    }
+
+    /// Returns the zone that the step is limited to. Unlike [`Self::zone`], this includes the zone of a NAT gateway, of a
+    /// capacity shortage and the like.
+    pub fn limited_to(self) -> Option<ZoneId> {
+        self.change()?.limited_to()
+    }
+
+    /// Returns the zone that loses power or is partitioned.
+    pub fn failed_zone(self) -> Option<ZoneId> {
+        match *self.change()? {
+            Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } => Some(zone),
+            _ => None,
+        }
+    }
+
+    /// Returns whether all nodes of a zone fail.
+    pub fn loses_zone(self) -> bool {
+        self.failed_zone().is_some() || matches!(self.change(), Some(Change::NodeLoss { share: 1.0.., .. }))
+    }
+
+    /// Returns whether nodes may become NotReady while they have pods.
+    pub fn loses_nodes(self) -> bool {
+        use Disturbance::{KubeletStop, NodeCredentials, Partition, Reboot, Stop, Termination};
+        match self.change() {
+            Some(Change::Disturbance { what, .. }) => matches!(
+                what,
+                Termination(_)
+                    | Stop(_)
+                    | Reboot(_)
+                    | Partition(Victims::Nodes(_))
+                    | KubeletStop(_)
+                    | NodeCredentials(..)
+            ),
+            other => self.zone().is_some() || matches!(other, Some(Change::NatLoss { .. })),
+        }
+    }
+
+    /// Returns whether the step is node maintenance: a drain, a node group update, a new AMI or a Fargate patch.
+    pub fn is_node_maintenance(self) -> bool {
+        use Change::{DrainNodes, NewAmi, PatchFargate, UpdateNodeGroup};
+        matches!(self.change(), Some(DrainNodes { .. } | UpdateNodeGroup { .. } | NewAmi { .. } | PatchFargate))
+    }
+
+    /// Returns whether nodes may be drained, so that PodDisruptionBudgets matter.
+    pub fn drains_nodes(self) -> bool {
+        self.is_node_maintenance()
+            || matches!(self.change(), Some(Change::SpotReclaim { .. } | Change::ScaleNodeGroup { .. }))
+    }
+
+    /// Returns whether EKS updates the control plane: its version, its tier or its endpoint access.
+    pub fn updates_control_plane(self) -> bool {
+        use Change::{ChangeTier, EndpointAccess, UpgradeControlPlane};
+        matches!(self.change(), Some(UpgradeControlPlane | ChangeTier { .. } | EndpointAccess { .. }))
+    }
+
+    /// Returns whether pods or nodes start to use memory that no pod has requested.
+    pub fn takes_memory(self) -> bool {
+        self.change().is_some_and(Change::takes_memory)
+    }
+
+    /// Returns the workload that gets a new pod template, unless it is a DaemonSet.
+    pub fn updated_workload(self) -> Option<usize> {
+        match *self.change()? {
+            Change::UpdateDeployment { deployment } => Some(deployment),
+            _ => None,
+        }
+    }
+
+    /// Returns the workload that is scaled, and its new replicas.
+    pub fn scaling(self) -> Option<(usize, u32)> {
+        match *self.change()? {
+            Change::ScaleDeployment { deployment, replicas } => Some((deployment, replicas)),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a fault can affect the pods of a workload.
+    pub fn may_affect(self, workload: usize) -> bool {
+        match self.change() {
+            Some(
+                &Change::Traffic { what: TrafficFault::Impairment { deployment, .. }, .. }
+                | &Change::Disturbance { what: Disturbance::OomUnderLoad { deployment, .. }, .. },
+            ) => deployment == workload,
+            Some(Change::Disturbance { what, .. }) => match what.victims() {
+                Some(Victims::Pods(pods)) => pods.deployment == workload,
+                _ => true,
+            },
+            _ => true,
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! The resolved settings of a workload: its labels, tolerations, update strategy, autoscaler and volumes.
+
+use super::Spec;
+use crate::objects::{CronJob, LOST_NODE_TAINTS, PodSelector, PodTemplate, Rollout, TimedToleration, Workload};
+use crate::plan::{Amount, DaemonSet, Deployment, TaintEffect, Toleration};
+use sim_kernel::SimDuration;
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+/// A Deployment, StatefulSet, Job or DaemonSet, or the shape of bare pods.
+#[derive(Clone, Debug)]
+pub struct WorkloadSpec<'m> {
+    pub(super) spec: Spec<'m>,
+    pub(super) index: usize,
+    /// Looked up by name on first use.
+    object: OnceCell<&'m Workload>,
+}
+
+impl<'m> WorkloadSpec<'m> {
+    #[inline]
+    pub(super) fn new(spec: Spec<'m>, index: usize) -> Self {
+        WorkloadSpec { spec, index, object: OnceCell::new() }
+    }
+
+    /// Returns the workload's entry in the plan, unless it is a DaemonSet.
+    #[inline]
+    pub(super) fn deployment(&self) -> Option<&'m Deployment> {
+        self.spec.plan.deployments.get(self.index)
+    }
+
+    pub(super) fn daemon_set(&self) -> &'m DaemonSet {
+        &self.spec.plan.cluster.daemon_sets[self.index - self.spec.plan.deployments.len()]
+    }
+
+    fn object(&self) -> &'m Workload {
+        static DEFAULT: LazyLock<Workload> = LazyLock::new(Workload::default);
+        self.object.get_or_init(|| {
+            let objects = Some(&self.spec.objects.workloads).filter(|objects| !objects.is_empty());
+            objects.and_then(|objects| objects.get(&self.spec.plan.workload_full_name(self.index))).unwrap_or(&DEFAULT)
+        })
+    }
+
+    pub(super) fn template(&self) -> &'m PodTemplate {
+        &self.object().template
+    }
+
+    pub(crate) fn index(&self) -> usize {
+        self.index
+    }
+
+    pub(crate) fn is_daemon_set(&self) -> bool {
+        self.deployment().is_none()
+    }
+
+    pub(crate) fn name(&self) -> &'m str {
+        self.spec.plan.workload_name(self.index)
+    }
+
+    /// Returns whether `full_name` is the workload's `namespace/name`, or its name if it is a DaemonSet.
+    fn is_named(&self, full_name: &str) -> bool {
+        match self.deployment() {
+            Some(deployment) => full_name.split_once('/') == Some((&deployment.namespace, &deployment.name)),
+            None => full_name == self.name(),
+        }
+    }
+
+    pub(crate) fn namespace(&self) -> &'m str {
+        match self.deployment() {
+            Some(deployment) => &deployment.namespace,
+            None => self.object().namespace.as_deref().unwrap_or("kube-system"),
+        }
+    }
+
+    /// Returns the labels of the pods.
+    pub fn labels(&self) -> &'m BTreeMap<String, String> {
+        self.deployment().map_or_else(|| &self.template().labels, |deployment| &deployment.control.labels)
+    }
+
+    /// Returns whether a selector matches the pods.
+    pub(super) fn is_selected_by(&self, selector: &PodSelector) -> bool {
+        match selector {
+            PodSelector::Workload(full_name) => self.is_named(full_name),
+            selector => selector.matches_labels(self.namespace(), self.labels()),
+        }
+    }
+
+    /// Returns the declared tolerations without `tolerationSeconds`.
+    pub fn permanent_tolerations(&self) -> &'m [Toleration] {
+        self.deployment().map_or_else(|| &self.daemon_set().tolerations, |deployment| &deployment.tolerations)
+    }
+
+    /// Returns the declared tolerations with `tolerationSeconds`. The `--set` path of each is `timed_tolerations.INDEX`.
+    pub fn timed_tolerations(&self) -> &'m [TimedToleration] {
+        &self.template().timed_tolerations
+    }
+
+    /// Returns how long the pods stay on a NotReady or unreachable node, unless a declared toleration covers its taint.
+    pub fn default_toleration(&self) -> SimDuration {
+        let declared = self.deployment().and_then(|deployment| deployment.control.evicted_after);
+        declared.unwrap_or(self.spec.plan.parameters.node_lifecycle.toleration)
+    }
+
+    /// Returns the tolerations of the pods after admission, in matching order, each with its `tolerationSeconds`.
+    pub(crate) fn admitted_tolerations(&self) -> Vec<(Toleration, Option<SimDuration>)> {
+        let no_execute =
+            |key: &str| Toleration { key: Some(key.to_owned()), value: None, effect: Some(TaintEffect::NoExecute) };
+        let mut all = Vec::new();
+        if self.is_daemon_set() {
+            // `AddOrUpdateDaemonPodTolerations`.
+            all.extend(LOST_NODE_TAINTS.map(|key| (no_execute(key), None)));
+        }
+        all.extend(self.timed_tolerations().iter().map(|timed| (timed.toleration.clone(), Some(timed.duration))));
+        all.extend(self.permanent_tolerations().iter().map(|toleration| (toleration.clone(), None)));
+        // The DefaultTolerationSeconds admission plugin compares keys and effects, but not values.
+        for taint in LOST_NODE_TAINTS {
+            let is_covered = all.iter().any(|(toleration, _)| {
+                toleration.key.as_deref().is_none_or(|key| key == taint)
+                    && toleration.effect.is_none_or(|effect| effect == TaintEffect::NoExecute)
+            });
+            if !is_covered {
+                all.push((no_execute(taint), Some(self.default_toleration())));
+            }
+        }
+        all
+    }
+
+    /// Returns the controller settings. `max_surge` and `max_unavailable` are always set.
+    pub fn rollout(&self) -> Rollout {
+        let defaults = &self.spec.plan.parameters.controllers;
+        let (max_surge, max_unavailable) = match self.deployment() {
+            Some(deployment) => (
+                deployment.control.max_surge.map_or(Amount::Share(defaults.max_surge), Amount::Pods),
+                deployment.control.max_unavailable.map_or(Amount::Share(defaults.max_unavailable), Amount::Pods),
+            ),
+            None => (Amount::Pods(0), Amount::Pods(defaults.daemon_set_max_unavailable as u32)),
+        };
+        let mut rollout = self.object().rollout.clone();
+        rollout.max_surge.get_or_insert(max_surge);
+        rollout.max_unavailable.get_or_insert(max_unavailable);
+        rollout
+    }
+
+    /// Returns the CronJob that creates this Job.
+    pub(crate) fn cron_job(&self) -> Option<&'m CronJob> {
+        self.object().rollout.cron_job.as_ref()
+    }
+
+    /// Returns `maxSurge` in pods at the initial replicas, or `None` if it has its default or the workload is a DaemonSet.
+    pub fn declared_max_surge(&self) -> Option<u32> {
+        let deployment = self.deployment()?;
+        let from_object = || Some(self.object().rollout.max_surge?.scaled(deployment.replicas, f64::ceil));
+        deployment.control.max_surge.or_else(from_object)
+    }
+
+    /// Returns `maxUnavailable` in pods at the initial replicas, or `None` if it has its default or the workload is a
+    /// DaemonSet.
+    pub fn declared_max_unavailable(&self) -> Option<u32> {
+        let deployment = self.deployment()?;
+        let from_object = || Some(self.object().rollout.max_unavailable?.scaled(deployment.replicas, f64::floor));
+        deployment.control.max_unavailable.or_else(from_object)
+    }
+
+    /// Returns the `maxReplicas` of the workload's HorizontalPodAutoscaler, if it has one.
+    pub fn max_replicas(&self) -> Option<u32> {
+        let shorthand = self.deployment()?.control.autoscaler.map(|bounds| bounds.max);
+        let object = self.spec.objects.pod_autoscalers.iter().rfind(|object| self.is_named(&object.workload));
+        object.map(|object| object.max_replicas).or(shorthand)
+    }
+
+    /// Returns whether a HorizontalPodAutoscaler scales the workload.
+    pub fn has_autoscaler(&self) -> bool {
+        self.deployment().is_some_and(|deployment| deployment.control.autoscaler.is_some())
+            || self.max_replicas().is_some()
+    }
+
+    /// Returns the size in GiB of the volume that each pod of a StatefulSet claims (`volumeClaimTemplates`).
+    #[inline]
+    pub(crate) fn claim_template_gib(&self) -> Option<u64> {
+        self.deployment()?.control.volume_gib
+    }
+
+    /// Returns the names of the PersistentVolumeClaims that all pods mount.
+    pub(crate) fn shared_claims(&self) -> &'m [String] {
+        &self.template().volume_claims
+    }
+
+    /// Returns the number of zonal volumes that one pod mounts.
+    pub(crate) fn volume_count(&self) -> usize {
+        usize::from(self.claim_template_gib().is_some()) + self.shared_claims().len()
+    }
+
+    /// Returns whether the pods mount a zonal volume, from a claim template or from a PersistentVolumeClaim.
+    pub fn has_volume(&self) -> bool {
+        self.volume_count() > 0
+    }
+}
+
+impl Amount {
+    /// Returns the amount in pods out of `total`, as `GetScaledValueFromIntOrPercent` does.
+    pub(crate) fn scaled(self, total: u32, round: fn(f64) -> f64) -> u32 {
+        match self {
+            Amount::Pods(pods) => pods,
+            // 0.55 has no exact binary form, and 55 % of 100 pods must not be rounded up to 56.
+            Amount::Share(share) => round((f64::from(total) * share * 1e6).round() / 1e6) as u32,
+        }
+    }
+}
