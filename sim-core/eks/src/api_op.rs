@@ -10,71 +10,71 @@ use crate::ids::{ApiServerId, Component, Controller, NodeId, PodId, ReplicaSetId
 use crate::plan::ExternalClient;
 use serde::{Deserialize, Serialize};
 
-/// Who sends a request.
+/// The client that sends a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caller {
     /// The kubelet of a node, over its own connection.
     Kubelet(NodeId),
     /// A component on an API server instance, over the loopback of that instance.
     Component(Component, ApiServerId),
-    /// A worker of a workload client: its index. The workers of a process share its connection.
+    /// A worker of a workload client, by index. The workers of a process share its connection.
     Workload(u32),
     /// An administrator or a CI system: index in the run's external clients. Each request has its own connection.
     External(u32),
-    /// The client that submits the pods of a trace, about the pod of this row. All its requests share a connection.
+    /// The client that submits the pods of a trace, with the row of the pod. All its requests share a connection.
     Submitter(u32),
-    /// The client of a load test that deletes pods: its turn. It shares that connection.
+    /// The load test client that deletes pods, with the number of the deletion. It shares the submitter's connection.
     Churn(u32),
 }
 
-/// What a request is for. The comments say whose it is and what its commit changes.
+/// The operation of an API request. Each variant names its sender and its effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ApiOp {
     /// Kubelet: renews the node's lease.
     RenewLease(NodeId),
-    /// Kubelet: reports the node's status; Ready once its network is.
+    /// Kubelet: reports the node's status, which is Ready once its network is.
     ReportStatus(NodeId),
     /// Kubelet: creates the Node object.
     RegisterNode(NodeId),
-    /// Kubelet: lists what its informers hold: its pods, its node, services, config maps and secrets.
+    /// Kubelet: lists its pods, its node, Services, ConfigMaps and Secrets.
     ListWatched(NodeId),
-    /// Kubelet: begins its watches, from what it has seen.
+    /// Kubelet: starts its watches from the last seen revision.
     BeginWatches(NodeId),
-    /// Component: a new leader lists what its informers hold.
+    /// Component: makes the initial LISTs of a new leader's informers.
     FillInformers(Component, ApiServerId),
-    /// Workload: what a worker does, and its service account.
+    /// Workload client: a worker's call, with its service account.
     Workload(Call, User),
     /// Kubelet: reports that a pod is ready.
     ReportPodReady(PodId),
-    /// Kubelet: reports that a pod is ready no more, as its containers have crashed.
+    /// Kubelet: reports that a pod is not ready because its containers have crashed.
     ReportPodUnready(PodId),
-    /// Kubelet: confirms that a deleted pod is gone; the object goes.
+    /// Kubelet: removes the object of a pod that has terminated.
     RemovePod(PodId),
     /// Node lifecycle controller: sets a node's Ready condition to Unknown and taints it NoSchedule.
     MarkNotReady(NodeId),
-    /// Node lifecycle controller: marks a pod of such a node not ready.
+    /// Node lifecycle controller: marks a pod on an unreachable node as not ready.
     MarkPodNotReady(PodId, NodeId),
-    /// Controller manager: takes the taints from a node that is Ready again.
+    /// Controller manager: removes the taints from a node that is Ready again.
     RemoveTaints(NodeId),
-    /// Controller manager: taints a node NoExecute; its pods' tolerations begin to run.
+    /// Controller manager: taints a node NoExecute, which starts its pods' `tolerationSeconds`.
     TaintNoExecute(NodeId),
     /// A controller: deletes a pod gracefully; it is Terminating until its kubelet confirms.
     DeletePod(PodId, Controller),
     /// EndpointSlice controller: writes a slice of a Service, by its number.
     UpdateEndpointSlice(WorkloadId, u32),
-    /// HorizontalPodAutoscaler controller: asks metrics-server, through the API server, what a workload's pods use.
+    /// HorizontalPodAutoscaler controller: reads a workload's usage from metrics-server, through the API server.
     ReadMetrics(WorkloadId),
-    /// HorizontalPodAutoscaler controller: gives a Deployment another number of pods.
+    /// HorizontalPodAutoscaler controller: sets the replicas of a Deployment.
     ScaleDeployment(WorkloadId, u32),
-    /// Whoever drains a node: no new pods are to be placed on it, by a cordon or a taint.
+    /// Node drain: cordons or taints a node, so that no new pods are scheduled on it.
     CordonNode(NodeId),
-    /// Whoever drains a node: takes that back.
+    /// Node drain: makes the node schedulable again.
     UncordonNode(NodeId),
-    /// Whoever drains a node: evicts a pod, unless a disruption budget refuses.
+    /// Node drain: evicts a pod, unless a PodDisruptionBudget forbids it.
     EvictPod(PodId),
-    /// Deployment controller: creates the ReplicaSet of a new template, with so many pods.
+    /// Deployment controller: creates the ReplicaSet of a new template, with this number of replicas.
     CreateReplicaSet(WorkloadId, u32),
-    /// ReplicaSet controller: deletes a pod gracefully that is one too many for its set.
+    /// ReplicaSet controller: gracefully deletes a surplus pod.
     DeleteReplica(PodId, ReplicaSetId),
     /// Controller manager: deletes a pod at once (pod GC).
     ForceDeletePod(PodId),
@@ -86,7 +86,7 @@ pub enum ApiOp {
     ReportDaemonSet(WorkloadId),
     /// ReplicaSet controller: writes the status of a ReplicaSet.
     ReportReplicaSet(ReplicaSetId),
-    /// Deployment controller: gives a ReplicaSet another number of pods.
+    /// Deployment controller: sets the replicas of a ReplicaSet.
     ScaleReplicaSet(ReplicaSetId, u32),
     /// Deployment controller: writes the status of a Deployment.
     ReportDeployment(WorkloadId),
@@ -96,11 +96,11 @@ pub enum ApiOp {
     BindPod(PodId, NodeId),
     /// Fargate scheduler: binds a pod to the node that was launched for it.
     BindToMicroVm(PodId, NodeId),
-    /// Scheduler: writes into a pod for which node others make room.
+    /// Scheduler: sets the nominated node of a pod that preempts others.
     NominatePod(PodId),
     /// Component: the holder renews its lease.
     RenewLeadership(Component, ApiServerId),
-    /// Component: a standby looks at the lease.
+    /// Component: a standby reads the lease.
     ReadLeadership(Component, ApiServerId),
     /// Component: a standby takes the expired lease.
     AcquireLeadership(Component, ApiServerId),
@@ -112,23 +112,23 @@ pub enum ApiOp {
     Exec(u32),
     /// CI: applies one object; the job's number.
     Apply(u32),
-    /// StatefulSet controller: creates the pod of an ordinal that lacks one.
+    /// StatefulSet controller: creates the pod for a missing ordinal.
     CreateStatefulPod(ReplicaSetId),
-    /// StatefulSet controller: deletes a pod gracefully that is too many, or has an old template.
+    /// StatefulSet controller: gracefully deletes a pod that is surplus or has an old template.
     DeleteStatefulPod(PodId, ReplicaSetId),
     /// StatefulSet controller: writes the status of a StatefulSet.
     ReportStatefulSet(ReplicaSetId),
     /// Job controller: creates a pod.
     CreateJobPod(WorkloadId),
-    /// Job controller: takes its finalizer from a pod that has ended.
+    /// Job controller: removes its tracking finalizer from a finished pod.
     UntrackPod(PodId),
     /// Job controller: writes the status of a Job.
     ReportJob(WorkloadId),
-    /// Job controller, for the controller of the time to live: deletes a Job.
+    /// Job controller, standing in for the TTL-after-finished controller: deletes a Job.
     DeleteJob(WorkloadId),
-    /// Whoever looks after nodes: taints a node as out of service, or takes that taint away.
+    /// Operator: adds or removes a node's out-of-service taint.
     SetOutOfService(NodeId, bool),
-    /// Whoever looks after pods: deletes a pod at once (`kubectl delete --force`).
+    /// Operator: deletes a pod immediately (`kubectl delete --force`).
     DeletePodNow(PodId),
     /// Attach-detach controller: creates the attachment of a volume to a node.
     AttachVolume(VolumeId, NodeId),
@@ -136,24 +136,24 @@ pub enum ApiOp {
     ReportAttached(VolumeId, NodeId),
     /// Attach-detach controller: deletes the attachment of a volume to a node.
     DetachVolume(VolumeId, NodeId),
-    /// Kubelet: reports that the containers of a pod run that is not ready yet.
+    /// Kubelet: reports that a pod is running but not ready yet.
     ReportPodStarted(PodId),
-    /// Kubelet: reports that a pod has done its work, or that it has evicted it.
+    /// Kubelet: reports that a pod has completed, or that the kubelet has evicted it.
     ReportPodFinished(PodId),
     /// Submitter: creates the pod of a row of the trace.
     SubmitPod(u32),
-    /// Submitter: deletes a pod that has done its work; its object goes at once.
+    /// Submitter: deletes a completed pod, whose object is removed immediately.
     DeleteFinishedPod(PodId),
     /// Load test: deletes a pod gracefully.
     DeleteAnyPod(PodId),
 }
 
-/// What a workload client does.
+/// An API call of a workload client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Call {
     /// Lists all pods, consistently.
     List,
-    /// Lists all pods as the watch cache has them, as informers do.
+    /// Lists all pods from the watch cache, as informers do.
     Fill,
     /// Begins to watch all pods.
     Watch,
@@ -167,14 +167,14 @@ pub enum Call {
     Update,
 }
 
-/// What an API server and etcd have to do for a request.
+/// The kind of work that a request causes in the API server and etcd.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Work {
     /// A read that etcd confirms.
     QuorumRead,
-    /// A consistent list from the watch cache: etcd tells how far the cache must be.
+    /// A consistent LIST from the watch cache, after a read of the current revision from etcd.
     List,
-    /// A list or a watch from the watch cache as it is: etcd is not asked.
+    /// A LIST or watch served from the watch cache, without a call to etcd.
     Cached,
     /// A stream to a kubelet.
     Stream,
@@ -182,7 +182,7 @@ pub enum Work {
     Write,
 }
 
-/// The classes of clients that reports tell apart.
+/// A class of clients, as shown in reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ClientClass {
@@ -194,9 +194,9 @@ pub enum ClientClass {
     Admin,
     /// CI systems.
     Ci,
-    /// Programs on the cluster's nodes, by service accounts.
+    /// Programs on the cluster's nodes that use service accounts.
     Workload,
-    /// The client that submits the pods of a trace, or deletes pods as a load test does: the means of the run, and nobody's.
+    /// The load generator that submits the pods of a trace or deletes pods. It represents no real user.
     Submitter,
 }
 
@@ -210,7 +210,7 @@ impl From<ExternalClient> for ClientClass {
 }
 
 impl ClientClass {
-    /// All of them, in the order of reports.
+    /// All classes, in report order.
     pub const ALL: [ClientClass; 6] = [
         ClientClass::Kubelet,
         ClientClass::Controllers,
@@ -220,7 +220,7 @@ impl ClientClass {
         ClientClass::Submitter,
     ];
 
-    /// Its name in measures.
+    /// Returns the name used in metric names.
     pub fn name(self) -> &'static str {
         match self {
             ClientClass::Kubelet => "kubelet",
@@ -232,14 +232,14 @@ impl ClientClass {
         }
     }
 
-    /// Whether its requests count in what all clients saw.
+    /// Whether the class represents real users, whose requests count in the totals over all clients.
     pub fn is_a_users(self) -> bool {
         self != ClientClass::Submitter
     }
 }
 
 impl ApiOp {
-    /// What it is called in reports: verb and resource. The index orders the table.
+    /// Returns the operation's row index and label in reports.
     #[inline]
     pub fn verb(self) -> (usize, &'static str) {
         match self {
@@ -328,7 +328,7 @@ impl ApiOp {
         }
     }
 
-    /// The controller that orders it; `None` for what kubelets, candidates and people send.
+    /// Returns the controller that sends it, or `None` for kubelets, leader election and other clients.
     pub fn controller(self) -> Option<Controller> {
         match self {
             ApiOp::MarkNotReady(_) | ApiOp::MarkPodNotReady(..) | ApiOp::RemoveTaints(_) | ApiOp::TaintNoExecute(_) => {
@@ -364,12 +364,12 @@ impl ApiOp {
         }
     }
 
-    /// What it costs.
+    /// Returns the kind of work that it causes.
     #[inline]
     pub fn work(self) -> Work {
         match self {
             ApiOp::ReadLeadership(..) | ApiOp::Get(_) | ApiOp::Workload(Call::Get, _) => Work::QuorumRead,
-            ApiOp::ReadMetrics(_) => Work::Cached, // metrics-server answers it from its memory
+            ApiOp::ReadMetrics(_) => Work::Cached, // metrics-server responds from memory
             ApiOp::List(_) | ApiOp::Workload(Call::List, _) => Work::List,
             ApiOp::Exec(_) => Work::Stream,
             ApiOp::ListWatched(_) | ApiOp::BeginWatches(_) | ApiOp::FillInformers(..) => Work::Cached,
@@ -379,31 +379,31 @@ impl ApiOp {
     }
 }
 
-/// How a request ended for its client.
+/// The outcome of a request, as seen by its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
     /// Success.
     Succeeded,
-    /// The client's own time-out.
+    /// The client's timeout expired.
     TimedOut,
     /// No address of the endpoint answered the dial.
     DialFailed,
-    /// The connection was given up or reset with the request on it.
+    /// The connection timed out or was reset while the request was in flight.
     ConnectionLost,
     /// The API server answered 5xx: etcd did not commit in time or was unreachable.
     ServerError,
     /// The API server answered 429.
     TooManyRequests,
-    /// The API server answered 401: nobody vouched for the caller's token.
+    /// The API server answered 401: the caller's token could not be verified.
     Unauthorized,
-    /// The API server answered 500: an admission webhook that must answer did not.
+    /// The API server answered 500: a webhook with `failurePolicy: Fail` did not respond.
     NotAdmitted,
     /// The client died.
     Abandoned,
     /// The last address of the endpoint that was tried refused the connection.
     Refused,
-    /// The API server answered 429 on behalf of a disruption budget: no failure.
+    /// The API server answered 429 because of a PodDisruptionBudget. This does not count as an error.
     Withheld,
 }
 
@@ -411,7 +411,7 @@ impl Outcome {
     /// Number of outcomes.
     pub const COUNT: usize = 11;
 
-    /// All of them, in the order of their indices.
+    /// All outcomes, in index order.
     pub const ALL: [Outcome; Outcome::COUNT] = [
         Outcome::Succeeded,
         Outcome::TimedOut,
@@ -426,7 +426,7 @@ impl Outcome {
         Outcome::Withheld,
     ];
 
-    /// What the client's log says, in short.
+    /// Returns a short description for reports.
     pub fn name(self) -> &'static str {
         match self {
             Outcome::Succeeded => "succeeded",

@@ -1,29 +1,30 @@
-//! What a request costs an API server: a base for its verb, and each pass over the bytes of its objects.
+//! The CPU cost of a request on an API server: a base cost per verb, plus a cost per byte for each pass over its
+//! objects.
 
 use super::{ApiOp, Call, Caller, Work};
 use crate::parameters::{ApiServerParameters, Parameters};
 use sim_kernel::{Draw, SimDuration};
 
-/// What a request does with its objects, in Kubernetes' words.
+/// A Kubernetes API verb.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verb {
     /// Reads one object.
     Get,
-    /// Reads many.
+    /// Reads a collection.
     List,
-    /// Follows changes.
+    /// Streams changes.
     Watch,
-    /// Creates one.
+    /// Creates an object.
     Create,
-    /// Replaces one.
+    /// Replaces an object.
     Update,
-    /// Changes a part of one.
+    /// Changes part of an object.
     Patch,
-    /// Deletes one.
+    /// Deletes an object.
     Delete,
 }
 
-/// What kind of object a request is about.
+/// The kind of object that a request acts on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Resource {
     /// A pod.
@@ -36,7 +37,7 @@ pub enum Resource {
     Workloads,
     /// A slice of a Service's endpoints.
     EndpointSlices,
-    /// Whatever a CI job applies.
+    /// Any other object, such as one that a CI job applies.
     Applied,
 }
 
@@ -44,7 +45,7 @@ impl Resource {
     /// Number of resources.
     pub const COUNT: usize = 6;
 
-    /// All of them, in the order of their indices.
+    /// All resources, in index order.
     pub const ALL: [Resource; Resource::COUNT] = [
         Resource::Pods,
         Resource::Nodes,
@@ -56,14 +57,14 @@ impl Resource {
 }
 
 impl Caller {
-    /// Whether it speaks protobuf, as built-in components do; others speak JSON.
+    /// Whether the client uses protobuf, as built-in components do. Other clients use JSON.
     pub fn speaks_protobuf(self) -> bool {
         !matches!(self, Caller::External(_) | Caller::Workload(_))
     }
 }
 
 impl ApiOp {
-    /// What it does.
+    /// Returns the Kubernetes verb.
     #[inline]
     pub fn verb_kind(self) -> Verb {
         match self {
@@ -124,7 +125,7 @@ impl ApiOp {
         }
     }
 
-    /// What it is about.
+    /// Returns the kind of object that the operation acts on.
     #[inline]
     pub fn resource(self) -> Resource {
         match self {
@@ -159,7 +160,7 @@ impl ApiOp {
         }
     }
 
-    /// Bytes of one of the objects that it is about, as etcd holds it and as JSON alike.
+    /// Returns the size in bytes of one such object. The same size is used for etcd and for JSON.
     #[inline]
     pub fn object_bytes(self, parameters: &Parameters) -> u64 {
         let bytes = &parameters.object_bytes;
@@ -173,13 +174,15 @@ impl ApiOp {
         }
     }
 
-    /// Whether its write only takes an object away; a graceful deletion of a pod writes the pod first.
+    /// Whether the write only removes an object. A graceful pod deletion updates the pod instead.
     pub fn deletes(self) -> bool {
         self.verb_kind() == Verb::Delete && !matches!(self, ApiOp::DeletePod(..))
     }
 
-    /// CPU time that it takes on a core of an API server for `caller`; a LIST answers with `objects` objects of so many
-    /// `bytes`, and so many watches begin together.
+    /// Returns the API server's CPU time for this operation from `caller`.
+    ///
+    /// `objects` is the number of objects in a LIST response, or of watches that start together. `bytes` is the size of
+    /// one object.
     pub fn cpu(
         self,
         caller: Caller,
@@ -187,15 +190,16 @@ impl ApiOp {
         parameters: &Parameters,
         draw: &mut Draw,
     ) -> SimDuration {
-        let answer = match self.verb_kind() {
+        let response_bytes = match self.verb_kind() {
             Verb::Watch => 0,
             Verb::List => objects * bytes,
             _ => bytes,
         };
-        self.cpu_uncompressed(caller, (objects, bytes), parameters, draw) + compression(answer, &parameters.api_server)
+        self.cpu_uncompressed(caller, (objects, bytes), parameters, draw)
+            + compression(response_bytes, &parameters.api_server)
     }
 
-    /// The same where the answer is sent piece by piece, and not compressed however large it is.
+    /// Like [`ApiOp::cpu`], for a streamed response, which is never compressed.
     pub fn cpu_uncompressed(
         self,
         caller: Caller,
@@ -207,21 +211,21 @@ impl ApiOp {
         let (base, codec) = match self.verb_kind() {
             Verb::Watch => return server.watch_cpu.duration(draw) * objects,
             Verb::List => {
-                let each = server.list_object_cpu.as_secs_f64() + encoding(bytes, server);
-                (&server.list_cpu, objects as f64 * each)
+                let per_object = server.list_object_cpu.as_secs_f64() + encoding(bytes, server);
+                (&server.list_cpu, objects as f64 * per_object)
             }
             Verb::Get => (&server.get_cpu, encoding(bytes, server)),
             Verb::Delete => (&server.delete_cpu, encoding(bytes, server)),
             Verb::Create => (&server.create_cpu, writing(bytes, server)),
             Verb::Update => (&server.update_cpu, writing(bytes, server)),
-            // The stored object becomes JSON, is merged with the patch, and goes the way of an update.
+            // The stored object is converted to JSON, merged with the patch, and then processed like an update.
             Verb::Patch => (&server.patch_cpu, 2.0 * writing(bytes, server)),
         };
         let speedup = if caller.speaks_protobuf() { server.protobuf_speedup } else { 1.0 };
         base.duration(draw) + SimDuration::from_secs_f64(codec / speedup)
     }
 
-    /// CPU time in which each API server decodes what it has changed in an object of so many `bytes`, for its watch cache.
+    /// Returns the CPU time that each API server needs to decode a changed object of size `bytes` for its watch cache.
     pub fn caching_cpu(self, bytes: u64, parameters: &Parameters) -> SimDuration {
         let decodes = self.work() == Work::Write;
         let megabytes = if decodes { bytes as f64 * 1e-6 } else { 0.0 };
@@ -229,17 +233,17 @@ impl ApiOp {
     }
 }
 
-/// Seconds in which a core encodes an object for an answer, as JSON.
+/// Returns the CPU seconds to encode an object as JSON.
 fn encoding(bytes: u64, server: &ApiServerParameters) -> f64 {
     bytes as f64 * 1e-6 / server.json_mb_per_s
 }
 
-/// Seconds in which a core takes a written object through decoding, admission, comparison and encoding, as JSON.
+/// Returns the CPU seconds to decode, admit, compare and encode a written JSON object.
 fn writing(bytes: u64, server: &ApiServerParameters) -> f64 {
     bytes as f64 * 1e-6 / server.write_mb_per_s
 }
 
-/// Time in which a core compresses an answer, if it is large enough for that.
+/// Returns the CPU time to compress a response, or zero if it is below the gzip threshold.
 fn compression(bytes: u64, server: &ApiServerParameters) -> SimDuration {
     let megabytes = if bytes > server.gzip_from_bytes { bytes as f64 * 1e-6 } else { 0.0 };
     SimDuration::from_secs_f64(megabytes / server.gzip_mb_per_s)
@@ -258,7 +262,7 @@ mod tests {
 
     /// 150 MB: the Kubernetes blog on version 1.2 has 30,000 pods of 5 kB.
     #[test]
-    fn a_list_of_thirty_thousand_pods_costs_a_second_and_a_small_write_a_part_of_a_millisecond() {
+    fn list_of_30000_pods_costs_over_a_second_and_a_small_write_under_a_millisecond() {
         let parameters = Parameters::default().still();
         let list = cpu_ms(ApiOp::List(0), 30_000, &parameters);
         assert!((1000.0..2000.0).contains(&list), "150 MB: {list}");
@@ -268,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_object_costs_what_its_bytes_cost() {
+    fn write_cost_grows_linearly_with_object_size() {
         let mut parameters = Parameters::default().still();
         let small = cpu_ms(ApiOp::Apply(0), 0, &parameters);
         parameters.object_bytes.applied = 505_000;
@@ -277,9 +281,9 @@ mod tests {
         assert!((large - small - more * 1e3).abs() < 1e-3, "{small} and {large}");
     }
 
-    /// Half a megabyte takes 11.1 ms through an update.
+    /// An update of a 0.5 MB object takes 11.1 ms.
     #[test]
-    fn a_patch_passes_over_a_large_object_more_often_than_an_update_and_protobuf_is_faster() {
+    fn patch_costs_more_than_update_and_protobuf_less_than_json() {
         let mut parameters = Parameters::default().still();
         (parameters.object_bytes.node, parameters.object_bytes.pod) = (500_000, 500_000);
         let [update, patch] =

@@ -1,4 +1,4 @@
-//! Who admits a request: EKS's flow schemas, which put it at a priority level and into a flow.
+//! The flow schemas of EKS, which assign a request to a priority level and a flow.
 //!
 //! Source of their order: aws/aws-eks-best-practices, scalability/control-plane.adoc.
 
@@ -24,7 +24,7 @@ pub enum Level {
     WorkloadLow,
     /// `global-default`: administrators and CI.
     GlobalDefault,
-    /// `catch-all`: everybody else.
+    /// `catch-all`: all other requests.
     CatchAll,
 }
 
@@ -32,7 +32,7 @@ impl Level {
     /// Number of levels.
     pub const COUNT: usize = 8;
 
-    /// All of them, in the order of their indices.
+    /// All levels, in index order.
     pub const ALL: [Level; Level::COUNT] = [
         Level::Exempt,
         Level::LeaderElection,
@@ -49,7 +49,7 @@ impl Level {
         self as usize
     }
 
-    /// Its name in Kubernetes.
+    /// Returns the name of the PriorityLevelConfiguration.
     pub fn name(self) -> &'static str {
         match self {
             Level::Exempt => "exempt",
@@ -64,10 +64,10 @@ impl Level {
     }
 }
 
-/// Who a request is from, as authentication tells.
+/// The authenticated user of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum User {
-    /// Somebody of the group `system:masters`.
+    /// A member of the group `system:masters`.
     Masters,
     /// A kubelet, by its node.
     Node(u32),
@@ -77,12 +77,12 @@ pub enum User {
     KubeSystem(u32),
     /// Another service account.
     ServiceAccount(u32),
-    /// A person or a pipeline that IAM vouches for.
+    /// A person or a pipeline with an IAM identity.
     Authenticated(u32),
 }
 
-/// A flow schema of EKS, in the order in which they are asked. `probes` (2) matches what nobody sends here: the checks
-/// of health.
+/// A flow schema of EKS, in order of matching precedence. `probes` (2) is omitted, because it matches only health
+/// checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FlowSchema {
     /// `exempt` (1) and `eks-exempt` (2).
@@ -105,20 +105,21 @@ pub enum FlowSchema {
     EksWorkloadHigh,
     /// `service-accounts` (9000).
     ServiceAccounts,
-    /// `global-default` (9900); what it leaves to `catch-all` (10000) is not authenticated.
+    /// `global-default` (9900). Only unauthenticated requests fall through to `catch-all` (10000).
     GlobalDefault,
 }
 
 impl FlowSchema {
     /// The first schema that matches.
     pub fn of(user: User, verb: Verb, resource: Resource) -> Self {
-        let elects = resource == Resource::Leases && matches!(verb, Verb::Get | Verb::Create | Verb::Update);
+        let is_leader_election =
+            resource == Resource::Leases && matches!(verb, Verb::Get | Verb::Create | Verb::Update);
         match user {
             User::Masters => FlowSchema::Exempt,
-            User::Component(Component::ControllerManager | Component::Scheduler) if elects => {
+            User::Component(Component::ControllerManager | Component::Scheduler) if is_leader_election => {
                 FlowSchema::SystemLeaderElection
             }
-            User::KubeSystem(_) | User::Component(Component::CloudControllerManager) if elects => {
+            User::KubeSystem(_) | User::Component(Component::CloudControllerManager) if is_leader_election => {
                 FlowSchema::WorkloadLeaderElection
             }
             User::Node(_) if matches!(resource, Resource::Leases | Resource::Nodes) => FlowSchema::SystemNodeHigh,
@@ -132,7 +133,7 @@ impl FlowSchema {
         }
     }
 
-    /// The level that it leads to.
+    /// Returns the priority level of the schema.
     #[inline]
     pub fn level(self) -> Level {
         match self {
@@ -149,7 +150,7 @@ impl FlowSchema {
         }
     }
 
-    /// Whether its flows are told apart by the namespace of what they are about, instead of by who sends them.
+    /// Whether flows are distinguished by namespace instead of by user.
     pub fn is_by_namespace(self) -> bool {
         matches!(
             self,
@@ -159,7 +160,7 @@ impl FlowSchema {
 }
 
 impl User {
-    /// Tells users of one kind apart.
+    /// Returns a number that distinguishes users of the same kind.
     pub fn number(self) -> u64 {
         match self {
             User::Masters => 0,
@@ -170,20 +171,20 @@ impl User {
 }
 
 impl Caller {
-    /// Who it is to the API server.
+    /// Returns the user that the caller authenticates as.
     pub fn user(self) -> User {
         match self {
             Caller::Kubelet(node) => User::Node(node.0),
             Caller::Component(component, _) => User::Component(component),
             Caller::Submitter(_) | Caller::Churn(_) => User::ServiceAccount(0),
             Caller::External(client) => User::Authenticated(client),
-            Caller::Workload(worker) => User::ServiceAccount(worker), // the account itself is in the aim
+            Caller::Workload(worker) => User::ServiceAccount(worker), // the actual account is in the `ApiOp`
         }
     }
 }
 
 impl ApiOp {
-    /// The flow schema of a request. Streams run long, and are no matter of priority and fairness.
+    /// Returns the flow schema of a request. Long-running streams are exempt from API Priority and Fairness.
     #[inline]
     pub fn flow_schema(self, caller: Caller) -> FlowSchema {
         if let ApiOp::Exec(_) = self {
@@ -192,7 +193,7 @@ impl ApiOp {
         FlowSchema::of(self.user(caller), self.verb_kind(), self.resource())
     }
 
-    /// Who its caller is to the API server: the processes of a workload client share a service account.
+    /// Returns the user of a request. All processes of a workload client share one service account.
     pub fn user(self, caller: Caller) -> User {
         match self {
             ApiOp::Workload(_, account) => account,
@@ -220,9 +221,9 @@ mod tests {
             assert_eq!(level(caller, ApiOp::ForceDeletePod(PodId(1))), Level::WorkloadHigh);
         }
         assert_eq!(level(Caller::External(0), ApiOp::Apply(0)), Level::GlobalDefault);
-        let of = |user| FlowSchema::of(user, Verb::List, Resource::Pods).level();
-        assert_eq!(of(User::Masters), Level::Exempt);
-        assert_eq!(of(User::KubeSystem(0)), Level::WorkloadHigh);
-        assert_eq!(of(User::ServiceAccount(0)), Level::WorkloadLow);
+        let level_of = |user| FlowSchema::of(user, Verb::List, Resource::Pods).level();
+        assert_eq!(level_of(User::Masters), Level::Exempt);
+        assert_eq!(level_of(User::KubeSystem(0)), Level::WorkloadHigh);
+        assert_eq!(level_of(User::ServiceAccount(0)), Level::WorkloadLow);
     }
 }

@@ -1,90 +1,91 @@
-//! Who a caller is: the regional Security Token Service (STS), which alone can say whose an IAM token is, and what each
-//! API server remembers of its answers.
+//! IAM authentication: the regional Security Token Service (STS), which verifies IAM tokens, and each API server's
+//! cache of verified tokens.
 //!
-//! A server remembers a token's identity for a while and asks again after it; a renewed token is a new one. Service
-//! accounts and OIDC users are checked by their signature in the server itself and are not in here. Left out: limits of
-//! STS, several requests that share one question, answers of "no" that are remembered.
+//! An API server caches a token's identity until a TTL expires. A renewed token is a cache miss. Service account and
+//! OIDC tokens are verified by signature in the API server, without STS. Not modelled: STS rate limits, coalescing of
+//! concurrent lookups, and caching of rejections.
 
 use crate::cause::Cause;
 use crate::ids::NodeId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// The Security Token Service, as the API servers' token webhook meets it.
+/// The Security Token Service, as seen by the API servers' token webhook.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Sts {
     trouble: Option<(Trouble, Cause)>,
 }
 
-/// What is wrong with STS.
+/// A failure mode of STS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trouble {
-    /// Nothing comes back.
+    /// Calls get no response.
     Silent,
-    /// Every call fails at once.
+    /// Calls fail immediately.
     Refuses,
-    /// Every call takes so much longer.
+    /// Calls take this much longer.
     Slow(SimDuration),
 }
 
-/// What the token webhook says, and when.
+/// The result of a token webhook call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// Whether the token is good.
+    /// Whether the token was accepted.
     pub known: bool,
-    /// How long the answer takes.
+    /// The latency of the call.
     pub after: SimDuration,
 }
 
 impl Sts {
-    /// Something is wrong from now on.
+    /// Starts a failure.
     pub fn fails(&mut self, trouble: Trouble, cause: Cause) {
         self.trouble = Some((trouble, cause));
     }
 
-    /// All is well again.
+    /// Ends the failure.
     pub fn recovers(&mut self) {
         self.trouble = None;
     }
 
-    /// Why it does not answer as it should, if it does not.
+    /// Returns the cause of the current failure, if any.
     pub fn cause(&self) -> Cause {
         self.trouble.and_then(|(_, cause)| cause)
     }
 
-    /// The answer to a question that would take `latency` in calm, asked by somebody who waits for `patience`.
-    pub fn ask(&self, latency: SimDuration, patience: SimDuration) -> Verdict {
+    /// Returns the result of a call that takes `latency` when STS is healthy, and that its caller cancels after
+    /// `timeout`.
+    pub fn ask(&self, latency: SimDuration, timeout: SimDuration) -> Verdict {
         let (known, after) = match self.trouble.map(|(trouble, _)| trouble) {
             None => (true, latency),
             Some(Trouble::Refuses) => (false, latency),
-            Some(Trouble::Slow(more)) => (true, latency + more),
-            Some(Trouble::Silent) => (false, patience),
+            Some(Trouble::Slow(extra)) => (true, latency + extra),
+            Some(Trouble::Silent) => (false, timeout),
         };
-        Verdict { known: known && after < patience, after: after.min(patience) }
+        Verdict { known: known && after < timeout, after: after.min(timeout) }
     }
 }
 
-/// The identities of kubelets that one API server remembers.
+/// One API server's cache of authenticated kubelet tokens.
 #[derive(Clone, Debug, Default)]
 pub struct TokenCache {
-    /// By node: until when its present token is known.
+    /// When the cache entry of each node expires.
     known_until: Vec<SimTime>,
 }
 
 impl TokenCache {
-    /// Whether the server remembers whose a node's token is.
+    /// Whether the node's current token is cached.
     pub fn knows(&self, node: NodeId, now: SimTime) -> bool {
         self.known_until.get(node.index()).is_some_and(|until| now < *until)
     }
 
-    /// It has learnt whose a token is, and remembers it up to `forgotten`; from `renewed` on the node has another token.
-    pub fn learns(&mut self, node: NodeId, renewed: SimTime, forgotten: SimTime) {
+    /// Caches the node's token until `expires_at`, or until the node renews it at `renewed_at` if that is earlier.
+    pub fn learns(&mut self, node: NodeId, renewed_at: SimTime, expires_at: SimTime) {
         if self.known_until.len() <= node.index() {
             self.known_until.resize(node.index() + 1, SimTime::ZERO);
         }
-        self.known_until[node.index()] = renewed.min(forgotten);
+        self.known_until[node.index()] = renewed_at.min(expires_at);
     }
 
-    /// The server's process ends, and with it its memory.
+    /// Clears the cache, as a restart of the API server does.
     pub fn forgets_all(&mut self) {
         self.known_until.clear();
     }
@@ -102,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_known_until_it_is_forgotten_or_renewed() {
+    fn token_is_cached_until_it_expires_or_is_renewed() {
         let mut cache = TokenCache::default();
         let node = NodeId(3);
         assert!(!cache.knows(node, at(0)));
@@ -116,18 +117,22 @@ mod tests {
     }
 
     #[test]
-    fn sts_answers_refuses_or_lets_wait() {
+    fn sts_call_succeeds_fails_or_times_out() {
         let mut sts = Sts::default();
         assert_eq!(sts.ask(CALM, PATIENCE), Verdict { known: true, after: CALM });
-        let mut told = |trouble| {
+        let mut result_with = |trouble| {
             sts.fails(trouble, None);
             sts.ask(CALM, PATIENCE)
         };
-        assert_eq!(told(Trouble::Refuses), Verdict { known: false, after: CALM });
-        assert_eq!(told(Trouble::Silent), Verdict { known: false, after: PATIENCE });
+        assert_eq!(result_with(Trouble::Refuses), Verdict { known: false, after: CALM });
+        assert_eq!(result_with(Trouble::Silent), Verdict { known: false, after: PATIENCE });
         let slow = SimDuration::from_secs(5);
-        assert_eq!(told(Trouble::Slow(slow)), Verdict { known: true, after: CALM + slow });
-        assert_eq!(told(Trouble::Slow(PATIENCE)), Verdict { known: false, after: PATIENCE }, "too late is no answer");
+        assert_eq!(result_with(Trouble::Slow(slow)), Verdict { known: true, after: CALM + slow });
+        assert_eq!(
+            result_with(Trouble::Slow(PATIENCE)),
+            Verdict { known: false, after: PATIENCE },
+            "too late is no answer"
+        );
         sts.recovers();
         assert!(sts.ask(CALM, PATIENCE).known);
     }

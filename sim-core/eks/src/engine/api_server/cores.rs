@@ -1,50 +1,51 @@
-//! The cores of an API server: everything that costs CPU time there competes for them.
+//! The CPU cores of an API server, shared by all of its work.
 //!
-//! Jobs run in turn, for a time slice each, as goroutines do: a job shorter than a slice runs to its end, a longer one
-//! goes to the tail of the queue after each slice while others wait. So a LIST of seconds takes its share and does not
-//! stand before small requests. The slices of a job that nobody waits behind are no events: its next end of a slice is
-//! asked for when somebody comes. What a request costs besides, since an idle process has to wake up for it, falls on idle
-//! cores only: a busy core takes the next request without a pause. Go's queues for each core, which steal from each other, are one queue here; its
-//! garbage collector takes no share.
+//! Jobs are scheduled round-robin in time slices, like goroutines. A job shorter than a slice runs to completion. A
+//! longer one goes to the back of the queue after each slice while others wait, so a LIST that takes seconds does not
+//! block small requests. While the queue is empty, slice boundaries have no events: the next one is scheduled when a
+//! job starts to wait.
+//!
+//! The cost of waking an idle process is charged to idle cores only, since a busy core takes the next request without
+//! sleeping. Go's work-stealing run queues are modelled as one queue, and garbage collection is not modelled.
 
 use crate::engine::conservation::Balance;
 use crate::ids::{ConnectionRef, RequestRef};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 
-/// What wants CPU time of an API server.
+/// A unit of CPU work on an API server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Job {
-    /// A request that has its seats.
+    /// A request that holds its seats.
     Request(RequestRef),
     /// The TLS handshake of a new connection.
     Handshake(ConnectionRef),
     /// The encoding of committed changes for their watchers.
     FanOut,
-    /// The first lists of a server that starts.
+    /// The initial LISTs of a starting API server.
     Start,
 }
 
-/// A moment at which a core must be asked again: its job ends then, or its slice.
+/// A timer for the end of a core's job or time slice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ring {
-    /// Which core.
+    /// The index of the core.
     pub core: u8,
-    /// The generation of what the core does; an earlier one says nothing.
+    /// The core's generation. A timer of an earlier generation is stale.
     pub generation: u32,
-    /// When.
+    /// When the timer fires.
     pub at: SimTime,
 }
 
-/// Equal cores with one queue.
+/// Identical cores that share one run queue.
 #[derive(Clone, Debug)]
 pub struct Cores {
     cores: Vec<Core>,
-    /// The cores without a job, as bits.
+    /// A bit mask of the idle cores.
     idle: u128,
     slice: SimDuration,
     waiting: VecDeque<(Job, SimDuration)>,
-    /// How much of the cores' time goes to those who wait before they have all had one turn.
+    /// The CPU time that the queued jobs use if each runs for at most one slice.
     ahead: SimDuration,
     rings: Vec<Ring>,
     busy_time: SimDuration,
@@ -59,23 +60,23 @@ struct Core {
     job: Option<Running>,
 }
 
-/// A job on a core.
+/// A job that is running on a core.
 #[derive(Clone, Copy, Debug)]
 struct Running {
     job: Job,
-    /// When it got the core: its slices count from here.
+    /// When the job got the core. Its slices are counted from this time.
     since: SimTime,
-    /// When it ends if nobody takes the core from it.
+    /// When the job ends unless it is preempted.
     ends: SimTime,
-    /// When the core will be asked.
+    /// When the core's timer fires.
     rings: SimTime,
 }
 
 impl Cores {
-    /// Most cores of a server.
+    /// The maximum number of cores of an API server.
     pub const MOST: u64 = 128;
 
-    /// `count` idle cores, at most [`Cores::MOST`], on which a job runs for `slice` while others wait.
+    /// Creates `count` idle cores, at most [`Cores::MOST`], with a time slice of `slice`.
     pub fn new(count: u64, slice: SimDuration) -> Self {
         let count = count.clamp(1, Self::MOST);
         Cores {
@@ -92,17 +93,17 @@ impl Cores {
         }
     }
 
-    /// How many cores there are.
+    /// Returns the number of cores.
     pub fn count(&self) -> usize {
         self.cores.len()
     }
 
-    /// Jobs on cores and in the queue.
+    /// Returns the number of running and queued jobs.
     pub fn inside(&self) -> u64 {
         self.waiting.len() as u64 + self.busy()
     }
 
-    /// CPU time that was wanted, over all cores.
+    /// Returns the total CPU time requested so far, over all cores.
     pub fn busy_time(&self) -> SimDuration {
         self.busy_time
     }
@@ -111,13 +112,13 @@ impl Cores {
         self.cores.len() as u64 - u64::from(self.idle.count_ones())
     }
 
-    /// Work of sending a change to watchers has come up; it is put on the cores in batches, which end on another grid.
+    /// Accounts for the CPU time of sending a change to watchers. The work itself runs later, as part of a batch.
     pub fn collects(&mut self, cpu: SimDuration) {
         self.busy_time += cpu;
     }
 
-    /// A request comes that makes threads wake up and look for work, which takes `cpu` time on idle cores: it delays nobody,
-    /// and there is the less of it the more cores are busy.
+    /// Accounts for the `cpu` time of waking threads for a new request. It delays no job, and is scaled by the fraction
+    /// of cores that are idle.
     #[inline]
     pub fn wakes(&mut self, cpu: SimDuration) {
         self.busy_time += match self.idle == u128::MAX >> (Self::MOST - self.cores.len() as u64) {
@@ -126,7 +127,7 @@ impl Cores {
         };
     }
 
-    /// Whether a job would get a core at once.
+    /// Whether a new job would get a core immediately.
     pub(crate) fn has_idle_core(&self) -> bool {
         self.idle != 0
     }
@@ -139,7 +140,7 @@ impl Cores {
         self.busy_time += cpu;
     }
 
-    /// A job wants `cpu` time. What is to be asked later is in [`Cores::next_ring`].
+    /// Submits a job that needs `cpu` time. The caller must then schedule the timers from [`Cores::next_ring`].
     pub fn arrive(&mut self, now: SimTime, job: Job, cpu: SimDuration) {
         self.arrived += 1;
         if job != Job::FanOut {
@@ -156,7 +157,7 @@ impl Cores {
         self.queue(job, cpu);
     }
 
-    /// A core is asked, as [`Cores::next_ring`] said: the job that has ended, if one has.
+    /// Handles a timer from [`Cores::next_ring`]. Returns the job that has finished, if any.
     pub fn ask(&mut self, now: SimTime, core: u8, generation: u32) -> Option<Job> {
         let at = core as usize;
         if self.cores[at].generation != generation {
@@ -182,12 +183,12 @@ impl Cores {
         ended.then_some(running.job)
     }
 
-    /// Takes one of the moments to ask a core that have come up since.
+    /// Removes and returns a timer that has not been scheduled yet.
     pub fn next_ring(&mut self) -> Option<Ring> {
         self.rings.pop()
     }
 
-    /// The server dies: all jobs are lost. Returns them.
+    /// Drops and returns all jobs, as when the API server dies.
     pub fn lose_all(&mut self) -> Vec<Job> {
         self.lost += self.inside();
         self.rings.clear();
@@ -201,7 +202,7 @@ impl Cores {
         lost
     }
 
-    /// What came and went.
+    /// Returns the job counts for the conservation check.
     pub fn balance(&self, station: String) -> Balance {
         let (arrived, left, lost) = (self.arrived, self.left, self.lost);
         Balance { station, arrived, left, refused: 0, lost, inside: self.inside() }
@@ -218,15 +219,15 @@ impl Cores {
         Some(next)
     }
 
-    /// How long a short job that came now would wait for a core: until all who wait have had their turn.
+    /// Returns how long a new short job would wait for a core: until every queued job has run for one slice.
     pub fn wait(&self) -> SimDuration {
         self.ahead / self.cores.len() as u64
     }
 
-    /// How long a watcher of a change waits while a `share` of all `watchers` is served before it: each takes `event` of a
-    /// core, and all cores serve them.
-    pub fn turn(&self, event: SimDuration, watchers: u64, share: f64) -> SimDuration {
-        (event * watchers / self.cores.len() as u64).scaled(share)
+    /// Returns how long a watcher waits for a change while a `fraction` of all `watchers` is served first. Each takes
+    /// `event` of CPU time, spread over all cores.
+    pub fn turn(&self, event: SimDuration, watchers: u64, fraction: f64) -> SimDuration {
+        (event * watchers / self.cores.len() as u64).scaled(fraction)
     }
 
     fn begin(&mut self, core: usize, now: SimTime, job: Job, cpu: SimDuration) {
@@ -236,7 +237,7 @@ impl Cores {
         self.ring(core, now + slice);
     }
 
-    /// Somebody comes to wait: whoever runs on undisturbed is asked at the end of its slice.
+    /// Brings each core's timer forward to the end of its current slice, because a job has started to wait.
     fn end_slices(&mut self, now: SimTime) {
         for core in 0..self.cores.len() {
             let running = self.cores[core].job.expect("nobody waits before an idle core");
@@ -273,7 +274,7 @@ mod tests {
         SimTime::ZERO + MS * ms
     }
 
-    /// Runs jobs (arrival, CPU time) in the order of arrival: when each ends, and how many events that took.
+    /// Runs jobs, given as (arrival, CPU time) in arrival order. Returns their sojourn times and the number of events.
     fn run(count: u64, jobs: impl Iterator<Item = (SimTime, SimDuration)>) -> (Vec<SimDuration>, usize) {
         let (mut cores, mut calendar, mut events) = (Cores::new(count, SLICE), Calendar::new(), 0);
         let jobs: Vec<_> = jobs.collect();
@@ -300,9 +301,9 @@ mod tests {
         }
     }
 
-    /// Ten who wait, of which nine take a whole slice: 92 ms of two cores.
+    /// Ten jobs are queued, and nine of them use a whole slice: 92 ms, shared by two cores.
     #[test]
-    fn who_comes_waits_for_a_turn_of_everybody_before() {
+    fn new_job_waits_one_slice_of_each_queued_job() {
         let mut cores = Cores::new(2, SLICE);
         assert_eq!(cores.wait(), SimDuration::ZERO);
         for slot in 0..2 {
@@ -319,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn waking_up_costs_idle_cores_their_time_and_busy_ones_nothing() {
+    fn wake_up_cost_applies_only_to_idle_cores() {
         let mut cores = Cores::new(2, SLICE);
         let costs: Vec<SimDuration> = (0..3)
             .map(|slot| {
@@ -334,20 +335,20 @@ mod tests {
     }
 
     #[test]
-    fn a_small_job_waits_for_the_end_of_a_slice_and_not_for_the_end_of_a_long_job() {
+    fn short_job_preempts_long_job_at_end_of_slice() {
         let (sojourns, events) = run(1, [(at_ms(0), MS * 1000), (at_ms(503), MS * 2)].into_iter());
         assert_eq!(sojourns, [MS * 1002, MS * 9], "it comes 7 ms before the end of a slice");
         assert_eq!(events, 4, "the slices of a job that nobody waits behind are no events");
     }
 
     #[test]
-    fn long_jobs_take_turns() {
+    fn long_jobs_run_round_robin() {
         let (sojourns, _) = run(1, [(at_ms(0), MS * 30), (at_ms(0), MS * 30), (at_ms(0), MS * 5)].into_iter());
         assert_eq!(sojourns, [MS * 55, MS * 65, MS * 25], "10 10 5 10 10 10 10");
     }
 
     #[test]
-    fn a_death_loses_every_job_and_silences_the_cores() {
+    fn crash_drops_all_jobs_and_invalidates_timers() {
         let mut cores = Cores::new(1, SLICE);
         cores.arrive(at_ms(0), request(0), MS);
         let ring = cores.next_ring().expect("it begins");
@@ -357,10 +358,10 @@ mod tests {
         assert!(cores.balance(String::new()).holds() && cores.inside() == 0);
     }
 
-    /// Theory: M/M/c. Time-sharing does not change the number of jobs where service is exponential, so that the mean
-    /// sojourn is Erlang C's, whatever the slice.
+    /// Theory: M/M/c. With exponential service times, time-sharing does not change the number of jobs in the system, so
+    /// the mean sojourn time follows Erlang C for any slice length.
     #[test]
-    fn exponential_jobs_stay_as_long_as_erlang_c_says() {
+    fn mean_sojourn_time_matches_erlang_c() {
         let (count, load, mean) = (4_u32, 0.8, 0.015);
         let mut clock = 0.0;
         let key = RunKey::new(7, 0);

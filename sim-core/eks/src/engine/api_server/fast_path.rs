@@ -1,4 +1,5 @@
-//! What the fast path of routine API requests knows: when it is open, for whom, and its samples.
+//! The state of the fast path for routine API requests: when it is open, for which servers and clients, and its
+//! samples.
 
 pub(crate) mod samples;
 pub(crate) mod skipped_lease_requests;
@@ -16,82 +17,82 @@ use std::collections::BTreeSet;
 /// The state of the fast path.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SteadyState {
-    /// Until when every request takes the plain path.
+    /// The time until which every request takes the plain path.
     closed_until: SimTime,
-    /// Until when the last check of the control plane holds.
+    /// The time until which the last check of the control plane is valid.
     checked_until: SimTime,
     /// The number of checks so far.
     pub checks: u64,
     /// The time of the last event that may have changed the control plane.
     changed_at: Option<SimTime>,
-    /// The changes whose times are known.
+    /// The times of scheduled changes.
     expected: BTreeSet<SimTime>,
-    /// When the load was last measured, and the CPU seconds of each etcd member until then.
+    /// When the load was last measured, and each etcd member's total CPU seconds at that time.
     pub measured_at: SimTime,
     pub etcd_cpu: Vec<f64>,
-    /// The etcd cluster that the samples were taken of.
+    /// The layout of etcd when the samples were taken.
     etcd: EtcdLayout,
-    /// By API server.
+    /// Indexed by API server.
     pub servers: Vec<ServerState>,
-    /// By external client.
+    /// Indexed by external client.
     pub clients: Vec<ClientState>,
-    /// By slot of a request: the generation that is to become a sample, and its first read.
+    /// Indexed by request slot: the generation of the request being sampled, and its first etcd read.
     sampled: Vec<Option<(u32, Option<EtcdRead>)>>,
-    /// By slot of a request on the fast path.
+    /// Indexed by request slot, for requests on the fast path.
     resampled: Vec<Option<Resampled>>,
-    /// Writes on the fast path that etcd's log does not have yet. They go in with the next one on the plain path.
+    /// Fast-path writes that are not in etcd's log yet. They are appended with the next write on the plain path.
     pub unlogged_writes: u64,
-    /// The requests that have taken the fast path.
+    /// The number of requests that have taken the fast path.
     pub requests: u64,
-    /// The samples that were taken since all were last forgotten.
+    /// The number of samples taken since the samples were last cleared.
     pub samples_taken: u64,
-    /// The latest slice of time that was asked about, and its random rank.
+    /// The most recently queried time slice and its random rank.
     pub slice: Option<(u64, f64)>,
     /// Whether any candidate for a leader lease may have [`ServerState::skipped_tries`].
     pub skips_tries: bool,
 }
 
-/// What decides how long etcd takes.
+/// The properties of the etcd cluster that determine its latency.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct EtcdLayout {
     pub leader: Option<MemberId>,
-    /// By member: its zone, if it serves and follows the leader.
+    /// The zone of each member that is serving and in sync with the leader.
     pub members: Vec<Option<ZoneId>>,
-    /// The member of each API server, where they connect through a load balancer.
+    /// The member that each API server is connected to, if they connect through a load balancer.
     pub routes: Vec<MemberId>,
 }
 
-/// What is known of one API server.
+/// The fast path's state for one API server.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServerState {
-    /// Whether it is ready and all its calls to etcd succeed.
+    /// Whether the API server is ready and all its calls to etcd succeed.
     pub is_healthy: bool,
-    /// Its CPU time, and the seat-seconds of each level, when the load was last measured.
+    /// The total CPU time, and each priority level's total seat-seconds, when the load was last measured.
     pub cpu: SimDuration,
     pub seats: [f64; Level::COUNT],
-    /// By level: whether too many of its seats were in use.
+    /// Whether too many seats of each priority level were in use.
     pub is_busy: [bool; Level::COUNT],
-    /// Of requests on open connections.
+    /// Samples of requests on open connections.
     pub samples: RequestSamples,
-    /// Its CPU time for passing on one write of a lease to its watch cache and watchers.
+    /// The CPU time to deliver one lease write to the watch cache and the watchers.
     pub lease_fan_out: SimDuration,
-    /// By component.
+    /// Indexed by component.
     pub skipped_tries: [SkippedTries; Component::ALL.len()],
-    /// When its cores would be done with the latest requests, if each took [`BURST`].
+    /// When the cores would finish the recent requests, if each took [`BURST`].
     backlog_until: SimTime,
-    /// The latest instant with a request, and whether that was part of a burst.
+    /// The time of the latest request, and whether it was part of a burst.
     latest: (SimTime, bool),
 }
 
-/// What is known of one external client.
+/// The fast path's state for one external client.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClientState {
-    /// Its resolver's answer, and the check at which it was last examined.
+    /// The addresses that the client resolved, and the number of the check at which they were last examined.
     pub examined: (Addresses, u64),
-    /// The API servers behind that answer; none if a dial could fail.
+    /// The API servers behind those addresses. Empty if a dial could fail.
     pub servers: Vec<ApiServerId>,
     pub samples: RequestSamples,
-    /// The number of pods when it began to take samples of its LISTs.
+    /// The number of pods when sampling of the client's LISTs began.
     pub listed_pods: u64,
 }
 
@@ -99,7 +100,7 @@ pub(crate) struct ClientState {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Resampled {
     pub sample: RequestSample,
-    /// How long its own authentication takes.
+    /// The request's own authentication latency, which is not part of the sample.
     pub authentication: SimDuration,
 }
 
@@ -127,18 +128,18 @@ impl SteadyState {
         self.closed_until = self.closed_until.max(next_check(now + MARGIN));
     }
 
-    /// An event may have changed the control plane or the paths to it.
+    /// Records an event that may have changed the control plane or the network paths to it.
     #[inline]
     pub fn note_change(&mut self, now: SimTime) {
         (self.changed_at, self.checked_until) = (Some(now), SimTime::ZERO);
     }
 
-    /// Whether there has been such an event since a time.
+    /// Whether [`SteadyState::note_change`] has been called at or after `since`.
     pub fn has_changed_since(&self, since: SimTime) -> bool {
         self.changed_at >= Some(since)
     }
 
-    /// A change is scheduled that may fail the requests which are in flight then.
+    /// Registers a scheduled change that may fail the requests in flight at that time.
     pub fn expect_change(&mut self, at: SimTime) {
         if self.closed_until != SimTime::MAX {
             self.expected.insert(at);
@@ -171,7 +172,7 @@ impl SteadyState {
         now >= next_check(self.measured_at)
     }
 
-    /// Forgets all samples if they were taken of another etcd cluster.
+    /// Sets the layout of etcd, and clears all samples if it has changed.
     pub fn set_etcd(&mut self, etcd: EtcdLayout) {
         if self.etcd != etcd {
             self.etcd = etcd;
@@ -179,13 +180,13 @@ impl SteadyState {
         }
     }
 
-    /// The share of the slices of time in which all requests take the plain path.
+    /// Returns the fraction of time slices in which all requests take the plain path.
     #[inline]
     pub fn sampled_share(&self) -> f64 {
-        SAMPLED_SHARES.iter().rfind(|(from, _)| self.samples_taken >= *from).map_or(1.0, |(_, share)| *share)
+        SAMPLED_SHARES.iter().rfind(|(from, _)| self.samples_taken >= *from).map_or(1.0, |(_, fraction)| *fraction)
     }
 
-    /// Until when no expected change closes the fast path.
+    /// Returns the time at which the next scheduled change closes the fast path.
     pub fn open_until(&self) -> SimTime {
         let before = |at: &SimTime| SimTime::ZERO + at.saturating_since(SimTime::ZERO + MARGIN);
         self.expected.first().map_or(SimTime::MAX, before)
@@ -197,7 +198,7 @@ impl SteadyState {
         self.clients.iter_mut().for_each(|client| client.samples.clear());
     }
 
-    /// A request takes the plain path, and will be a sample.
+    /// Marks a request on the plain path to be recorded as a sample.
     pub fn mark_sampled(&mut self, request: RequestRef) {
         set(&mut self.sampled, request.slot, (request.generation, None));
     }
@@ -217,7 +218,7 @@ impl SteadyState {
         self.sampled[slot as usize].and_then(|(_, first_read)| first_read)
     }
 
-    /// A request takes the fast path.
+    /// Stores the sample of a request that takes the fast path.
     #[inline]
     pub fn set_resampled(&mut self, slot: u32, resampled: Resampled) {
         set(&mut self.resampled, slot, resampled);
@@ -240,7 +241,7 @@ impl ServerState {
     }
 }
 
-/// The first periodic check after a time.
+/// Returns the time of the first periodic check after `after`.
 fn next_check(after: SimTime) -> SimTime {
     SimTime::ZERO + CHECK_PERIOD * (after.as_nanos() / CHECK_PERIOD.as_nanos() + 1)
 }

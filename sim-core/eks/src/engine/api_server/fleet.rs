@@ -1,7 +1,8 @@
-//! The instances that run API servers: which of them serve, which come and go, and the rolling replacement under way.
+//! The instances that run API servers, their lifecycle, and the rolling update in progress.
 //!
-//! Modelled: launches, graceful departures, deaths that are repaired elsewhere, a rolling replacement that launches all
-//! new instances and removes the old ones one by one, and its return when the new ones do not come up.
+//! Modelled: launches, graceful termination, replacement of failed instances, and rolling updates. A rolling update
+//! launches all new instances and then removes the old ones one by one. It is rolled back if the new ones do not become
+//! healthy.
 
 use crate::cause::Cause;
 use crate::ids::ApiServerId;
@@ -9,133 +10,133 @@ use crate::quantity::Tier;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 
-/// What an instance is for.
+/// The lifecycle state of an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// It is launched and does not serve yet.
+    /// Launched, but not serving yet.
     Launching,
-    /// It belongs to the control plane.
+    /// Part of the control plane.
     Serving,
-    /// It is stopping for good.
+    /// Shutting down to be terminated.
     Leaving,
-    /// It is terminated, or given up.
+    /// Terminated or abandoned.
     Gone,
 }
 
-/// What kind of instance it is, and what it runs.
+/// The size of an instance and the version that it runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Kind {
     /// The minor version of Kubernetes.
     pub minor: u32,
     /// The tier of the control plane.
     pub tier: Tier,
-    /// How often a standard control plane has grown: 0 to [`Kind::STEPS`].
+    /// The number of times that a standard control plane has scaled up: 0 to [`Kind::STEPS`].
     pub step: u8,
 }
 
 impl Kind {
-    /// The largest growth of a standard control plane.
+    /// The maximum number of scale-up steps of a standard control plane.
     pub const STEPS: u8 = 2;
 }
 
 /// One instance.
 #[derive(Clone, Copy, Debug)]
 pub struct Instance {
-    /// What it is for.
+    /// The lifecycle state.
     pub role: Role,
-    /// What kind it is.
+    /// The size and version.
     pub kind: Kind,
 }
 
-/// Why instances are replaced one after another.
+/// The reason for a rolling update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
     /// A new version of Kubernetes.
     Upgrade,
-    /// Another tier.
+    /// A change of tier.
     Tier,
-    /// A standard control plane grows or shrinks with its load.
+    /// Automatic scaling of a standard control plane.
     Scaling,
-    /// Another access mode of the endpoint.
+    /// A change of the endpoint access mode.
     Access,
 }
 
-/// A rolling replacement under way.
+/// A rolling update of the API servers in progress.
 #[derive(Clone, Debug)]
 pub struct Roll {
-    /// Why.
+    /// The reason for the update.
     pub reason: Reason,
-    /// What the new instances are.
+    /// The size and version of the new instances.
     pub kind: Kind,
-    /// When it began.
+    /// The start time.
     pub began: SimTime,
-    /// How long it takes by the provider's plan.
+    /// The planned duration.
     pub lasts: SimDuration,
     /// The instances to remove, in order.
     pub old: Vec<ApiServerId>,
-    /// Those that come instead.
+    /// The instances that replace them.
     pub new: Vec<ApiServerId>,
-    /// How many of the old ones have been told to stop.
+    /// The number of old instances whose shutdown has begun.
     pub removed: usize,
-    /// Whether it has been given up, and the old kind returns.
+    /// Whether the update is being rolled back.
     pub returning: bool,
-    /// What brought it about.
+    /// The timeline event that caused the update.
     pub cause: Cause,
 }
 
 impl Roll {
-    /// When the next old instance should be told to stop: they are spread evenly over what lies between the ends.
+    /// Returns when the next old instance is due to shut down. Shutdowns are spread evenly over the planned duration.
     pub fn next_removal(&self) -> SimTime {
-        let places = self.old.len() as u64 + 1;
-        self.began + self.lasts * (self.removed as u64 + 1) / places
+        let intervals = self.old.len() as u64 + 1;
+        self.began + self.lasts * (self.removed as u64 + 1) / intervals
     }
 }
 
-/// All instances that there ever were.
+/// All API server instances of a run, including terminated ones.
 #[derive(Clone, Debug)]
 pub struct Fleet {
     instances: Vec<Instance>,
     roll: Option<Roll>,
-    /// The servers that restart one after another, in order.
+    /// The remaining servers of a rolling restart, in order.
     restarts: VecDeque<ApiServerId>,
-    /// Replacements so far: the generation of their events, and the ordinal of their draws.
+    /// The number of rolling updates so far: the generation of their events, and the ordinal of their draws.
     rolls: u32,
-    /// What the control plane is by the provider's latest word.
+    /// The size and version of the control plane after the last completed update.
     kind: Kind,
-    /// How many API servers it wants.
+    /// The desired number of API servers.
     wanted: usize,
 }
 
 impl Fleet {
-    /// `count` instances of one kind that serve.
+    /// Creates `count` serving instances of one kind.
     pub fn new(count: usize, kind: Kind) -> Self {
         let instances = vec![Instance { role: Role::Serving, kind }; count];
         Fleet { instances, roll: None, restarts: VecDeque::new(), rolls: 0, kind, wanted: count }
     }
 
-    /// An instance.
+    /// Returns the instance of an API server.
     pub fn at(&self, server: ApiServerId) -> Instance {
         self.instances[server.index()]
     }
 
-    /// What an instance is for, from now on.
+    /// Sets the lifecycle state of an instance.
     pub fn set_role(&mut self, server: ApiServerId, role: Role) {
         self.instances[server.index()].role = role;
     }
 
-    /// The instances with a role, in the order of their launches.
+    /// Returns the instances in a lifecycle state, in launch order.
     pub fn with(&self, role: Role) -> impl Iterator<Item = ApiServerId> {
         (0..).zip(&self.instances).filter(move |(_, instance)| instance.role == role).map(|(id, _)| ApiServerId(id))
     }
 
-    /// A new instance, not serving yet; `None` if the ids of a run are used up.
+    /// Adds a launching instance. Returns `None` if the run has used up its server IDs.
     pub fn launch(&mut self, kind: Kind) -> Option<ApiServerId> {
         let id = u16::try_from(self.instances.len()).ok().filter(|id| *id < u16::MAX)?;
         self.instances.push(Instance { role: Role::Launching, kind });
         Some(ApiServerId(id))
     }
 
-    /// All serving instances restart one after another; false if they do already.
+    /// Starts a rolling restart of all serving instances. Returns false if one is already in progress.
     pub fn begin_restarts(&mut self) -> bool {
         let begins = self.restarts.is_empty();
         if begins {
@@ -144,55 +145,55 @@ impl Fleet {
         begins
     }
 
-    /// The server whose restart is under way.
+    /// Returns the server that is currently restarting.
     pub fn restarting(&self) -> Option<ApiServerId> {
         self.restarts.front().copied()
     }
 
-    /// That one has restarted, or cannot: the next one.
+    /// Advances the rolling restart, and returns the next server to restart.
     pub fn next_restart(&mut self) -> Option<ApiServerId> {
         self.restarts.pop_front();
         self.restarting()
     }
 
-    /// What the control plane is.
+    /// Returns the size and version of the control plane.
     pub fn kind(&self) -> Kind {
         self.kind
     }
 
-    /// How many API servers it wants.
+    /// Returns the desired number of API servers.
     pub fn wanted(&self) -> usize {
         self.wanted
     }
 
-    /// The replacement under way.
+    /// Returns the rolling update in progress.
     pub fn roll(&self) -> Option<&Roll> {
         self.roll.as_ref()
     }
 
-    /// The replacement under way.
+    /// Returns the rolling update in progress, mutably.
     pub fn roll_mut(&mut self) -> Option<&mut Roll> {
         self.roll.as_mut()
     }
 
-    /// The generation of the latest replacement.
+    /// Returns the generation of the latest rolling update.
     pub fn rolls(&self) -> u32 {
         self.rolls
     }
 
-    /// Old instances are to be replaced by new ones, after which there will be `wanted`. Returns the generation.
+    /// Starts a rolling update that ends with `desired` API servers. Returns its generation.
     ///
     /// # Panics
-    /// If one is under way: the provider refuses parallel updates.
-    pub fn begin_roll(&mut self, roll: Roll, wanted: usize) -> u32 {
+    /// If an update is already in progress. EKS rejects concurrent updates.
+    pub fn begin_roll(&mut self, roll: Roll, desired: usize) -> u32 {
         assert!(self.roll.is_none(), "one update at a time");
-        self.wanted = wanted;
+        self.wanted = desired;
         self.roll = Some(roll);
         self.rolls += 1;
         self.rolls
     }
 
-    /// The replacement is over; the control plane is what it says, unless it returned.
+    /// Ends the rolling update. The control plane takes its size and version, unless it was rolled back.
     pub fn end_roll(&mut self) -> Option<Roll> {
         let roll = self.roll.take()?;
         if roll.returning {
@@ -203,12 +204,12 @@ impl Fleet {
         Some(roll)
     }
 
-    /// One instance takes the place of another, in a replacement under way too.
-    pub fn replace(&mut self, gone: ApiServerId, by: ApiServerId) {
-        self.set_role(gone, Role::Gone);
+    /// Replaces an instance with another, also in the lists of a rolling update in progress.
+    pub fn replace(&mut self, old: ApiServerId, new: ApiServerId) {
+        self.set_role(old, Role::Gone);
         for list in self.roll.iter_mut().flat_map(|roll| [&mut roll.new, &mut roll.old]) {
-            for server in list.iter_mut().filter(|server| **server == gone) {
-                *server = by;
+            for server in list.iter_mut().filter(|server| **server == old) {
+                *server = new;
             }
         }
     }
@@ -229,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn old_instances_go_one_by_one_over_the_time_of_a_replacement() {
+    fn old_instances_are_removed_at_even_intervals() {
         let mut fleet = Fleet::new(2, KIND);
         let mut roll = roll(&mut fleet);
         assert_eq!(roll.next_removal(), SimTime::ZERO + SimDuration::from_mins(4));
@@ -238,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replacement_that_returns_leaves_the_kind_as_it_was() {
+    fn rollback_keeps_the_old_version_and_count() {
         let mut fleet = Fleet::new(2, KIND);
         let first = roll(&mut fleet);
         fleet.begin_roll(first.clone(), 2);
@@ -250,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn who_replaces_a_dead_instance_takes_its_place_in_a_replacement_under_way() {
+    fn replacement_instance_joins_the_update_in_progress() {
         let mut fleet = Fleet::new(2, KIND);
         let roll = roll(&mut fleet);
         fleet.begin_roll(roll, 2);

@@ -1,10 +1,12 @@
-//! API Priority and Fairness of one API server: seats by priority level, which lend to each other; queues behind them,
-//! dealt by shuffle sharding and served by fair queuing.
+//! API Priority and Fairness (APF) of one API server: priority levels that lend seats to each other, with shuffle
+//! sharding and fair queuing.
 //!
-//! A request is of a flow (its flow schema and who sends it). It takes as many seats as it is wide. Where none are free
-//! it waits in one of the queues that its flow is dealt, up to a limit of places and of time; beyond them it is
-//! rejected with 429. Every ten seconds the seats are shared out anew, in proportion to what each level wanted; these
-//! moments are made up for when something happens, and are events only while somebody waits.
+//! A request belongs to a flow, given by its flow schema and distinguisher, and takes as many seats as its width. If
+//! too few are free, it waits in one of its flow's queues. It is rejected with 429 if the queue is full or it waits too
+//! long.
+//!
+//! Every ten seconds the seats are redistributed in proportion to each level's demand. These adjustments are applied
+//! lazily, and have events only while requests are queued.
 
 mod dealer;
 mod demand;
@@ -23,27 +25,27 @@ use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 pub use width::{Listed, Width};
 
-/// What a level does with an arriving request.
+/// A priority level's decision on an arriving request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Admission {
-    /// It is served.
+    /// The request executes immediately.
     Seated(Seat),
-    /// It waits for seats in this queue.
+    /// The request waits for seats in this queue.
     Queued(u16),
     /// The queue is full.
     Rejected,
 }
 
-/// The seats of a served request.
+/// The seats of an executing request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Seat {
-    /// Of which level.
+    /// The priority level.
     pub level: Level,
-    /// From which of its queues the request came.
+    /// The queue that the request was dispatched from.
     pub queue: u16,
-    /// How many.
+    /// The number of seats.
     pub width: Width,
-    /// Since when.
+    /// When the request got the seats.
     pub since: SimTime,
     /// How long the request waited for them.
     pub waited: SimDuration,
@@ -59,16 +61,16 @@ pub struct FlowControl {
     alarm: bool,
     top_of_ladder: u64,
     seated: VecDeque<(RequestRef, Seat)>,
-    /// What the seats were last shared out by. Under light load that never changes.
+    /// The claims at the last adjustment. They do not change under light load.
     claims: Option<[Claim; Level::COUNT]>,
 }
 
 impl FlowControl {
-    /// The levels that hold all reads and all writes where priority and fairness is off.
+    /// The levels that stand in for the read-only and mutating in-flight limits when APF is disabled.
     pub(crate) const READS: Level = Level::WorkloadLow;
     pub(crate) const WRITES: Level = Level::WorkloadHigh;
 
-    /// Levels with their nominal seats, which lend as they do after a long calm.
+    /// Creates the levels, with seats distributed as after a long idle period.
     pub fn new(parameters: &FlowControlParameters) -> Self {
         let mut flow = FlowControl {
             levels: Level::ALL.map(|level| PriorityLevel::new(level, config(level, parameters))),
@@ -84,12 +86,12 @@ impl FlowControl {
         flow
     }
 
-    /// The server has run for long when the run begins: so much of a period is left.
-    pub fn is_in_its_rounds(&mut self, left: f64) {
-        self.next_period = SimTime::ZERO + self.period.scaled(left);
+    /// Sets the initial phase: `fraction_left` (0 to 1) of the first borrowing period remains at time zero.
+    pub fn is_in_its_rounds(&mut self, fraction_left: f64) {
+        self.next_period = SimTime::ZERO + self.period.scaled(fraction_left);
     }
 
-    /// The server has so many seats in all from now on.
+    /// Sets the total number of seats.
     pub fn resize(&mut self, total: u64) {
         (self.total, self.claims) = (total, None);
         let shares: u64 = self.levels.iter().map(|level| level.config.shares).sum();
@@ -99,27 +101,27 @@ impl FlowControl {
         self.share_seats(|_| (0, 0.0));
     }
 
-    /// Nominal seats of a level: its share of the total, rounded up.
+    /// Returns the nominal seats of a level: its share of the total, rounded up.
     pub fn nominal_seats(&self, level: Level) -> u64 {
         self.levels[level.index()].nominal
     }
 
-    /// Seats that a level has now, after lending and borrowing.
+    /// Returns the current seat limit of a level, after lending and borrowing.
     pub fn seats(&self, level: Level) -> u64 {
         self.levels[level.index()].current
     }
 
-    /// Seats of a level that are in use.
+    /// Returns the number of a level's seats that are in use.
     pub fn seats_used(&self, level: Level) -> u64 {
         self.levels[level.index()].seats_used()
     }
 
-    /// Seat-seconds that the requests of a level have wanted, waiting or seated.
+    /// Returns a level's cumulative demand in seat-seconds, of both queued and executing requests.
     pub fn seats_wanted(&self, level: Level) -> f64 {
         self.levels[level.index()].demand.total()
     }
 
-    /// Most seats that one request takes of a level.
+    /// Returns the maximum number of seats that one request can take in a level.
     pub fn widest(&self, level: Level) -> u64 {
         self.levels[level.index()].widest()
     }
@@ -130,7 +132,7 @@ impl FlowControl {
         level == Level::Exempt || state.waiting() == 0 && state.seats_used() + seats <= state.current
     }
 
-    /// Counts a request that held free seats for a time in all, and delayed no other.
+    /// Counts a request that used free seats for `held` in total, and delayed no other request.
     #[inline]
     pub(crate) fn book(&mut self, level: Level, held: SimDuration) {
         let state = &mut self.levels[level.index()];
@@ -139,7 +141,7 @@ impl FlowControl {
         state.demand.book(held.as_secs_f64());
     }
 
-    /// A request of a flow arrives at its level.
+    /// Executes, queues or rejects a request of a flow.
     pub fn arrive(&mut self, now: SimTime, level: Level, flow: u64, request: RequestRef, width: Width) -> Admission {
         self.periods_pass(now);
         let admission = self.levels[level.index()].arrive(now, flow, request, width);
@@ -149,8 +151,10 @@ impl FlowControl {
         admission
     }
 
-    /// A served request ends: whoever gets its seats is in [`FlowControl::next_seated`]. Returns for how long its last
-    /// seats are still held, if they are; [`FlowControl::last_seats_free`] follows then.
+    /// Finishes an executing request. Requests that get its seats are available from [`FlowControl::next_seated`].
+    ///
+    /// Returns how long its final seats stay occupied, if it has any. Call [`FlowControl::last_seats_free`] after that
+    /// time.
     pub fn leave(&mut self, now: SimTime, seat: Seat) -> Option<SimDuration> {
         self.periods_pass(now);
         let level = seat.level.index();
@@ -159,65 +163,65 @@ impl FlowControl {
         (seat.width.last > 0).then_some(seat.width.after)
     }
 
-    /// The work for a request's watchers is done: its last seats are free.
+    /// Releases the final seats of a request, once its watchers have been notified.
     pub fn last_seats_free(&mut self, now: SimTime, level: Level, seats: u64) {
         self.periods_pass(now);
         self.levels[level.index()].last_seats_free(now, seats);
         self.dispatch(now, level.index());
     }
 
-    /// A request has waited too long; false if it does not wait.
+    /// Removes a request from its queue. Returns false if it is not queued.
     pub fn give_up(&mut self, now: SimTime, level: Level, queue: u16, request: RequestRef) -> bool {
         self.periods_pass(now);
-        let gave_up = self.levels[level.index()].give_up(now, queue, request);
-        if gave_up {
-            self.dispatch(now, level.index()); // it may have stood before others
+        let was_queued = self.levels[level.index()].give_up(now, queue, request);
+        if was_queued {
+            self.dispatch(now, level.index()); // it may have blocked other requests
         }
-        gave_up
+        was_queued
     }
 
-    /// A request is rejected: the seconds that its client is told to wait.
+    /// Records a rejection, and returns its `Retry-After` value in seconds.
     pub fn retry_after(&mut self, now: SimTime, level: Level) -> u64 {
         self.levels[level.index()].drops.drops(now, self.top_of_ladder)
     }
 
-    /// Takes one of the waiting requests that have got their seats since.
+    /// Removes and returns a request that has been dispatched from its queue.
     pub fn next_seated(&mut self) -> Option<(RequestRef, Seat)> {
         self.seated.pop_front()
     }
 
-    /// When [`FlowControl::period_ends`] must be called, if it must and that is news.
+    /// Returns when [`FlowControl::period_ends`] must be called, if requests are queued and no timer is set yet.
     pub fn alarm(&mut self) -> Option<SimTime> {
-        let wanted = !self.alarm && self.levels.iter().any(|level| level.waiting() > 0);
-        self.alarm |= wanted;
-        wanted.then_some(self.next_period)
+        let is_needed = !self.alarm && self.levels.iter().any(|level| level.waiting() > 0);
+        self.alarm |= is_needed;
+        is_needed.then_some(self.next_period)
     }
 
-    /// A period of borrowing ends while somebody waits.
+    /// Handles the timer for the end of a borrowing period.
     pub fn period_ends(&mut self, now: SimTime) {
         self.alarm = false;
         self.periods_pass(now);
     }
 
-    /// The server dies: everything seated or waiting is lost. Returns those that waited.
+    /// Drops all executing and queued requests, as when the API server dies. Returns the queued ones.
     pub fn lose_all(&mut self, now: SimTime) -> Vec<RequestRef> {
-        let mut waited = Vec::new();
+        let mut queued = Vec::new();
         for level in &mut self.levels {
-            level.lose_all(now, &mut waited);
+            level.lose_all(now, &mut queued);
         }
-        waited.extend(self.seated.drain(..).map(|(request, _)| request));
+        queued.extend(self.seated.drain(..).map(|(request, _)| request));
         self.resize(self.total);
-        waited
+        queued
     }
 
-    /// Requests that are served or wait, over all levels.
+    /// Returns the number of executing and queued requests, over all levels.
     pub fn inside(&self) -> u64 {
         self.levels.iter().map(PriorityLevel::inside).sum()
     }
 
-    /// What came and went, over all levels.
+    /// Returns the request counts of all levels for the conservation check.
     pub fn balance(&self, station: String) -> Balance {
-        let sum = |of: fn(&PriorityLevel) -> u64| self.levels.iter().map(of).sum();
+        let sum = |count: fn(&PriorityLevel) -> u64| self.levels.iter().map(count).sum();
         Balance {
             station,
             arrived: sum(|level| level.counts.arrived),
@@ -234,7 +238,7 @@ impl FlowControl {
         }
     }
 
-    /// Shares the seats out at the end of each period up to now.
+    /// Redistributes the seats at the end of each borrowing period up to `now`.
     #[inline]
     fn periods_pass(&mut self, now: SimTime) {
         while self.next_period <= now {
@@ -247,12 +251,12 @@ impl FlowControl {
         }
     }
 
-    /// Shares the seats out by what each level wanted: the most at a time, and the smoothed envelope.
-    fn share_seats(&mut self, mut wanted: impl FnMut(&mut PriorityLevel) -> (u64, f64)) {
+    /// Redistributes the seats by each level's demand: its high-water mark and its smoothed envelope.
+    fn share_seats(&mut self, mut demand: impl FnMut(&mut PriorityLevel) -> (u64, f64)) {
         let mut claims = [Claim { least: 0.0, most: 0.0, target: 0.0 }; Level::COUNT];
         for (level, claim) in self.levels.iter_mut().zip(&mut claims) {
-            let (most, smoothed) = wanted(level);
-            let least = (level.nominal - level.lendable()).max(level.nominal.min(most)) as f64;
+            let (high_water_mark, smoothed) = demand(level);
+            let least = (level.nominal - level.lendable()).max(level.nominal.min(high_water_mark)) as f64;
             *claim = Claim { least, most: self.total.max(level.nominal) as f64, target: smoothed.max(least) };
         }
         if self.claims.replace(claims) == Some(claims) {
@@ -267,7 +271,7 @@ impl FlowControl {
     }
 }
 
-/// What is configured for a level. `exempt` and `catch-all` have no queues.
+/// Returns the configuration of a level. `exempt` and `catch-all` have no queues.
 fn config(level: Level, parameters: &FlowControlParameters) -> LevelConfig {
     let p = parameters;
     let (shares, lendable, queues, hand_size) = match level {
@@ -321,7 +325,7 @@ mod tests {
         SimTime::ZERO + SimDuration::from_secs(seconds)
     }
 
-    /// A server whose level `system` has `seats` seats, and all other levels none.
+    /// Returns a server whose `system` level has `seats` seats, and whose other levels have none.
     fn only_system(seats: u64, change: impl FnOnce(&mut FlowControlParameters)) -> FlowControl {
         let mut parameters = Parameters::default().flow_control;
         let p = &mut parameters;
@@ -342,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_level_queues_then_rejects_and_hands_seats_on_in_order() {
+    fn full_level_queues_then_rejects_and_dispatches_in_order() {
         let mut flow = only_system(1, |p| (p.system_queues, p.system_hand_size, p.queue_length) = (1, 1, 2));
         let mut arrive = |slot| flow.arrive(at(1), SYSTEM, 7, request(slot), Width::ONE);
         let seat = seat_of(arrive(0));
@@ -369,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn the_seats_for_watchers_are_held_for_the_whole_request_and_beyond() {
+    fn final_seats_are_held_during_and_after_the_request() {
         let mut flow = only_system(10, |p| (p.system_queues, p.system_hand_size) = (1, 1));
         let width = Width::of_write(100, 10, &Parameters::default().flow_control);
         let seat = seat_of(flow.arrive(at(0), SYSTEM, 0, request(0), width));
@@ -381,7 +385,7 @@ mod tests {
         assert_eq!(flow.next_seated().map(|(request, _)| request), Some(request(1)));
     }
 
-    /// Fair queuing: a flow with one request does not wait for another flow's forty.
+    /// Fair queuing: a flow with one request does not wait behind another flow's forty.
     #[test]
     fn a_light_flow_overtakes_a_heavy_one() {
         let mut flow = only_system(1, |p| p.system_hand_size = 1);
@@ -393,20 +397,20 @@ mod tests {
         let mut order = Vec::new();
         for second in 1..=3 {
             flow.leave(at(second), seat);
-            let (next, its) = flow.next_seated().expect("many wait");
-            (seat, order) = (its, [order, vec![next.slot]].concat());
+            let (next, next_seat) = flow.next_seated().expect("many wait");
+            (seat, order) = (next_seat, [order, vec![next.slot]].concat());
         }
         assert!(order.contains(&99), "{order:?}");
     }
 
-    /// Idle levels lend: the sum stays, nobody falls below what it keeps, and what was lent returns.
+    /// When idle levels lend seats, the total is constant, each level keeps its minimum, and lenders can reclaim seats.
     #[test]
-    fn a_hot_level_borrows_after_ten_seconds_and_gives_back_to_those_who_need_it() {
+    fn busy_level_borrows_after_ten_seconds_and_lenders_reclaim_seats() {
         let mut flow = FlowControl::new(&Parameters::default().flow_control);
         let sum = |flow: &FlowControl| Level::ALL.map(|level| flow.seats(level)).iter().sum::<u64>();
         assert!(sum(&flow).abs_diff(602) <= 3, "rounded shares of 602: {}", sum(&flow));
-        let calm = flow.seats(SYSTEM);
-        let seats: Vec<Seat> = (0..calm as u32)
+        let idle = flow.seats(SYSTEM);
+        let seats: Vec<Seat> = (0..idle as u32)
             .map(|slot| seat_of(flow.arrive(at(1), SYSTEM, u64::from(slot) * 7919, request(slot), Width::ONE)))
             .collect();
         let queued = (0..300).filter(|slot| {
@@ -416,8 +420,8 @@ mod tests {
         assert_eq!((queued.count(), flow.alarm()), (300, Some(at(10))));
         flow.period_ends(at(10));
         let hot = flow.seats(SYSTEM);
-        assert!(hot > 2 * calm, "{calm} seats, then {hot}");
-        assert_eq!(std::iter::from_fn(|| flow.next_seated()).count() as u64, hot - calm, "they are used at once");
+        assert!(hot > 2 * idle, "{idle} seats, then {hot}");
+        assert_eq!(std::iter::from_fn(|| flow.next_seated()).count() as u64, hot - idle, "they are used at once");
         assert!(flow.seats(Level::WorkloadLow) >= 24 && flow.seats(Level::LeaderElection) >= 25);
         assert!(sum(&flow).abs_diff(602) <= 3, "{}", sum(&flow));
         for seat in seats {

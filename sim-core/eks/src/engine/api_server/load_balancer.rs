@@ -1,9 +1,11 @@
-//! The Network Load Balancer: a node with an address in each zone that holds an API server, and its targets.
+//! The Network Load Balancer (NLB) of the API endpoint: a node with an address in each zone that has an API server, and
+//! its targets.
 //!
-//! Modelled: which target a node sends a new flow to, the verdicts of each node's health checks on each target that it
-//! may send to, the routing that follows them, fail-open, registration and deregistration, which addresses DNS should
-//! give. When a check begins and what the target answers is not its business.
-//! Left out: port exhaustion, several checkers for a target, passive checks.
+//! Modelled: target selection for new flows, each node's health status for each of its targets, the routing that
+//! follows it, fail-open, registration, deregistration, and the addresses to publish in DNS. The handlers decide when a
+//! health check runs and how the target responds.
+//!
+//! Not modelled: port exhaustion, multiple health checkers per target, and passive health checks.
 
 use crate::engine::network::dns::Addresses;
 use crate::ids::ApiServerId;
@@ -14,11 +16,11 @@ use sim_kernel::Draw;
 /// The load balancer.
 #[derive(Clone, Debug)]
 pub struct Nlb {
-    /// By zone; `None` where it has no node.
+    /// The node of each zone, if it has one.
     nodes: Vec<Option<Node>>,
-    /// By zone: whether the provider has shifted traffic away from it.
+    /// Whether EKS has shifted traffic away from each zone.
     shifted: Vec<bool>,
-    /// By API server; `None` where that is not registered.
+    /// The target of each API server, if it is registered.
     targets: Vec<Option<Target>>,
     cross_zone: bool,
     unhealthy_threshold: u64,
@@ -27,7 +29,7 @@ pub struct Nlb {
 
 #[derive(Clone, Copy, Debug)]
 struct Node {
-    /// Whether the checks of its address find it alive.
+    /// Whether the node's address passes its DNS health check.
     reachable: bool,
     publications: u32,
 }
@@ -35,27 +37,27 @@ struct Node {
 #[derive(Clone, Debug)]
 struct Target {
     zone: ZoneId,
-    /// Whether it takes new flows at all: no longer, once its deregistration has reached the nodes.
+    /// Whether the target gets new flows. False once its deregistration has reached the nodes.
     open: bool,
-    /// What each node has found, by the node's zone.
+    /// The target's health as seen by each node, indexed by the node's zone.
     checks: Vec<Check>,
 }
 
-/// What one node has found out about one target.
+/// The health of one target as seen by one node.
 #[derive(Clone, Copy, Debug, Default)]
 struct Check {
     healthy: bool,
     routed: bool,
-    /// Checks in a row that contradict the verdict.
+    /// The number of consecutive checks that contradict the current status.
     against: u64,
-    /// Changes of the verdict so far: the ordinal of their draws.
+    /// The number of status changes so far: the ordinal of their draws.
     changes: u32,
-    /// Which round of checks is under way: one is begun anew when the node returns.
+    /// The generation of the periodic checks. A new one starts when the node recovers.
     round: u32,
 }
 
 impl Nlb {
-    /// A balancer whose nodes and targets are in the zones of the API servers, all healthy; `zones` zones in all.
+    /// Creates a load balancer with a node and healthy targets in the zones of `servers`. The region has `zones` zones.
     pub fn new(zones: usize, servers: &[ZoneId], parameters: &NlbParameters) -> Self {
         let mut balancer = Nlb {
             nodes: vec![None; zones],
@@ -74,7 +76,7 @@ impl Nlb {
         balancer
     }
 
-    /// Whether its nodes send flows to the targets of every zone.
+    /// Whether cross-zone load balancing is enabled.
     pub fn cross_zone(&self) -> bool {
         self.cross_zone
     }
@@ -89,7 +91,8 @@ impl Nlb {
         self.nodes[zone.index()].is_some()
     }
 
-    /// An API server becomes a target; its zone gets a node if it has none. It gets no flows before it has passed a check.
+    /// Registers an API server, and adds a node to its zone if needed. The target gets flows once it passes a health
+    /// check.
     pub fn register(&mut self, server: ApiServerId, zone: ZoneId) {
         if self.targets.len() <= server.index() {
             self.targets.resize(server.index() + 1, None);
@@ -99,28 +102,28 @@ impl Nlb {
             Some(Target { zone, open: true, checks: vec![Check::default(); self.nodes.len()] });
     }
 
-    /// The deregistration of a target has reached the nodes: it gets no new flows, and nobody checks it any more.
+    /// Completes the deregistration of a target, which gets no more new flows or health checks.
     pub fn close(&mut self, server: ApiServerId) {
         if let Some(target) = self.targets.get_mut(server.index()).and_then(Option::as_mut) {
             target.open = false;
         }
     }
 
-    /// The zone from which traffic is shifted away, if there is one.
+    /// Returns the zone with an active zonal shift, if any.
     pub fn shifted(&self) -> Option<ZoneId> {
         (0..).map(ZoneId).zip(&self.shifted).find(|(_, shifted)| **shifted).map(|(zone, _)| zone)
     }
 
-    /// Traffic is shifted away from a zone, or back: the address of its node, if it has one, leaves DNS, or returns.
+    /// Starts or ends a zonal shift, which keeps the zone's address out of DNS.
     pub fn shift(&mut self, zone: ZoneId, away: bool) {
         self.shifted[zone.index()] = away;
     }
 
     /// The targets that a node checks and may send to: those of its own zone, or all with cross-zone balancing.
     pub fn targets_of(&self, node: ZoneId) -> impl Iterator<Item = ApiServerId> {
-        let within = move |target: &Target| target.open && (self.cross_zone || target.zone == node);
+        let is_eligible = move |target: &Target| target.open && (self.cross_zone || target.zone == node);
         let numbered = (0..).map(ApiServerId).zip(&self.targets);
-        numbered.filter(move |(_, target)| target.as_ref().is_some_and(within)).map(|(server, _)| server)
+        numbered.filter(move |(_, target)| target.as_ref().is_some_and(is_eligible)).map(|(server, _)| server)
     }
 
     /// The nodes that check a target.
@@ -162,7 +165,7 @@ impl Nlb {
         self.targets.get_mut(server.index())?.as_mut()?.checks.get_mut(node.index())
     }
 
-    /// A node begins to check a target anew: the name of this round of checks.
+    /// Restarts a node's periodic health checks of a target. Returns their new generation.
     pub fn begin_round(&mut self, node: ZoneId, server: ApiServerId) -> u32 {
         let check = self.check_mut(node, server).expect("only registered targets are checked");
         check.round += 1;
@@ -170,14 +173,14 @@ impl Nlb {
         check.round
     }
 
-    /// Whether a round of checks is still under way.
+    /// Whether `round` is the current generation of a node's health checks of a registered target.
     pub fn is_round(&self, node: ZoneId, server: ApiServerId, round: u32) -> bool {
         let open = self.targets.get(server.index()).and_then(Option::as_ref).is_some_and(|target| target.open);
         open && self.check(node, server).is_some_and(|check| check.round == round)
     }
 
-    /// A health check has ended. Returns the new verdict and its number if it changes: healthy or not. A target that was
-    /// never healthy needs one passed check only.
+    /// Records the result of a health check. If the status changes, returns whether the target is healthy and the
+    /// number of the change. A new target needs only one successful check.
     pub fn checked(&mut self, node: ZoneId, server: ApiServerId, passed: bool) -> Option<(bool, u32)> {
         let (healthy_threshold, unhealthy_threshold) = (self.healthy_threshold, self.unhealthy_threshold);
         let check = self.check_mut(node, server)?;
@@ -186,12 +189,12 @@ impl Nlb {
             return None;
         }
         check.against += 1;
-        let wanted = match passed {
+        let threshold = match passed {
             true if check.changes == 0 => 1,
             true => healthy_threshold,
             false => unhealthy_threshold,
         };
-        if check.against < wanted {
+        if check.against < threshold {
             return None;
         }
         check.healthy = passed;
@@ -200,15 +203,15 @@ impl Nlb {
         Some((passed, check.changes))
     }
 
-    /// A node's routing follows its verdict on a target, if that is still its latest.
+    /// Applies a status change to the node's routing, unless a later change has superseded it.
     pub fn route(&mut self, node: ZoneId, server: ApiServerId, change: u32) {
         if let Some(check) = self.check_mut(node, server).filter(|check| check.changes == change) {
             check.routed = check.healthy;
         }
     }
 
-    /// The checks of a zone's address have found its NLB node dead. Without cross-zone balancing nobody checks its targets
-    /// any more: they must pass their checks anew.
+    /// Marks a zone's node as unreachable. Without cross-zone load balancing no other node checks the zone's targets,
+    /// so they become unhealthy and must pass their checks again.
     pub fn address_dies(&mut self, zone: ZoneId) {
         let cross_zone = self.cross_zone;
         if let Some(node) = &mut self.nodes[zone.index()] {
@@ -221,39 +224,40 @@ impl Nlb {
         }
     }
 
-    /// The NLB node of a zone lives again.
+    /// Marks a zone's node as reachable again.
     pub fn address_lives(&mut self, zone: ZoneId) {
         if let Some(node) = &mut self.nodes[zone.index()] {
             node.reachable = true;
         }
     }
 
-    /// Counts the changes of DNS that a zone has brought about: the ordinal of their draws.
+    /// Counts a DNS update caused by a zone, and returns the ordinal of its draw.
     pub fn next_publication(&mut self, zone: ZoneId) -> u32 {
         let node = self.nodes[zone.index()].as_mut().expect("only a zone with a node changes DNS");
         node.publications += 1;
         node.publications
     }
 
-    /// The addresses that DNS should give by the present verdicts: those of living nodes with a healthy target, which
-    /// with cross-zone balancing any zone's will do. With none of them it fails open: those of living nodes, or all.
+    /// Returns the addresses to publish in DNS: those of reachable nodes with a healthy target. With cross-zone load
+    /// balancing, a target in any zone counts. If there are none, DNS fails open to the reachable nodes, or else to
+    /// all.
     pub fn answer(&self) -> Addresses {
-        let zones = |wanted: &dyn Fn(ZoneId, &Node) -> bool| {
+        let zones = |include: &dyn Fn(ZoneId, &Node) -> bool| {
             let numbered = (0u8..).map(ZoneId).zip(&self.nodes);
             let chosen = numbered.filter(|(zone, node)| {
-                self.targets_of(*zone).next().is_some() && node.as_ref().is_some_and(|node| wanted(*zone, node))
+                self.targets_of(*zone).next().is_some() && node.as_ref().is_some_and(|node| include(*zone, node))
             });
             Addresses::of(chosen.map(|(zone, _)| zone))
         };
         let healthy = |zone| self.targets_of(zone).any(|server| self.is_healthy(zone, server));
-        let fair = |zone, node: &Node| node.reachable && (self.cross_zone || healthy(zone));
-        let good = zones(&|zone, node| fair(zone, node) && !self.shifted[zone.index()]);
-        let shifted = zones(&|zone, node| fair(zone, node));
+        let can_serve = |zone, node: &Node| node.reachable && (self.cross_zone || healthy(zone));
+        let preferred = zones(&|zone, node| can_serve(zone, node) && !self.shifted[zone.index()]);
+        let shifted = zones(&|zone, node| can_serve(zone, node));
         let alive = zones(&|_, node| node.reachable);
-        [good, shifted, alive].into_iter().find(|answer| !answer.is_empty()).unwrap_or_else(|| zones(&|_, _| true))
+        [preferred, shifted, alive].into_iter().find(|answer| !answer.is_empty()).unwrap_or_else(|| zones(&|_, _| true))
     }
 
-    /// Whether every node that checks a target finds it healthy, and one does.
+    /// Whether at least one reachable node checks a target, and all that do find it healthy.
     pub fn is_healthy_everywhere(&self, server: ApiServerId) -> bool {
         let mut nodes =
             self.nodes_of(server).filter(|node| self.nodes[node.index()].is_some_and(|node| node.reachable));
@@ -262,7 +266,7 @@ impl Nlb {
             .is_some_and(|first| self.is_healthy(first, server) && nodes.all(|node| self.is_healthy(node, server)))
     }
 
-    /// Whether a node's verdict on a target is Healthy.
+    /// Whether a node considers a target healthy.
     pub fn is_healthy(&self, node: ZoneId, server: ApiServerId) -> bool {
         self.check(node, server).is_some_and(|check| check.healthy)
     }
@@ -315,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn dns_lists_living_nodes_with_healthy_targets_and_fails_open() {
+    fn dns_lists_reachable_nodes_with_healthy_targets_and_fails_open() {
         let both = Addresses::of([A, C].into_iter());
         let mut balancer = balancer(false, &[A, C]);
         assert_eq!(balancer.answer(), both);

@@ -1,4 +1,4 @@
-//! The memory of an API server: a base, its watch cache, and what LISTs hold while they are served.
+//! The memory of an API server: a base amount, the watch cache, and the buffers of LISTs in progress.
 
 use crate::parameters::ApiServerParameters;
 
@@ -8,19 +8,19 @@ pub struct Memory {
     capacity: u64,
     base: u64,
     held: u64,
-    /// Most that the cache and requests used since the last look.
+    /// The peak usage by the cache and requests since the last measurement.
     peak: u64,
 }
 
 impl Memory {
-    /// The memory of a server that serves nothing.
+    /// Creates the memory of an idle API server.
     pub fn new(parameters: &ApiServerParameters) -> Self {
         let bytes = |gib: f64| (gib * 1_073_741_824.0) as u64;
         let base = bytes(parameters.base_memory_gib);
         Memory { capacity: bytes(parameters.memory_gib), base, held: 0, peak: 0 }
     }
 
-    /// A request takes memory, beside a watch cache of `cache` bytes. Whether there is so much.
+    /// Allocates `bytes` for a request, in addition to a watch cache of `cache` bytes. Returns whether the total fits.
     pub fn takes(&mut self, bytes: u64, cache: u64) -> bool {
         self.held += bytes;
         let used = cache + self.held;
@@ -28,18 +28,18 @@ impl Memory {
         self.base + used <= self.capacity
     }
 
-    /// A request gives its memory back.
+    /// Frees the memory of a request.
     pub fn frees(&mut self, bytes: u64) {
         self.held -= bytes;
     }
 
-    /// The process is gone, and what requests held with it.
+    /// Frees the memory of all requests, as when the process exits.
     pub fn is_lost(&mut self) {
         self.held = 0;
     }
 
-    /// The largest share of what the base leaves that was used since the last look, the watch cache of `cache` bytes at
-    /// least.
+    /// Returns the peak usage since the last call, as a fraction of the capacity minus the base amount. Usage includes
+    /// the watch cache of `cache` bytes.
     pub fn look(&mut self, cache: u64) -> f64 {
         let used = cache + self.held;
         let peak = std::mem::replace(&mut self.peak, used).max(used);
@@ -53,7 +53,7 @@ mod tests {
     use crate::parameters::Parameters;
 
     #[test]
-    fn lists_and_the_cache_share_what_the_base_leaves() {
+    fn lists_and_watch_cache_share_the_memory_above_the_base() {
         let mut parameters = Parameters::default().api_server;
         (parameters.memory_gib, parameters.base_memory_gib) = (4.0, 1.0);
         let (mut memory, gib) = (Memory::new(&parameters), 1 << 30);

@@ -1,7 +1,7 @@
 //! The table of requests in flight.
 //!
-//! A request has sides that end apart: its client waits for it, an API server has it in hand, or its cores though it is
-//! cancelled, its write is on its way through etcd. Its place is free when all have ended.
+//! A request has three parts that end independently: its client waits for a response, an API server works on it
+//! (possibly after it was canceled), and its write passes through etcd. Its slot is freed when all three have ended.
 
 use super::flow_control::Seat;
 use crate::api_op::{ApiOp, Caller, Level, Outcome, Verb, Work};
@@ -10,153 +10,153 @@ use crate::engine::clients::connections::NONE;
 use crate::ids::{ApiServerId, MemberId, RequestRef};
 use sim_kernel::{SimDuration, SimTime};
 
-/// How far a request is on its way between its client and an API server.
+/// The progress of a request between its client and the API server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Passage {
-    /// It has not been sent, or not beyond the point at which its path is silent.
+    /// Not sent yet, or stuck on an unresponsive network path.
     Waits,
-    /// It was sent.
+    /// The request was sent.
     Sent,
-    /// Its answer was sent.
+    /// The response was sent.
     AnswerSent,
-    /// Its answer has come no further than the point at which its path is silent.
+    /// The response is stuck on an unresponsive network path.
     AnswerHeld,
-    /// Its client has the answer, or waits no longer.
+    /// The client has the response, or has stopped waiting.
     Over,
 }
 
-/// Where a request stands on its API server.
+/// The progress of a request within its API server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// Not sent yet, or its server has answered it or given it up.
+    /// Not sent yet, or already answered or dropped by the API server.
     Outside,
-    /// It is on its way there, or its server finds out who sent it.
+    /// In flight to the API server, or being authenticated.
     Arriving,
-    /// It waits for seats, in this queue of this level.
+    /// Waiting for seats in this queue of this priority level.
     Queued(Level, u16),
-    /// It has seats, and wants or has a core.
+    /// Holding seats, and running on a core or waiting for one.
     OnCores(Seat),
-    /// The same, but nobody wants its answer any more.
+    /// Like `OnCores`, but the response is no longer needed.
     Cancelled(Seat),
-    /// It has seats, and waits for etcd.
+    /// Holding seats, and waiting for etcd.
     InEtcd(Seat),
 }
 
-/// How the call of an API server to a member of etcd stands.
+/// The state of an API server's call to an etcd member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MemberCall {
-    /// Its answer is expected in time.
+    /// A response is expected in time.
     UnderWay,
-    /// The member will give it up when its request time-out is over.
+    /// The member will fail the call when its request timeout expires.
     TimesOut,
-    /// It stalls on a silent connection, since then.
+    /// The call has been stalled on an unresponsive connection since this time.
     Stalled(SimTime),
 }
 
-/// What has become of the entry of a write in etcd's log.
+/// The state of a write's entry in etcd's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Entry {
-    /// There is none: a read, a write that no leader has taken yet, or one whose entry is lost.
+    /// No entry exists: the request is a read, no leader has accepted it yet, or its entry was lost.
     Absent,
-    /// It is in a leader's log: it may be committed after everyone has given the request up.
+    /// The entry is in a leader's log. It may still be committed after the request has timed out.
     Proposed,
-    /// It is committed, and the write has taken effect.
+    /// The entry is committed, and the write has taken effect.
     Committed,
 }
 
 /// One request.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// The life of this place in the table.
+    /// The generation of this slot in the table.
     pub generation: u32,
-    /// Who sent it.
+    /// The client that sent the request.
     pub caller: Caller,
-    /// What it is for.
+    /// The API operation.
     pub aim: ApiOp,
-    /// Entity of its random draws: its client.
+    /// The entity of the request's random draws, which identifies its client.
     pub entity: u64,
-    /// Ordinal of its random draws: which of its client's requests it is.
+    /// The ordinal of the request's random draws: its sequence number within its client.
     pub ordinal: u64,
-    /// When its client began it.
+    /// When the client started the request.
     pub begun: SimTime,
-    /// When it reached the API server.
+    /// When the request reached the API server.
     pub arrived: SimTime,
-    /// The connection that it is on.
+    /// The slot of the request's connection.
     pub connection: u32,
     /// The next request on that connection.
     pub next: u32,
-    /// The one before.
+    /// The previous request on that connection.
     pub previous: u32,
-    /// How far it is on its way.
+    /// The progress between the client and the API server.
     pub passage: Passage,
-    /// Where it stands on its server.
+    /// The progress within the API server.
     pub standing: Standing,
     /// The API server, once sent.
     pub server: ApiServerId,
-    /// That server's life when it was sent.
+    /// The API server's generation when the request was sent.
     pub server_life: u32,
-    /// The etcd member that was asked last.
+    /// The etcd member that was called last.
     pub member: MemberId,
-    /// The member that led etcd when it was proposed or forwarded.
+    /// The etcd leader when the request was proposed or forwarded.
     pub leader: MemberId,
-    /// That member's life when it was reached.
+    /// The member's generation when the request reached it.
     pub member_life: u32,
-    /// When it reached the member.
+    /// When the request reached the member.
     pub at_member: SimTime,
-    /// How the call to that member stands.
+    /// The state of the call to the member.
     pub call: MemberCall,
-    /// When it is committed at the leader, or a quorum has confirmed it, as computed there.
+    /// The computed time at which the leader commits the write, or a quorum confirms the read.
     pub commit: SimTime,
-    /// What it asks of etcd now: a DELETE begins with a consistent read of its object.
+    /// The current etcd operation. A DELETE starts with a consistent read of its object.
     pub asks: Work,
-    /// Bytes of the object that it writes.
+    /// The size of the written object in bytes.
     pub body_bytes: u64,
-    /// Bytes of its server's memory that it holds.
+    /// The API server memory that the request holds, in bytes.
     pub memory: u64,
-    /// What a 429 told its client to wait.
+    /// The `Retry-After` value of a 429 response.
     pub retry_after: SimDuration,
-    /// What has become of its entry in etcd's log.
+    /// The state of the request's entry in etcd's log.
     pub entry: Entry,
-    /// Its entry: the term.
+    /// The term of the log entry.
     pub term: u32,
-    /// Its entry: the place in the log.
+    /// The index of the log entry.
     pub index: u64,
-    /// What of etcd's computed future had been cut when this was computed.
+    /// The number of times that etcd's precomputed results had been invalidated when `commit` was computed.
     pub breaks: u32,
-    /// Which try to ask etcd is under way; it wraps.
+    /// The number of the current attempt to call etcd. It wraps around.
     pub etcd_try: u8,
-    /// How it ends, once the API server has answered.
+    /// The outcome, once the API server has responded.
     pub answer: Outcome,
-    /// Why it was sent.
+    /// The timeline event that caused the request.
     pub cause: Cause,
-    /// Why it is in trouble, if it is.
+    /// The timeline event that delays or fails the request, if any.
     pub trouble: Cause,
 }
 
 impl Request {
-    /// Whether its client still waits.
+    /// Whether the client is still waiting.
     pub fn is_awaited(&self) -> bool {
         self.passage != Passage::Over
     }
 
-    /// Whether an API server will answer it: it is on its way there, or the server works on it.
+    /// Whether the API server still owes a response: the request is in flight to it, or being processed.
     pub fn is_in_hand(&self) -> bool {
         !matches!(self.standing, Standing::Outside | Standing::Cancelled(_))
     }
 
-    /// Whatever is still under way in etcd of its tries so far does nothing any more.
+    /// Starts a new attempt to call etcd, which makes the events of earlier attempts stale.
     pub fn next_try(&mut self) {
         self.etcd_try = self.etcd_try.wrapping_add(1);
         self.call = MemberCall::UnderWay;
     }
 
-    /// Whether nobody has anything to do with it any more.
+    /// Whether the client, the API server and etcd are all done with the request.
     fn is_over(&self) -> bool {
         !self.is_awaited() && self.standing == Standing::Outside && self.entry != Entry::Proposed
     }
 }
 
-/// All requests in flight; places are used again.
+/// All requests in flight. Slots are reused.
 #[derive(Clone, Debug, Default)]
 pub struct Requests {
     table: Vec<Request>,
@@ -164,7 +164,7 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// A new request, not yet on its connection's list.
+    /// Adds a request and returns its slot. The caller must link it to its connection.
     pub fn add(
         &mut self,
         caller: Caller,
@@ -217,7 +217,7 @@ impl Requests {
         self.table.len() as u32 - 1
     }
 
-    /// Frees a place whose request has ended on all sides.
+    /// Frees the slot if the client, the API server and etcd are all done with its request.
     pub fn free_if_over(&mut self, slot: u32) {
         let entry = &mut self.table[slot as usize];
         if entry.is_over() {
@@ -226,22 +226,22 @@ impl Requests {
         }
     }
 
-    /// The request at a place.
+    /// Returns the request in a slot.
     pub fn at(&self, slot: u32) -> &Request {
         &self.table[slot as usize]
     }
 
-    /// The request at a place.
+    /// Returns the request in a slot, mutably.
     pub fn at_mut(&mut self, slot: u32) -> &mut Request {
         &mut self.table[slot as usize]
     }
 
-    /// The name of the present life of a place, for events.
+    /// Returns a reference to the request that is in a slot now, for use in events.
     pub fn life(&self, slot: u32) -> RequestRef {
         RequestRef { slot, generation: self.at(slot).generation }
     }
 
-    /// Whether a life is still the present one.
+    /// Whether a reference is still valid.
     pub fn lives(&self, request: RequestRef) -> bool {
         self.at(request.slot).generation == request.generation
     }
@@ -251,12 +251,12 @@ impl Requests {
         self.table.iter().filter(|request| request.is_awaited())
     }
 
-    /// Most requests that were in flight at a time.
+    /// Returns the peak number of requests in flight.
     pub fn peak(&self) -> usize {
         self.table.len()
     }
 
-    /// Requests in flight.
+    /// Returns the number of requests in flight.
     pub fn in_flight(&self) -> usize {
         self.table.len() - self.free.len()
     }
@@ -271,26 +271,26 @@ mod tests {
         let mut requests = Requests::default();
         let node = NodeId(0);
         let slot = requests.add(Caller::Kubelet(node), ApiOp::RenewLease(node), (0, 1), 0, SimTime::ZERO);
-        let life = requests.life(slot);
-        (requests, life)
+        let reference = requests.life(slot);
+        (requests, reference)
     }
 
     #[test]
-    fn a_write_that_its_client_gave_up_keeps_its_place_until_its_entry_is_decided() {
-        let (mut requests, life) = one_request();
-        let request = requests.at_mut(life.slot);
+    fn abandoned_write_keeps_its_slot_until_its_log_entry_is_decided() {
+        let (mut requests, reference) = one_request();
+        let request = requests.at_mut(reference.slot);
         (request.passage, request.entry) = (Passage::Over, Entry::Proposed);
-        requests.free_if_over(life.slot);
-        assert!(requests.lives(life));
-        requests.at_mut(life.slot).entry = Entry::Committed;
-        requests.free_if_over(life.slot);
-        assert!(!requests.lives(life));
+        requests.free_if_over(reference.slot);
+        assert!(requests.lives(reference));
+        requests.at_mut(reference.slot).entry = Entry::Committed;
+        requests.free_if_over(reference.slot);
+        assert!(!requests.lives(reference));
     }
 
     #[test]
-    fn a_request_is_in_hand_from_its_sending_until_its_server_has_done_with_it() {
-        let (mut requests, life) = one_request();
-        let request = requests.at_mut(life.slot);
+    fn server_owes_a_response_from_sending_until_it_is_done() {
+        let (mut requests, reference) = one_request();
+        let request = requests.at_mut(reference.slot);
         assert!(request.is_awaited() && !request.is_in_hand());
         request.standing = Standing::Arriving;
         assert!(request.is_in_hand());

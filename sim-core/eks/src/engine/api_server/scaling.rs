@@ -1,10 +1,10 @@
-//! How a standard control plane follows its load: it grows when it was too small for some looks in a row, and shrinks
-//! when it was too large for many.
+//! Automatic scaling of a standard control plane: up after a few consecutive evaluations with high load, and down after
+//! many with low load.
 
 use super::fleet::Kind;
 use crate::parameters::ScalingParameters;
 
-/// What the provider has seen of the load.
+/// The number of consecutive evaluations with high and with low load.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Scaling {
     high: u64,
@@ -12,12 +12,13 @@ pub struct Scaling {
 }
 
 impl Scaling {
-    /// A look: the larger share of cores and seats in use, the step that the number of nodes demands, and the present one.
-    /// Returns the step to go to, if it is another one.
+    /// Evaluates the load, and returns the size step to scale to if it differs from the current `step`.
+    ///
+    /// `used` is the higher of CPU and seat utilization, and `demanded` is the step that the node count requires.
     pub fn look(&mut self, used: f64, demanded: u8, step: u8, parameters: &ScalingParameters) -> Option<u8> {
         self.high = if used >= parameters.high { self.high + 1 } else { 0 };
         self.low = if used <= parameters.low { self.low + 1 } else { 0 };
-        let wanted = if demanded > step {
+        let desired = if demanded > step {
             demanded
         } else if self.high >= parameters.looks_high {
             (step + 1).min(Kind::STEPS)
@@ -26,9 +27,9 @@ impl Scaling {
         } else {
             step
         };
-        (wanted != step).then(|| {
+        (desired != step).then(|| {
             *self = Scaling::default();
-            wanted
+            desired
         })
     }
 }
@@ -39,11 +40,11 @@ mod tests {
     use crate::parameters::Parameters;
 
     #[test]
-    fn it_grows_after_three_high_looks_and_shrinks_after_thirty_low_ones() {
+    fn control_plane_scales_up_after_three_high_evaluations_and_down_after_thirty_low_ones() {
         let parameters = Parameters::default().scaling;
         let mut scaling = Scaling::default();
-        let looks = [0.9, 0.9, 0.5, 0.9, 0.9].map(|used| scaling.look(used, 0, 0, &parameters));
-        assert_eq!(looks, [None; 5], "not in a row");
+        let results = [0.9, 0.9, 0.5, 0.9, 0.9].map(|used| scaling.look(used, 0, 0, &parameters));
+        assert_eq!(results, [None; 5], "not in a row");
         assert_eq!(scaling.look(0.9, 0, 0, &parameters), Some(1));
         assert!((0..29).all(|_| scaling.look(0.1, 0, 1, &parameters).is_none()));
         assert_eq!(scaling.look(0.1, 0, 1, &parameters), Some(0));

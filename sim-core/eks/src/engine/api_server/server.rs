@@ -1,6 +1,6 @@
-//! An API server: admission by priority level, cores that jobs compete for, connections to the etcd members.
+//! One API server: its flow control, CPU cores, memory, watch cache and connections to etcd.
 //!
-//! All CPU time of a request is spent before etcd is asked.
+//! A request uses all of its CPU time before it calls etcd.
 
 use super::cores::{Cores, Job};
 use super::flow_control::FlowControl;
@@ -12,25 +12,25 @@ use crate::parameters::Parameters;
 use crate::plan::ZoneId;
 use sim_kernel::{Draw, SimDuration, SimTime};
 
-/// How far the process of an API server is.
+/// The lifecycle phase of an API server process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// It makes its first lists; `/readyz` fails.
+    /// Making its initial LISTs. `/readyz` fails.
     Starting,
-    /// It serves.
+    /// Serving requests.
     Ready,
-    /// It was told to stop: `/readyz` fails, and it serves on.
+    /// In the shutdown delay: `/readyz` fails, but requests are still served.
     Stopping,
-    /// It no longer listens; running requests may end.
+    /// No longer listening, and finishing the requests in flight.
     Draining {
-        /// When it exits at the latest.
+        /// The deadline for the process to exit.
         until: SimTime,
     },
-    /// It does not run.
+    /// Not running.
     Down {
-        /// Since when.
+        /// When the process stopped.
         since: SimTime,
-        /// Why.
+        /// The timeline event that stopped it.
         cause: Cause,
     },
 }
@@ -38,26 +38,26 @@ pub enum Phase {
 /// One API server instance.
 #[derive(Clone, Debug)]
 pub struct ApiServer {
-    /// The zone that it is in.
+    /// The zone of the instance.
     pub zone: ZoneId,
-    /// Who is admitted.
+    /// API Priority and Fairness.
     pub flow_control: FlowControl,
-    /// Its connections to the etcd members.
+    /// The connection to each etcd member.
     pub links: Vec<EtcdLink>,
-    /// The latest changes.
+    /// The recent changes of each resource.
     pub watch_cache: WatchCache,
-    /// What is held for requests.
+    /// The memory that requests hold.
     pub memory: Memory,
-    /// CPU time for watchers that no job has been made for yet.
+    /// CPU time for watch events that has not been submitted as a job yet.
     pub fan_out: SimDuration,
-    /// What runs.
+    /// The CPU cores and their jobs.
     pub cores: Cores,
     /// Seats, over all priority levels.
     pub seats: u64,
-    /// CPU time that was told of when somebody asked last.
+    /// The total CPU time at the last call of [`ApiServer::cpu_since_asked`].
     asked: SimDuration,
     phase: Phase,
-    /// Whether its machine is dead: then nobody answers in its place.
+    /// Whether the machine is down, so that packets get no response.
     silent: bool,
     lives: u32,
 }
@@ -65,24 +65,24 @@ pub struct ApiServer {
 /// An API server's connection to an etcd member.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EtcdLink {
-    /// How far it is.
+    /// The state of the connection.
     pub state: LinkState,
-    /// Its life, for events.
+    /// The generation of the connection, which identifies stale events.
     pub generation: u32,
 }
 
-/// How far a connection to an etcd member is.
+/// The state of a connection to an etcd member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LinkState {
-    /// Open; calls pass.
+    /// Open and working.
     #[default]
     Ready,
-    /// The member is dead, unnoticed: calls stall until `given_up`.
+    /// The member is down, but the API server has not noticed. Calls stall until `given_up`.
     Silent {
-        /// When the connection will be given up.
+        /// When the connection will time out.
         given_up: SimTime,
     },
-    /// Given up: no call is sent over it.
+    /// Closed. No calls are sent over it.
     Broken,
 }
 
@@ -97,7 +97,7 @@ impl EtcdLink {
 }
 
 impl ApiServer {
-    /// A server in `zone` that is up, with connections to `members` etcd members.
+    /// Creates a ready API server in `zone`, with connections to `members` etcd members.
     pub fn new(zone: ZoneId, members: usize, parameters: &Parameters) -> Self {
         ApiServer {
             zone,
@@ -115,47 +115,48 @@ impl ApiServer {
         }
     }
 
-    /// A new instance whose process does not run yet.
+    /// Creates a new instance whose process has not started yet.
     pub fn launching(zone: ZoneId, members: usize, parameters: &Parameters, now: SimTime, cause: Cause) -> Self {
         let phase = Phase::Down { since: now, cause };
         ApiServer { phase, silent: true, ..Self::new(zone, members, parameters) }
     }
 
-    /// Whether its process runs, so that requests that it has are served.
+    /// Whether the process is running.
     pub fn is_up(&self) -> bool {
         !matches!(self.phase, Phase::Down { .. })
     }
 
-    /// Whether it takes new connections.
+    /// Whether the server accepts new connections.
     pub fn listens(&self) -> bool {
         matches!(self.phase, Phase::Starting | Phase::Ready | Phase::Stopping)
     }
 
-    /// Whether its `/readyz` passes, etcd apart.
+    /// Whether `/readyz` passes, ignoring its etcd check.
     pub fn is_ready(&self) -> bool {
         self.phase == Phase::Ready
     }
 
-    /// How far its process is.
+    /// Returns the lifecycle phase.
     pub fn phase(&self) -> Phase {
         self.phase
     }
 
-    /// Its process goes from one phase of its life to another; false if it is not in that one.
+    /// Moves the process from phase `from` to phase `to`. Returns false if it is not in `from`.
     pub fn goes(&mut self, from: Phase, to: Phase) -> bool {
-        let goes = self.phase == from;
-        if goes {
+        let matches = self.phase == from;
+        if matches {
             self.phase = to;
         }
-        goes
+        matches
     }
 
-    /// Whether its machine is dead, so that nothing answers there; the kernel of a living one refuses connections.
+    /// Whether the machine is down, so that packets get no response. If only the process is down, connections are
+    /// refused.
     pub fn is_silent(&self) -> bool {
         self.silent
     }
 
-    /// Since when it is down, and why.
+    /// Returns when and why the process stopped, if it is down.
     pub fn down_since(&self) -> Option<(SimTime, Cause)> {
         match self.phase {
             Phase::Down { since, cause } => Some((since, cause)),
@@ -163,26 +164,26 @@ impl ApiServer {
         }
     }
 
-    /// CPU time that has been wanted since this was asked last.
+    /// Returns the CPU time requested since the last call.
     pub fn cpu_since_asked(&mut self) -> SimDuration {
-        let wanted = self.cores.busy_time();
-        let since = wanted.as_nanos().saturating_sub(self.asked.as_nanos());
-        self.asked = wanted;
+        let total = self.cores.busy_time();
+        let since = total.as_nanos().saturating_sub(self.asked.as_nanos());
+        self.asked = total;
         SimDuration::from_nanos(since)
     }
 
-    /// Whether it serves no request and holds none back.
+    /// Whether no request is executing or queued.
     pub fn is_idle(&self) -> bool {
         self.flow_control.inside() == 0
     }
 
-    /// Which life it is in: a request of an earlier life is lost.
+    /// Returns the generation of the process. Requests sent to an earlier generation are lost.
     pub fn life(&self) -> u32 {
         self.lives
     }
 
-    /// The member that a call goes to: any whose connection is not given up by now, each as likely. Concurrent
-    /// round-robin calls of many clients come to that.
+    /// Picks the etcd member for a call, uniformly among the connections that have not timed out. That approximates
+    /// round robin with many concurrent callers.
     pub fn choose_member(&self, now: SimTime, draw: &mut Draw) -> Option<MemberId> {
         let usable = || (0u8..).zip(&self.links).filter(|(_, link)| link.is_usable(now));
         let count = usable().count() as u64;
@@ -193,13 +194,13 @@ impl ApiServer {
         usable().nth(chosen).map(|(member, _)| MemberId(member))
     }
 
-    /// The machine of the server dies. Returns the requests that waited for a seat, or for a core, or were on one.
+    /// Fails the machine. Returns the requests that were queued for a seat or a core, or running on a core.
     pub fn die(&mut self, now: SimTime, cause: Cause) -> Vec<RequestRef> {
         self.silent = true;
         self.crash(now, cause)
     }
 
-    /// The process of the server dies. Returns the requests that waited for a seat, or for a core, or were on one.
+    /// Kills the process. Returns the requests that were queued for a seat or a core, or running on a core.
     pub fn crash(&mut self, now: SimTime, cause: Cause) -> Vec<RequestRef> {
         if self.is_up() {
             self.phase = Phase::Down { since: now, cause };
@@ -207,16 +208,17 @@ impl ApiServer {
         self.lives += 1;
         self.memory.is_lost();
         self.fan_out = SimDuration::ZERO;
-        let mut had = self.flow_control.lose_all(now);
+        let mut dropped = self.flow_control.lose_all(now);
         for job in self.cores.lose_all() {
             if let Job::Request(request) = job {
-                had.push(request);
+                dropped.push(request);
             }
         }
-        had
+        dropped
     }
 
-    /// The process runs again, with new connections to the members that `alive` tells of; it has its first lists to make.
+    /// Starts the process, and connects it to the members for which `alive` is true. It still has to make its initial
+    /// LISTs.
     pub fn start(&mut self, alive: impl Fn(MemberId) -> bool) {
         self.phase = Phase::Starting;
         self.silent = false;
@@ -233,7 +235,7 @@ mod tests {
     use sim_kernel::{Purpose, RunKey};
 
     #[test]
-    fn calls_spread_over_the_members_whose_connections_are_not_given_up() {
+    fn calls_are_spread_over_members_with_usable_connections() {
         let mut server = ApiServer::new(ZoneId(0), 3, &Parameters::default());
         server.links[1].state = LinkState::Broken;
         let mut draw = RunKey::new(1, 0).draw(Purpose::new("test"), 0, 0);

@@ -1,4 +1,4 @@
-//! The API: its servers, what stands in front of them, whom they ask, and the components beside them.
+//! The state of the API tier: the API servers, their load balancer, authentication, webhooks and co-located components.
 
 use crate::cause::Cause;
 use crate::control_plane_placement::{CONTROL_PLANE_ZONES, Placement};
@@ -18,7 +18,7 @@ use crate::plan::Plan;
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-/// The API without etcd.
+/// The control plane, without etcd.
 #[derive(Clone)]
 pub(crate) struct Api {
     /// The load balancer in front of the API servers.
@@ -27,34 +27,34 @@ pub(crate) struct Api {
     pub servers: Vec<ApiServer>,
     /// The instances that run the API servers.
     pub fleet: Fleet,
-    /// How loaded a standard control plane has been.
+    /// The recent load of a standard control plane.
     pub scaling: Scaling,
-    /// Who reviews writes.
+    /// The admission webhooks.
     pub webhooks: Webhooks,
-    /// Who vouches for IAM tokens.
+    /// The service that verifies IAM tokens.
     pub sts: Sts,
-    /// The identities that the API servers remember, by server.
+    /// The token cache of each API server.
     pub token_caches: Vec<TokenCache>,
-    /// Who watches, by server.
+    /// The watchers of each API server.
     pub audiences: Vec<Audience>,
-    /// The API servers that do not learn of what etcd commits.
+    /// The API servers that no longer receive changes from etcd.
     pub deaf_servers: Vec<ApiServerId>,
-    /// By deployment: the first one of the same namespace.
+    /// The namespace of each workload, as the index of the first workload in that namespace.
     pub namespaces: Vec<u32>,
-    /// The leases of the components, by component.
+    /// The leader lease of each component.
     pub leases: Vec<LeaderLease>,
-    /// Why each component's holder cannot renew.
+    /// The cause of the latest failed lease renewal of each component.
     pub leadership_causes: Vec<Cause>,
-    /// The components as clients, by component and server.
+    /// The client state of each component instance, indexed by component and API server.
     pub components: Vec<Vec<ComponentClient>>,
-    /// Their loopback connections, by component and server.
+    /// The loopback connection of each component instance, indexed by component and API server.
     pub loopbacks: Vec<Vec<u32>>,
-    /// Longest time without an acting controller manager.
+    /// The longest time without an active controller manager.
     pub failover_time: Option<SimDuration>,
 }
 
 impl Api {
-    /// API servers where the provider has placed them, with the leader of every component on one of them.
+    /// Creates the API servers in the zones of `placement`, with the leaders of all components on one of them.
     pub fn new(plan: &Plan, placement: &Placement) -> Self {
         let (parameters, zones) = (&plan.parameters, &placement.api_servers);
         let instance = parameters_of(plan, kind_at_start(plan));
@@ -82,29 +82,29 @@ impl Api {
     }
 }
 
-/// A component on an API server instance as a client.
+/// The API client of one component on one API server instance.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ComponentClient {
-    /// Requests so far: the ordinal of their draws.
+    /// The number of requests so far: the ordinal of their draws.
     pub(crate) requests: u32,
-    /// Times in which it had nothing but failures.
+    /// The periods in which all of its requests failed.
     pub(crate) outage: Outage,
-    /// What a new leader among its candidates has for its start.
+    /// The startup progress after it has acquired the leader lease.
     pub(crate) start: Start,
 }
 
-/// What a new leader has: it acts when it has both, in the generation of its candidate.
+/// The startup progress of a new leader. It becomes active when both steps are complete in its current generation.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Start {
-    /// Its first lists.
+    /// The generation in which its initial LISTs succeeded.
     pub(crate) listed: Option<u32>,
-    /// Its time to start.
+    /// The generation in which its startup delay ended.
     pub(crate) ready: Option<u32>,
-    /// The pauses of its lists.
+    /// The backoff after failed LISTs.
     pub(crate) backoff: Backoff,
 }
 
-/// By deployment: the first one of the same namespace.
+/// Returns the namespace of each workload, as the index of the first workload in that namespace.
 fn namespaces(plan: &Plan) -> Vec<u32> {
     let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
     let numbered = (0..).zip(&plan.deployments);

@@ -1,8 +1,8 @@
-//! The watch cache of an API server: the latest changes of each resource, from which a watch that comes back goes on, and
-//! whether it is filled after a start.
+//! The watch cache of an API server: whether it is initialized, and the recent changes of each resource, from which a
+//! watch can resume.
 //!
-//! The window of changes adapts: full while its oldest change is younger than the time that it aims at, it doubles;
-//! full of far older ones, it halves. Source: kubernetes/apiserver pkg/storage/cacher.
+//! A full history buffer doubles if its oldest change is younger than the target duration, and halves if most of its
+//! changes are older. Source: kubernetes/apiserver pkg/storage/cacher.
 
 use crate::api_op::Resource;
 use crate::parameters::WatchCacheParameters;
@@ -17,7 +17,7 @@ pub struct WatchCache {
     most: usize,
     aim: SimDuration,
     filled: bool,
-    /// Changes before this moment were before its time.
+    /// The time before which the cache has no history.
     begun: SimTime,
 }
 
@@ -30,12 +30,12 @@ struct Window {
 }
 
 impl WatchCache {
-    /// A filled cache that has forgotten nothing.
+    /// Creates an initialized cache with a complete history.
     pub fn new(parameters: &WatchCacheParameters) -> Self {
-        let least = parameters.window_min as usize;
+        let min_capacity = parameters.window_min as usize;
         WatchCache {
-            windows: Resource::ALL.map(|_| Window { capacity: least, ..Window::default() }),
-            least,
+            windows: Resource::ALL.map(|_| Window { capacity: min_capacity, ..Window::default() }),
+            least: min_capacity,
             most: parameters.window_max.max(parameters.window_min) as usize,
             aim: parameters.window_time,
             filled: true,
@@ -43,7 +43,7 @@ impl WatchCache {
         }
     }
 
-    /// The process starts: the cache is empty and knows of no change before.
+    /// Empties the cache, as when the process starts.
     pub fn starts(&mut self, now: SimTime) {
         self.filled = false;
         self.begun = now;
@@ -52,17 +52,17 @@ impl WatchCache {
         }
     }
 
-    /// The first lists are there.
+    /// Marks the cache as initialized.
     pub fn is_filled_now(&mut self) {
         self.filled = true;
     }
 
-    /// Whether its first lists are there: it can answer LISTs.
+    /// Whether the cache is initialized and can serve LISTs.
     pub fn is_filled(&self) -> bool {
         self.filled
     }
 
-    /// A change of a resource arrives.
+    /// Records a change of a resource.
     pub fn changes(&mut self, now: SimTime, resource: Resource) {
         let window = &mut self.windows[resource as usize];
         if window.changes.len() >= window.capacity {
@@ -74,19 +74,21 @@ impl WatchCache {
         window.changes.push_back(now);
     }
 
-    /// Whether a watch that has seen everything up to `since` can go on; otherwise that is too old, and it lists again.
+    /// Whether a watch that has seen all changes up to `since` can resume. If not, its resource version is too old and
+    /// the client must relist.
     pub fn can_resume(&self, resource: Resource, since: SimTime) -> bool {
         since >= self.begun && self.windows[resource as usize].forgotten.is_none_or(|forgotten| forgotten <= since)
     }
 }
 
 impl Window {
-    fn adapts(&mut self, now: SimTime, least: usize, most: usize, op: SimDuration) {
-        let young = |at: usize| self.changes.get(at).is_none_or(|change| now.saturating_since(*change) < op);
-        if young(0) {
-            self.capacity = (self.capacity * 2).min(most);
-        } else if !young(self.changes.len() - self.capacity / 4) {
-            self.capacity = (self.capacity / 2).max(least);
+    fn adapts(&mut self, now: SimTime, min_capacity: usize, max_capacity: usize, target_age: SimDuration) {
+        let is_recent =
+            |at: usize| self.changes.get(at).is_none_or(|change| now.saturating_since(*change) < target_age);
+        if is_recent(0) {
+            self.capacity = (self.capacity * 2).min(max_capacity);
+        } else if !is_recent(self.changes.len() - self.capacity / 4) {
+            self.capacity = (self.capacity / 2).max(min_capacity);
         }
     }
 }
@@ -101,12 +103,12 @@ mod tests {
     }
 
     #[test]
-    fn the_window_grows_to_hold_75_seconds_and_no_further_than_its_most_changes() {
+    fn history_grows_to_75_seconds_up_to_its_maximum_capacity() {
         let mut parameters = Parameters::default().watch_cache;
         let resumes_after_60_s = |parameters: &WatchCacheParameters| {
             let mut cache = WatchCache::new(parameters);
             for change in 0..100_000 {
-                cache.changes(at_ms(2 * change), Resource::Leases); // 500 a second
+                cache.changes(at_ms(2 * change), Resource::Leases); // 500 per second
             }
             (cache.can_resume(Resource::Leases, at_ms(140_000)), cache.can_resume(Resource::Leases, at_ms(1_000)))
         };
@@ -116,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_calm_resource_remembers_for_long_and_a_start_forgets() {
+    fn rarely_changed_resource_keeps_its_history_until_a_restart() {
         let mut cache = WatchCache::new(&Parameters::default().watch_cache);
         for change in 0..90 {
             cache.changes(at_ms(60_000 * change), Resource::Pods);

@@ -1,6 +1,6 @@
-//! Who watches at one API server.
+//! The watchers of one API server.
 
-/// The watches that one API server feeds.
+/// The number of clients that watch through one API server.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Audience {
     /// Kubelets that watch their own pods, their node, services, config maps and secrets.

@@ -1,20 +1,20 @@
-//! Admission webhooks: programs that an API server asks before it stores a matching write.
+//! Admission webhooks, which an API server calls before it stores a matching write.
 //!
-//! A webhook answers as long as somebody runs behind it: its own trouble lets calls hang or fail at once, and where it is
-//! a Deployment of the cluster, calls go to the pods that its service lists, dead ones too. Left out: connections that
-//! are kept open, several answers at a time, changes that webhooks make and so ask for another round.
+//! A webhook fault makes calls hang or fail immediately. If the webhook runs in the cluster, calls go to the endpoints
+//! of its Service, including pods that are down but still listed. Not modelled: persistent connections, parallel calls,
+//! and reinvocation after mutations.
 
 use crate::cause::Cause;
 use crate::ids::PodId;
 use crate::plan::{Webhook, WebhookTrouble};
 use sim_kernel::SimDuration;
 
-/// All webhooks of a cluster, in the order in which they are asked.
+/// All webhooks of a cluster, in call order.
 #[derive(Clone, Debug)]
 pub struct Webhooks {
     trouble: Vec<Option<(WebhookTrouble, Cause)>>,
     services: Vec<Service>,
-    /// By webhook: the workloads whose pods it does not intercept, in order.
+    /// The workloads whose pods each webhook does not intercept, in ascending order.
     exempt: Vec<Vec<usize>>,
 }
 
@@ -22,34 +22,34 @@ pub struct Webhooks {
 #[derive(Clone, Debug)]
 struct Service {
     deployment: Option<usize>,
-    /// The pods that it lists, in order.
+    /// The endpoints, in ascending order.
     pods: Vec<PodId>,
-    /// Whether it has ever listed one.
+    /// Whether the Service has ever had an endpoint.
     has_served: bool,
 }
 
-/// Who gets a call.
+/// The destination of a webhook call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backend {
-    /// A program outside the cluster.
+    /// A server outside the cluster.
     Outside,
-    /// Nobody: the Service has no endpoint.
+    /// None: the Service has no endpoints.
     Nobody,
     /// One of the Service's pods.
     Pod(PodId),
 }
 
-/// How a call ended.
+/// The result of a webhook call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// Whether it was answered.
+    /// Whether the webhook responded in time.
     pub answered: bool,
-    /// How long that took.
+    /// The duration of the call.
     pub after: SimDuration,
 }
 
 impl Webhooks {
-    /// Webhooks that are well, before any Service lists a pod.
+    /// Creates healthy webhooks whose Services have no endpoints yet.
     pub fn new(planned: &[Webhook]) -> Self {
         let service =
             |webhook: &Webhook| Service { deployment: webhook.deployment, pods: Vec::new(), has_served: false };
@@ -73,22 +73,22 @@ impl Webhooks {
         self.services[webhook].deployment.is_some() && !self.services[webhook].has_served
     }
 
-    /// Something is wrong with a webhook from now on.
+    /// Starts a failure of a webhook.
     pub fn fails(&mut self, webhook: usize, trouble: WebhookTrouble, cause: Cause) {
         self.trouble[webhook] = Some((trouble, cause));
     }
 
-    /// A webhook is well again.
+    /// Ends the failure of a webhook.
     pub fn recovers(&mut self, webhook: usize) {
         self.trouble[webhook] = None;
     }
 
-    /// Why a webhook does not answer, if it does not.
+    /// Returns the cause of a webhook's current failure, if any.
     pub fn cause(&self, webhook: usize) -> Cause {
         self.trouble[webhook].and_then(|(_, cause)| cause)
     }
 
-    /// A pod of a Deployment is listed from now on, or no longer.
+    /// Adds a pod to the endpoints of the webhooks that its Deployment serves, or removes it.
     pub fn lists(&mut self, deployment: usize, pod: PodId, is_listed: bool) {
         for service in self.services.iter_mut().filter(|service| service.deployment == Some(deployment)) {
             service.has_served |= is_listed;
@@ -100,27 +100,28 @@ impl Webhooks {
         }
     }
 
-    /// The pods that the Service of a webhook lists.
+    /// Returns the endpoints of a webhook's Service.
     pub fn pods(&self, webhook: usize) -> &[PodId] {
         &self.services[webhook].pods
     }
 
-    /// Who gets a call: the pod at `share` (0 to 1, without 1) of the list.
-    pub fn backend(&self, webhook: usize, share: f64) -> Backend {
+    /// Returns the destination of a call: the endpoint at `fraction` (in `0.0..1.0`) of the list.
+    pub fn backend(&self, webhook: usize, fraction: f64) -> Backend {
         let Service { deployment, pods, .. } = &self.services[webhook];
-        match (deployment, pods.get((share * pods.len() as f64) as usize)) {
+        match (deployment, pods.get((fraction * pods.len() as f64) as usize)) {
             (None, _) => Backend::Outside,
             (Some(_), None) => Backend::Nobody,
             (Some(_), Some(pod)) => Backend::Pod(*pod),
         }
     }
 
-    /// A call that would take `latency`, of a server that waits for `timeout`; `is_heard` tells whether somebody hears it.
-    pub fn call(&self, webhook: usize, latency: SimDuration, timeout: SimDuration, is_heard: bool) -> Reply {
+    /// Returns the result of a call that needs `latency` and is canceled after `timeout`. It hangs unless
+    /// `is_reachable`.
+    pub fn call(&self, webhook: usize, latency: SimDuration, timeout: SimDuration, is_reachable: bool) -> Reply {
         match self.trouble[webhook].map(|(trouble, _)| trouble) {
             Some(WebhookTrouble::Silent) => Reply { answered: false, after: timeout },
             Some(WebhookTrouble::Refuses) => Reply { answered: false, after: latency.min(timeout) },
-            None if !is_heard || latency >= timeout => Reply { answered: false, after: timeout },
+            None if !is_reachable || latency >= timeout => Reply { answered: false, after: timeout },
             None => Reply { answered: true, after: latency },
         }
     }
@@ -148,21 +149,21 @@ mod tests {
     }
 
     #[test]
-    fn a_call_goes_to_one_of_the_pods_that_its_service_lists() {
+    fn call_goes_to_an_endpoint_of_the_service() {
         let mut webhooks = webhooks(Some(3));
         assert_eq!(webhooks.backend(0, 0.5), Backend::Nobody);
         for pod in [7, 5, 9] {
             webhooks.lists(3, PodId(pod), true);
         }
-        webhooks.lists(4, PodId(1), true); // of another Deployment
-        let chosen = [0.0, 0.34, 0.99].map(|share| webhooks.backend(0, share));
+        webhooks.lists(4, PodId(1), true); // belongs to another Deployment
+        let chosen = [0.0, 0.34, 0.99].map(|fraction| webhooks.backend(0, fraction));
         assert_eq!(chosen, [5, 7, 9].map(|pod| Backend::Pod(PodId(pod))));
         webhooks.lists(3, PodId(7), false);
         assert_eq!(webhooks.pods(0), [PodId(5), PodId(9)]);
     }
 
     #[test]
-    fn a_call_that_nobody_hears_hangs() {
+    fn call_to_an_unreachable_backend_times_out() {
         let webhooks = webhooks(None);
         assert_eq!(webhooks.backend(0, 0.5), Backend::Outside);
         assert_eq!(webhooks.call(0, CALM, TIMEOUT, true), Reply { answered: true, after: CALM });
@@ -171,14 +172,14 @@ mod tests {
     }
 
     #[test]
-    fn a_silent_webhook_hangs_and_a_refusing_one_does_not() {
+    fn unresponsive_webhook_times_out_and_refusing_webhook_fails_fast() {
         let mut webhooks = webhooks(None);
-        let mut told = |trouble| {
+        let mut result_with = |trouble| {
             webhooks.fails(0, trouble, None);
             webhooks.call(0, CALM, TIMEOUT, true)
         };
-        assert_eq!(told(WebhookTrouble::Silent), Reply { answered: false, after: TIMEOUT });
-        assert_eq!(told(WebhookTrouble::Refuses), Reply { answered: false, after: CALM });
+        assert_eq!(result_with(WebhookTrouble::Silent), Reply { answered: false, after: TIMEOUT });
+        assert_eq!(result_with(WebhookTrouble::Refuses), Reply { answered: false, after: CALM });
         webhooks.recovers(0);
         assert!(webhooks.call(0, CALM, TIMEOUT, true).answered);
     }

@@ -1,10 +1,10 @@
-//! The pause of a client that failed: it doubles from failure to failure up to a longest one, is stretched at random, and
-//! begins anew after a time without failures. As client-go's reflector does it.
+//! Exponential backoff with jitter, as in client-go's reflector. The delay doubles up to a maximum, and is reset after
+//! a period without failures.
 
 use crate::parameters::InformerParameters;
 use sim_kernel::{SimDuration, SimTime};
 
-/// How long a client pauses after its next failure.
+/// The backoff state of one client.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Backoff {
     next: SimDuration,
@@ -13,19 +13,19 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// The client has failed: its pause, where `share` (0 to 1) is how much of the jitter it draws.
-    pub fn failed(&mut self, now: SimTime, share: f64, law: &InformerParameters) -> SimDuration {
-        if now.saturating_since(self.last_failure) > law.backoff_reset {
+    /// Records a failure and returns the delay before the next attempt. `jitter_fraction` (0 to 1) scales the jitter.
+    pub fn failed(&mut self, now: SimTime, jitter_fraction: f64, parameters: &InformerParameters) -> SimDuration {
+        if now.saturating_since(self.last_failure) > parameters.backoff_reset {
             self.next = SimDuration::ZERO;
         }
-        let pause = self.next.max(law.backoff_base);
-        self.next = (pause * 2).min(law.backoff_max);
+        let delay = self.next.max(parameters.backoff_base);
+        self.next = (delay * 2).min(parameters.backoff_max);
         self.last_failure = now;
         self.failures += 1;
-        pause.scaled(1.0 + law.backoff_jitter * share)
+        delay.scaled(1.0 + parameters.backoff_jitter * jitter_fraction)
     }
 
-    /// Failures so far: the ordinal of the draws of pauses.
+    /// Returns the number of failures so far: the ordinal of the jitter draws.
     pub fn failures(&self) -> u64 {
         u64::from(self.failures)
     }
@@ -38,14 +38,18 @@ mod tests {
 
     /// client-go, tools/cache/reflector.go: 0.8 -> 30 s, factor 2, jitter 1.0, reset after 120 s.
     #[test]
-    fn pauses_double_up_to_thirty_seconds_and_begin_anew_after_two_minutes() {
-        let law = Parameters::default().informer;
+    fn delay_doubles_up_to_thirty_seconds_and_resets_after_two_minutes() {
+        let parameters = Parameters::default().informer;
         let mut backoff = Backoff::default();
         let at = |seconds: u64| SimTime::ZERO + SimDuration::from_secs(seconds);
-        let pauses: Vec<u64> = (0..8).map(|n| backoff.failed(at(n), 0.0, &law).as_nanos() / 1_000_000).collect();
-        assert_eq!(pauses, [800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
-        assert_eq!(backoff.failed(at(127), 1.0, &law), SimDuration::from_secs(60), "twice the pause at most");
-        assert_eq!(backoff.failed(at(248), 0.5, &law), SimDuration::from_millis(1200), "121 s without a failure");
+        let delays: Vec<u64> = (0..8).map(|n| backoff.failed(at(n), 0.0, &parameters).as_nanos() / 1_000_000).collect();
+        assert_eq!(delays, [800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
+        assert_eq!(backoff.failed(at(127), 1.0, &parameters), SimDuration::from_secs(60), "twice the pause at most");
+        assert_eq!(
+            backoff.failed(at(248), 0.5, &parameters),
+            SimDuration::from_millis(1200),
+            "121 s without a failure"
+        );
         assert_eq!(backoff.failures(), 10);
     }
 }

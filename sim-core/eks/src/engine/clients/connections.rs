@@ -1,9 +1,9 @@
-//! Connections of clients to API servers: HTTP/2, one for a kubelet, one for each command of an external client, a
-//! loopback for a component on an API server instance.
+//! The HTTP/2 connections of clients to API servers. A kubelet has one, an external client opens one per command, and a
+//! component on an API server instance uses a loopback connection.
 //!
-//! A connection knows the requests on it, so that all of them share its fate. A dead path is noticed only by timers:
-//! nothing is read for `read_idle`, a ping stays unanswered for `ping_timeout`. An answered ping counts as read when
-//! it was sent; its round trip is neglected. Streams and flow-control windows are not modelled.
+//! A connection lists its requests, so that they all fail with it. A client detects a dead path only through the HTTP/2
+//! health check: it reads nothing for `read_idle`, and its ping gets no response within `ping_timeout`. The round trip
+//! of a successful ping is neglected. Streams and flow control windows are not modelled.
 
 use crate::cause::Cause;
 use crate::engine::network::dns::{Address, Addresses};
@@ -11,28 +11,28 @@ use crate::engine::network::zones::Origin;
 use crate::ids::{ApiServerId, Component, ConnectionRef, NodeId};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The end of a list.
+/// The end marker of a linked list of requests.
 pub const NONE: u32 = u32::MAX;
 
-/// Whose connection it is.
+/// The client that owns a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Owner {
-    /// A kubelet's; it lives as long as the node.
+    /// A kubelet. The connection lasts as long as the node.
     Kubelet(NodeId),
-    /// A component's on an API server instance: a loopback.
+    /// A component on an API server instance, over loopback.
     Component(Component, ApiServerId),
-    /// A process of a workload client's; it lives as long as the node.
+    /// A process of a workload client. The connection lasts as long as the node.
     Workload(u32),
-    /// An external client's, for one command.
+    /// An external client, for one command.
     External(u32),
-    /// Of the client that submits the pods of a trace.
+    /// The client that submits the pods of a trace.
     Submitter,
 }
 
-/// How far a connection is.
+/// The state of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConnectionState {
-    /// There is none; the next request opens it.
+    /// Not connected. The next request dials.
     Closed,
     /// The name is being resolved.
     Resolving {
@@ -47,32 +47,32 @@ pub enum ConnectionState {
         address: Address,
         /// The addresses that remain.
         rest: Addresses,
-        /// What is behind the address.
+        /// The peer behind the address.
         far: Far,
-        /// When this address was first tried: its SYN is repeated from then on.
+        /// When the first SYN was sent to this address. Retransmissions are timed from it.
         tried: SimTime,
-        /// When its share of the dial time is over.
+        /// When this address's part of the dial timeout expires.
         until: SimTime,
     },
-    /// Open, as the client believes.
+    /// Open, as far as the client knows.
     Open {
         /// The address that it goes through.
         through: Address,
         /// The API server at its other end.
         server: ApiServerId,
-        /// Since when nothing comes through, and why; the client does not know.
+        /// When and why the path started to drop all packets, which the client has not detected yet.
         silent: Option<(SimTime, Cause)>,
     },
 }
 
-/// What a dial finds behind an address.
+/// The peer that a dial finds behind an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Far {
-    /// An API server that answers.
+    /// An API server that accepts the connection.
     Answers(ApiServerId),
-    /// A living machine on which nothing listens: the connection is refused.
+    /// A running machine on which nothing listens, so the connection is refused.
     Refuses(ApiServerId),
-    /// Nothing.
+    /// No response.
     Silent,
 }
 
@@ -80,50 +80,51 @@ pub enum Far {
 #[derive(Clone, Debug)]
 #[repr(C, align(64))]
 pub struct Connection {
-    /// How far it is.
+    /// The state.
     pub state: ConnectionState,
     /// When something was last read.
     pub last_read: SimTime,
     /// When a request was last sent.
     pub last_sent: SimTime,
-    /// Where its client is.
+    /// The location of the client.
     pub origin: Origin,
-    /// The life of this place in the table.
+    /// The generation of this slot in the table.
     pub generation: u32,
-    /// Whose it is.
+    /// The client.
     pub owner: Owner,
     /// The first request on it; [`NONE`] if there is none.
     pub first: u32,
     /// The last request on it.
     pub last: u32,
-    /// Why it is not open, if something went wrong.
+    /// The cause of the latest failure, if any.
     pub cause: Cause,
-    /// Whether its server has said GOAWAY: it ends with its last request.
+    /// Whether the server has sent GOAWAY, so that the connection closes after its last request.
     pub retired: bool,
     /// Whether the other end has reset it and the client does not know.
     pub is_forgotten: bool,
-    /// The losses of power of the zone of that address and the lives of the API server when it was opened.
+    /// The number of power losses in the address's zone, and the API server's generation, when the connection was
+    /// opened.
     pub met: (u32, u32),
-    /// Which one of its owner's connections it is, where the owner opens one after another.
+    /// The sequence number of the connection, for an owner that opens one per command.
     pub number: u32,
-    /// Dials so far: the ordinal of their draws.
+    /// The number of dials so far: the ordinal of their draws.
     pub dials: u32,
-    /// When the client first sent something into a silence.
+    /// When the client first sent data that the path dropped.
     pub unanswered: Option<SimTime>,
-    /// When the API server first sent something into a silence.
+    /// When the API server first sent data that the path dropped.
     pub unheard: Option<SimTime>,
-    /// The retired connection that it took over from, if requests were still on that.
+    /// The retired connection that this one replaced, if that still had requests.
     pub before: Option<ConnectionRef>,
 }
 
 impl Connection {
-    /// For how long no packet has passed: a client that reads nothing for `read_idle` pings.
+    /// Returns the time since the last packet. It is at most `read_idle`, after which the client sends a ping.
     pub fn silent_for(&self, now: SimTime, read_idle: SimDuration) -> SimDuration {
         now.saturating_since(self.last_read.max(self.last_sent)).min(read_idle)
     }
 
-    /// When the client gives a path up that has been silent since `since`: the last read before, or the last answered
-    /// ping, plus read-idle and ping time-out.
+    /// Returns when the client closes a connection whose path has dropped all packets since `since`: `read_idle` plus
+    /// `ping_timeout` after the last read or successful ping.
     pub fn given_up_at(&self, since: SimTime, read_idle: SimDuration, ping_timeout: SimDuration) -> SimTime {
         let idle = since.saturating_since(self.last_read).as_nanos();
         let answered_pings = idle.checked_div(read_idle.as_nanos()).unwrap_or(0);
@@ -131,7 +132,7 @@ impl Connection {
     }
 }
 
-/// All connections of a run; places are used again.
+/// All connections of a run. Slots are reused.
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
     table: Vec<Connection>,
@@ -139,7 +140,7 @@ pub struct Connections {
 }
 
 impl Connections {
-    /// A new, closed connection: its place in the table.
+    /// Adds a closed connection and returns its slot.
     pub fn add(&mut self, owner: Owner, origin: Origin) -> u32 {
         let fresh = |generation| Connection {
             generation,
@@ -169,7 +170,7 @@ impl Connections {
         self.table.len() as u32 - 1
     }
 
-    /// A connection ends with its last request; another one takes over: its place in the table.
+    /// Retires a connection, which closes after its last request. Returns the slot of its replacement.
     pub fn retire(&mut self, slot: u32) -> u32 {
         let (owner, origin, dials) = (self.at(slot).owner, self.at(slot).origin, self.at(slot).dials);
         let before = self.life(slot);
@@ -180,13 +181,13 @@ impl Connections {
         next
     }
 
-    /// Whether a connection is retired and carries no request any more.
+    /// Whether a connection is retired and has no requests left.
     pub fn is_over(&self, slot: u32) -> bool {
         let entry = self.at(slot);
         entry.retired && entry.first == NONE
     }
 
-    /// Ends a connection for good; it must carry no request.
+    /// Removes a connection, which must have no requests.
     pub fn remove(&mut self, slot: u32) {
         let entry = self.at_mut(slot);
         assert_eq!(entry.first, NONE, "a connection outlives its requests");
@@ -195,27 +196,27 @@ impl Connections {
         self.free.push(slot);
     }
 
-    /// The connection at a place.
+    /// Returns the connection in a slot.
     pub fn at(&self, slot: u32) -> &Connection {
         &self.table[slot as usize]
     }
 
-    /// The connection at a place.
+    /// Returns the connection in a slot, mutably.
     pub fn at_mut(&mut self, slot: u32) -> &mut Connection {
         &mut self.table[slot as usize]
     }
 
-    /// The name of the present life of a place, for events.
+    /// Returns a reference to the current generation of a slot, for use in events.
     pub fn life(&self, slot: u32) -> ConnectionRef {
         ConnectionRef { slot, generation: self.at(slot).generation }
     }
 
-    /// Whether a life is still the present one.
+    /// Whether a reference is still valid.
     pub fn lives(&self, connection: ConnectionRef) -> bool {
         self.at(connection.slot).generation == connection.generation
     }
 
-    /// Puts a connection into another state for good: what was scheduled for it before does nothing any more.
+    /// Sets the state of a connection and starts a new generation, which makes its scheduled events stale.
     pub fn turn(&mut self, slot: u32, state: ConnectionState) -> ConnectionRef {
         let entry = self.at_mut(slot);
         entry.state = state;
@@ -223,21 +224,21 @@ impl Connections {
         self.life(slot)
     }
 
-    /// Opens a connection to an API server in that life, through an address after so many losses of power.
-    pub fn open(&mut self, slot: u32, through: Address, server: ApiServerId, met: (u32, u32)) -> ConnectionRef {
+    /// Opens a connection to an API server through an address. For `generations`, see [`Connection::met`].
+    pub fn open(&mut self, slot: u32, through: Address, server: ApiServerId, generations: (u32, u32)) -> ConnectionRef {
         let connection = self.at_mut(slot);
-        (connection.met, connection.is_forgotten) = (met, false);
+        (connection.met, connection.is_forgotten) = (generations, false);
         (connection.unanswered, connection.unheard) = (None, None);
         self.turn(slot, ConnectionState::Open { through, server, silent: None })
     }
 
-    /// Whether what has the address and the API server of a connection, which are in these lives, still know it.
-    pub fn is_known(&self, slot: u32, lives: (u32, u32)) -> bool {
+    /// Whether the remote end still knows a connection, given the current `generations` of its address and API server.
+    pub fn is_known(&self, slot: u32, generations: (u32, u32)) -> bool {
         let connection = self.at(slot);
-        connection.met == lives && !connection.is_forgotten
+        connection.met == generations && !connection.is_forgotten
     }
 
-    /// Places in the table, with those that are free.
+    /// Returns the number of slots, including free ones.
     pub fn slots(&self) -> u32 {
         self.table.len() as u32
     }
@@ -256,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_silent_path_is_given_up_45_seconds_after_the_last_read_or_answered_ping() {
+    fn dead_connection_closes_45_seconds_after_the_last_read_or_successful_ping() {
         let mut connections = Connections::default();
         let slot = connections.add(Owner::External(0), OUTSIDE);
         let connection = connections.at_mut(slot);
@@ -267,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_used_again_under_a_new_generation() {
+    fn slot_is_reused_with_a_new_generation() {
         let mut connections = Connections::default();
         let slot = connections.add(Owner::External(0), OUTSIDE);
         let first = connections.life(slot);

@@ -1,7 +1,7 @@
-//! Streams through an API server into a pod, as `kubectl exec` opens them: from the client over the API server's interface
-//! to the kubelet. The API server passes bytes on; it notices a dead end only where its own process ends.
+//! The streams of `kubectl exec`, which an API server proxies over its network interface to the kubelet.
 //!
-//! Pings of the client keep the load balancer from forgetting the flow, and run into TCP's patience where the way is dead.
+//! A stream is closed immediately only if the API server's process exits. The client's pings keep the load balancer's
+//! flow from idling out, and lead to a TCP timeout if the path is dead.
 
 use crate::cause::Cause;
 use crate::engine::network::dns::Address;
@@ -12,38 +12,38 @@ use sim_kernel::{SimDuration, SimTime};
 /// One stream.
 #[derive(Clone, Copy, Debug)]
 pub struct Stream {
-    /// Whose it is: index among the external clients.
+    /// The index of the external client.
     pub client: u32,
-    /// Where that is.
+    /// The location of the client.
     pub origin: Origin,
     /// The address of the endpoint that it goes through.
     pub through: Address,
-    /// The API server that passes it on, and its life.
+    /// The API server that proxies the stream, and its generation.
     pub server: (ApiServerId, u32),
-    /// The node of its pod, and the life of its instance.
+    /// The node of the pod, and the generation of its instance.
     pub node: (NodeId, u32),
-    /// Since when nothing comes through, and why.
+    /// When and why the path started to drop all packets.
     pub silent: Option<(SimTime, Cause)>,
     is_open: bool,
     generation: u32,
 }
 
-/// All streams of a run; places are used again.
+/// All streams of a run. Slots are reused.
 #[derive(Clone, Debug, Default)]
 pub struct Streams {
     table: Vec<Stream>,
-    /// Commands that asked for a stream and did not get one.
+    /// The number of commands that failed to open a stream.
     pub failed: u64,
-    /// Streams that broke.
+    /// The number of streams that were disconnected.
     pub broken: u64,
-    /// Streams that ended when their user had done.
+    /// The number of streams that their users closed.
     pub ended: u64,
-    /// The longest time in which a stream hung before its user learnt of it.
+    /// The longest time that a stream hung before it was disconnected.
     pub longest_hang: SimDuration,
 }
 
 impl Streams {
-    /// A stream opens: its place and generation.
+    /// Opens a stream, and returns its slot and generation.
     pub fn open(
         &mut self,
         client: u32,
@@ -53,38 +53,38 @@ impl Streams {
         node: (NodeId, u32),
     ) -> (u32, u32) {
         let stream = Stream { client, origin, through, server, node, silent: None, is_open: true, generation: 0 };
-        if let Some(place) = self.table.iter().position(|stream| !stream.is_open) {
-            let generation = self.table[place].generation + 1;
-            self.table[place] = Stream { generation, ..stream };
-            return (place as u32, generation);
+        if let Some(slot) = self.table.iter().position(|stream| !stream.is_open) {
+            let generation = self.table[slot].generation + 1;
+            self.table[slot] = Stream { generation, ..stream };
+            return (slot as u32, generation);
         }
         self.table.push(stream);
         (self.table.len() as u32 - 1, 0)
     }
 
-    /// The stream at a place, if it is still the one of this generation.
-    pub fn at(&self, place: u32, generation: u32) -> Option<&Stream> {
-        self.table.get(place as usize).filter(|stream| stream.is_open && stream.generation == generation)
+    /// Returns the stream in a slot, if it is open and has this generation.
+    pub fn at(&self, slot: u32, generation: u32) -> Option<&Stream> {
+        self.table.get(slot as usize).filter(|stream| stream.is_open && stream.generation == generation)
     }
 
-    /// The streams that are open, by place and generation.
+    /// Returns the slot and generation of each open stream.
     pub fn open_ones(&self) -> Vec<(u32, u32)> {
         let numbered = (0u32..).zip(&self.table);
-        numbered.filter(|(_, stream)| stream.is_open).map(|(place, stream)| (place, stream.generation)).collect()
+        numbered.filter(|(_, stream)| stream.is_open).map(|(slot, stream)| (slot, stream.generation)).collect()
     }
 
-    /// A stream falls silent, or comes through again.
-    pub fn set_silent(&mut self, place: u32, silent: Option<(SimTime, Cause)>) {
-        self.table[place as usize].silent = silent;
+    /// Marks a stream as hung, or as working again.
+    pub fn set_silent(&mut self, slot: u32, silent: Option<(SimTime, Cause)>) {
+        self.table[slot as usize].silent = silent;
     }
 
-    /// A stream is over: because its user has done, or because it broke.
-    pub fn close(&mut self, place: u32, now: SimTime, breaks: bool) {
-        let stream = &mut self.table[place as usize];
+    /// Closes a stream. `is_broken` is true for a disconnection, and false if its user closed it.
+    pub fn close(&mut self, slot: u32, now: SimTime, is_broken: bool) {
+        let stream = &mut self.table[slot as usize];
         stream.is_open = false;
         let hung = stream.silent.map_or(SimDuration::ZERO, |(since, _)| now.saturating_since(since));
         self.longest_hang = self.longest_hang.max(hung);
-        *if breaks { &mut self.broken } else { &mut self.ended } += 1;
+        *if is_broken { &mut self.broken } else { &mut self.ended } += 1;
     }
 }
 
@@ -96,7 +96,7 @@ mod tests {
     use crate::plan::ZoneId;
 
     #[test]
-    fn a_place_is_used_again_and_an_old_name_does_not_find_it() {
+    fn slot_is_reused_and_a_stale_generation_is_not_found() {
         let origin = Origin::new(Place::Internet(0), SiteId(1));
         let mut streams = Streams::default();
         let mut open = || {

@@ -1,4 +1,4 @@
-//! An administrator or a CI system on the internet: what it has tried, and how that went.
+//! The state of an external client: an administrator or a CI system.
 
 use crate::engine::clients::outage::Outage;
 use crate::engine::network::zones::Origin;
@@ -10,25 +10,25 @@ use std::collections::BTreeMap;
 /// One administrator or CI system.
 #[derive(Clone, Debug)]
 pub struct External {
-    /// What it does.
+    /// The kind of client.
     pub class: ExternalClient,
-    /// Where it is.
+    /// The location of its host.
     pub origin: Origin,
-    /// Commands and tries so far: the ordinal of their draws.
+    /// The number of requests so far, including retries: the ordinal of their draws.
     pub requests: u32,
-    /// Times in which it had nothing but failures.
+    /// The periods in which all of its requests failed.
     pub outage: Outage,
-    /// The same as its user sees it: a host without power is an outage too.
+    /// The outages as its user sees them, which include power losses of its host.
     pub users_outage: Outage,
-    /// Jobs that failed for good.
+    /// The number of jobs that failed on their last attempt.
     pub jobs_failed: u64,
     due: u32,
-    /// Failed tries of the jobs that have failed at least once and are not over.
+    /// The number of failed attempts of each job that is being retried.
     failed_tries: BTreeMap<u32, u64>,
 }
 
 impl External {
-    /// A client that has done nothing yet.
+    /// Creates a client that has sent no requests.
     pub fn new(class: ExternalClient, origin: Origin) -> Self {
         External {
             class,
@@ -42,18 +42,18 @@ impl External {
         }
     }
 
-    /// The number of the command that is due next.
+    /// Counts the next command and returns its number.
     pub fn next_command(&mut self) -> u32 {
         self.due += 1;
         self.due
     }
 
-    /// A job has succeeded.
+    /// Records the success of a job.
     pub fn job_succeeded(&mut self, job: u32) {
         self.failed_tries.remove(&job);
     }
 
-    /// A try of a job has failed: the pause before the next one, which doubles; `None` if it was the last.
+    /// Records a failed attempt. Returns the backoff, which doubles each time, or `None` after the last attempt.
     pub fn job_failed(&mut self, job: u32, retry: &CiParameters) -> Option<SimDuration> {
         let failed = self.failed_tries.entry(job).or_insert(0);
         *failed += 1;
@@ -75,11 +75,11 @@ mod tests {
     use crate::parameters::Parameters;
 
     #[test]
-    fn a_job_is_tried_three_times_with_doubling_pauses() {
+    fn job_is_attempted_three_times_with_exponential_backoff() {
         let retry = Parameters::default().ci;
         let mut client = External::new(ExternalClient::Ci, Origin::new(Place::Internet(0), SiteId(1)));
-        let pauses = [0, 1, 2].map(|_| client.job_failed(7, &retry));
-        assert_eq!(pauses, [Some(SimDuration::from_secs(5)), Some(SimDuration::from_secs(10)), None]);
+        let delays = [0, 1, 2].map(|_| client.job_failed(7, &retry));
+        assert_eq!(delays, [Some(SimDuration::from_secs(5)), Some(SimDuration::from_secs(10)), None]);
         assert_eq!(client.jobs_failed, 1);
         client.job_failed(8, &retry);
         client.job_succeeded(8);

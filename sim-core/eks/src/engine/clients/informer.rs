@@ -1,13 +1,13 @@
-//! The watches of one client: what its informers have seen, and what they do next.
+//! The list-and-watch state of one client's informers.
 //!
 //! ```text
-//! lists -> watches -> the server ends it after 5 to 10 min -> watches on from what it has seen
-//!                  -> the connection is reset               -> the same, over a new one
-//!                  -> the connection is given up            -> lists again
-//!                  -> the server's memory begins later      -> "too old": lists again
+//! list -> watch -> the server ends it after 5 to 10 min -> resume from the last seen revision
+//!               -> the connection is reset              -> resume over a new connection
+//!               -> the connection times out             -> relist
+//!               -> the revision is too old              -> relist
 //! ```
 //!
-//! All watches of a client begin and end together here: one request stands for all of them, and costs what they cost.
+//! All watches of a client start and end together. One request represents them all, and has their combined cost.
 
 use super::backoff::Backoff;
 use crate::ids::ApiServerId;
@@ -16,52 +16,52 @@ use sim_kernel::SimTime;
 /// The informers of one client.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Informer {
-    /// The pauses after failures.
+    /// The backoff after failures.
     pub backoff: Backoff,
     generation: u32,
     server: Option<ApiServerId>,
-    /// Everything up to here has been seen; `None` before the first list.
+    /// The time up to which all changes have been seen, or `None` if a list is needed.
     seen: Option<SimTime>,
     too_many: u64,
 }
 
-/// What informers ask for next.
+/// The next request of an informer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// All objects.
+    /// A LIST of all objects.
     List,
-    /// What changes from the last seen revision on.
+    /// A watch from the last seen revision.
     Watch,
 }
 
 impl Informer {
-    /// Which life of the watches it is, for events.
+    /// Returns the generation of the watches, which identifies stale events.
     pub fn generation(&self) -> u32 {
         self.generation
     }
 
-    /// The server that sends changes, if one does.
+    /// Returns the API server of the open watches, if any.
     pub fn server(&self) -> Option<ApiServerId> {
         self.server
     }
 
-    /// What is to be asked for.
+    /// Returns the next request to send.
     pub fn next(&self) -> Next {
         if self.seen.is_some() { Next::Watch } else { Next::List }
     }
 
-    /// Up to when changes have been seen.
+    /// Returns the time up to which all changes have been seen.
     pub fn seen(&self) -> Option<SimTime> {
         self.seen
     }
 
-    /// A list has come: everything up to `now` is seen.
+    /// Records a successful LIST, which covers all changes up to `now`.
     pub fn lists(&mut self, now: SimTime) {
         self.seen = Some(now);
         self.too_many = 0;
     }
 
-    /// The watches have begun at a server. Returns their generation.
+    /// Records the start of the watches on an API server. Returns their generation.
     pub fn watches(&mut self, server: ApiServerId) -> u32 {
         self.server = Some(server);
         self.too_many = 0;
@@ -69,15 +69,16 @@ impl Informer {
         self.generation
     }
 
-    /// Nothing comes any more, and what came up to `seen` is known; `None` if all must be listed again. Returns the
-    /// server that sent it, if one did. What was scheduled before does nothing any more.
+    /// Ends the watches, which makes their scheduled events stale. Returns their API server, if they were open.
+    ///
+    /// `seen` is the time up to which all changes were received, or `None` to force a relist.
     pub fn breaks(&mut self, seen: Option<SimTime>) -> Option<ApiServerId> {
         self.seen = seen;
         self.generation += 1;
         self.server.take()
     }
 
-    /// A request was answered 429. Whether it is one of those that are repeated when the server says.
+    /// Records a 429 response. Returns whether the request is retried after `Retry-After`, at most `retries` times.
     pub fn may_retry(&mut self, retries: u64) -> bool {
         self.too_many += 1;
         if self.too_many <= retries {
@@ -94,7 +95,7 @@ mod tests {
     use sim_kernel::SimDuration;
 
     #[test]
-    fn an_informer_lists_first_and_watches_on_from_what_it_has_seen() {
+    fn informer_lists_first_and_resumes_from_the_last_seen_revision() {
         let at = |seconds: u64| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut informer = Informer::default();
         assert_eq!(informer.next(), Next::List);
@@ -105,9 +106,9 @@ mod tests {
         assert_eq!((informer.breaks(None), informer.next()), (None, Next::List));
     }
 
-    /// client-go, rest/request.go: a 429 is repeated up to 10 times, waiting what the server says.
+    /// client-go, rest/request.go: a 429 is retried up to 10 times, each after the server's `Retry-After`.
     #[test]
-    fn ten_answers_of_429_are_repeated_and_the_eleventh_fails() {
+    fn throttled_request_is_retried_ten_times() {
         let mut informer = Informer::default();
         assert!((0..10).all(|_| informer.may_retry(10)) && !informer.may_retry(10));
         assert!(informer.may_retry(10), "the next request has its own");

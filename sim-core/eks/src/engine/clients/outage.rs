@@ -8,42 +8,43 @@ use sim_kernel::{SimDuration, SimTime};
 pub struct Outage {
     last_success: SimTime,
     since: Option<SimTime>,
-    /// The longest that its own end cut short.
+    /// The longest outage that was cut short because the client stopped.
     cut_short: SimDuration,
 }
 
 impl Outage {
-    /// A request that began at `begun` has ended: how long the outage was that this ends, if it ends one.
-    pub fn hears(&mut self, now: SimTime, begun: SimTime, outcome: Outcome) -> Option<SimDuration> {
+    /// Records the outcome of a request that started at `started_at`. Returns the duration of the outage that it ends,
+    /// if any.
+    pub fn hears(&mut self, now: SimTime, started_at: SimTime, outcome: Outcome) -> Option<SimDuration> {
         match outcome {
             Outcome::Succeeded | Outcome::Withheld => return self.succeeded(now),
             Outcome::Abandoned => self.ends(now),
-            _ => self.failed(begun),
+            _ => self.failed(started_at),
         }
         None
     }
 
-    /// A request succeeded: how long the outage was that this ends.
+    /// Records a success. Returns the duration of the outage that it ends, if any.
     pub fn succeeded(&mut self, now: SimTime) -> Option<SimDuration> {
         self.last_success = now;
         self.since.take().map(|since| now.saturating_since(since))
     }
 
-    /// A request that began at `begun` failed: an outage since then, or since the latest success if that is later.
-    pub fn failed(&mut self, begun: SimTime) {
-        let since = begun.max(self.last_success);
+    /// Records a failure. The outage counts from `started_at`, or from the latest success if that is later.
+    pub fn failed(&mut self, started_at: SimTime) {
+        let since = started_at.max(self.last_success);
         self.since = Some(self.since.map_or(since, |earlier| earlier.min(since)));
     }
 
-    /// The client is gone: it misses nothing any more.
+    /// Ends the current outage because the client has stopped.
     pub fn ends(&mut self, now: SimTime) {
-        let lasted = self.since.take().map_or(SimDuration::ZERO, |since| now.saturating_since(since));
-        self.cut_short = self.cut_short.max(lasted);
+        let duration = self.since.take().map_or(SimDuration::ZERO, |since| now.saturating_since(since));
+        self.cut_short = self.cut_short.max(duration);
     }
 
-    /// The longest outage that no success has ended by `now`, if there is one.
+    /// Returns the longest outage up to `now` that no success has ended, if any.
     pub fn lasts(&self, now: SimTime) -> Option<SimDuration> {
-        let cut_short = Some(self.cut_short).filter(|lasted| *lasted > SimDuration::ZERO);
+        let cut_short = Some(self.cut_short).filter(|duration| *duration > SimDuration::ZERO);
         self.since.map(|since| now.saturating_since(since)).max(cut_short)
     }
 }
@@ -57,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_is_a_time_without_any_success() {
+    fn outage_is_a_period_without_any_success() {
         let mut outage = Outage::default();
         outage.succeeded(at(10));
         outage.failed(at(5)); // began before that success, and failed later
@@ -66,7 +67,7 @@ mod tests {
         assert_eq!(outage.succeeded(at(15)), Some(SimDuration::from_secs(5)));
         assert_eq!((outage.succeeded(at(16)), outage.lasts(at(20))), (None, None));
         outage.failed(at(20));
-        outage.ends(at(27)); // its node dies
+        outage.ends(at(27)); // the client's node fails
         assert_eq!(outage.lasts(at(90)), Some(SimDuration::from_secs(7)));
     }
 }

@@ -1,16 +1,16 @@
-//! Clients that fill etcd: a fault of a plan.
+//! Runaway clients: a fault that fills etcd with objects.
 
-/// A client that creates large objects, of a step of the plan.
+/// A client that keeps creating large objects, started by a step of the plan.
 #[derive(Clone, Copy, Debug)]
 pub struct Runaway {
-    /// The step.
+    /// The index of the step.
     pub step: u32,
-    /// Its number among the clients outside.
+    /// The client's index among the external clients.
     pub client: u32,
-    /// Bytes of one object.
+    /// The size of one object in bytes.
     pub bytes: u64,
-    /// Objects of it that exist.
+    /// The number of its objects that exist.
     pub objects: u64,
-    /// Whether it goes on.
+    /// Whether the client is still creating objects.
     pub active: bool,
 }

@@ -1,4 +1,4 @@
-//! The clients of the API but for the components of the control plane, and their patience.
+//! The state of all API clients except the control plane components, and the timeouts of requests.
 
 use crate::api_op::{ApiOp, Caller};
 use crate::engine::clients::exec_streams::Streams;
@@ -14,7 +14,7 @@ use crate::engine::settings::runaways;
 use crate::plan::{ExternalClient, Plan, ZoneId};
 use sim_kernel::{Lane, SimDuration};
 
-/// Kubelets, people, pipelines and workloads that use the API.
+/// The kubelets, administrators, CI systems and workloads that use the API.
 #[derive(Clone)]
 pub(crate) struct Clients {
     /// The kubelets, by node.
@@ -29,16 +29,16 @@ pub(crate) struct Clients {
     pub processes: Vec<Process>,
     /// The processes on each node.
     pub processes_on: Vec<Vec<u32>>,
-    /// Workers of those processes.
+    /// The workers of all processes.
     pub workers: Vec<Worker>,
-    /// Deadlines that are nearly always met.
+    /// The calendar lanes for request timeouts, which rarely fire.
     pub lanes: Lanes,
-    /// What the latest 429 told its client to wait.
+    /// The `Retry-After` value of the response that is being handled.
     pub retry_after: SimDuration,
 }
 
 impl Clients {
-    /// The external clients; kubelets and workloads come with their nodes and pods.
+    /// Creates the state with only the external clients. Kubelets and workloads are added with their nodes.
     pub fn new(plan: &Plan, externals: Vec<External>, calendar: &mut Calendar) -> Self {
         Clients {
             kubelets: Vec::new(),
@@ -54,48 +54,48 @@ impl Clients {
     }
 }
 
-/// The lanes of the calendar: deadlines of equal length.
+/// The calendar lanes for request timeouts. All deadlines in one lane have the same duration.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lanes {
     heartbeat: Patience,
     kubelet: Patience,
     controllers: Patience,
     leadership: Patience,
-    /// Of clients that set no time-out.
+    /// The API server's own timeout, for clients that set none.
     servers: Patience,
 }
 
-/// How long a request may take.
+/// The timeouts of a request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Patience {
-    /// In all.
+    /// The overall timeout.
     pub(crate) lane: Lane,
-    /// In the queue of a priority level.
+    /// The timeout for waiting in an APF queue.
     pub(crate) in_queue: Lane,
-    /// Whether it is its client's own, which tells the server of it, rather than the server's.
+    /// Whether the client sets the timeout and passes it to the API server. Otherwise it is the server's default.
     pub(crate) is_clients: bool,
 }
 
 impl Lanes {
     fn new(plan: &Plan, calendar: &mut Calendar) -> Self {
         let parameters = &plan.parameters;
-        let most = parameters.api_server.request_timeout;
-        let mut patience = |whole: SimDuration, is_clients| Patience {
-            lane: calendar.lane(whole),
-            in_queue: calendar.lane(whole.min(most).scaled(parameters.flow_control.queue_wait_share)),
+        let server_timeout = parameters.api_server.request_timeout;
+        let mut timeouts = |total: SimDuration, is_clients| Patience {
+            lane: calendar.lane(total),
+            in_queue: calendar.lane(total.min(server_timeout).scaled(parameters.flow_control.queue_wait_share)),
             is_clients,
         };
         Lanes {
-            heartbeat: patience(parameters.kubelet.heartbeat_timeout, true),
-            kubelet: patience(parameters.kubelet.request_timeout, true),
-            controllers: patience(parameters.controllers.request_timeout, true),
+            heartbeat: timeouts(parameters.kubelet.heartbeat_timeout, true),
+            kubelet: timeouts(parameters.kubelet.request_timeout, true),
+            controllers: timeouts(parameters.controllers.request_timeout, true),
             // client-go gives the leader election client half of the renew deadline.
-            leadership: patience(parameters.leader_election.renew_deadline / 2, true),
-            servers: patience(most, false),
+            leadership: timeouts(parameters.leader_election.renew_deadline / 2, true),
+            servers: timeouts(server_timeout, false),
         }
     }
 
-    /// The patience with a request; `kubectl` has none of its own.
+    /// Returns the timeouts of a request. `kubectl` sets none of its own.
     pub(crate) fn patience(&self, caller: Caller, op: ApiOp) -> Patience {
         match (caller, op) {
             (Caller::Kubelet(_), ApiOp::RenewLease(_) | ApiOp::ReportStatus(_) | ApiOp::RegisterNode(_)) => {
@@ -113,10 +113,10 @@ impl Lanes {
     }
 }
 
-/// Where a client is that no rule and no route concerns.
+/// The location of a client that no route or security rule affects.
 const ON_CONTROL_PLANE: Origin = Origin::new(Place::Zone(ZoneId(0)), SiteId::CONTROL_PLANE);
 
-/// The external clients of a plan, each where it is, and after them those that fill etcd.
+/// Returns the plan's external clients followed by its runaway clients, and the state of the runaway clients.
 pub(crate) fn externals(plan: &Plan, vpc: &Vpc) -> (Vec<External>, Vec<Runaway>) {
     let mut externals = Vec::new();
     for (kind, client) in plan.clients.iter().enumerate() {

@@ -1,34 +1,34 @@
-//! The client that submits the pods of a trace: its connection, and what it has sent.
+//! The client that submits the pods of a trace.
 
 use crate::engine::clients::outage::Outage;
 
 /// The client that submits the pods of a trace.
 #[derive(Clone, Debug, Default)]
 pub struct Submitter {
-    /// The connection of all its requests.
+    /// The connection that all of its requests share.
     pub connection: u32,
-    /// Times in which it had nothing but failures.
+    /// The periods in which all of its requests failed.
     pub outage: Outage,
-    /// By row of the trace: requests about its pod.
+    /// The number of requests for the pod of each trace row.
     requests: Vec<u16>,
-    /// By row: its pod was created.
+    /// Whether the pod of each trace row has been created.
     created: Vec<bool>,
 }
 
 impl Submitter {
-    /// It has a connection, and pods to submit.
+    /// Initializes the client with its connection and the number of pods in the trace.
     pub fn begins(&mut self, connection: u32, pods: usize) {
         self.connection = connection;
         self.requests = vec![0; pods];
         self.created = vec![false; pods];
     }
 
-    /// The pod of a row is created. Whether it had not been before.
+    /// Marks the pod of a row as created. Returns false if it already was.
     pub fn creates(&mut self, row: u32) -> bool {
         !std::mem::replace(&mut self.created[row as usize], true)
     }
 
-    /// The number of the next request about a row's pod, from 1; it wraps.
+    /// Counts a request for the pod of a row, and returns its number. Numbers start at 1 and wrap around.
     pub fn next_request(&mut self, row: u32) -> u16 {
         let count = &mut self.requests[row as usize];
         *count = count.wrapping_add(1);

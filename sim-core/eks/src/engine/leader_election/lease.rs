@@ -1,7 +1,7 @@
-//! The lease that decides which instance of a component acts, and the candidates for it.
+//! The leader lease of a component, and its candidates.
 //!
-//! A holder renews; a standby looks, and takes the lease when it has seen no change for the lease's duration, counted
-//! from the moment when *it* saw the last one. A holder that cannot renew gives up and restarts.
+//! The holder renews the lease. A standby polls it, and acquires it once it has been unchanged for the lease duration,
+//! counted from when that standby observed the last change. A holder that cannot renew exits and restarts.
 
 use crate::cause::Cause;
 use crate::ids::ApiServerId;
@@ -14,9 +14,9 @@ pub struct LeaderLease {
     version: u64,
     holder: Option<ApiServerId>,
     acting: bool,
-    /// Whether its last holder gave it back: it is free for whoever looks.
+    /// Whether the last holder released the lease, so that any standby can acquire it immediately.
     released: bool,
-    /// How often the lease has changed hands.
+    /// The number of leader transitions.
     terms: u32,
     vacant: Option<(SimTime, Cause)>,
     candidates: Vec<Candidate>,
@@ -32,27 +32,27 @@ struct Candidate {
     tried: SimTime,
 }
 
-/// What a candidate is.
+/// The role of a candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CandidateState {
-    /// Its instance is dead, or it restarts.
+    /// The instance is down, or the component is restarting.
     Down,
-    /// It watches the lease.
+    /// Polling the lease.
     Standby {
-        /// The version that it saw last.
+        /// The last observed version of the lease.
         seen: u64,
-        /// When the lease is free for it: the lease's duration after it saw that version first.
+        /// When the lease expires for this candidate: one lease duration after it first observed that version.
         free: SimTime,
     },
-    /// It holds the lease.
+    /// Holding the lease.
     Holder {
-        /// When it must give up: the renew deadline after its last renewal that succeeded was sent.
+        /// When the holder must step down: one renew deadline after its last successful renewal was sent.
         until: SimTime,
     },
 }
 
 impl LeaderLease {
-    /// A lease that `holder` has held for long, with `servers` candidates.
+    /// Creates a lease with `servers` candidates, of which `holder` is the active leader.
     pub fn new(holder: ApiServerId, servers: u16, parameters: &LeaderElectionParameters) -> Self {
         let candidate = |server| {
             let state = if ApiServerId(server) == holder {
@@ -75,38 +75,38 @@ impl LeaderLease {
         }
     }
 
-    /// A new API server instance has a candidate too; it does not run yet.
+    /// Adds the candidate of a new API server instance. It is not running yet.
     pub fn add_candidate(&mut self) {
         self.candidates.push(Candidate { state: CandidateState::Down, generation: 0, tries: 0, tried: SimTime::ZERO });
     }
 
-    /// The holder's rounds before the run: its next renewal is `next` from now, one every `pause`.
-    pub fn holder_ran(&mut self, server: ApiServerId, next: SimDuration, pause: SimDuration) {
+    /// Sets the holder's initial phase: it renews every `interval`, and next at `next` after time zero.
+    pub fn holder_ran(&mut self, server: ApiServerId, next: SimDuration, interval: SimDuration) {
         let until = next + self.renew_deadline;
-        let state = CandidateState::Holder { until: SimTime::ZERO + before(until, pause) };
+        let state = CandidateState::Holder { until: SimTime::ZERO + before(until, interval) };
         self.candidates[server.index()].state = state;
     }
 
-    /// A standby's rounds before the run: it looks again in `next`, `pause` after its last look. The holder renewed last
-    /// `renewed` ago.
-    pub fn standby_ran(&mut self, server: ApiServerId, next: SimDuration, pause: SimDuration, renewed: SimDuration) {
-        let looked = before(pause, next);
-        let seen = if looked > renewed { self.version - 1 } else { self.version };
-        let free = SimTime::ZERO + before(next + self.lease_duration, pause);
+    /// Sets a standby's initial phase: it polls at `next` after time zero, `interval` after its previous poll. The
+    /// holder last renewed `renewed` before time zero.
+    pub fn standby_ran(&mut self, server: ApiServerId, next: SimDuration, interval: SimDuration, renewed: SimDuration) {
+        let since_poll = before(interval, next);
+        let seen = if since_poll > renewed { self.version - 1 } else { self.version };
+        let free = SimTime::ZERO + before(next + self.lease_duration, interval);
         self.candidates[server.index()].state = CandidateState::Standby { seen, free };
     }
 
-    /// Who acts, and in which term.
+    /// Returns the active leader and its term.
     pub fn acting(&self) -> Option<(ApiServerId, u32)> {
         self.holder.filter(|_| self.acting).map(|holder| (holder, self.terms))
     }
 
-    /// Since when nobody acts, and why.
+    /// Returns since when there has been no active leader, and why.
     pub fn vacant_since(&self) -> Option<(SimTime, Cause)> {
         self.vacant
     }
 
-    /// What a candidate is.
+    /// Returns the role of a candidate.
     pub fn state(&self, server: ApiServerId) -> CandidateState {
         self.candidates[server.index()].state
     }
@@ -121,36 +121,36 @@ impl LeaderLease {
         self.candidates[server.index()].generation
     }
 
-    /// A candidate tries to renew, or looks at the lease.
+    /// Counts an attempt to renew or read the lease.
     pub fn tries(&mut self, server: ApiServerId, now: SimTime) {
         let candidate = &mut self.candidates[server.index()];
         candidate.tries += 1;
         candidate.tried = now;
     }
 
-    /// How often a candidate has tried, and when it did so last.
+    /// Returns the number of a candidate's attempts, and the time of the last one.
     pub fn last_try(&self, server: ApiServerId) -> (u32, SimTime) {
         let candidate = &self.candidates[server.index()];
         (candidate.tries, candidate.tried)
     }
 
-    /// Whether no standby could take the lease if it read it at this time.
+    /// Whether `server` is a standby that could not acquire the lease if it read it at `at`.
     pub(crate) fn is_held_at(&self, server: ApiServerId, at: SimTime) -> bool {
         !self.released && matches!(self.state(server), CandidateState::Standby { free, .. } if at < free)
     }
 
-    /// A standby has read the lease; whether it may take it now.
+    /// Records that a standby has read the lease. Returns whether it may acquire it.
     pub fn look(&mut self, server: ApiServerId, now: SimTime) -> bool {
-        let (version, lasts) = (self.version, self.lease_duration);
+        let (version, duration) = (self.version, self.lease_duration);
         let candidate = &mut self.candidates[server.index()];
         let CandidateState::Standby { seen, free } = &mut candidate.state else { return false };
         if *seen != version {
-            (*seen, *free) = (version, now + lasts);
+            (*seen, *free) = (version, now + duration);
         }
         now >= *free || self.released
     }
 
-    /// The holder stops in an orderly way and gives the lease back, if it is this one.
+    /// Releases the lease on a graceful shutdown, if `server` holds it.
     pub fn release(&mut self, server: ApiServerId) {
         if self.holder == Some(server) {
             self.released = true;
@@ -158,7 +158,7 @@ impl LeaderLease {
         }
     }
 
-    /// A holder's renewal, sent at `sent`, is committed.
+    /// Applies a committed renewal that the holder sent at `sent`.
     pub fn renew(&mut self, server: ApiServerId, sent: SimTime) {
         let deadline = sent + self.renew_deadline;
         if let CandidateState::Holder { until } = &mut self.candidates[server.index()].state {
@@ -167,7 +167,8 @@ impl LeaderLease {
         }
     }
 
-    /// A standby's attempt to take the lease is committed; false if another one was faster.
+    /// Applies a standby's committed attempt to acquire the lease. Returns false if the lease has changed since its
+    /// read.
     pub fn acquire(&mut self, server: ApiServerId, now: SimTime) -> bool {
         let (version, until) = (self.version, now + self.renew_deadline);
         let candidate = &mut self.candidates[server.index()];
@@ -184,13 +185,13 @@ impl LeaderLease {
         true
     }
 
-    /// A new holder has made its first lists: it acts.
+    /// Makes the new holder the active leader, once its informers have synced.
     pub fn act(&mut self) {
         self.acting = true;
         self.vacant = None;
     }
 
-    /// When a holder must give up, unless it renews.
+    /// Returns when a holder must step down unless it renews.
     pub fn gives_up_at(&self, server: ApiServerId) -> Option<SimTime> {
         match self.candidates[server.index()].state {
             CandidateState::Holder { until } => Some(until),
@@ -198,7 +199,7 @@ impl LeaderLease {
         }
     }
 
-    /// A candidate dies or restarts; whether it held the lease.
+    /// Stops a candidate. Returns whether it held the lease.
     pub fn stop(&mut self, server: ApiServerId, now: SimTime, cause: Cause) -> bool {
         let candidate = &mut self.candidates[server.index()];
         candidate.state = CandidateState::Down;
@@ -212,7 +213,7 @@ impl LeaderLease {
         held
     }
 
-    /// A candidate runs again, as a standby that has seen nothing yet.
+    /// Starts a candidate as a standby, which waits a full lease duration from `now`.
     pub fn start(&mut self, server: ApiServerId, now: SimTime) {
         let (version, free) = (self.version, now + self.lease_duration);
         let candidate = &mut self.candidates[server.index()];
@@ -221,9 +222,9 @@ impl LeaderLease {
     }
 }
 
-/// The time from now to what lies `from_then` after a moment `ago`; at least none.
-fn before(from_then: SimDuration, ago: SimDuration) -> SimDuration {
-    if from_then > ago { from_then - ago } else { SimDuration::ZERO }
+/// Returns `duration - elapsed`, or zero if that is negative.
+fn before(duration: SimDuration, elapsed: SimDuration) -> SimDuration {
+    if duration > elapsed { duration - elapsed } else { SimDuration::ZERO }
 }
 
 #[cfg(test)]
@@ -236,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_standby_counts_from_the_moment_when_it_saw_the_last_renewal() {
+    fn lease_expiry_counts_from_when_the_standby_observed_the_last_renewal() {
         let (old, new) = (ApiServerId(0), ApiServerId(1));
         let mut lease = LeaderLease::new(old, 2, &Parameters::default().leader_election);
         lease.renew(old, at(10));
@@ -249,11 +250,11 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_that_is_given_back_is_free_for_the_next_look() {
+    fn released_lease_is_acquired_at_the_next_poll() {
         let (old, new) = (ApiServerId(0), ApiServerId(1));
         let mut lease = LeaderLease::new(old, 2, &Parameters::default().leader_election);
         lease.renew(old, at(10));
-        lease.release(new); // it has none to give
+        lease.release(new); // not the holder, so this has no effect
         assert!(!lease.look(new, at(11)));
         lease.release(old);
         lease.stop(old, at(12), None);

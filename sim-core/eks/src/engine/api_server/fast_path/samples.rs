@@ -1,4 +1,4 @@
-//! Recent API requests that took the plain path: how long their steps took and what they cost.
+//! Samples of recent API requests on the plain path: the latency and CPU cost of each step.
 
 use crate::ids::{ApiServerId, MemberId};
 use crate::objects::steady_state::SAMPLES_MAX;
@@ -8,22 +8,22 @@ use sim_kernel::{Draw, SimDuration};
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RequestSample {
     pub server: ApiServerId,
-    /// From its start to its arrival at the API server, including a dial.
+    /// The time from the start of the request to its arrival at the API server, including any dial.
     pub outbound: SimDuration,
-    /// How long it held its seat.
+    /// The time for which it held its seats.
     pub service: SimDuration,
-    /// How many seats it held.
+    /// The number of seats that it held.
     pub seats: u16,
-    /// The part of `service` from its arrival at an etcd member.
+    /// The part of `service` after its arrival at an etcd member.
     pub in_etcd: SimDuration,
-    /// From the API server back to its client.
+    /// The time from the API server back to the client.
     pub inbound: SimDuration,
     /// The API server's CPU time for the request, and for the TLS handshake if it opened a connection.
     pub cpu: SimDuration,
     pub handshake_cpu: Option<SimDuration>,
-    /// The CPU time of the etcd member that was asked, and of the leader.
+    /// The CPU time of the etcd member that was called, and of the leader.
     pub etcd_cpu: [(MemberId, SimDuration); 2],
-    /// Of a DELETE, which reads its object before it writes.
+    /// The read that a DELETE makes before it writes.
     pub first_read: Option<EtcdRead>,
 }
 
@@ -70,11 +70,11 @@ impl RequestSamples {
         ring.added += 1;
     }
 
-    /// One of a verb's samples at random; `None` if there are fewer than `least`.
+    /// Returns a random sample of a verb, or `None` if there are fewer than `min_samples`.
     #[inline]
-    pub fn pick(&self, verb: usize, least: usize, draw: &mut Draw) -> Option<&RequestSample> {
+    pub fn pick(&self, verb: usize, min_samples: usize, draw: &mut Draw) -> Option<&RequestSample> {
         let samples = &self.verbs.get(verb)?.samples;
-        (samples.len() >= least).then(|| &samples[draw.below(samples.len() as u64) as usize])
+        (samples.len() >= min_samples).then(|| &samples[draw.below(samples.len() as u64) as usize])
     }
 
     /// The number of a verb's samples.
@@ -87,14 +87,14 @@ impl RequestSamples {
         self.verbs[verb].latency / self.verbs[verb].samples.len() as u64
     }
 
-    /// Forgets the samples of one verb.
+    /// Clears the samples of one verb.
     pub fn forget(&mut self, verb: usize) {
         if let Some(ring) = self.verbs.get_mut(verb) {
             *ring = Ring::default();
         }
     }
 
-    /// Forgets all samples.
+    /// Clears all samples.
     pub fn clear(&mut self) {
         self.verbs.clear();
     }
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn picks_come_from_the_newest_samples_of_the_verb_once_there_are_enough() {
+    fn pick_uses_newest_samples_once_there_are_enough() {
         let mut samples = RequestSamples::default();
         for number in 0..200 {
             if number == 15 {

@@ -8,7 +8,7 @@ pub struct Hand {
 }
 
 impl Hand {
-    /// Most cards of a hand.
+    /// The maximum hand size.
     pub const MOST: usize = 16;
 
     /// The dealt queues.
@@ -17,29 +17,31 @@ impl Hand {
     }
 }
 
-/// The cards of a hand of `size` from a deck of `deck`.
+/// Returns the effective hand size: `size`, limited by the deck size and [`Hand::MOST`].
 pub fn hand_size(deck: u64, size: u64) -> usize {
     size.min(deck).min(Hand::MOST as u64) as usize
 }
 
-/// Deals `size` different cards of a deck of `deck`, at most [`Hand::MOST`]: the hash is read as a number of mixed radix,
-/// one digit for each card, so that each hand is as likely as any other. A smaller hand is the beginning of a larger one.
+/// Deals `size` distinct cards, at most [`Hand::MOST`], from a deck of `deck` cards.
+///
+/// The hash is read as a mixed-radix number with one digit per card, so all hands are equally likely. A smaller hand is
+/// a prefix of a larger one.
 pub fn deal(mut hash: u64, deck: u64, size: u64) -> Hand {
     let size = hand_size(deck, size);
     let mut cards = [0; Hand::MOST];
     let mut sorted = [0; Hand::MOST];
     for (dealt, dealt_card) in cards.iter_mut().take(size).enumerate() {
-        let left = deck - dealt as u64;
-        let mut card = (hash % left) as u16;
-        hash /= left;
-        let mut place = 0;
-        while place < dealt && sorted[place] <= card {
-            (card, place) = (card + 1, place + 1);
+        let remaining = deck - dealt as u64;
+        let mut card = (hash % remaining) as u16;
+        hash /= remaining;
+        let mut position = 0;
+        while position < dealt && sorted[position] <= card {
+            (card, position) = (card + 1, position + 1);
         }
-        for later in (place..dealt).rev() {
+        for later in (position..dealt).rev() {
             sorted[later + 1] = sorted[later];
         }
-        sorted[place] = card;
+        sorted[position] = card;
         *dealt_card = card;
     }
     Hand { cards, size }
@@ -50,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_hand_is_dealt_by_as_many_hashes() {
+    fn all_hands_are_equally_likely() {
         let mut seen = [[[0; 5]; 5]; 5];
         for hash in 0..600 {
             let hand = deal(hash, 5, 3);
@@ -62,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_smaller_hand_is_the_beginning_of_a_larger_one() {
+    fn smaller_hand_is_a_prefix_of_a_larger_one() {
         let hash = 0x9e37_79b9_7f4a_7c15;
         let whole = deal(hash, 64, 6);
         assert!((0..=6).all(|size| deal(hash, 64, size).cards() == &whole.cards()[..size as usize]));

@@ -1,4 +1,4 @@
-//! How many seats the requests of a level want, over one period of borrowing after another.
+//! The seat demand of a priority level in each borrowing period, and the fair allocation of seats among levels.
 
 use sim_kernel::SimTime;
 
@@ -6,7 +6,7 @@ use sim_kernel::SimTime;
 /// Source: kubernetes/apiserver pkg/util/flowcontrol/apf_controller.go.
 const SMOOTHING: f64 = 0.977;
 
-/// Seats in use and waited for.
+/// Statistics of a level's seat demand: seats in use plus seats of queued requests.
 #[derive(Clone, Debug, Default)]
 pub struct Demand {
     seats: u64,
@@ -20,7 +20,7 @@ pub struct Demand {
 }
 
 impl Demand {
-    /// So many seats are wanted from now on.
+    /// Sets the demand from `now` on.
     #[inline]
     pub fn is(&mut self, now: SimTime, seats: u64) {
         self.count(now);
@@ -37,19 +37,19 @@ impl Demand {
         self.since = now;
     }
 
-    /// Adds the seconds for which one further seat was in use.
+    /// Adds the seconds for which one additional seat was in use.
     pub(super) fn book(&mut self, seconds: f64) {
         self.sum += seconds;
         self.squares += seconds;
         self.total += seconds;
     }
 
-    /// Seat-seconds that were wanted up to the last change.
+    /// Returns the cumulative demand in seat-seconds, up to the last change.
     pub fn total(&self) -> f64 {
         self.total
     }
 
-    /// A period ends: the most seats that were wanted in it, and the smoothed envelope (mean and one deviation).
+    /// Ends a period. Returns its high-water mark and the smoothed envelope (mean plus one standard deviation).
     pub fn period_ends(&mut self, now: SimTime) -> (u64, f64) {
         self.count(now);
         let time = now.saturating_since(self.begun).as_secs_f64();
@@ -64,36 +64,37 @@ impl Demand {
     }
 }
 
-/// What one level asks for when seats are shared out.
+/// A level's input to the allocation of seats.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Claim {
-    /// Seats that it gets in any case.
+    /// The lower bound on its seats.
     pub least: f64,
-    /// Seats that it gets at most.
+    /// The upper bound on its seats.
     pub most: f64,
-    /// Seats that it wants; the shares are in proportion to that.
+    /// The target. Seats are allocated in proportion to it.
     pub target: f64,
 }
 
-/// Shares `total` seats out in proportion to the targets, within each claim's bounds. `None` if that cannot be.
+/// Allocates `total` seats in proportion to the targets, within each claim's bounds. Returns `None` if that is
+/// infeasible.
 pub fn share_out<const N: usize>(total: f64, claims: &[Claim; N]) -> Option<[f64; N]> {
-    /// A level that wants nothing counts as wanting this.
+    /// The target of a level without demand.
     const LEAST_TARGET: f64 = 0.001;
     let target = |claim: &Claim| claim.target.max(LEAST_TARGET);
     let at = |fraction: f64| claims.map(|claim| (fraction * target(&claim)).max(claim.least).min(claim.most));
     let sum = |fraction: f64| at(fraction).iter().sum::<f64>();
-    let mut bends: Vec<f64> =
+    let mut breakpoints: Vec<f64> =
         claims.iter().flat_map(|claim| [claim.least / target(claim), claim.most / target(claim)]).collect();
-    bends.sort_by(f64::total_cmp);
-    if sum(0.0) > total || sum(*bends.last()?) < total {
+    breakpoints.sort_by(f64::total_cmp);
+    if sum(0.0) > total || sum(*breakpoints.last()?) < total {
         return None;
     }
-    // The sum is linear between two bends: the fraction lies before the first one at which it suffices.
-    let after = bends.partition_point(|bend| sum(*bend) < total);
-    let before = if after == 0 { 0.0 } else { bends[after - 1] };
-    let (low, high) = (sum(before), sum(bends[after]));
+    // The sum is piecewise linear, so interpolate in the segment that ends at the first breakpoint with enough seats.
+    let after = breakpoints.partition_point(|breakpoint| sum(*breakpoint) < total);
+    let before = if after == 0 { 0.0 } else { breakpoints[after - 1] };
+    let (low, high) = (sum(before), sum(breakpoints[after]));
     let share = if high > low { (total - low) / (high - low) } else { 0.0 };
-    Some(at(before + (bends[after] - before) * share))
+    Some(at(before + (breakpoints[after] - before) * share))
 }
 
 #[cfg(test)]

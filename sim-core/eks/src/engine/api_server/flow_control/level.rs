@@ -1,7 +1,8 @@
 //! One priority level: its seats, its queues, and fair queuing between them.
 //!
-//! Queues are served by virtual time: what a flow takes counts against its queue, in seat-seconds, and the queue whose
-//! head would be done first in virtual time is next. A wide head that does not fit blocks its level until it does.
+//! Queues are served by virtual time. A request's work, in seat-seconds, is charged to its queue, and the queue whose
+//! head has the earliest virtual finish time is served next. A head that needs more seats than are free blocks its
+//! level.
 
 use super::dealer::{deal, hand_size};
 use super::demand::Demand;
@@ -13,22 +14,22 @@ use crate::ids::RequestRef;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 
-/// What is configured for a level.
+/// The configuration of a priority level.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LevelConfig {
-    /// Shares of the server's seats.
+    /// The nominal concurrency shares.
     pub shares: u64,
-    /// Share of its nominal seats that it lends, 0 to 1.
+    /// The fraction of nominal seats that other levels may borrow, 0 to 1.
     pub lendable: f64,
-    /// Its queues; without any it rejects what finds no seat.
+    /// The number of queues. A level without queues rejects requests that find no free seat.
     pub queues: u64,
-    /// Queues that a flow is dealt.
+    /// The number of queues dealt to a flow.
     pub hand_size: u64,
-    /// Requests that wait in one queue.
+    /// The maximum number of requests in one queue.
     pub queue_length: u64,
-    /// Share of its nominal seats that one request takes at most, 0 to 1.
+    /// The largest fraction of nominal seats that one request may take, 0 to 1.
     pub widest: f64,
-    /// Time that a request is taken to need, until its end tells.
+    /// The service time assumed for a request until it finishes.
     pub estimated_service: SimDuration,
 }
 
@@ -55,7 +56,7 @@ pub struct PriorityLevel {
     virtual_at: SimTime,
 }
 
-/// Requests that came to a level, and how they went.
+/// The number of requests that have arrived at a level, and their outcomes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counts {
     pub(super) arrived: u64,
@@ -66,10 +67,10 @@ pub struct Counts {
 
 #[derive(Clone, Debug, Default)]
 struct Queue {
-    /// Virtual time at which its next request begins.
+    /// The virtual start time of the queue's next request.
     next_dispatch: u64,
     waiting: VecDeque<Waiting>,
-    /// Seat-nanoseconds that wait.
+    /// The work of the queued requests, in seat-nanoseconds.
     work: u64,
     executing: u64,
 }
@@ -105,7 +106,7 @@ impl PriorityLevel {
         }
     }
 
-    /// Most seats that one request takes here.
+    /// Returns the maximum number of seats that one request can take.
     pub(super) fn widest(&self) -> u64 {
         let share = (self.nominal as f64 * self.config.widest).ceil() as u64;
         share.min(self.nominal / self.config.hand_size.max(1)).max(1)
@@ -127,7 +128,7 @@ impl PriorityLevel {
         self.waiting + self.executing
     }
 
-    /// A request of a flow arrives. The flow's hash decides its hand, it joins the queue of it with the least work.
+    /// Executes, queues or rejects a request. It joins the queue with the least work in the hand of its flow.
     pub(super) fn arrive(&mut self, now: SimTime, flow: u64, request: RequestRef, width: Width) -> Admission {
         self.counts.arrived += 1;
         if self.queues.is_empty() {
@@ -174,7 +175,7 @@ impl PriorityLevel {
         let first = (self.enqueues % size as u64) as usize;
         if self.waiting == 0 {
             let hand = deal(flow, self.config.queues, first as u64 + 1);
-            return usize::from(hand.cards()[first]); // all have the same work: none
+            return usize::from(hand.cards()[first]); // all queues are empty, so they tie
         }
         let hand = deal(flow, self.config.queues, self.config.hand_size);
         let cards = hand.cards();
@@ -187,7 +188,7 @@ impl PriorityLevel {
         u64::from(width.initial) * self.config.estimated_service.as_nanos() + last_work(width)
     }
 
-    /// A request wider than the level is served when nothing else is.
+    /// Whether a request can execute now. One that is wider than the level executes when the level is idle.
     fn has_room_for(&self, width: Width) -> bool {
         let wide = width.held() > self.current && self.executing == 0;
         self.seats_used + width.held() <= self.current || wide || self.level == Level::Exempt
@@ -203,7 +204,7 @@ impl PriorityLevel {
         Seat { level: self.level, queue: queue as u16, width, since: now, waited }
     }
 
-    /// The next waiting request that gets its seats.
+    /// Dispatches the next queued request, if it fits.
     pub(super) fn dispatch(&mut self, now: SimTime) -> Option<(RequestRef, Seat)> {
         let is_full = self.executing > 0 && !self.has_room_for(Width::ONE);
         if self.waiting == 0 || is_full {
@@ -221,15 +222,16 @@ impl PriorityLevel {
         Some((head.request, self.execute(now, queue, head.width, head.since)))
     }
 
-    /// The queue whose head would be done first in virtual time; of equals the next after the last that was served.
+    /// Returns the queue whose head has the earliest virtual finish time. Ties are broken round-robin.
     fn first_done(&self) -> Option<usize> {
         let count = self.queues.len();
         let after = (1..=count).map(|step| (self.robin + step) % count);
-        let done = |queue: usize| {
+        let finish_time = |queue: usize| {
             let queue = &self.queues[queue];
             queue.waiting.front().map(|head| queue.next_dispatch + self.work(head.width))
         };
-        let first = after.filter_map(|queue| Some((done(queue)?, queue))).reduce(|a, b| if b.0 < a.0 { b } else { a });
+        let first =
+            after.filter_map(|queue| Some((finish_time(queue)?, queue))).reduce(|a, b| if b.0 < a.0 { b } else { a });
         first.map(|(_, queue)| queue)
     }
 
@@ -239,7 +241,7 @@ impl PriorityLevel {
         self.seats_waiting -= width.held();
     }
 
-    /// A served request ends. Its last seats, if it has any, are freed by [`PriorityLevel::last_seats_free`].
+    /// Finishes an executing request. Its final seats, if any, are released by [`PriorityLevel::last_seats_free`].
     pub(super) fn leave(&mut self, now: SimTime, seat: Seat) {
         self.virtual_time_passes(now);
         self.counts.left += 1;
@@ -258,14 +260,14 @@ impl PriorityLevel {
         self.queue_changes(usize::from(seat.queue));
     }
 
-    /// The work for a request's watchers is done.
+    /// Releases the final seats of a request, once its watchers have been notified.
     pub(super) fn last_seats_free(&mut self, now: SimTime, seats: u64) {
         self.virtual_time_passes(now);
         self.seats_used -= seats;
         self.demand_changes(now);
     }
 
-    /// A queue is idle, or may not be given credit for the time before its head came.
+    /// Deactivates an idle queue, or else ensures that it gets no credit for the time before its head arrived.
     fn queue_changes(&mut self, queue: usize) {
         let queue = &mut self.queues[queue];
         match queue.waiting.front() {
@@ -275,26 +277,26 @@ impl PriorityLevel {
         }
     }
 
-    /// A request gives up waiting in a queue; false if it does not wait there.
+    /// Removes a request from a queue. Returns false if it is not in that queue.
     pub(super) fn give_up(&mut self, now: SimTime, queue: u16, request: RequestRef) -> bool {
         let queue = usize::from(queue);
-        let Some(place) = self.queues[queue].waiting.iter().position(|waiting| waiting.request == request) else {
+        let Some(position) = self.queues[queue].waiting.iter().position(|waiting| waiting.request == request) else {
             return false;
         };
         self.virtual_time_passes(now);
-        let gone = self.queues[queue].waiting.remove(place).expect("it was found there");
-        self.forget_waiting(queue, gone.width);
+        let removed = self.queues[queue].waiting.remove(position).expect("it was found there");
+        self.forget_waiting(queue, removed.width);
         self.counts.refused += 1;
         self.demand_changes(now);
         self.queue_changes(queue);
         true
     }
 
-    /// The server dies: what is seated or waits is lost. Adds those that waited.
-    pub(super) fn lose_all(&mut self, now: SimTime, waited: &mut Vec<RequestRef>) {
+    /// Drops all executing and queued requests, and appends the queued ones to `queued`.
+    pub(super) fn lose_all(&mut self, now: SimTime, queued: &mut Vec<RequestRef>) {
         self.counts.lost += self.inside();
         for queue in &mut self.queues {
-            waited.extend(queue.waiting.drain(..).map(|waiting| waiting.request));
+            queued.extend(queue.waiting.drain(..).map(|waiting| waiting.request));
             *queue = Queue::default();
         }
         (self.waiting, self.seats_waiting, self.seats_used) = (0, 0, 0);
@@ -308,7 +310,7 @@ impl PriorityLevel {
         self.demand.is(now, self.seats_used + self.seats_waiting);
     }
 
-    /// Virtual time goes as fast as each active queue is served.
+    /// Advances virtual time at the rate at which each active queue is served.
     fn virtual_time_passes(&mut self, now: SimTime) {
         let served = (self.seats_used + self.seats_waiting).min(self.current);
         let work = now.saturating_since(self.virtual_at).as_nanos() * served;

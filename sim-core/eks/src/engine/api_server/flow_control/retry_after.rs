@@ -1,12 +1,12 @@
-//! What a 429 tells its client to wait: a ladder that goes up while many requests are dropped and down when few are.
+//! The `Retry-After` value of 429 responses, which rises while many requests are dropped and falls when few are.
 
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
 
-/// So many drops a second and more let the ladder go up.
+/// The number of drops per second at which `Retry-After` doubles.
 const MANY: u64 = 3;
 
-/// The drops of one priority level, by second, and where its ladder stands.
+/// The dropped requests of one priority level, per second, and its current `Retry-After` value.
 #[derive(Clone, Debug)]
 pub struct RetryAfter {
     seconds: u64,
@@ -22,30 +22,31 @@ impl Default for RetryAfter {
 }
 
 impl RetryAfter {
-    /// A request is dropped: the seconds that its client is told to wait, at most `top`.
-    pub fn drops(&mut self, now: SimTime, top: u64) -> u64 {
+    /// Records a dropped request. Returns its `Retry-After` value in seconds, at most `max`.
+    pub fn drops(&mut self, now: SimTime, max: u64) -> u64 {
         let second = now.as_secs_f64() as u64;
         if second == self.current.0 {
             self.current.1 += 1;
             return self.seconds;
         }
         self.history.push_back(self.current);
-        while self.history.front().is_some_and(|(then, _)| then + top < second) {
+        while self.history.front().is_some_and(|(then, _)| then + max < second) {
             self.history.pop_front();
         }
         self.current = (second, 1);
         if second >= self.changed + self.seconds {
-            self.moves(second, top);
+            self.moves(second, max);
         }
         self.seconds
     }
 
-    /// Doubles with at least three drops a second in a window of its own length, falls by one with less than one.
-    fn moves(&mut self, second: u64, top: u64) {
+    /// Doubles the value if at least three requests per second were dropped in a window of that length. Decrements it
+    /// if fewer than one per second were.
+    fn moves(&mut self, second: u64, max: u64) {
         let recent = |then: u64| then + self.seconds >= second;
         let dropped: u64 = self.history.iter().filter(|(then, _)| recent(*then)).map(|(_, count)| count).sum();
         if dropped >= MANY * self.seconds {
-            (self.seconds, self.changed) = ((2 * self.seconds).min(top), second);
+            (self.seconds, self.changed) = ((2 * self.seconds).min(max), second);
         } else if dropped < self.seconds && self.seconds > 1 {
             (self.seconds, self.changed) = (self.seconds - 1, second);
         }
@@ -61,18 +62,18 @@ mod tests {
         SimTime::ZERO + SimDuration::from_millis(ms)
     }
 
-    /// validation.md C3 (c): 1, 2, 4 ... 32 under sustained drops; down by one when there are few.
+    /// Under sustained drops the value is 1, 2, 4 ... 32. It falls by one when drops are rare.
     #[test]
-    fn sustained_drops_climb_the_ladder_and_few_descend_it() {
-        let mut ladder = RetryAfter::default();
-        let mut told = Vec::new();
+    fn retry_after_doubles_under_sustained_drops_and_falls_when_they_are_rare() {
+        let mut tracker = RetryAfter::default();
+        let mut values = Vec::new();
         for tenth in 0..1_200 {
-            let seconds = ladder.drops(at_ms(100_000 + tenth * 100), 32);
-            if told.last() != Some(&seconds) {
-                told.push(seconds);
+            let seconds = tracker.drops(at_ms(100_000 + tenth * 100), 32);
+            if values.last() != Some(&seconds) {
+                values.push(seconds);
             }
         }
-        assert_eq!(told, [1, 2, 4, 8, 16, 32]);
-        assert_eq!(ladder.drops(at_ms(400_000), 32), 31, "a quiet time, and then one");
+        assert_eq!(values, [1, 2, 4, 8, 16, 32]);
+        assert_eq!(tracker.drops(at_ms(400_000), 32), 31, "a quiet time, and then one");
     }
 }

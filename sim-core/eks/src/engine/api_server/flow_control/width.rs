@@ -1,43 +1,43 @@
-//! How wide a request is: the seats that it takes while it is served, and those that its watchers' work takes afterwards.
+//! APF work estimation: the initial seats of an executing request, and the final seats for notifying its watchers.
 
 use crate::parameters::FlowControlParameters;
 use sim_kernel::SimDuration;
 
-/// What a LIST reads.
+/// The size of a LIST.
 #[derive(Clone, Copy, Debug)]
 pub struct Listed {
-    /// Objects that it goes through.
+    /// The number of objects examined.
     pub objects: u64,
-    /// Their bytes in all.
+    /// Their total size in bytes.
     pub bytes: u64,
-    /// Whether it comes from the watch cache, object by object.
+    /// Whether the objects are streamed from the watch cache one by one.
     pub streamed: bool,
-    /// Whether its seats follow its bytes, or its objects.
+    /// Whether seats are estimated from the bytes instead of the number of objects.
     pub by_bytes: bool,
 }
 
 /// The seats of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Width {
-    /// While it is served.
+    /// The initial seats, used while the request executes.
     pub initial: u16,
-    /// Afterwards, for [`Width::after`].
+    /// The final seats, which stay occupied for [`Width::after`].
     pub last: u16,
-    /// How long the last seats are held after its end.
+    /// How long the final seats stay occupied after the request finishes.
     pub after: SimDuration,
 }
 
 impl Width {
-    /// One seat, and nothing afterwards.
+    /// One initial seat and no final seats.
     pub const ONE: Width = Width { initial: 1, last: 0, after: SimDuration::ZERO };
 
-    /// The seats that it holds while it is served: those of the end too, lest it wait for them in the middle.
+    /// Returns the seats reserved during execution. They cover the final seats, so that a request never waits midway.
     pub fn held(self) -> u64 {
         u64::from(self.initial.max(self.last))
     }
 
-    /// A LIST takes at most `most` seats.
-    pub fn of_list(list: Listed, most: u64, parameters: &FlowControlParameters) -> Self {
+    /// Returns the width of a LIST, at most `max_seats`.
+    pub fn of_list(list: Listed, max_seats: u64, parameters: &FlowControlParameters) -> Self {
         let Listed { objects, bytes, streamed, by_bytes } = list;
         let seats = if by_bytes {
             let counted = if streamed { bytes.min(parameters.list_streamed_bytes_max) } else { bytes };
@@ -45,17 +45,17 @@ impl Width {
         } else {
             objects.div_ceil(parameters.list_objects_per_seat).min(parameters.seats_max)
         };
-        Width { initial: seats.min(most).max(1) as u16, ..Width::ONE }
+        Width { initial: seats.min(max_seats).max(1) as u16, ..Width::ONE }
     }
 
-    /// A write of an object with so many watchers: from `watchers_per_seat` on it takes seats after its end, for the
-    /// events. Too many seats become a longer time of `most` or fewer, the area is the same.
-    pub fn of_write(watchers: u64, most: u64, parameters: &FlowControlParameters) -> Self {
+    /// Returns the width of a write to an object with `watchers` watchers. From `watchers_per_seat` watchers on, it
+    /// takes final seats. If they exceed `max_seats`, fewer are held for longer, for the same seat-seconds.
+    pub fn of_write(watchers: u64, max_seats: u64, parameters: &FlowControlParameters) -> Self {
         if watchers < parameters.watchers_per_seat {
             return Width::ONE;
         }
         let seats = watchers.div_ceil(parameters.watchers_per_seat);
-        let last = seats.min(parameters.seats_max).min(most).max(1);
+        let last = seats.min(parameters.seats_max).min(max_seats).max(1);
         Width { initial: 1, last: last as u16, after: parameters.watcher_work * seats / last }
     }
 }
