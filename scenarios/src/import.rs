@@ -28,7 +28,7 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{given, told};
 use crate::telemetry::Telemetry;
-use crate::yaml::Node;
+use crate::yaml::{Node, Quoting};
 pub use comparison::{Change, Comparison, Course, Transition, Unsimulated};
 pub use fields::trim_object;
 use files::Piece;
@@ -144,7 +144,7 @@ impl Reading {
         };
         if let Some(noun) = self.telemetry.metrics.take(file, &object) {
             Hint::update_with_load(&mut self.workload_hint, file);
-            fields::report_refused(file, &object, &mut self.diagnostics);
+            fields::report_refused(file, &object, Quoting::Verbatim, &mut self.diagnostics);
             return *self.objects.entry(noun.to_owned()).or_default() += 1;
         }
         self.terraform.observe(&object);
@@ -155,7 +155,7 @@ impl Reading {
             fields::report_untaken(file, &object, &mut self.diagnostics);
         }
         Hint::update(&mut self.workload_hint, file, &object);
-        fields::report_refused(file, &object, &mut self.diagnostics);
+        fields::report_refused(file, &object, Quoting::Verbatim, &mut self.diagnostics);
         *self.objects.entry(kind).or_default() += 1;
     }
 
@@ -176,14 +176,7 @@ impl Reading {
                 (true, Some(_)) => fields::report_unread(file, &object, &mut self.diagnostics),
                 (false, _) => fields::report_untaken(file, &object, &mut self.diagnostics),
             }
-            let known = self.diagnostics.refused.len();
-            fields::report_refused(file, &object, &mut self.diagnostics);
-            // The value may be a secret.
-            for Remark { text, .. } in &mut self.diagnostics.refused[known..] {
-                if let Some((expected, _)) = text.split_once(", found ") {
-                    *text = format!("{expected}, found another value");
-                }
-            }
+            fields::report_refused(file, &object, Quoting::Redacted, &mut self.diagnostics);
         }
         addresses
     }

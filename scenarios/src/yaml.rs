@@ -5,7 +5,7 @@ mod checked;
 
 use crate::problem::{InputError, InputErrors, hint_of_copy};
 use checked::Mark;
-pub(crate) use checked::{IntOrPercent, Usage};
+pub(crate) use checked::{IntOrPercent, Quoting, Usage};
 use granit_parser::{Event, Parser, ScalarStyle, Span};
 use std::collections::BTreeMap;
 use std::path::Path;

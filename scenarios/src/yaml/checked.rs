@@ -4,7 +4,7 @@
 //! on, and all invalid values of all objects are reported together.
 
 use super::{Node, Value};
-use crate::problem::did_you_mean;
+use crate::problem::{self, did_you_mean};
 use crate::quantity;
 use std::cell::{Cell, OnceCell};
 
@@ -12,8 +12,36 @@ use std::cell::{Cell, OnceCell};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Mark {
     usage: Cell<Usage>,
-    #[expect(clippy::box_collection, reason = "every value has a mark, so it must be small")]
-    problem: OnceCell<Box<String>>,
+    /// Boxed, because every value has a mark.
+    problem: OnceCell<Box<Problem>>,
+}
+
+/// The reason why a value is invalid.
+#[derive(Clone, Debug)]
+pub(crate) enum Problem {
+    /// A wrong type or range. Only `found` may quote the value, and it ends with a hint if there is one.
+    Mismatch { expected: String, found: String },
+    /// Any other reason, as a complete message. It must not quote a value that can be a secret.
+    Other(String),
+}
+
+/// Whether an error message may quote the invalid value.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Quoting {
+    Verbatim,
+    /// For input in which any value can be a secret, such as a Terraform plan.
+    Redacted,
+}
+
+impl Problem {
+    /// Formats the error message, without a final period.
+    pub fn message(&self, quoting: Quoting) -> String {
+        match (self, quoting) {
+            (Problem::Mismatch { expected, found }, Quoting::Verbatim) => problem::expected(expected, found),
+            (Problem::Mismatch { expected, .. }, Quoting::Redacted) => problem::expected(expected, "another value"),
+            (Problem::Other(message), _) => message.clone(),
+        }
+    }
 }
 
 impl PartialEq for Mark {
@@ -56,8 +84,8 @@ impl Node {
     }
 
     /// Why the value was refused, if it was.
-    pub fn problem(&self) -> Option<&str> {
-        self.mark.problem.get().map(|problem| problem.as_str())
+    pub fn problem(&self) -> Option<&Problem> {
+        self.mark.problem.get().map(Box::as_ref)
     }
 
     pub(super) fn mark_read(&self) {
@@ -77,11 +105,20 @@ impl Node {
             _ if text.starts_with('$') => "; substitute the variable first, for example with envsubst",
             _ => "",
         };
-        self.refuse_because(format!("expected {expected}, found {}{hint}", self.shown()));
+        self.refuse_with_hint(expected, hint);
     }
 
-    /// Refuses the value with a whole message.
-    pub fn refuse_because(&self, problem: String) {
+    /// Marks the value as invalid, with a `hint` that follows the quoted value in the message.
+    pub fn refuse_with_hint(&self, expected: &str, hint: &str) {
+        self.set_problem(Problem::Mismatch { expected: expected.to_owned(), found: format!("{}{hint}", self.shown()) });
+    }
+
+    /// Marks the value as invalid, with a complete message. The message is never redacted.
+    pub fn refuse_because(&self, message: String) {
+        self.set_problem(Problem::Other(message));
+    }
+
+    fn set_problem(&self, problem: Problem) {
         self.mark.problem.get_or_init(|| Box::new(problem));
     }
 
@@ -93,7 +130,7 @@ impl Node {
             Value::List(_) => "a list",
             Value::Map(_) => "a mapping",
         };
-        self.refuse_because(format!("expected {expected}, found {found}"));
+        self.set_problem(Problem::Mismatch { expected: expected.to_owned(), found: found.to_owned() });
     }
 
     /// Whether the value is `{}`, `[]` or `""`.
@@ -152,7 +189,7 @@ impl Node {
         let found = allowed.iter().copied().find(|word| *word == text);
         if found.is_none() {
             let hint = did_you_mean(text, allowed.iter().copied());
-            self.refuse_because(format!("expected one of {}, found {}{hint}", allowed.join(", "), self.shown()));
+            self.refuse_with_hint(&format!("one of {}", allowed.join(", ")), &hint);
         }
         found
     }

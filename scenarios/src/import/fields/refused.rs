@@ -3,7 +3,7 @@
 use super::kind_of;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
-use crate::yaml::{Node, Usage, Value};
+use crate::yaml::{Node, Quoting, Usage, Value};
 use std::fmt::Write;
 
 /// One step of the path to a value.
@@ -14,9 +14,9 @@ enum Step<'a> {
 }
 
 /// Reports every value of `object` that an accessor has refused, and a missing name.
-pub(crate) fn report_refused(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
+pub(crate) fn report_refused(file: u32, object: &Node, quoting: Quoting, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
-    collect_refused(object, line, &mut Vec::new(), &mut diagnostics.refused);
+    collect_refused(object, line, quoting, &mut Vec::new(), &mut diagnostics.refused);
     if lacks_name(object) {
         diagnostics.refused.push(Remark {
             line,
@@ -33,14 +33,20 @@ fn lacks_name(object: &Node) -> bool {
     is_workload && given("name").is_none() && given("generateName").is_none()
 }
 
-fn collect_refused<'a>(node: &'a Node, line: Line, path: &mut Vec<Step<'a>>, refused: &mut Vec<Remark>) {
+fn collect_refused<'a>(
+    node: &'a Node,
+    line: Line,
+    quoting: Quoting,
+    path: &mut Vec<Step<'a>>,
+    refused: &mut Vec<Remark>,
+) {
     if let Some(problem) = node.problem() {
-        refused.push(Remark { line, about: show_path(path), text: problem.to_owned() });
+        refused.push(Remark { line, about: show_path(path), text: problem.message(quoting) });
         return;
     }
     let mut visit = |step, child: &'a Node, number: usize| {
         path.push(step);
-        collect_refused(child, Line { file: line.file, ..Line::from(number) }, path, refused);
+        collect_refused(child, Line { file: line.file, ..Line::from(number) }, quoting, path, refused);
         path.pop();
     };
     match &node.value {
@@ -69,4 +75,45 @@ fn show_path(path: &[Step<'_>]) -> String {
         };
     }
     shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::yaml::documents;
+    use std::path::Path;
+
+    /// Returns the errors for an object whose five fields are invalid in different ways.
+    fn messages(quoting: Quoting) -> Vec<String> {
+        let text = "{count: $hunter2, policy: Alwayz, name: [hunter2], wording: hunter2, other: hunter2}";
+        let object = &documents(Path::new("plan.json"), text).expect("valid YAML").roots[0];
+        let field = |key| &object.get(key).expect("a field of the object").node;
+        field("count").checked_integer();
+        field("policy").checked_one_of(&["Always"]);
+        field("name").checked_text();
+        field("wording").refuse("a zone, found in the Region");
+        field("other").refuse_because("is set, found to conflict".to_owned());
+        let mut diagnostics = Diagnostics::default();
+        report_refused(1, object, quoting, &mut diagnostics);
+        diagnostics.refused.into_iter().map(|remark| remark.text).collect()
+    }
+
+    #[test]
+    fn redaction_drops_values_and_hints_whatever_the_wording() {
+        let expected = [
+            "expected an integer, found another value",
+            "expected one of Always, found another value",
+            "expected a string, found another value",
+            "expected a zone, found in the Region, found another value",
+            "is set, found to conflict",
+        ];
+        assert_eq!(messages(Quoting::Redacted), expected);
+    }
+
+    #[test]
+    fn verbatim_messages_keep_values_and_hints() {
+        let messages = messages(Quoting::Verbatim);
+        assert!(messages[0].contains("$hunter2") && messages[0].ends_with("with envsubst"), "{messages:?}");
+        assert!(messages[1].contains("Alwayz") && messages[1].ends_with("did you mean Always"), "{messages:?}");
+    }
 }

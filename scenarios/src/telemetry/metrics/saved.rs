@@ -89,10 +89,7 @@ impl Saved {
     pub fn read(object: &Node) -> Option<Saved> {
         let version = required(object, "version")?;
         if version.checked_count()? != VERSION {
-            version.refuse_because(format!(
-                "expected version {VERSION}, found {}; upgrade ekssim, or take the snapshot again",
-                version.shown()
-            ));
+            version.refuse_with_hint(&format!("version {VERSION}"), "; upgrade ekssim, or take the snapshot again");
             return None;
         }
         let window = window(required(object, "window")?)?;

@@ -11,7 +11,7 @@ use crate::import::fields::report_refused;
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::about;
 use crate::scenario::tree::Line;
-use crate::yaml::{Node, Usage, Value};
+use crate::yaml::{Node, Quoting, Usage, Value};
 use serde_json::Value as Json;
 
 const REVISION: &str = "istio.io/rev";
@@ -162,7 +162,7 @@ fn read_embedded<T>(text: &str, line: Line, title: &str, notes: &mut Notes, read
         return None;
     };
     let (value, mut diagnostics) = (read(Part::new(line.file, &document)), Diagnostics::default());
-    report_refused(line.file, &document, &mut diagnostics);
+    report_refused(line.file, &document, Quoting::Verbatim, &mut diagnostics);
     for problem in diagnostics.refused {
         let field = if problem.about.is_empty() { String::new() } else { format!("{}: ", problem.about) };
         notes.warn(title, line, &format!("{field}{}; the default is used", problem.text));
