@@ -81,18 +81,19 @@ impl std::error::Error for InputErrors {}
 /// letters differ (by the Damerau-Levenshtein distance, in any case of letters). The first of equally near ones. A path
 /// whose end is what was found is nearest of all.
 pub fn nearest<'a>(found: &str, allowed: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    let wanted = letters(found);
-    let limit = (wanted.len() / 3).clamp(1, 6);
+    let target = normalized(found);
+    let length = target.chars().count();
+    let limit = (length / 3).clamp(1, 6);
     let mut best: Option<(usize, &'a str)> = None;
     for name in allowed {
         if !found.is_empty() && name.rsplit_once('.').is_some_and(|(_, end)| end.eq_ignore_ascii_case(found)) {
             return Some(name);
         }
-        let candidate = letters(name);
-        if candidate.len().abs_diff(wanted.len()) > limit {
+        let candidate = normalized(name);
+        if candidate.chars().count().abs_diff(length) > limit {
             continue;
         }
-        let distance = edit_distance(&wanted, &candidate);
+        let distance = strsim::osa_distance(&target, &candidate);
         if distance <= limit && best.is_none_or(|(least, _)| distance < least) {
             best = Some((distance, name));
         }
@@ -161,26 +162,9 @@ pub(crate) fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
     }
 }
 
-fn letters(name: &str) -> Vec<char> {
+/// Returns the first 80 characters of a name in lowercase. The limit bounds the cost of comparing two names.
+fn normalized(name: &str) -> String {
     name.chars().take(80).flat_map(char::to_lowercase).collect()
-}
-
-/// Insertions, deletions, replacements and swaps of neighbours that turn one name into the other.
-fn edit_distance(a: &[char], b: &[char]) -> usize {
-    let mut before_last: Vec<usize> = Vec::new();
-    let mut last: Vec<usize> = (0..=b.len()).collect();
-    for i in 1..=a.len() {
-        let mut row = vec![i; b.len() + 1];
-        for j in 1..=b.len() {
-            let replaced = last[j - 1] + usize::from(a[i - 1] != b[j - 1]);
-            row[j] = replaced.min(last[j] + 1).min(row[j - 1] + 1);
-            if i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] {
-                row[j] = row[j].min(before_last[j - 2] + 1);
-            }
-        }
-        before_last = std::mem::replace(&mut last, row);
-    }
-    last[b.len()]
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 use super::observed::text;
 use crate::scenario::tree::{self, Item};
 use crate::yaml::{Node, documents_of_part};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -24,7 +25,7 @@ pub(super) struct UserData {
 impl UserData {
     /// Reads user data in base64 or in plain text.
     pub fn read(given: &str) -> UserData {
-        let decoded = base64(given).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let decoded = decode_base64(given).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let script = decoded.as_deref().unwrap_or(given).replace("\r\n", "\n");
         let mut found = UserData::default();
         if script.contains("settings.kubernetes") {
@@ -126,17 +127,13 @@ fn is_name(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte))
 }
 
-/// Decodes RFC 4648 base64, or returns `None` for any other text.
-fn base64(text: &str) -> Option<Vec<u8>> {
-    const ALPHABET: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let (mut bytes, mut buffer, mut bits) = (Vec::new(), 0_u32, 0);
-    for letter in text.bytes().filter(|letter| !b"=\r\n".contains(letter)) {
-        buffer = (buffer << 6) | ALPHABET.iter().position(|known| *known == letter)? as u32;
-        bits += 6;
-        if bits >= 8 {
-            bits -= 8;
-            bytes.push((buffer >> bits) as u8);
-        }
-    }
+/// Decodes base64, ignoring line breaks, padding and an incomplete last byte. Returns `None` for any other text.
+fn decode_base64(text: &str) -> Option<Vec<u8>> {
+    let mut digits: Vec<u8> = text.bytes().filter(|byte| !b"=\r\n".contains(byte)).collect();
+    let length = digits.len() * 3 / 4;
+    // Zero digits complete the last group, so that the decoder accepts any length and any trailing bits.
+    digits.resize(digits.len().next_multiple_of(4), b'A');
+    let mut bytes = BASE64_STANDARD.decode(digits).ok()?;
+    bytes.truncate(length);
     Some(bytes)
 }

@@ -1,6 +1,7 @@
 //! The ids, times and sampling probabilities of spans, in the forms that exporters write.
 
 use super::json::{Json, Result};
+use base64::prelude::{BASE64_STANDARD, Engine};
 
 /// Reads a trace id. Zero stands for none.
 pub(super) fn trace_id(json: &mut Json<'_>) -> Result<u128> {
@@ -21,26 +22,23 @@ fn id(text: &str) -> Option<u128> {
         return u128::from_str_radix(text, 16).ok();
     }
     let digits = text.trim_end_matches('=').as_bytes();
-    let padding_bits = match digits.len() {
-        11 => 2,
-        22 => 4,
+    let bytes = match digits.len() {
+        11 => 8,
+        22 => 16,
         _ => return None,
     };
-    let (last, others) = digits.split_last()?;
-    let high = others.iter().try_fold(0, |id, digit| Some(id << 6 | base64_digit(*digit)?))?;
-    Some(high << (6 - padding_bits) | base64_digit(*last)? >> padding_bits)
-}
-
-fn base64_digit(digit: u8) -> Option<u128> {
-    let value = match digit {
-        b'A'..=b'Z' => digit - b'A',
-        b'a'..=b'z' => digit - b'a' + 26,
-        b'0'..=b'9' => digit - b'0' + 52,
-        b'+' | b'-' => 62,
-        b'/' | b'_' => 63,
-        _ => return None,
-    };
-    Some(value.into())
+    // Accept the URL-safe alphabet too. Zero digits complete the last group, so that trailing bits are ignored.
+    let mut padded = [b'A'; 24];
+    for (standard, digit) in padded.iter_mut().zip(digits) {
+        *standard = match digit {
+            b'-' => b'+',
+            b'_' => b'/',
+            _ => *digit,
+        };
+    }
+    let mut decoded = [0; 18];
+    BASE64_STANDARD.decode_slice(padded, &mut decoded).ok()?;
+    Some(u128::from_be_bytes(*decoded.first_chunk()?) >> (8 * (16 - bytes)))
 }
 
 /// Converts a time in units of `unit_nanos` to nanoseconds. Integers keep every digit; older versions of jq write `1.66e+18`.

@@ -4,6 +4,7 @@
 //! implements `Debug`.
 
 use crate::exit::Failure;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use std::path::Path;
 use ureq::http::{HeaderName, HeaderValue, Uri, header};
 
@@ -83,8 +84,10 @@ impl Endpoint {
         if !user.is_empty() {
             let (name, password) = user.split_once(':').unwrap_or((user, ""));
             let [name, password] = [name, password].map(percent_decoded);
-            endpoint
-                .add_header(&format!("Authorization: Basic {}", base64(format!("{name}:{password}").as_bytes())))?;
+            endpoint.add_header(&format!(
+                "Authorization: Basic {}",
+                BASE64_STANDARD.encode(format!("{name}:{password}"))
+            ))?;
             endpoint.secrets.push(if password.is_empty() { name } else { password });
         }
         Some(endpoint)
@@ -159,14 +162,4 @@ fn percent_decoded(text: &str) -> String {
         }
     }
     String::from_utf8_lossy(&bytes).into_owned()
-}
-
-/// Encodes bytes as Base64 with padding (RFC 4648).
-fn base64(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let encode = |group: &[u8]| {
-        let bits = (0..3).fold(0, |bits, index| bits << 8 | usize::from(group.get(index).copied().unwrap_or(0)));
-        [0, 1, 2, 3].map(|index| if index > group.len() { '=' } else { DIGITS[bits >> (18 - 6 * index) & 63].into() })
-    };
-    bytes.chunks(3).flat_map(encode).collect()
 }
