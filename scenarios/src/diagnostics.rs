@@ -4,47 +4,47 @@ use crate::manifests::Manifest;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
-/// What is told of an import beside its result.
+/// The errors, warnings and assumptions of an import.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Diagnostics {
-    /// What no file says and the simulator needs, and what it has assumed.
+    /// Defaults that were applied because no file gives a value.
     pub assumed: Vec<Remark>,
-    /// What does not do what its author wants: a HorizontalPodAutoscaler whose target is missing.
+    /// Likely misconfigurations, such as a HorizontalPodAutoscaler whose target is missing.
     pub warnings: Vec<Remark>,
-    /// What the model leaves out, by its name: `NetworkPolicy`, `Deployment.spec.strategy.rollingUpdate.maxSurge`. How often, and
-    /// where first.
+    /// The count and first occurrence of each feature that is not modeled, such as `NetworkPolicy`.
     pub not_modelled: BTreeMap<String, (u64, Line)>,
-    /// The fields and kinds that no importer has read, by their paths.
+    /// The fields and kinds that no importer has read, by path.
     pub unread: BTreeMap<String, Unread>,
     /// The entries of `not_modelled` that can change a verdict.
     pub classes: BTreeMap<String, Class>,
-    /// The warnings, by their text, that lapse once a scenario lists enough dependencies: the note's key, and how many.
+    /// Warnings that are dropped once a scenario lists enough dependencies. Maps the warning to its `[[notes]]` key and
+    /// the required count.
     pub lapses: BTreeMap<String, (&'static str, u64)>,
-    /// The first file without any object, such as an empty list of kubectl.
+    /// The first file without any object, such as an empty kubectl list.
     pub empty_file: Option<u32>,
-    /// Invalid values, each with the path of its field. With any of them the import fails.
+    /// Invalid values, each with its field path. Any entry makes the import fail.
     pub refused: Vec<Remark>,
-    /// Whole copies of the Kubernetes objects, if they are to be patched.
+    /// Complete copies of the Kubernetes objects, if patches are to be generated.
     pub manifests: Option<Vec<Manifest>>,
 }
 
-/// A remark on a line.
+/// A diagnostic message with its source line.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Remark {
     pub line: Line,
-    /// What it is about, as its author knows it: `Deployment shop/web`.
+    /// The subject, as the user knows it, such as `Deployment shop/web`.
     pub about: String,
-    /// What is to be known of it; no final period.
+    /// The message, without a final period.
     pub text: String,
 }
 
 impl Diagnostics {
-    /// Counts something that the model leaves out.
+    /// Counts an occurrence of a feature that is not modeled.
     pub fn leave_out(&mut self, name: impl Into<String>, line: Line) {
         self.not_modelled.entry(name.into()).or_insert((0, line)).0 += 1;
     }
 
-    /// Counts something that the model leaves out and that can change a verdict, always or with traffic.
+    /// Like [`Self::leave_out`], for a feature that can change a verdict.
     pub fn leave_out_as(&mut self, class: Class, name: impl Into<String>, line: Line) {
         let name = name.into();
         self.classes.insert(name.clone(), class);
@@ -56,7 +56,7 @@ impl Diagnostics {
         self.unread.entry(path).and_modify(|known| known.count += unread.count).or_insert(unread);
     }
 
-    /// Adds what others tell.
+    /// Merges other diagnostics into these.
     pub fn join(&mut self, others: Diagnostics) {
         self.assumed.extend(others.assumed);
         self.warnings.extend(others.warnings);
@@ -72,16 +72,16 @@ impl Diagnostics {
     }
 }
 
-/// What it means when a field or a kind is not read.
+/// The impact of ignoring a field or a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Class {
-    /// It has no effect on what is simulated.
+    /// No effect on the simulation.
     Ignore,
-    /// It is unlikely to change a verdict.
+    /// Unlikely to change a verdict.
     Note,
-    /// It can change a verdict if requests are simulated.
+    /// Can change a verdict if traffic is simulated.
     Traffic,
-    /// It can change a verdict.
+    /// Can change a verdict.
     Warn,
 }
 
@@ -89,7 +89,7 @@ pub(crate) enum Class {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Unread {
     pub class: Class,
-    /// What to say about it; no final period.
+    /// The message, without a final period.
     pub text: String,
     pub count: u64,
     /// The first occurrence.
@@ -97,8 +97,8 @@ pub(crate) struct Unread {
 }
 
 impl Unread {
-    /// The first occurrence of a field or a kind that the API has and the model lacks. The text of a warning repeats its `name`,
-    /// because warnings with equal texts are merged.
+    /// Creates the entry for a valid field or kind that is not modeled. A warning repeats `name` in its text, because
+    /// warnings with equal texts are merged.
     pub(crate) fn not_modelled(name: &str, class: Class, line: Line) -> Unread {
         let text = match class {
             Class::Ignore | Class::Note => "not modeled".to_owned(),

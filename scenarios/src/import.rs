@@ -1,10 +1,8 @@
-//! What people have, as the scenario that stands for it: manifests, the output of kubectl, helm and kustomize, the answers of
-//! `aws eks describe-cluster` and `describe-nodegroup`, Terraform plans and states, eksctl files and scenarios.
+//! Converts the files of `-f` into scenario tables. It reads manifests, the output of kubectl, Helm, Kustomize and the
+//! AWS CLI, Terraform plans and states, telemetry, eksctl files and scenarios.
 //!
-//! ```text
-//!   files --files--> objects with their lines --cluster, workloads--> tables of a scenario --text--> its file
-//!                                                                        `--given--> laid under the scenario that is run
-//! ```
+//! [`files`] parses the input into objects that know their lines. [`cluster`] and [`workloads`] convert the objects
+//! into tables. The loaders merge those into the scenario that is run, and [`text`] prints them as TOML.
 
 mod cluster;
 mod comparison;
@@ -40,32 +38,32 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 pub use workloads::{AddressFinder, trim_istio_config};
 
-/// The most invalid values that are listed. A dump repeats a mistake in every pod.
+/// The maximum number of invalid values that are listed. A cluster dump repeats an error in every pod.
 const ERRORS_MAX: usize = 100;
 
-/// What `-f` names.
+/// The input files of `-f`, and the options for reading them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Filenames<'a> {
-    /// Files, folders, and `-` for the standard input.
+    /// Files, directories, and `-` for standard input.
     pub paths: &'a [PathBuf],
-    /// Whether folders are read with those in them.
+    /// Whether subdirectories are read too.
     pub recursive: bool,
-    /// Where the values of placeholders in an eksctl file come from.
+    /// The source of values for placeholders in an eksctl file.
     pub variables: Option<Variables>,
 }
 
-/// Reads what people have.
+/// Imports the user's files as scenario tables.
 ///
 /// # Errors
-/// All that cannot be read, each with its file and line.
+/// Returns every unreadable file and invalid value, each with its file and line.
 pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
     import_telling(filenames, Diagnostics::default()).map(|(imported, _)| imported)
 }
 
-/// Like [`import`], and keeps the Kubernetes objects for [`crate::patch`].
+/// Like [`import`], but also keeps the Kubernetes objects for [`crate::patch`].
 ///
 /// # Errors
-/// All that cannot be read, each with its file and line.
+/// See [`import`].
 pub fn import_with_manifests(filenames: &Filenames<'_>) -> Result<(Imported, Manifests), InputErrors> {
     import_telling(filenames, Diagnostics { manifests: Some(Vec::new()), ..Diagnostics::default() })
 }
@@ -82,10 +80,10 @@ fn import_telling(
     Ok((reading.finish(files, filenames.variables)?, manifests))
 }
 
-/// Puts what people have into one of the architectures that the program brings along.
+/// Imports the user's files and merges them with a built-in architecture.
 ///
 /// # Errors
-/// All that cannot be read, each with its file and line.
+/// See [`import`].
 pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
     let mut reading = Reading::default();
     let mut diagnostics = Diagnostics::default();
@@ -100,14 +98,13 @@ pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Re
     reading.finish(files, filenames.variables)
 }
 
-/// What is known so far, file by file and object by object.
+/// The state of an import in progress.
 #[derive(Default)]
 struct Reading {
     nodes: cluster::Cluster,
     workloads: workloads::Workloads,
     terraform: terraform::Terraform,
     telemetry: Telemetry,
-    /// The eksctl files.
     eksctl: Vec<Written>,
     scenarios: Vec<Written>,
     diagnostics: Diagnostics,
@@ -115,7 +112,7 @@ struct Reading {
     workload_hint: Option<Hint>,
 }
 
-/// A file that another reader takes as a whole.
+/// The text of a file that a separate parser reads as a whole.
 struct Written {
     file: u32,
     text: String,
@@ -159,13 +156,14 @@ impl Reading {
         *self.objects.entry(kind).or_default() += 1;
     }
 
-    /// Offers an object to both importers. Returns whether one of them has taken it.
+    /// Offers an object to the cluster and workload importers. Returns whether either accepted it.
     fn take_object(&mut self, file: u32, object: &Node) -> bool {
-        let is_of_nodes = self.nodes.take(file, object, &mut self.diagnostics);
-        self.workloads.take(file, object, &mut self.diagnostics) || is_of_nodes
+        let is_cluster_object = self.nodes.take(file, object, &mut self.diagnostics);
+        self.workloads.take(file, object, &mut self.diagnostics) || is_cluster_object
     }
 
-    /// Takes the objects that Terraform's resources stand for. They come last, because what other files describe replaces them.
+    /// Imports the objects derived from Terraform resources. They come last, because objects from other files take
+    /// precedence.
     fn take_terraform(&mut self) -> Addresses {
         let terraform = std::mem::take(&mut self.terraform);
         self.objects.extend(Some(("Terraform file".to_owned(), terraform.count())).filter(|(_, count)| *count > 0));
@@ -198,16 +196,16 @@ impl Reading {
             let path = &files[file as usize - 1];
             let read = tree::parse_file(&text, file)
                 .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.why)))?;
-            let (mut own, left_out) = given::of_scenario(read);
-            for (key, line) in left_out {
+            let (mut scenario, ignored) = given::of_scenario(read);
+            for (key, line) in ignored {
                 let text =
                     "ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned();
                 self.diagnostics.warnings.push(Remark { line, about: key, text });
             }
-            if let Some(named) = given::resolve_paths(&mut own, path.parent().unwrap_or(Path::new(""))) {
+            if let Some(named) = given::resolve_paths(&mut scenario, path.parent().unwrap_or(Path::new(""))) {
                 cluster = Some(ClusterText { text: eksctl::text_of(&named, variables)?, path: named });
             }
-            tables = given::together(&tables, &own);
+            tables = given::together(&tables, &scenario);
         }
         tables = self.telemetry.complete(tables, scenario_files, &mut self.diagnostics);
         if let Some(line) = cluster.as_ref().and_then(|_| given::leave_to_file(&mut tables)) {
@@ -229,14 +227,14 @@ impl Reading {
         let no_workload =
             hint.filter(Hint::forbids_examples).map(|hint| error_at(&files, hint.line, "", hint.problem()));
         let (notes, note_tables) = notes(self.diagnostics, &files, &addresses);
-        let mut noted = Table::new(Line { file: 1, number: 1 });
-        noted.tables("notes", Line { file: 1, number: 1 }, note_tables);
-        let tables = given::together(&tables, &noted.into());
+        let mut notes_table = Table::new(Line { file: 1, number: 1 });
+        notes_table.tables("notes", Line { file: 1, number: 1 }, note_tables);
+        let tables = given::together(&tables, &notes_table.into());
         Ok(Imported { files, cluster, tables, notes, objects: self.objects, no_workload, addresses })
     }
 }
 
-/// The errors for invalid values.
+/// Converts invalid values into input errors, up to [`ERRORS_MAX`].
 fn refusals(refused: Vec<Remark>, files: &[PathBuf], addresses: &Addresses) -> InputErrors {
     let error = |Remark { line, about, text }| match addresses.get(line) {
         Some(address) => error_at(files, Line { number: 0, ..line }, &format!("{address}: {about}"), text),
@@ -255,7 +253,7 @@ fn error_at(files: &[PathBuf], line: Line, field: &str, problem: String) -> Inpu
     InputError::new(&files[line.file.max(1) as usize - 1], line.number as usize, field, problem)
 }
 
-/// The one eksctl file.
+/// Returns the eksctl file with its placeholders substituted. More than one is an error.
 fn cluster_file(
     found: Vec<Written>,
     files: &[PathBuf],
@@ -270,7 +268,7 @@ fn cluster_file(
     Ok(found.into_iter().next().map(|file| ClusterText { path: path(&file), text: filled(file.text) }))
 }
 
-/// The notes for the reports of each run, and the same as tables of a scenario.
+/// Converts diagnostics into notes for reports, and into the equivalent `[[notes]]` tables.
 fn notes(mut diagnostics: Diagnostics, files: &[PathBuf], addresses: &Addresses) -> (Vec<Note>, Vec<Table>) {
     for (name, class) in std::mem::take(&mut diagnostics.classes) {
         if let Some((count, line)) = diagnostics.not_modelled.remove(&name) {
@@ -283,7 +281,7 @@ fn notes(mut diagnostics: Diagnostics, files: &[PathBuf], addresses: &Addresses)
         let name = file.file_name().unwrap_or(file.as_os_str()).to_string_lossy();
         addresses.place(&name, line)
     };
-    let of = |kind: NoteKind, remarks: Vec<Remark>| {
+    let to_notes = |kind: NoteKind, remarks: Vec<Remark>| {
         remarks.into_iter().map(move |remark| Note {
             kind,
             place: place(remark.line),
@@ -291,13 +289,13 @@ fn notes(mut diagnostics: Diagnostics, files: &[PathBuf], addresses: &Addresses)
             text: remark.text,
         })
     };
-    let left_out = diagnostics.not_modelled.into_iter().map(|(name, (count, line))| {
+    let ignored = diagnostics.not_modelled.into_iter().map(|(name, (count, line))| {
         let text = if count == 1 { "once".to_owned() } else { format!("{count} times") };
         Note { kind: NoteKind::NotModelled, place: place(line), field: name, text }
     });
-    let mut notes: Vec<Note> = of(NoteKind::Warning, diagnostics.warnings)
-        .chain(of(NoteKind::Filled, diagnostics.assumed))
-        .chain(left_out)
+    let mut notes: Vec<Note> = to_notes(NoteKind::Warning, diagnostics.warnings)
+        .chain(to_notes(NoteKind::Filled, diagnostics.assumed))
+        .chain(ignored)
         .collect();
     let mut tables: Vec<Table> = notes.iter().map(told::table).collect();
     for (note, table) in notes.iter().zip(&mut tables) {
@@ -316,15 +314,15 @@ fn notes(mut diagnostics: Diagnostics, files: &[PathBuf], addresses: &Addresses)
 }
 
 impl Imported {
-    /// What was found, in a line: `6 nodes of m6i.xlarge in 3 zones, 14 Deployments`.
+    /// Returns a one-line summary, such as `6 nodes of m6i.xlarge in 3 zones, 14 Deployments`.
     pub fn summary(&self) -> String {
         summary::summary(self)
     }
 
-    /// Whether a scenario can stand for it.
+    /// Checks that the import can be written as a scenario file.
     ///
     /// # Errors
-    /// If its cluster is an eksctl file from the standard input: the scenario would have to name that file.
+    /// Fails if the eksctl file came from standard input, because the scenario must refer to it by path.
     pub fn check_writable(&self) -> Result<(), InputErrors> {
         match self.cluster_file().filter(|cluster| cluster.path == Path::new(files::STDIN)) {
             Some(cluster) => {
@@ -335,7 +333,7 @@ impl Imported {
         }
     }
 
-    /// The scenario's file that stands for all of it, ready to be edited. An eksctl file stays a file of its own.
+    /// Returns the import as the text of a scenario file. An eksctl file is referenced, not inlined.
     pub fn scenario(&self) -> String {
         let mut text =
             "# Generated by `ekssim import` from a cluster and its workloads. Use it with\n# ekssim run az-failure \

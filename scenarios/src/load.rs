@@ -21,66 +21,66 @@ use sim_eks::plan::Note;
 use sim_eks::{Model, Parameters, Plan};
 use std::path::{Path, PathBuf};
 
-/// What a user asks for on the command line.
+/// The scenario and the overrides from the command line.
 #[derive(Clone, Copy, Debug)]
 pub struct Request<'a> {
     /// The name of a built-in scenario, or the path of a file that ends in `.toml`.
     pub scenario: &'a str,
-    /// An eksctl file whose cluster takes the place of the scenario's (`--cluster`).
+    /// An eksctl file that replaces the scenario's cluster (`--cluster`).
     pub cluster: Option<&'a Path>,
-    /// Parameters, each `path=value` (`--set`), stronger than the scenario file.
+    /// Overrides of the scenario file, each `path=value` (`--set`).
     pub sets: &'a [String],
-    /// Replaces every law by its median and takes jitter away (`--still`).
+    /// Whether to use the median of every distribution and disable jitter (`--still`).
     pub still: bool,
 }
 
-/// Largest file that is read, in MiB. A scenario has a few kB; more is a mistake.
+/// The maximum size of a scenario file, in MiB. A typical one has a few kB.
 const MIB_MAX: u64 = 4;
 
-/// Reads and checks everything that a request names, and resolves it into a plan.
+/// Reads and validates the inputs of a request, and resolves them into a plan.
 ///
 /// # Errors
-/// All that is wrong with it, each with its file, line and field, in the order of the lines.
+/// Returns all input errors, each with its file, line and field, sorted by line.
 pub fn load(request: &Request<'_>) -> Result<Plan, InputErrors> {
     load_with_pods(request, None)
 }
 
-/// The same with the pod trace of `--pods`, which takes the place of the scenario's.
+/// Like [`load`], with a pod trace (`--pods`) that replaces the scenario's.
 ///
 /// # Errors
-/// As [`load`], and all that is wrong with the trace.
+/// As [`load`], including errors in the trace.
 pub fn load_with_pods(request: &Request<'_>, pods: Option<&Path>) -> Result<Plan, InputErrors> {
     load_with_trace(request, &TraceRequest { file: pods, ..TraceRequest::default() })
 }
 
-/// The same with a part of a pod trace.
+/// Like [`load`], with a time window of a pod trace.
 ///
 /// # Errors
-/// As [`load`], and all that is wrong with the trace.
+/// As [`load`], including errors in the trace.
 pub fn load_with_trace(request: &Request<'_>, pods: &TraceRequest<'_>) -> Result<Plan, InputErrors> {
     load_with(request, Extras { pods: *pods, ..Extras::default() })
 }
 
-/// What a request may bring beside the scenario, the cluster and the parameters.
+/// Optional inputs in addition to a [`Request`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Extras<'a> {
-    /// The pod trace that takes the place of the scenario's, and which part of it is run.
+    /// The pod trace that replaces the scenario's, and the time window to replay.
     pub pods: TraceRequest<'a>,
-    /// Where the values of placeholders in the cluster's file come from (`--env`).
+    /// The source of values for placeholders in the eksctl file (`--env`).
     pub variables: Option<Variables>,
-    /// What people have (`-f`): its cluster and its workloads take the place of the scenario's.
+    /// The imported files (`-f`), whose cluster and workloads replace the scenario's.
     pub imported: Option<&'a Imported>,
 }
 
-/// The same with all that a request may bring.
+/// Like [`load`], with optional further inputs.
 ///
 /// # Errors
-/// As [`load`], and all that is wrong with what it brings.
+/// As [`load`], including errors in the further inputs.
 pub fn load_with(request: &Request<'_>, extras: Extras<'_>) -> Result<Plan, InputErrors> {
     load_model(request, extras).map(Model::into_plan)
 }
 
-/// Reads and checks everything that a request names, and resolves it into a plan with its Kubernetes objects.
+/// Reads and validates all inputs, and resolves them into a plan with its Kubernetes objects.
 ///
 /// # Errors
 /// As [`load_with`].
@@ -99,15 +99,15 @@ fn load_named(request: &Request<'_>, extras: Extras<'_>, depth: Depth) -> Result
     let loaded = load_source(&source, request, extras, depth);
     let imported =
         extras.imported.filter(|imported| imported.has_cluster()).and_then(|imported| imported.files().first());
-    let given = request.cluster.or(imported.map(PathBuf::as_path));
-    match given.filter(|_| built_in(request.scenario).is_some()) {
+    let user_cluster = request.cluster.or(imported.map(PathBuf::as_path));
+    match user_cluster.filter(|_| built_in(request.scenario).is_some()) {
         Some(cluster) => loaded.map_err(|errors| of_cluster(errors, &source, cluster)),
         None => loaded,
     }
 }
 
-/// What is wrong with a built-in scenario on a user's cluster is no fault of the scenario's file, which the user does not have:
-/// the cluster lacks what is asked about.
+/// Attributes errors in a built-in scenario to the user's cluster file. The user cannot edit the scenario, and the
+/// cause is something that the cluster lacks.
 fn of_cluster(errors: InputErrors, source: &Source, cluster: &Path) -> InputErrors {
     let translated = errors.0.into_iter().map(|error| {
         if error.file != source.file {
@@ -118,18 +118,18 @@ fn of_cluster(errors: InputErrors, source: &Source, cluster: &Path) -> InputErro
     InputErrors::new(translated.collect())
 }
 
-/// What `ekssim create` runs: the creation of the cluster of a file, and nothing else.
+/// The scenario of `ekssim create`, which only creates the cluster.
 const CREATION: &str = include_str!("../create.toml");
 
-/// The plan of the creation of a cluster, as `eksctl create cluster` does it.
+/// Loads the plan that simulates `eksctl create cluster` for an eksctl file.
 ///
 /// # Errors
-/// All that is wrong with the file, or with the parameters.
+/// Returns all errors in the file and in `sets`.
 pub fn load_creation(cluster: &Path, sets: &[String], still: bool) -> Result<Plan, InputErrors> {
     load_creation_with(cluster, sets, still, None)
 }
 
-/// The same with placeholders of the file filled in from variables, where there are some.
+/// Like [`load_creation`], and substitutes placeholders in the file from `variables`.
 ///
 /// # Errors
 /// As [`load_creation`].
@@ -143,7 +143,7 @@ pub fn load_creation_with(
     load_creation_of(&Request { scenario: "create", cluster: Some(cluster), sets, still }, extras)
 }
 
-/// The same of a cluster that `--cluster` or `-f` names, with what runs on it.
+/// Like [`load_creation`], for the cluster and workloads of `--cluster` or `-f`.
 ///
 /// # Errors
 /// As [`load_creation`].
@@ -151,7 +151,7 @@ pub fn load_creation_of(request: &Request<'_>, extras: Extras<'_>) -> Result<Pla
     load_creation_model(request, extras).map(Model::into_plan)
 }
 
-/// The same with the Kubernetes objects.
+/// Like [`load_creation_of`], but also returns the Kubernetes objects.
 ///
 /// # Errors
 /// As [`load_creation`].
@@ -159,15 +159,15 @@ pub fn load_creation_model(request: &Request<'_>, extras: Extras<'_>) -> Result<
     load_source(&Source::made("create", CREATION), request, extras, Depth::Quick)
 }
 
-/// A cluster and what runs on it (`-f`) in an hour in which nothing happens.
+/// Loads a plan that runs the imported cluster and workloads for an hour without faults or changes.
 ///
 /// # Errors
-/// All that is wrong with it.
+/// Returns all errors in the imported files and in `sets`.
 pub fn load_at_rest(imported: &Imported, sets: &[String], variables: Option<Variables>) -> Result<Plan, InputErrors> {
     load_model_at_rest(imported, sets, variables).map(Model::into_plan)
 }
 
-/// The same with the Kubernetes objects.
+/// Like [`load_at_rest`], but also returns the Kubernetes objects.
 ///
 /// # Errors
 /// As [`load_at_rest`].
@@ -235,22 +235,23 @@ fn find(scenario: &str) -> Result<Source, InputErrors> {
         let problem = "expected a built-in scenario or a .toml file, found an empty name";
         return Err(InputError::new(Path::new("scenario"), 0, "", problem).into());
     }
-    let ends_in = |wanted: &str| path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case(wanted));
-    if ends_in("yaml") || ends_in("yml") {
+    let has_extension = |extension: &str| path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case(extension));
+    if has_extension("yaml") || has_extension("yml") {
         let problem = "expected a scenario, found a YAML file; to run a scenario on it, use -f: az-failure -f FILE";
         return Err(InputError::new(path, 0, "", problem).into());
     }
-    if !ends_in("toml") {
+    if !has_extension("toml") {
         let names = || library().iter().map(|built_in| built_in.name);
         let allowed = names().collect::<Vec<_>>().join(", ");
         let hint = did_you_mean(scenario, names());
         let problem = format!("not a built-in scenario or a .toml file{hint}; the built-in scenarios are {allowed}");
         return Err(InputError::new(path, 0, "", problem).into());
     }
-    let wrong = |line: usize, why: &str| InputErrors::from(InputError::new(path, line, "", why));
-    let text = source::read(path, MIB_MAX, "a TOML scenario").map_err(|problem| wrong(problem.line, &problem.why))?;
+    let error_at = |line: usize, why: &str| InputErrors::from(InputError::new(path, line, "", why));
+    let text =
+        source::read(path, MIB_MAX, "a TOML scenario").map_err(|problem| error_at(problem.line, &problem.why))?;
     if text.trim().is_empty() {
-        return Err(wrong(
+        return Err(error_at(
             0,
             "the file is empty; expected a TOML scenario (`ekssim scenarios az-failure` prints an example)",
         ));
@@ -260,11 +261,11 @@ fn find(scenario: &str) -> Result<Source, InputErrors> {
     Ok(Source { name, file: path.to_owned(), folder, text })
 }
 
-/// A warning of a cluster's version, if EKS supports it at a surcharge, or no more. A plan has it among its notes.
+/// Returns a warning if the cluster's version is in extended support or unsupported. A loaded plan has the same note.
 pub fn support_warning(file: &ClusterFile) -> Option<Note> {
     let mut parameters = Parameters::default();
     for (path, value) in &file.wishes.parameters {
-        parameters.set(path, value).expect("what the file of a cluster sets was tried");
+        parameters.set(path, value).expect("the eksctl reader has validated the parameters");
     }
     warning_of_support(&file.cluster, &parameters)
 }

@@ -1,25 +1,25 @@
-//! What is wrong with an input, and where: one error per mistake, all of them at once.
+//! Input errors with their file, line and field, and helpers for their messages.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-/// One thing wrong with a file that a user wrote.
+/// An error in an input file.
 ///
-/// Shown as `file:line: field: problem`, and without the parts that it does not have.
+/// Displays as `file:line: field: problem`, omitting the parts that are absent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct InputError {
     /// The file, as the user named it.
     pub file: PathBuf,
-    /// The line, from 1; 0 is the whole file.
+    /// The 1-based line, or 0 for the whole file.
     pub line: usize,
-    /// The field, `managedNodeGroups[0].minSize`; empty where no field is meant.
+    /// The field path, such as `managedNodeGroups[0].minSize`; empty if the error concerns no field.
     pub field: String,
-    /// What was found, what is allowed, and the nearest valid name; no final period.
+    /// The message, without a final period.
     pub problem: String,
 }
 
 impl InputError {
-    /// An error at a line (from 1; 0 is the whole file) and a field (may be empty).
+    /// Creates an error at a 1-based line (0 for the whole file) and a field, which may be empty.
     pub fn new(file: &Path, line: usize, field: impl Into<String>, problem: impl Into<String>) -> Self {
         InputError { file: file.to_owned(), line, field: field.into(), problem: problem.into() }
     }
@@ -40,17 +40,17 @@ impl fmt::Display for InputError {
 
 impl std::error::Error for InputError {}
 
-/// All that is wrong with one input: at least one error, in the order of their lines.
+/// A non-empty list of input errors, sorted by file and line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InputErrors(pub Vec<InputError>);
 
 impl InputErrors {
-    /// Puts the errors into the order of their files and lines; equal ones are kept once.
+    /// Sorts the errors by file and line, and removes duplicates.
     ///
     /// # Panics
-    /// If there is none: whoever has no error has a result.
+    /// If `errors` is empty.
     pub fn new(mut errors: Vec<InputError>) -> Self {
-        assert!(!errors.is_empty(), "only a faulty input has errors");
+        assert!(!errors.is_empty(), "the list of errors must not be empty");
         errors.sort_by(|a, b| (&a.file, a.line).cmp(&(&b.file, b.line)));
         errors.dedup();
         InputErrors(errors)
@@ -77,9 +77,10 @@ impl fmt::Display for InputErrors {
 
 impl std::error::Error for InputErrors {}
 
-/// The allowed name that is nearest to what was found, if one is near enough to be meant: at most a third of its
-/// letters differ (by the Damerau-Levenshtein distance, in any case of letters). The first of equally near ones. A path
-/// whose end is what was found is nearest of all.
+/// Returns the allowed name that is most similar to `found`, if at most a third of the characters differ.
+///
+/// Uses the optimal string alignment distance and ignores case. Ties go to the first name. A dotted path whose last
+/// segment equals `found` always wins.
 pub fn nearest<'a>(found: &str, allowed: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let target = normalized(found);
     let length = target.chars().count();
@@ -101,17 +102,17 @@ pub fn nearest<'a>(found: &str, allowed: impl Iterator<Item = &'a str>) -> Optio
     best.map(|(_, name)| name)
 }
 
-/// `; did you mean NAME` where a name is near, else nothing: the end of a problem's sentence.
+/// Returns the message suffix `; did you mean NAME`, or an empty string if no name is similar.
 pub fn did_you_mean<'a>(found: &str, allowed: impl Iterator<Item = &'a str>) -> String {
     nearest(found, allowed).map_or_else(String::new, |name| format!("; did you mean {name}"))
 }
 
-/// The form of every error about a value's type or range: `expected an integer, found "many"`.
+/// Formats an error about a value's type or range: `expected an integer, found "many"`.
 pub(crate) fn expected(what: impl fmt::Display, found: impl fmt::Display) -> String {
     format!("expected {what}, found {found}")
 }
 
-/// What a line has from the page that it was copied from, for the end of a problem's sentence.
+/// Returns a message suffix if the line has an artifact of copying from a web page, such as a code fence.
 pub(crate) fn hint_of_copy(line: &str) -> &'static str {
     match line {
         _ if line.trim_start().starts_with("```") => "; this line is a Markdown code fence, so remove it",
@@ -122,8 +123,7 @@ pub(crate) fn hint_of_copy(line: &str) -> &'static str {
     }
 }
 
-/// What is said of a value without more of it than a reader wants: of a word longer than 80 letters its beginning, and of a
-/// text longer than 1,500 its beginning and its end.
+/// Abbreviates a message: truncates words over 80 characters, and elides the middle of a text over 1,500.
 pub(crate) fn legible(text: &str) -> String {
     const WORD: usize = 80;
     const ENDS: usize = 700;
@@ -140,12 +140,12 @@ pub(crate) fn legible(text: &str) -> String {
     first.chain(" ... ".chars()).chain(last).collect()
 }
 
-/// A user's text in quotes, on one line, and not longer than a reader wants it.
+/// Quotes and escapes user input, truncated to 60 characters.
 pub(crate) fn quoted(text: &str) -> String {
     format!("{:?}", shortened(text))
 }
 
-/// A user's text, cut after 60 letters.
+/// Truncates user input to 60 characters.
 pub(crate) fn shortened(text: &str) -> String {
     match text.char_indices().nth(60) {
         Some((end, _)) => format!("{}...", &text[..end]),
@@ -153,7 +153,7 @@ pub(crate) fn shortened(text: &str) -> String {
     }
 }
 
-/// `a, b, c and 4 more`.
+/// Lists the first `shown` names and counts the rest: `a, b, c and 4 more`.
 pub(crate) fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
     let first: Vec<&str> = names.iter().take(shown).map(AsRef::as_ref).collect();
     match names.len() - first.len() {
@@ -172,33 +172,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_shows_what_it_has() {
+    fn error_display_omits_absent_parts() {
         let file = Path::new("a.yaml");
         assert_eq!(InputError::new(file, 3, "x.y", "found 1").to_string(), "a.yaml:3: x.y: found 1");
         assert_eq!(InputError::new(file, 0, "", "not there").to_string(), "a.yaml: not there");
     }
 
     #[test]
-    fn what_a_copied_line_brings_is_named() {
+    fn copy_paste_artifacts_get_a_hint() {
         for (line, hint) in [("```toml", "remove it"), ("a =\u{a0}1", "no-break space"), ("a = 1", "")] {
             assert!(hint_of_copy(line).contains(hint) && hint.is_empty() == hint_of_copy(line).is_empty(), "{line}");
         }
     }
 
     #[test]
-    fn a_long_value_is_told_in_part() {
+    fn long_messages_are_abbreviated() {
         assert_eq!(legible("found a; allowed are b, c"), "found a; allowed are b, c");
         let (word, words) = ("ä".repeat(20_000), "ä ".repeat(20_000));
         assert_eq!(legible(&format!("found {word}; b is")), format!("found {}... b is", "ä".repeat(77)));
-        let told = legible(&format!("found {words}; b is"));
-        assert!(told.starts_with("found ä") && told.ends_with("ä ; b is") && told.chars().count() == 1_405, "{told}");
+        let message = legible(&format!("found {words}; b is"));
+        assert!(
+            message.starts_with("found ä") && message.ends_with("ä ; b is") && message.chars().count() == 1_405,
+            "{message}"
+        );
     }
 
     #[test]
-    fn the_nearest_name_is_one_that_could_be_meant() {
+    fn nearest_suggests_only_similar_names() {
         let names =
             ["m5.large", "m5.xlarge", "c5.large", "minSize", "maxSize", "exec.timeout", "etcd.election_timeout"];
-        for (found, meant) in [
+        for (found, expected_name) in [
             ("m5.larg", Some("m5.large")),
             ("MinSize", Some("minSize")),
             ("mniSize", Some("minSize")),
@@ -207,7 +210,7 @@ mod tests {
             ("entirely", None),
             ("", None),
         ] {
-            assert_eq!(nearest(found, names.into_iter()), meant, "{found}");
+            assert_eq!(nearest(found, names.into_iter()), expected_name, "{found}");
         }
     }
 }

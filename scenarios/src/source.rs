@@ -1,4 +1,4 @@
-//! Reads a text file that a user names, whatever it turns out to be: a folder, a pipe, noise, a device without end.
+//! Reads input files as text, with clear errors for directories, pipes, devices, binary data and oversized files.
 
 pub(crate) mod stream;
 pub(crate) mod table;
@@ -9,55 +9,58 @@ use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 pub use table::{parse_time, show_time};
 
-/// Why a file could not be read as a text.
+/// The reason why a file could not be read as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unreadable {
-    /// The line of the first byte that is no text; 0 is the whole file.
+    /// The line of the first invalid byte, or 0 for the whole file.
     pub line: usize,
-    /// What was found and what is wanted; no final period.
+    /// The error message, without a final period.
     pub why: String,
 }
 
-/// Reads a regular text file of at most `mib_max` MiB; `wanted` says in errors what it should be: `a TOML scenario`. The text
-/// is UTF-8, or UTF-16 where a byte-order mark says so, as Windows saves "Unicode". The file may be gzipped.
+/// Reads a regular text file of at most `mib_max` MiB. `expected` describes the file in errors, such as `a TOML
+/// scenario`.
 ///
-/// Nothing else is opened, since a pipe that nobody writes to would keep the program waiting.
+/// The file is in UTF-8, or in UTF-16 with a byte order mark, and may be gzipped. Other file types are not opened,
+/// because a pipe without a writer would block forever.
 ///
 /// # Errors
-/// Why it cannot be read.
-pub fn read(path: &Path, mib_max: u64, wanted: &str) -> Result<String, Unreadable> {
-    let whole = |why: String| Unreadable { line: 0, why };
-    let system = |error: io::Error| whole(why_unreadable(&error));
-    let about = fs::metadata(path).map_err(system)?;
-    if about.is_dir() {
-        return Err(whole(format!("expected {wanted}, found a directory")));
+/// Fails if the file is unreadable, too large, or not text.
+pub fn read(path: &Path, mib_max: u64, expected: &str) -> Result<String, Unreadable> {
+    let file_error = |why: String| Unreadable { line: 0, why };
+    let io_error = |error: io::Error| file_error(why_unreadable(&error));
+    let metadata = fs::metadata(path).map_err(io_error)?;
+    if metadata.is_dir() {
+        return Err(file_error(format!("expected {expected}, found a directory")));
     }
-    if !about.is_file() {
-        return Err(whole(format!("expected {wanted}, found a pipe or device; write the input to a regular file")));
+    if !metadata.is_file() {
+        return Err(file_error(format!(
+            "expected {expected}, found a pipe or device; write the input to a regular file"
+        )));
     }
     let bytes_max = mib_max << 20;
     let mut bytes = Vec::new();
-    if about.len() <= bytes_max {
-        // It may grow while it is read.
-        let file = File::open(path).and_then(stream::decompressed).map_err(system)?;
-        file.take(bytes_max + 1).read_to_end(&mut bytes).map_err(system)?;
+    if metadata.len() <= bytes_max {
+        // The limit also applies while reading, because the file may grow.
+        let file = File::open(path).and_then(stream::decompressed).map_err(io_error)?;
+        file.take(bytes_max + 1).read_to_end(&mut bytes).map_err(io_error)?;
     }
-    if about.len().max(bytes.len() as u64) > bytes_max {
-        return Err(whole(format!("the file is larger than {mib_max} MiB; expected {wanted}")));
+    if metadata.len().max(bytes.len() as u64) > bytes_max {
+        return Err(file_error(format!("the file is larger than {mib_max} MiB; expected {expected}")));
     }
     decoded(&bytes).map_err(|line| {
-        let why = format!("this line is not valid UTF-8; expected {wanted}, saved as UTF-8");
+        let why = format!("this line is not valid UTF-8; expected {expected}, saved as UTF-8");
         Unreadable { line, why }
     })
 }
 
-/// Whether a character steers a terminal or the direction of writing, so that files must hold it as an escape sequence.
+/// Whether a character is a control or bidirectional formatting character, which output files must escape.
 pub(crate) fn needs_escape(letter: char) -> bool {
     letter.is_control()
         || matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Why the system does not let a file be read.
+/// Formats an I/O error for the user.
 pub(crate) fn why_unreadable(error: &io::Error) -> String {
     match error.kind() {
         ErrorKind::NotFound => "no such file".to_owned(),
@@ -67,17 +70,17 @@ pub(crate) fn why_unreadable(error: &io::Error) -> String {
     }
 }
 
-/// The text of a file's bytes, in UTF-8 or in the encoding that its byte-order mark names, or the line that is none.
+/// Decodes UTF-8, or the encoding of a byte order mark. The error is the line of the first invalid byte.
 pub(crate) fn decoded(bytes: &[u8]) -> Result<String, usize> {
     text_of(bytes).map(with_lines)
 }
 
-/// A text whose lines end with a carriage return alone, as some spreadsheets on a Mac save them, with the usual ends.
+/// Converts bare carriage returns, as some spreadsheets on macOS write them, to newlines.
 fn with_lines(text: String) -> String {
     if text.contains('\n') { text } else { text.replace('\r', "\n") }
 }
 
-/// The text of a file without its byte-order mark, or the line that is none.
+/// Decodes bytes without changing line endings, and drops the byte order mark.
 fn text_of(bytes: &[u8]) -> Result<String, usize> {
     match bytes {
         [0xff, 0xfe, rest @ ..] => of_utf16(rest, u16::from_le_bytes),
@@ -114,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_the_same_in_every_encoding_that_says_what_it_is() {
+    fn decoding_follows_the_byte_order_mark() {
         let text = "a: 1\nname: Zoë 🦀\n";
         let in_units = |mark: [u8; 2], bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
             mark.into_iter().chain(text.encode_utf16().flat_map(bytes)).collect()

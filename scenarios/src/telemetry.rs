@@ -1,4 +1,4 @@
-//! Measurements of a running application: metrics and traces, and the fit that turns them into tables of a scenario.
+//! Metrics and traces of a running application, and the fit that turns them into scenario tables.
 
 mod fit;
 pub(crate) mod metrics;
@@ -9,7 +9,7 @@ use crate::scenario::tree::{Item, Line};
 use std::sync::Arc;
 use traces::Traces;
 
-/// The measurements among the files of an import.
+/// The telemetry among the imported files.
 #[derive(Debug, Default)]
 pub(crate) struct Telemetry {
     /// The summary of all trace files, with the number of the first.
@@ -22,11 +22,11 @@ impl Telemetry {
         self.traces = Some((file, traces));
     }
 
-    /// Completes the tables of the other files. The keys that come from `scenario_files` stay as they are.
+    /// Completes the scenario tables from the telemetry. Keys that come from `scenario_files` are kept.
     pub fn complete(self, tables: Item, scenario_files: Vec<u32>, diagnostics: &mut Diagnostics) -> Item {
-        let (of_metrics, metrics) = self.metrics.finish().unzip();
-        let (of_traces, traces) = self.traces.unzip();
-        let Some(file) = of_traces.or(of_metrics) else { return tables };
+        let (metrics_file, metrics) = self.metrics.finish().unzip();
+        let (traces_file, traces) = self.traces.unzip();
+        let Some(file) = traces_file.or(metrics_file) else { return tables };
         let editor = fit::Editor { line: Line { file, number: 0 }, scenario_files };
         fit::fit(&metrics.unwrap_or_default(), traces.as_deref(), tables, editor, diagnostics)
     }

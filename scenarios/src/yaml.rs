@@ -1,5 +1,5 @@
-//! YAML as written: a tree whose every node knows its line, and whose scalars keep their source text (`1.30` stays
-//! `1.30`). Anchors, aliases and merge keys are resolved; a repeated key is an error, as it is for eksctl.
+//! A YAML tree in which every node has its line, and scalars keep their source text (`1.30` stays `1.30`). Anchors,
+//! aliases and merge keys are resolved. A duplicate key is an error, as in eksctl.
 
 mod checked;
 
@@ -10,15 +10,15 @@ use granit_parser::{Event, Parser, ScalarStyle, Span};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Most nodes of one file with all aliases resolved: what stops a small file that unfolds to gigabytes.
+/// The maximum number of nodes in a file after alias expansion, which guards against alias bombs.
 const NODES_MAX: usize = 200_000;
-/// Deepest nesting with all aliases resolved: far beyond any real file, and safe for recursion.
+/// The maximum nesting depth after alias expansion, which keeps recursion safe.
 const DEPTH_MAX: usize = 100;
 
 const CLOUDFORMATION_TAGS: [&str; 8] =
     ["!Ref", "!Sub", "!GetAtt", "!Join", "!If", "!Select", "!ImportValue", "!FindInMap"];
 
-/// A value and the line on which it begins, from 1.
+/// A value and its 1-based start line.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Node {
     pub line: usize,
@@ -26,10 +26,10 @@ pub(crate) struct Node {
     mark: Mark,
 }
 
-/// What a node holds.
+/// The content of a node.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Value {
-    /// A scalar's text; `plain` if it was not quoted, so that it may also be a number, a truth value or null.
+    /// A scalar. It is `plain` if unquoted, in which case it may be a number, a boolean or null.
     Scalar {
         text: String,
         plain: bool,
@@ -47,12 +47,12 @@ pub(crate) struct Entry {
 }
 
 impl Node {
-    /// A value that nobody has read yet.
+    /// Creates a node that is marked as unread.
     pub fn new(line: usize, value: Value) -> Node {
         Node { line, value, mark: Mark::default() }
     }
 
-    /// Moves it and everything in it to one line.
+    /// Sets the line of this node and all its descendants.
     pub fn relocate(&mut self, line: usize) {
         self.line = line;
         match &mut self.value {
@@ -65,26 +65,26 @@ impl Node {
         }
     }
 
-    /// Whether it is null: nothing, `~` or `null`.
+    /// Whether the node is empty, `~` or `null`.
     pub fn is_null(&self) -> bool {
         matches!(&self.value, Value::Scalar { text, plain: true } if matches!(text.as_str(), "" | "~" | "null" | "Null" | "NULL"))
     }
 
-    /// The entry of a key, unless its value is null: for eksctl, null is the same as a field left out. Marks it as read.
+    /// Returns the entry of a key and marks it as read. A null value counts as absent, as in eksctl.
     pub fn get(&self, key: &str) -> Option<&Entry> {
         let entry = self.mapping().iter().find(|entry| entry.key == key && !entry.node.is_null())?;
         entry.node.mark_read();
         Some(entry)
     }
 
-    /// The entries of a mapping; nothing for all else. Marks them as read.
+    /// Returns the entries of a mapping and marks them as read. Other values have no entries.
     pub fn entries(&self) -> &[Entry] {
         let entries = self.mapping();
         entries.iter().for_each(|entry| entry.node.mark_read());
         entries
     }
 
-    /// The entries of a mapping, without marking them or refusing any other value.
+    /// Returns the entries of a mapping, without marking anything as read or invalid.
     pub fn peek_entries(&self) -> &[Entry] {
         match &self.value {
             Value::Map(entries) => entries,
@@ -108,7 +108,7 @@ impl Node {
         self.peek_entries()
     }
 
-    /// The items of a list that are not null, with their places in the list; nothing for all else.
+    /// Returns the non-null items of a list with their indices. Other values have no items.
     pub fn items(&self) -> impl Iterator<Item = (usize, &Node)> {
         let items: &[Node] = match &self.value {
             Value::List(items) => items,
@@ -128,8 +128,8 @@ impl Node {
         }
     }
 
-    /// The string that eksctl's reader makes of a scalar where a string is wanted: `yes` without quotes is a truth value
-    /// first, and becomes `true`.
+    /// Converts a scalar to a string as eksctl does: an unquoted `yes` is parsed as a boolean first, and becomes
+    /// `true`.
     pub fn as_string(&self) -> String {
         match self.truth() {
             Some(truth) => truth.to_string(),
@@ -137,7 +137,7 @@ impl Node {
         }
     }
 
-    /// A truth value, in YAML 1.1's spellings, which eksctl's reader takes.
+    /// Parses a boolean in any YAML 1.1 spelling, as eksctl does.
     pub fn truth(&self) -> Option<bool> {
         let Value::Scalar { text, plain: true } = &self.value else { return None };
         match text.as_str() {
@@ -147,8 +147,8 @@ impl Node {
         }
     }
 
-    /// A whole number that is not quoted, in YAML 1.1's spellings, which eksctl's reader takes: `1_000`, `0x10`, `0b11`,
-    /// `0o17`, `017` (octal), and also `2.0` and `2e3`.
+    /// Parses an unquoted integer in any YAML 1.1 spelling, as eksctl does: `1_000`, `0x10`, `0b11`, `0o17`, `017`
+    /// (octal), and also `2.0` and `2e3`.
     pub fn integer(&self) -> Option<i64> {
         let Value::Scalar { text, plain: true } = &self.value else { return None };
         let plain = text.replace('_', "");
@@ -162,8 +162,8 @@ impl Node {
             i64::from_str_radix(digits, *radix).ok()
         };
         let whole = digits.starts_with(|c: char| c.is_ascii_digit()).then(|| {
-            let of_radix = radices.iter().find_map(in_radix);
-            of_radix.or_else(|| digits.parse().ok()).or_else(|| whole_float(digits))
+            let prefixed = radices.iter().find_map(in_radix);
+            prefixed.or_else(|| digits.parse().ok()).or_else(|| whole_float(digits))
         });
         whole.flatten().map(|number| sign * number)
     }
@@ -174,7 +174,7 @@ impl Node {
         text.parse().ok().filter(|number: &f64| number.is_finite())
     }
 
-    /// What it is, for messages: `a list`, `"two"`.
+    /// Formats the value for messages: `a list`, `"two"`.
     pub fn shown(&self) -> String {
         match &self.value {
             _ if self.is_null() => "nothing".to_owned(),
@@ -185,19 +185,19 @@ impl Node {
         }
     }
 
-    /// The same without quoting a scalar, for values that may be secret.
+    /// Like [`Node::shown`], but never quotes a scalar, which may be a secret.
     pub fn described(&self) -> String {
         if self.text().is_some() { "plain text".to_owned() } else { self.shown() }
     }
 }
 
-/// `2.0` and `2e3`, as far as every whole number has a float of its own.
+/// Parses `2.0` or `2e3` as an integer, within the range in which `f64` is exact.
 fn whole_float(text: &str) -> Option<i64> {
     let number = text.parse::<f64>().ok()?;
     (number.fract() == 0.0 && number.abs() < 9e15).then_some(number as i64)
 }
 
-/// At most 60 characters of one line.
+/// Truncates a text to its first line and at most 60 characters.
 pub(crate) fn shortened(text: &str) -> String {
     let line = text.lines().next().unwrap_or_default();
     if line.len() == text.len() && line.chars().count() <= 60 {
@@ -207,7 +207,7 @@ pub(crate) fn shortened(text: &str) -> String {
     format!("{start}...")
 }
 
-/// The documents of a file, empty ones left out, and an error for every repeated key.
+/// The non-empty documents of a file, and an error for every duplicate key.
 pub(crate) struct Documents {
     pub roots: Vec<Node>,
     pub repeated: Vec<InputError>,
@@ -216,16 +216,16 @@ pub(crate) struct Documents {
 /// Reads all documents of a text.
 ///
 /// # Errors
-/// The first thing that is not YAML, or that an eksctl file cannot have at all.
+/// Fails on the first syntax error, or construct that eksctl does not support.
 pub(crate) fn documents(file: &Path, text: &str) -> Result<Documents, InputErrors> {
     Ok(read(text, Builder::new(file, 0, NODES_MAX))?)
 }
 
-/// Reads a part of a file, before which there are so many lines. It may hold as many values as there is text for, and any
-/// tag: kubectl, Helm and Kustomize ignore the tags that they do not know.
+/// Parses a fragment of a file that starts after `lines_before` lines. The node limit grows with the text. Any tag is
+/// accepted, because kubectl, Helm and Kustomize ignore unknown tags.
 ///
 /// # Errors
-/// The first thing that is not YAML.
+/// Fails on the first syntax error.
 pub(crate) fn documents_of_part(file: &Path, text: &str, lines_before: usize) -> Result<Documents, InputError> {
     read(text, Builder { takes_any_tag: true, ..Builder::new(file, lines_before, text.len().max(NODES_MAX)) })
 }
@@ -253,11 +253,11 @@ pub(crate) fn template_action(line: &str) -> Option<String> {
     })
 }
 
-/// A collection whose end has not come yet.
+/// A list or mapping that is being parsed.
 struct Open {
     line: usize,
     anchor: usize,
-    /// How deep its deepest item nests.
+    /// The nesting depth of the deepest item.
     height: usize,
     items: Items,
 }
@@ -267,13 +267,13 @@ enum Items {
     Map(OpenMap),
 }
 
-/// A mapping so far.
+/// A mapping that is being parsed.
 #[derive(Default)]
 struct OpenMap {
     entries: Vec<Entry>,
     /// The line of each key.
     lines: BTreeMap<String, usize>,
-    /// What `<<` brings.
+    /// The entries from merge keys (`<<`).
     merged: Vec<Entry>,
     /// The key whose value comes next, and its line.
     key: Option<(String, usize)>,
@@ -314,7 +314,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Why a text is not YAML at one of its own lines.
+    /// Creates the error for a syntax error at a line of `text`.
     fn not_yaml(&self, text: &str, line: usize, reason: &str) -> InputError {
         let at = line.max(1) - 1;
         let source = text.lines().nth(at).unwrap_or_default();
@@ -323,7 +323,7 @@ impl<'a> Builder<'a> {
             let found = shortened(&action);
             return self.error(line, format!("found the template expression {found}; render the template first"));
         }
-        // What is wrong with a key may be seen on the next line only.
+        // The parser may only report an invalid key on the next line.
         let mut sources = text.lines().skip(at.saturating_sub(1)).take(2);
         let hint = match source.trim_start_matches(' ').starts_with('\t') {
             true => "; this line starts with a tab, but YAML is indented with spaces",
@@ -352,7 +352,7 @@ impl<'a> Builder<'a> {
                 self.begin(line, anchor, Items::Map(OpenMap::default()))
             }
             Event::SequenceEnd | Event::MappingEnd => {
-                let open = self.open.pop().expect("only what has begun ends");
+                let open = self.open.pop().expect("the parser balances start and end events");
                 let value = match open.items {
                     Items::List(items) => Value::List(items),
                     Items::Map(map) => Value::Map(map.finished()),
@@ -392,7 +392,7 @@ impl<'a> Builder<'a> {
         self.place(node, height, line)
     }
 
-    /// A node is complete: it is kept under its anchor, and goes to where it belongs.
+    /// Records a completed node under its anchor and adds it to its parent.
     fn finish(&mut self, node: Node, anchor: usize, height: usize) -> Result<(), InputError> {
         self.nodes += 1;
         if self.nodes > self.nodes_max {
@@ -460,14 +460,14 @@ impl<'a> Builder<'a> {
     }
 }
 
-/// What a tag of YAML's own says about a scalar.
+/// The type that a core YAML tag gives a scalar.
 #[derive(Clone, Copy, PartialEq)]
 enum Tagged {
     Text,
     Other,
 }
 
-/// Nodes of a tree.
+/// Counts the nodes of a tree.
 fn count(node: &Node) -> usize {
     match &node.value {
         Value::Scalar { .. } => 1,
@@ -477,7 +477,7 @@ fn count(node: &Node) -> usize {
 }
 
 impl OpenMap {
-    /// Takes what `<<` brings: a mapping, or a list of them.
+    /// Adds the value of a merge key (`<<`): a mapping, or a list of mappings.
     fn merge(&mut self, node: Node) {
         let maps = match node.value {
             Value::List(items) => items,
@@ -490,7 +490,7 @@ impl OpenMap {
         }
     }
 
-    /// The mapping's own entries, and those merged into it that it does not have yet: the first to have a key wins.
+    /// Returns the mapping's entries, followed by the merged ones. The first occurrence of a key wins.
     fn finished(mut self) -> Vec<Entry> {
         for entry in self.merged {
             if self.lines.insert(entry.key.clone(), entry.line).is_none() {
@@ -531,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn whole_numbers_are_read_as_eksctl_reads_them() {
+    fn integers_are_parsed_as_in_eksctl() {
         for (text, number) in [
             ("3", Some(3)),
             ("+3", Some(3)),
@@ -575,7 +575,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_its_line() {
+    fn errors_have_their_line() {
         for (text, message) in [
             ("a: 1\nb: 2\na: 3\n", "f.yaml:3: a: duplicate key, first defined on line 1"),
             ("a: {{ name }}\n", "f.yaml:1: expected a key name, found a mapping or list"),
@@ -584,13 +584,13 @@ mod tests {
             ("a: [1\nb: 2\n", "f.yaml:2: invalid YAML: "),
             ("a:\n\tb: 1\n", "f.yaml:2: invalid YAML: "),
         ] {
-            let told = read(text).expect_err(text);
-            assert!(told.starts_with(message), "{text}: {told}");
+            let error = read(text).expect_err(text);
+            assert!(error.starts_with(message), "{text}: {error}");
         }
     }
 
     #[test]
-    fn a_small_file_that_unfolds_to_much_is_refused() {
+    fn alias_bombs_and_deep_nesting_are_rejected() {
         let mut text = "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n".to_owned();
         for level in 1..12 {
             let aliases = vec![format!("*a{}", level - 1); 10].join(", ");

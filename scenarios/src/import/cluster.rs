@@ -1,11 +1,13 @@
-//! The cluster that people have, from its nodes, its NodePools and the answers of the AWS CLI.
+//! Imports the cluster from Node and NodePool objects and from AWS CLI output.
 //!
-//! ```text
-//!   aws eks describe-*    --answers--> what EKS is configured with
-//!   aws ec2 describe-*    --network--> the VPC
-//!   aws rds, elasticache  --dependencies--> databases and caches
-//!   Node, NodePool, Pod   --nodes, pools, fargate--> what runs         --finish--> tables
-//! ```
+//! | Input | Module | Result |
+//! | --- | --- | --- |
+//! | `aws eks describe-*` | [`answers`] | the EKS configuration |
+//! | `aws ec2 describe-*` | [`network`] | the VPC |
+//! | `aws rds`, `aws elasticache` | [`dependencies`] | databases and caches |
+//! | Node, NodePool, Pod | [`nodes`], [`pools`], [`fargate`] | the running nodes |
+//!
+//! [`finish`] combines the results into scenario tables.
 
 mod answers;
 mod coredns;
@@ -32,7 +34,7 @@ use network::Network;
 use nodes::Nodes;
 use pools::Pools;
 
-/// What is known of a cluster so far.
+/// The cluster objects imported so far.
 #[derive(Debug, Default)]
 pub(crate) struct Cluster {
     answers: Answers,
@@ -44,7 +46,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Takes an object of a file, if it tells of the cluster; otherwise says no.
+    /// Imports an object if it describes the cluster, and returns whether it does.
     pub fn take(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
         let object = Object { file, node: object };
         self.network.observe(object);
@@ -75,19 +77,19 @@ impl Cluster {
         }
     }
 
-    /// Takes note of an eksctl file, which defines the cluster and may name its VPC.
+    /// Records the eksctl file, which defines the cluster and may name its VPC.
     pub fn take_eksctl(&mut self, text: &str) {
         self.network.take_eksctl(text);
     }
 
-    /// Sets `cluster`, `network`, `autoscaler` and `node_pools` of a scenario, as far as the files tell of them. Returns the
-    /// databases and caches, which the workloads are still to be linked to.
+    /// Writes the scenario's `cluster`, `network`, `autoscaler` and `node_pools`. Returns the databases and caches,
+    /// which the caller links to workloads.
     pub fn finish(self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> Candidates {
         finish::finish(self, scenario, diagnostics)
     }
 }
 
-/// An object of a file, or a part of one.
+/// A YAML value with the number of its file.
 #[derive(Clone, Copy, Debug)]
 struct Object<'n> {
     file: u32,
@@ -99,7 +101,7 @@ impl<'n> Object<'n> {
         Line { file: self.file, ..Line::from(self.node.line) }
     }
 
-    /// The value below some keys, if there is one.
+    /// Returns the value at a path of keys, if any.
     fn get(self, path: &[&str]) -> Option<Object<'n>> {
         path.iter().try_fold(self, |object, key| Some(Object { node: &object.node.get(key)?.node, ..object }))
     }
@@ -125,7 +127,7 @@ impl<'n> Object<'n> {
         self.get(path)?.node.checked_one_of(allowed)
     }
 
-    /// The items of a list below some keys; none where there is no list.
+    /// Returns the items of the list at a path, if any.
     fn items(self, path: &[&str]) -> impl Iterator<Item = Object<'n>> + use<'n> {
         let list = self.get(path).map(|list| list.node.items().map(move |(_, node)| Object { node, ..self }));
         list.into_iter().flatten()
@@ -135,14 +137,14 @@ impl<'n> Object<'n> {
         self.items(path).filter_map(|item| item.node.checked_text().map(str::to_owned)).collect()
     }
 
-    /// A mapping of texts below some keys.
+    /// Returns the entries of the string map at a path.
     fn text_map(self, path: &[&str]) -> impl Iterator<Item = (&'n str, String)> + use<'n> {
         let entries = self.get(path).map_or(&[][..], |map| map.node.entries());
         entries.iter().map(|entry| (entry.key.as_str(), entry.node.as_string()))
     }
 }
 
-/// The effect of a taint, which the API of EKS spells `NO_SCHEDULE`.
+/// Converts a taint effect from the EKS API spelling (`NO_SCHEDULE`) to that of Kubernetes.
 pub(super) fn effect_of_taint(effect: &str) -> &str {
     match effect {
         "NO_SCHEDULE" => "NoSchedule",
@@ -152,7 +154,7 @@ pub(super) fn effect_of_taint(effect: &str) -> &str {
     }
 }
 
-/// A taint as kubectl writes it.
+/// Formats a taint as `key=value:effect`.
 fn taint(taint: Object<'_>) -> Option<String> {
     let effect = effect_of_taint(taint.text(&["effect"])?);
     let value = taint.text(&["value"]).map(|value| format!("={value}")).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Accounts for every field of an object after the importer has seen it, so that nothing is dropped silently.
 //!
-//! The accessors of [`Node`] mark what was read and what was invalid. `fields/known.txt` says which of the remaining fields and
-//! kinds are harmless.
+//! The accessors of [`Node`] mark each value as read or invalid. `fields/known.txt` classifies the remaining fields and
+//! kinds by their impact.
 
 mod kinds;
 mod known;
@@ -24,10 +24,10 @@ fn kind_of(object: &Node) -> Option<&str> {
     object.peek("kind").and_then(Node::text)
 }
 
-/// What is known about the keys of one mapping.
+/// The schema of one mapping.
 #[derive(Clone, Copy)]
 struct Scope {
-    /// Its listed fields. Without a list, every key has the class `inherited`.
+    /// The known fields. Without them, every key has the impact `inherited`.
     fields: Option<&'static Type>,
     inherited: Class,
     /// Whether the mapping is the object itself.
@@ -52,7 +52,7 @@ impl Scope {
         }
     }
 
-    /// The keys that a misspelt one may stand for.
+    /// Returns the valid keys, for suggestions.
     fn names(self) -> impl Iterator<Item = &'static str> {
         let common = self.is_root.then(known::of_every_object);
         self.fields.into_iter().chain(common).flat_map(Type::names)

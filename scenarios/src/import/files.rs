@@ -1,8 +1,8 @@
-//! Reads what `-f` names, object by object: files, folders and the standard input, in YAML, JSON and TOML.
-//! Any of them may be gzipped or in UTF-16.
+//! Reads the files, directories and standard input of `-f` in YAML, JSON and TOML. Any of them may be gzipped or in
+//! UTF-16.
 //!
-//! The content says what a file is, not its name. A small file is read whole. Of a large one, such as the dump of a cluster, only
-//! the object at hand is in memory, without its bulky fields ([`reading`]).
+//! The format is detected from the content, not the file name. A small file is read whole. A large one, such as a
+//! cluster dump, is streamed object by object, without its bulky fields ([`reading`]).
 
 mod content;
 mod helm;
@@ -31,38 +31,38 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use traces::TraceFiles;
 
-/// Most bytes of all files together, after decompression: the dump of a cluster with 100,000 pods has 2 GB.
+/// The maximum total input size after decompression. The dump of a cluster with 100,000 pods has 2 GB.
 const BYTES_MAX: u64 = 4 << 30;
-/// Most objects of all files together.
+/// The maximum total number of objects.
 const OBJECTS_MAX: usize = 1_000_000;
-/// Largest file that is read whole, which lets it be an eksctl file.
+/// The size up to which a file is read whole, which an eksctl file requires.
 const WHOLE_MAX: u64 = 4 << 20;
-/// Most bytes of `kubectl top` in one file: about 300,000 rows.
+/// The maximum size of a `kubectl top` file: about 300,000 rows.
 const TOP_MAX: u64 = 32 << 20;
 const NOT_UTF8: &str = "this line is not valid UTF-8; save the file as UTF-8";
 
-/// What a file holds, as its content says.
+/// A unit of input that is passed to the importer.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Piece {
-    /// An eksctl `ClusterConfig`, for the reader of eksctl files. Other documents of its file are blank lines here.
+    /// The text of an eksctl `ClusterConfig`. Earlier documents of its file are replaced by blank lines.
     Eksctl(String),
     /// A scenario in TOML.
     Scenario(String),
-    /// An object of Kubernetes, or an answer of the AWS CLI.
+    /// A Kubernetes object, or an AWS CLI response.
     Object(Node),
-    /// A plan or state of Terraform.
+    /// A Terraform plan or state.
     Terraform(Box<terraform::Document>),
-    /// The summary of all trace files. It comes last, with the number of the first of them.
+    /// The summary of all trace files. It is passed last, with the number of the first trace file.
     Traces(Arc<Traces>),
     /// The output of `kubectl top pods`.
     Readings(Vec<Reading>),
 }
 
-/// Reads all files, and hands over each piece with the place of its file among those that are returned, from 1. A file that is
-/// named twice is read once.
+/// Reads all files, and calls `take` with each piece and the 1-based index of its file in the returned list. A file
+/// that is named twice is read once.
 ///
 /// # Errors
-/// All that cannot be read. What was handed over before is then of no use.
+/// Returns all read errors. The caller must then discard the pieces.
 pub(crate) fn read(
     paths: &[PathBuf],
     recursive: bool,
@@ -72,7 +72,7 @@ pub(crate) fn read(
     read_from(&mut io::stdin().lock(), paths, recursive, diagnostics, take)
 }
 
-/// The same, with what stands for the standard input: a test gives a text.
+/// Like [`read`], with a replaceable standard input for tests.
 fn read_from(
     stdin: &mut dyn Read,
     paths: &[PathBuf],
@@ -114,24 +114,24 @@ fn read_input(
     objects: &mut Objects<'_>,
     traces: &mut TraceFiles,
 ) -> Result<(), InputError> {
-    let wrong = |why: String| InputError::new(&input.path, 0, "", why);
+    let input_error = |why: String| InputError::new(&input.path, 0, "", why);
     let opened = input.open(stdin).and_then(source::stream::decoded);
-    let opened = opened.map_err(|error| wrong(source::why_unreadable(&error)))?;
+    let opened = opened.map_err(|error| input_error(source::why_unreadable(&error)))?;
     let mut limited = Limited { reader: opened, bytes };
     let mut head = Vec::new();
     let read = limited.by_ref().take(WHOLE_MAX + 1).read_to_end(&mut head);
-    read.map_err(|error| wrong(source::why_unreadable(&error)))?;
+    read.map_err(|error| input_error(source::why_unreadable(&error)))?;
     match Format::of(&head) {
         Format::Traces if input.selector.is_none() => {
             objects.count += 1;
             return traces.read(objects.file, &input.path, head.as_slice().chain(limited));
         }
-        Format::Unsupported(problem) => return Err(wrong(problem.to_owned())),
-        _ => content::check_bytes(&head).map_err(&wrong)?,
+        Format::Unsupported(problem) => return Err(input_error(problem.to_owned())),
+        _ => content::check_bytes(&head).map_err(&input_error)?,
     }
     let start = String::from_utf8_lossy(&head[..head.len().min(1 << 16)]);
     if let Some(problem) = metrics::near_miss(&start) {
-        return Err(wrong(problem.to_owned()));
+        return Err(input_error(problem.to_owned()));
     }
     if input.selector.is_none() && metrics::is_top(&start) {
         return read_top(&input.path, head.as_slice().chain(limited), objects);
@@ -146,7 +146,7 @@ fn read_input(
     }
 }
 
-/// Whether a file is a Terraform plan or state, by its start. Other output of Terraform is an error.
+/// Whether the start of a file is that of a Terraform plan or state. Other Terraform output is an error.
 fn is_terraform(input: &Input, start: &str) -> Result<bool, InputError> {
     if source::terraform::is_json_output(start) {
         return Ok(true);
@@ -167,13 +167,16 @@ fn read_terraform(input: &Input, reader: impl Read, objects: &mut Objects<'_>) -
 }
 
 fn read_top(path: &Path, reader: impl Read, objects: &mut Objects<'_>) -> Result<(), InputError> {
-    let wrong = |line, why: &str| InputError::new(path, line, "", why);
+    let input_error = |line, why: &str| InputError::new(path, line, "", why);
     let mut bytes = Vec::new();
-    reader.take(TOP_MAX + 1).read_to_end(&mut bytes).map_err(|error| wrong(0, &source::why_unreadable(&error)))?;
+    reader
+        .take(TOP_MAX + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|error| input_error(0, &source::why_unreadable(&error)))?;
     if bytes.len() as u64 > TOP_MAX {
-        return Err(wrong(0, &format!("the output of kubectl top exceeds the limit of {} MiB", TOP_MAX >> 20)));
+        return Err(input_error(0, &format!("the output of kubectl top exceeds the limit of {} MiB", TOP_MAX >> 20)));
     }
-    let text = source::decoded(&bytes).map_err(|line| wrong(line, NOT_UTF8))?;
+    let text = source::decoded(&bytes).map_err(|line| input_error(line, NOT_UTF8))?;
     objects.hand_over(Piece::Readings(metrics::read_top(path, &text)?));
     Ok(())
 }
@@ -212,7 +215,7 @@ fn read_large(input: &Input, head: &[u8], rest: impl Read, objects: &mut Objects
     }
 }
 
-/// Counts what is read of all files, and ends with an error beyond [`BYTES_MAX`].
+/// A reader that counts the bytes of all files, and fails beyond [`BYTES_MAX`].
 struct Limited<'a, R> {
     reader: R,
     bytes: &'a mut u64,
@@ -233,7 +236,7 @@ fn too_large() -> String {
     )
 }
 
-/// The objects of a text, as the importer gets them from a file.
+/// Parses a text into the objects that the importer would receive.
 #[cfg(test)]
 pub(crate) fn objects_of(text: &str) -> Vec<Node> {
     let mut objects = Vec::new();

@@ -1,10 +1,11 @@
-//! Input that has Kubernetes objects but no workload. A verdict on a scenario's example pods would say nothing about it.
+//! Explains input that has Kubernetes objects but no workload. A verdict on a scenario's example pods would be
+//! misleading for it.
 
 use super::fields::{is_harmless_kind, render_command};
 use crate::scenario::tree::{Item, Line};
 use crate::yaml::Node;
 
-/// Kinds that describe a cluster. Alone they ask about that cluster with example pods, as an eksctl file does.
+/// Kinds that describe a cluster. Input with only these runs the example pods on that cluster, as an eksctl file does.
 const OF_CLUSTER: [&str; 13] = [
     "Node",
     "NodePool",
@@ -32,15 +33,15 @@ pub(super) struct Hint {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Strength {
-    /// A file has no object at all: kubectl may have looked in the wrong namespace.
+    /// An empty file: kubectl may have queried the wrong namespace.
     Empty,
-    /// A ConfigMap or a Role may just lie beside a cluster's file.
+    /// An object such as a ConfigMap or a Role, which may just be stored next to a cluster file.
     Harmless,
-    /// Metrics were measured on pods.
+    /// Pod metrics.
     Load,
-    /// A Service, an autoscaler or a custom resource belongs to pods.
+    /// A Service, an autoscaler or a custom resource, which implies pods.
     ImpliesPods,
-    /// An Argo CD Application or a Flux HelmRelease stands for other manifests.
+    /// An Argo CD Application or a Flux HelmRelease, which refers to other manifests.
     Unrendered,
 }
 
@@ -67,7 +68,7 @@ impl Hint {
         }
     }
 
-    /// Notes a file of metrics.
+    /// Records a metrics file as a hint.
     pub fn update_with_load(best: &mut Option<Hint>, file: u32) {
         if best.as_ref().is_none_or(|best| best.strength < Strength::Load) {
             *best = Some(Hint { strength: Strength::Load, ..Hint::of_empty_file(file) });
@@ -79,7 +80,7 @@ impl Hint {
         self.strength > Strength::Harmless
     }
 
-    /// What is missing, and how to get it.
+    /// Returns a message that says what is missing and how to get it.
     pub fn problem(&self) -> String {
         match self.command {
             Some(command) => format!(
@@ -102,7 +103,7 @@ impl Hint {
     }
 }
 
-/// Whether the tables of a scenario say which pods run.
+/// Whether the scenario tables define any pods.
 pub(super) fn has_workloads(tables: &Item) -> bool {
     ["deployments", "jobs", "daemon_sets", "workload"].iter().any(|key| tables.get(key).is_some())
 }

@@ -1,11 +1,11 @@
-//! What an import has found, in a line.
+//! The one-line summary of an import.
 
 use super::Imported;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::quantity::counted;
 use std::collections::BTreeSet;
 
-/// Kinds of objects that the tables of the scenario count, and those that say nothing by themselves.
+/// Kinds that are counted from the scenario tables instead, or are not worth listing.
 const IN_TABLES: [&str; 14] = [
     "Node",
     "List",
@@ -23,7 +23,7 @@ const IN_TABLES: [&str; 14] = [
     "PriorityClass",
 ];
 
-/// `6 nodes of m6i.xlarge in 3 zones, 14 Deployments, 2 StatefulSets`.
+/// Returns a summary such as `6 nodes of m6i.xlarge in 3 zones, 14 Deployments, 2 StatefulSets`.
 pub(super) fn summary(imported: &Imported) -> String {
     let mut parts: Vec<String> = nodes(&imported.tables).into_iter().collect();
     if let Some(file) = &imported.cluster {
@@ -46,7 +46,7 @@ pub(super) fn summary(imported: &Imported) -> String {
     if parts.is_empty() { "nothing that can be simulated".to_owned() } else { parts.join(", ") }
 }
 
-/// `2 Ingresses`, `3 NetworkPolicies`.
+/// Formats a count with the plural of a kind: `2 Ingresses`, `3 NetworkPolicies`.
 fn counted_kind(count: u64, kind: &str) -> String {
     match (count, kind.strip_suffix('y')) {
         (1, _) => format!("1 {kind}"),
@@ -57,7 +57,7 @@ fn counted_kind(count: u64, kind: &str) -> String {
     }
 }
 
-/// The nodes of the cluster, their types and zones, as far as its tables name them.
+/// Summarizes the cluster's nodes, instance types and zones.
 fn nodes(tables: &Item) -> Option<String> {
     let cluster = tables.get("cluster")?;
     let groups = cluster.list("node_groups").or(tables.get("observed_nodes").map(|_| &[][..]))?;
@@ -67,24 +67,25 @@ fn nodes(tables: &Item) -> Option<String> {
     };
     let mut types: BTreeSet<&str> =
         groups.iter().flat_map(|group| texts(group, &["instance_type", "instance_types"])).collect();
-    let own = || groups.iter().flat_map(|group| texts(group, &["zones"]));
-    let zones: BTreeSet<&str> = own().chain(texts(cluster, &["zones"])).collect();
-    let is_of_pool = |item: &&Item| groups.iter().all(|group| group.text("name") != item.text("group"));
-    let of_pools: Vec<&Item> = tables.list("observed_nodes").unwrap_or_default().iter().filter(is_of_pool).collect();
-    types.extend(of_pools.iter().filter_map(|item| item.text("instance_type")));
-    let nodes = groups.iter().map(number).chain(of_pools.iter().map(|item| texts(item, &["names"]).len())).sum();
-    let of = match types.len() {
+    let group_zones = || groups.iter().flat_map(|group| texts(group, &["zones"]));
+    let zones: BTreeSet<&str> = group_zones().chain(texts(cluster, &["zones"])).collect();
+    let is_pool_node = |item: &&Item| groups.iter().all(|group| group.text("name") != item.text("group"));
+    let pool_nodes: Vec<&Item> =
+        tables.list("observed_nodes").unwrap_or_default().iter().filter(is_pool_node).collect();
+    types.extend(pool_nodes.iter().filter_map(|item| item.text("instance_type")));
+    let nodes = groups.iter().map(number).chain(pool_nodes.iter().map(|item| texts(item, &["names"]).len())).sum();
+    let type_names = match types.len() {
         0 => String::new(),
         1..=3 => format!(" of {}", types.into_iter().collect::<Vec<_>>().join(", ")),
         more => format!(" of {more} types"),
     };
     let within = if zones.is_empty() { String::new() } else { format!(" in {}", counted(zones.len(), "zone")) };
-    Some(format!("{}{of}{within}", counted(nodes, "node")))
+    Some(format!("{}{type_names}{within}", counted(nodes, "node")))
 }
 
-/// The texts of some keys, each a text or a list of them.
+/// Returns the strings under `keys`, each of which holds a string or a list of strings.
 fn texts<'i>(table: &'i Item, keys: &[&str]) -> Vec<&'i str> {
-    let of = |item: &'i Item| match &item.node {
+    let strings = |item: &'i Item| match &item.node {
         Node::Text(text) => vec![text.as_str()],
         Node::List(items) => items
             .iter()
@@ -95,5 +96,5 @@ fn texts<'i>(table: &'i Item, keys: &[&str]) -> Vec<&'i str> {
             .collect(),
         _ => Vec::new(),
     };
-    keys.iter().filter_map(|key| table.get(key)).flat_map(of).collect()
+    keys.iter().filter_map(|key| table.get(key)).flat_map(strings).collect()
 }

@@ -1,12 +1,12 @@
-//! Terraform and OpenTofu plans and states, translated into the AWS CLI responses and Kubernetes objects that the other importers
-//! read.
+//! Translates Terraform and OpenTofu plans and states into the AWS CLI responses and Kubernetes objects that the other
+//! importers read.
 //!
-//! ```text
-//!   file --formats, reading, allowed--> resources --references--> with ids --inventory--> all root modules, joined by id
-//!        --clusters, node_groups, network, security_groups, databases, kubernetes--> objects --observed--> those that count
-//! ```
+//! 1. [`reading`] streams a file into resources, and [`references`] resolves the IDs that are unknown until apply.
+//! 2. [`inventory`] joins the resources of all root modules by ID.
+//! 3. [`clusters`], [`node_groups`], [`network`] and the other translators convert resources into objects.
+//! 4. [`observed`] drops the objects that other input files describe too.
 //!
-//! For a comparison, `prior` gives the state that a plan starts from, and `changes` pairs the resources of two sides.
+//! For a comparison, [`prior`] provides a plan's prior state, and [`changes`] pairs the resources of the two sides.
 //!
 //! These files hold secrets. Only the attributes in [`allowed`] are kept, and no error quotes a value.
 
@@ -46,7 +46,7 @@ pub(super) use prior::Action;
 pub(super) use reading::{Document, read};
 use std::collections::BTreeMap;
 
-/// The Terraform files so far, and what the other files say about the same things.
+/// The Terraform files read so far, and the matching objects in other input files.
 #[derive(Debug, Default)]
 pub(super) struct Terraform {
     documents: Vec<(u32, Document)>,
@@ -55,7 +55,7 @@ pub(super) struct Terraform {
     merged: Option<Vec<Declared>>,
 }
 
-/// The object that a resource stands for.
+/// The object that a resource translates to.
 #[derive(Clone, Debug)]
 pub(super) struct Declared {
     pub object: Node,
@@ -63,7 +63,7 @@ pub(super) struct Declared {
     pub address: String,
 }
 
-/// An object that stands for a resource, and the number of that resource's file.
+/// A translated object, with the file number of its resource.
 pub(super) type Translated = (u32, Node);
 
 impl Terraform {
@@ -71,7 +71,7 @@ impl Terraform {
         self.documents.push((file, document));
     }
 
-    /// Notes an object of another file. It replaces the resource that declares the same thing.
+    /// Records an object from another file, which replaces the resource that declares it.
     pub fn observe(&mut self, object: &Node) {
         self.observed.note(object);
     }
@@ -81,13 +81,14 @@ impl Terraform {
         self.documents.len() as u64
     }
 
-    /// Makes this a side of a comparison. `merged` replaces the resources that declare the same things.
+    /// Marks this as a side of a comparison. `merged` replaces the resources that declare the same objects.
     pub fn reconcile(&mut self, merged: Vec<Declared>) {
         merged.iter().for_each(|declared| self.observed.note(&declared.object));
         self.merged = Some(merged);
     }
 
-    /// The objects of all resources, also of those that other files describe. There are none if no cluster can be chosen.
+    /// Returns the objects of all resources, including those that other files describe. Empty if no cluster can be
+    /// chosen.
     pub fn declared(self) -> BTreeMap<Identity, Declared> {
         let (objects, addresses) = self.translate(&mut Diagnostics::default());
         let declared = |(file, object): Translated| {
@@ -97,7 +98,7 @@ impl Terraform {
         objects.into_iter().filter_map(declared).collect()
     }
 
-    /// The objects of all files, and the address behind each of their lines.
+    /// Returns the translated objects, and the resource address for each of their line numbers.
     pub fn finish(mut self, diagnostics: &mut Diagnostics) -> (Vec<Translated>, Addresses) {
         self.observed.wins = true;
         self.translate(diagnostics)

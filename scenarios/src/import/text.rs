@@ -1,10 +1,10 @@
-//! Writes the tables of a scenario as TOML, as a person would: plain keys first, then tables under headers of their own.
+//! Prints scenario tables as conventional TOML: scalar keys first, then tables under their own headers.
 
 use crate::scenario::tree::{Entry, Item, Node};
 use crate::source::needs_escape;
 use std::fmt::Write;
 
-/// The text of a table, which [`crate::scenario::tree::parse`] reads as the same table.
+/// Formats a table as TOML, which [`crate::scenario::tree::parse`] reads back unchanged.
 pub(super) fn written(table: &Item) -> String {
     let mut text = String::new();
     if let Node::Table(entries) = &table.node {
@@ -13,9 +13,9 @@ pub(super) fn written(table: &Item) -> String {
     text
 }
 
-/// Writes the keys of a table, and the tables in it, whose headers have its own path before them.
+/// Writes a table's keys and subtables. `path` is the prefix of the subtables' headers.
 fn write_table(entries: &[Entry], path: &str, text: &mut String) {
-    // The tables of a scenario itself stand under headers in any case.
+    // Top-level tables always get a header.
     let has_header = |item: &Item| has_header(item) || path.is_empty() && matches!(item.node, Node::Table(_));
     if path.ends_with(".operations.") {
         return write_operation(entries, text);
@@ -28,7 +28,7 @@ fn write_table(entries: &[Entry], path: &str, text: &mut String) {
         let below = format!("{path}.");
         match &entry.item.node {
             Node::Table(entries) => {
-                // A header that only leads to others is left out.
+                // Omit a header that would have no keys of its own.
                 if entries.is_empty() || entries.iter().any(|entry| !self::has_header(&entry.item)) {
                     _ = write!(text, "\n[{path}]\n");
                 }
@@ -60,7 +60,7 @@ fn write_operation(entries: &[Entry], text: &mut String) {
     }
 }
 
-/// Whether a value stands under a header: a list of tables, or a table that is more than a few texts by name.
+/// Whether a value needs a header: a list of tables, or a table that is not a string map.
 fn has_header(item: &Item) -> bool {
     let is_table = |item: &Item| matches!(item.node, Node::Table(_));
     match &item.node {
@@ -72,7 +72,7 @@ fn has_header(item: &Item) -> bool {
     }
 }
 
-/// A value on the line of its key.
+/// Formats a value inline.
 fn inline(node: &Node) -> String {
     match node {
         Node::Text(text) => quoted(text),
@@ -89,13 +89,13 @@ fn inline(node: &Node) -> String {
     }
 }
 
-/// A key, in quotes where TOML wants them.
+/// Formats a key, with quotes if TOML requires them.
 fn key(name: &str) -> String {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if !name.is_empty() && name.chars().all(is_bare) { name.to_owned() } else { quoted(name) }
 }
 
-/// A text on one line, as TOML quotes it.
+/// Formats a TOML basic string.
 fn quoted(text: &str) -> String {
     let mut quoted = String::from("\"");
     for letter in text.chars() {
@@ -117,7 +117,7 @@ mod tests {
     use crate::scenario::tree::parse;
     use proptest::prelude::*;
 
-    /// A tree without its lines, to be compared.
+    /// Formats a tree without its line numbers, for comparison.
     fn bare(item: &Item) -> String {
         match &item.node {
             Node::List(items) => format!("[{}]", items.iter().map(bare).collect::<Vec<_>>().join(",")),
@@ -132,27 +132,27 @@ mod tests {
     }
 
     fn item() -> impl Strategy<Value = Item> {
-        let of = |node| Item { line: Default::default(), node };
+        let to_item = |node| Item { line: Default::default(), node };
         let leaf = prop_oneof![
             any::<String>().prop_map(Node::Text),
             "[a-z\n\"'\\\\]{0,6}".prop_map(Node::Text),
             any::<u32>().prop_map(|number| Node::Integer(number.to_string())),
             any::<bool>().prop_map(Node::Flag),
         ];
-        leaf.prop_map(of).prop_recursive(4, 40, 5, move |inner| {
+        leaf.prop_map(to_item).prop_recursive(4, 40, 5, move |inner| {
             let entry = |(key, item): (String, Item)| Entry { key, line: Default::default(), item };
             let table = prop::collection::btree_map("[a-z. é]{0,4}", inner.clone(), 0..5);
             prop_oneof![
                 prop::collection::vec(inner, 0..4).prop_map(Node::List),
                 table.prop_map(move |table| Node::Table(table.into_iter().map(entry).collect())),
             ]
-            .prop_map(of)
+            .prop_map(to_item)
         })
     }
 
     proptest! {
         #[test]
-        fn what_is_written_is_read_as_the_same(item in item()) {
+        fn written_toml_round_trips(item in item()) {
             let node = Node::Table(vec![Entry { key: "x".to_owned(), line: Default::default(), item }]);
             let table = Item { line: Default::default(), node };
             let text = written(&table);
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scenario_is_written_as_a_person_would() {
+    fn scenario_is_written_as_conventional_toml() {
         let text = "duration = \"1h\"\n\n[cluster]\nname = \"shop\"\n\n[[cluster.node_groups]]\nname = \"a\"\n\
             labels = { role = \"web\" }\n\n[[deployments]]\nname = \"web\"\nreplicas = 3\n";
         assert_eq!(written(&parse(text).expect("TOML")), text);

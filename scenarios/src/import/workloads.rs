@@ -1,7 +1,7 @@
-//! What runs on the cluster, from the objects of Kubernetes.
+//! Imports workloads from Kubernetes objects.
 //!
-//! Objects come one by one, and of each only what a scenario needs is kept. Which of them belong together is known at the end:
-//! pods and their owners, workloads and their autoscalers, budgets and volumes.
+//! Objects arrive one at a time, and only the fields that a scenario needs are kept. [`Workloads::finish`] then links
+//! pods to their owners, and workloads to their autoscalers, disruption budgets and volumes.
 
 mod addresses;
 mod affinity;
@@ -60,7 +60,7 @@ use strategy::ReferringRollouts;
 use templates::Templates;
 pub use traffic::trim_istio_config;
 
-/// What is known of the workloads so far.
+/// The workload objects imported so far.
 #[derive(Debug, Default)]
 pub(crate) struct Workloads {
     owners: Owners,
@@ -76,7 +76,7 @@ pub(crate) struct Workloads {
     address_book: AddressBook,
 }
 
-/// Whose kinds are meant: a custom resource may have one of the same name. The core group has no name.
+/// The supported kinds with their API groups, because a custom resource may reuse a kind name. The core group is `""`.
 const GROUPS: [(&str, &[&str]); 16] = [
     ("Deployment", &["apps", "extensions"]),
     ("StatefulSet", &["apps"]),
@@ -96,14 +96,14 @@ const GROUPS: [(&str, &[&str]); 16] = [
     ("CapacityBuffer", &["autoscaling.x-k8s.io"]),
 ];
 
-/// Kinds that say where the addresses in a pod's configuration lead.
+/// The kinds that are needed to resolve the addresses in a pod's configuration.
 const ADDRESSES: [(&str, &[&str]); 2] = [("ConfigMap", &[""]), ("Service", &[""])];
 
-/// DaemonSets that every cluster of a scenario has.
+/// The DaemonSets that every simulated cluster has.
 const BUILT_IN: [&str; 2] = ["aws-node", "kube-proxy"];
 
 impl Workloads {
-    /// Takes an object of a file, if it tells of what runs on the cluster; otherwise says no.
+    /// Imports an object if it describes workloads, and returns whether it does.
     pub fn take(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
         let object = Part::new(file, object);
         let kind = object.text("kind").unwrap_or_default();
@@ -147,12 +147,12 @@ impl Workloads {
         true
     }
 
-    /// Looks at an eksctl file, which another reader takes as a whole.
+    /// Records whether an eksctl file enables EKS Auto Mode.
     pub fn take_eksctl(&mut self, text: &str) {
         self.traffic.entries.take_eksctl(text);
     }
 
-    /// Takes a Deployment, or what keeps a number of pods as well.
+    /// Imports a Deployment, StatefulSet, DaemonSet or similar controller.
     fn controller(&mut self, kind: &str, (object, template): (Part<'_>, Part<'_>), namespace: String, name: String) {
         let replicas = object.count("spec.replicas");
         if kind == "ReplicaSet"
@@ -175,17 +175,17 @@ impl Workloads {
             return;
         }
         let mut pod = Pod::read(template, &key.namespace, Remarks::new(about(kind, &key.namespace, &key.name)));
-        // The workload stands where its object does.
+        // Messages point at the workload object, not at its pod template.
         pod.table = pod.table.at(object.line());
         strategy::strategy(kind, object, &mut pod);
         pod.volumes.read_templates(object);
         self.owners.add(key, Workload { source: Source::Itself, replicas, pod });
     }
 
-    /// Takes a pod, unless it has ended or is terminating.
+    /// Imports a pod, unless it has finished or is terminating.
     fn pod(&mut self, object: Part<'_>, namespace: String, name: String) {
-        let is_over = matches!(object.text("status.phase"), Some("Succeeded" | "Failed"));
-        if is_over || object.at("metadata.deletionTimestamp").is_some() {
+        let is_finished = matches!(object.text("status.phase"), Some("Succeeded" | "Failed"));
+        if is_finished || object.at("metadata.deletionTimestamp").is_some() {
             return;
         }
         match controller(object) {
@@ -194,8 +194,8 @@ impl Workloads {
         }
     }
 
-    /// Sets `deployments`, `jobs`, `daemon_sets` and `autoscaler` of a scenario, as far as the files tell of them. Returns the
-    /// hosts outside the cluster that the workloads name.
+    /// Writes the scenario's `deployments`, `jobs`, `daemon_sets`, `autoscaler` and related lists. Returns the external
+    /// hosts that the workloads refer to.
     pub fn finish(mut self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> Vec<ExternalHost> {
         self.referring_rollouts.finish(&mut self.owners, diagnostics);
         self.templates.add_workloads(&mut self.owners);

@@ -7,7 +7,7 @@ use crate::problem::InputErrors;
 use crate::scenario::Source;
 use sim_eks::Model;
 
-/// An hour in which nothing happens.
+/// A scenario of one hour without faults or changes.
 pub(super) const AT_REST: &str = "duration = \"1h\"\n";
 
 /// The cluster of `az-failure`, on which manifests without a cluster are checked.
@@ -28,8 +28,8 @@ pub fn check_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<Model
     load_named(request, extras, Depth::Full)
 }
 
-/// The same for imported files without a scenario, so `request.scenario` is not used. If nothing gives a cluster, the workloads are
-/// checked on the example cluster of `az-failure`.
+/// Like [`check_scenario`], for imported files without a scenario, so `request.scenario` is not used. Workloads without
+/// a cluster are checked on the example cluster of `az-failure`.
 ///
 /// # Errors
 /// As [`crate::load_model`].

@@ -8,7 +8,8 @@ const RATIO_MAX: u64 = 500;
 /// The decompressed size up to which any ratio is accepted.
 const ANY_RATIO_BYTES: u64 = 32 << 20;
 
-/// The text of a stream in UTF-8. Invalid UTF-16 becomes invalid UTF-8, so that the text's reader reports it with its line.
+/// Wraps a stream so that it yields UTF-8. Invalid UTF-16 becomes invalid UTF-8, so that the parser reports it with its
+/// line.
 pub(crate) fn decoded<'a>(reader: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     let (start, mut reader) = split_start(decompressed(reader)?, 3)?;
     let unit = match start[..] {
@@ -21,7 +22,7 @@ pub(crate) fn decoded<'a>(reader: impl Read + 'a) -> io::Result<Box<dyn Read + '
     Ok(Box::new(Utf16 { reader, unit, pending: Vec::new(), text: Cursor::default() }))
 }
 
-/// The bytes of a stream, decompressed if it is gzip. The caller limits their number.
+/// Wraps a stream so that gzip is decompressed. The caller must limit the output size.
 pub(crate) fn decompressed<'a>(reader: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     let (start, rest) = split_start(reader, 2)?;
     let is_gzip = start == [0x1f, 0x8b];
@@ -39,7 +40,7 @@ fn split_start<R: Read>(mut reader: R, count: u64) -> io::Result<(Vec<u8>, R)> {
     Ok((start, reader))
 }
 
-/// Decompresses gzip, and refuses a small file that expands without end.
+/// A gzip decoder that rejects decompression bombs.
 struct Gzip<R> {
     /// The limit of `Take` counts the compressed bytes.
     decoder: MultiGzDecoder<Take<R>>,
@@ -77,7 +78,7 @@ struct Utf16<R> {
 
 impl<R: Read> Utf16<R> {
     const BLOCK_BYTES: u64 = 1 << 16;
-    /// A byte that UTF-8 never has.
+    /// A byte that never occurs in UTF-8.
     const INVALID: u8 = 0xff;
 
     fn convert_block(&mut self) -> io::Result<()> {

@@ -1,7 +1,7 @@
 //! The CSV reader behind rates files, pod traces and price files. `docs/csv.md` describes what it accepts.
 //!
-//! [`Table`] finds the header and splits the rows. One cell often cannot tell how it is meant (`1.200`, `01/02/2026`), so
-//! a reader first shows its columns to [`Numbers`] and [`Clock`], and converts the cells in a second pass.
+//! [`Table`] finds the header and splits the rows. A single cell is often ambiguous (`1.200`, `01/02/2026`), so a
+//! reader first passes its columns to [`Numbers`] and [`TimeSurvey`], and converts the cells in a second pass.
 
 mod date;
 mod decimal;
@@ -18,19 +18,19 @@ use csv::{ReaderBuilder, StringRecord};
 use sim_eks::plan::NoteKind;
 use std::path::Path;
 
-/// Errors after which no further row is read.
+/// The number of errors after which reading stops.
 pub(crate) const ERRORS_MAX: usize = 20;
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
-/// Lines in which the header is looked for.
+/// The number of leading lines that are searched for the header.
 const TITLE_LINES: usize = 20;
-/// What exports write for a missing value.
+/// Spellings of a missing value.
 const NULLS: [&str; 10] = ["", "null", "nan", "n/a", "#n/a", "na", "-", "none", "<none>", "undefined"];
-/// What spreadsheets and people write beside the sums below a table.
+/// Labels of a totals row.
 const TOTALS: [&str; 5] = ["total", "totals", "grand total", "sum", "average"];
-/// Columns of free text.
+/// Names of free-text columns.
 const COMMENTS: [&str; 7] = ["", "comment", "comments", "note", "notes", "description", "remark"];
 
-/// A note about a file, before it has a place.
+/// A note about a file, without its location.
 pub(crate) type Remark = (NoteKind, String);
 
 /// A CSV file whose header has been found.
@@ -49,7 +49,7 @@ pub(crate) struct Table<'t> {
 
 /// A row below the header.
 pub(crate) struct Row<'r> {
-    /// The line on which it begins.
+    /// The row's first line.
     pub line: usize,
     cells: &'r StringRecord,
     text: &'r str,
@@ -85,17 +85,17 @@ impl<'t> Table<'t> {
         fallback.unwrap_or(Table { path, names, keys, line: 1, separator: b',', above: "", below: "" })
     }
 
-    /// The places of the columns with this key.
+    /// Returns the indices of the columns with this key.
     pub fn places(&self, key: &str) -> Vec<usize> {
-        (0..self.keys.len()).filter(|place| self.keys[*place] == key).collect()
+        (0..self.keys.len()).filter(|column| self.keys[*column] == key).collect()
     }
 
-    /// The place and key of the first of these columns that the table has. It must have it only once.
+    /// Returns the index and key of the first of `keys` that is a column. A duplicate column is an error.
     pub fn column(&self, keys: &[&'static str]) -> Result<Option<(usize, &'static str)>, InputError> {
         for key in keys {
             match self.places(key)[..] {
                 [] => {}
-                [place] => return Ok(Some((place, key))),
+                [column] => return Ok(Some((column, key))),
                 _ => return Err(InputError::new(self.path, self.line, *key, "the header has this column twice")),
             }
         }
@@ -103,18 +103,19 @@ impl<'t> Table<'t> {
     }
 
     /// Whether a column holds free text, by its name.
-    pub fn is_comment(&self, place: usize) -> bool {
-        self.keys.get(place).is_some_and(|key| COMMENTS.contains(&key.as_str()))
+    pub fn is_comment(&self, column: usize) -> bool {
+        self.keys.get(column).is_some_and(|key| COMMENTS.contains(&key.as_str()))
     }
 
-    /// The cells of the line above the header that begins with this key.
-    pub fn metadata(&self, wanted: &str) -> Option<Vec<String>> {
+    /// Returns the cells of the line above the header that starts with `label`.
+    pub fn metadata(&self, label: &str) -> Option<Vec<String>> {
         let mut lines = self.above.lines().map(|line| cells(line, self.separator));
-        lines.find(|cells| cells.first().is_some_and(|first| key(first) == wanted))
+        lines.find(|cells| cells.first().is_some_and(|first| key(first) == label))
     }
 
-    /// Passes each row to `see` until that returns `false`. Skips empty rows, comments, code fences and repeated headers.
-    pub fn each_row(&self, mut see: impl FnMut(&Row<'_>) -> bool) {
+    /// Passes each row to `visit` until that returns `false`. Skips empty rows, comments, code fences and repeated
+    /// headers.
+    pub fn each_row(&self, mut visit: impl FnMut(&Row<'_>) -> bool) {
         let mut reader = reader(self.separator).from_reader(self.below.as_bytes());
         let mut cells = StringRecord::new();
         // Reading cannot fail: the input is text in memory, and rows may have any length.
@@ -127,74 +128,74 @@ impl<'t> Table<'t> {
             let first = row.get(0);
             let is_blank =
                 (first.is_empty() || first.starts_with(['#', '`'])) && row.cells().skip(1).all(str::is_empty);
-            if !is_blank && !row.cells().eq(self.names.iter().map(String::as_str)) && !see(&row) {
+            if !is_blank && !row.cells().eq(self.names.iter().map(String::as_str)) && !visit(&row) {
                 break;
             }
         }
     }
 
-    /// Checks that a row's cells are where the header says. `read` are the places of the columns that are used.
+    /// Checks that a row's cells line up with the header. `read` has the indices of the columns in use.
     pub fn check(&self, row: &Row<'_>, read: &[usize]) -> Result<(), InputError> {
         const HINT: &str = "; put quotes around a value that contains the delimiter";
         let (columns, fields) = (self.names.len(), row.cells.len());
         if row.text.trim().contains('\n') && !row.text.matches('"').count().is_multiple_of(2) {
-            let place = row.cells.iter().position(|cell| cell.contains('\n')).unwrap_or(0);
-            return Err(self.error(row.line, place, "expected a closing quote, found none"));
+            let column = row.cells.iter().position(|cell| cell.contains('\n')).unwrap_or(0);
+            return Err(self.error(row.line, column, "expected a closing quote, found none"));
         }
         let count = || expected(format!("{columns} fields as in the header"), fields);
         if row.cells().skip(columns).any(|cell| !cell.is_empty()) {
             return Err(self.error(row.line, columns.saturating_sub(1), count() + HINT));
         }
-        if let Some(missing) = read.iter().filter(|place| **place >= fields).min() {
+        if let Some(missing) = read.iter().filter(|column| **column >= fields).min() {
             return Err(self.error(row.line, *missing, count()));
         }
-        // The rest of `0,162` may have slipped into a column that is usually empty.
-        let is_split = |place: &&usize| self.is_comment(**place + 1) && self.may_be_split(row, **place);
+        // An unquoted `0,162` may have spilled into a comment column.
+        let is_split = |column: &&usize| self.is_comment(**column + 1) && self.may_be_split(row, **column);
         match read.iter().find(is_split) {
-            Some(&place) => {
-                let found = quoted(&format!("{},{}", row.get(place), row.get(place + 1)));
-                Err(self.error(row.line, place, expected("one number", found) + HINT))
+            Some(&column) => {
+                let found = quoted(&format!("{},{}", row.get(column), row.get(column + 1)));
+                Err(self.error(row.line, column, expected("one number", found) + HINT))
             }
             None => Ok(()),
         }
     }
 
     /// Whether a cell and the next one could be the halves of a number with an unquoted comma.
-    pub fn may_be_split(&self, row: &Row<'_>, place: usize) -> bool {
-        self.separator == b',' && is_digits(row.get(place).trim_start_matches('$')) && is_digits(row.get(place + 1))
+    pub fn may_be_split(&self, row: &Row<'_>, column: usize) -> bool {
+        self.separator == b',' && is_digits(row.get(column).trim_start_matches('$')) && is_digits(row.get(column + 1))
     }
 
-    /// An error in a column of a line.
-    pub fn error(&self, line: usize, place: usize, problem: impl Into<String>) -> InputError {
-        InputError::new(self.path, line, self.name(place), problem)
+    /// Creates an error for a cell.
+    pub fn error(&self, line: usize, column: usize, problem: impl Into<String>) -> InputError {
+        InputError::new(self.path, line, self.name(column), problem)
     }
 
-    /// The error for a cell that is not what its column requires.
-    pub fn unexpected(&self, row: &Row<'_>, place: usize, wanted: &str) -> InputError {
-        self.error(row.line, place, expected(wanted, quoted(row.get(place))))
+    /// Creates the error for an invalid cell.
+    pub fn unexpected(&self, row: &Row<'_>, column: usize, requirement: &str) -> InputError {
+        self.error(row.line, column, expected(requirement, quoted(row.get(column))))
     }
 
-    /// An error that belongs to no column. Line 0 is the whole file.
+    /// Creates an error that concerns no column. Line 0 is the whole file.
     pub fn file_error(&self, line: usize, problem: impl Into<String>) -> InputError {
         InputError::new(self.path, line, "", problem)
     }
 
-    /// A column as messages name it.
-    pub fn name(&self, place: usize) -> String {
-        match self.names.get(place).filter(|name| !name.is_empty()) {
+    /// Returns a column's name for messages.
+    pub fn name(&self, column: usize) -> String {
+        match self.names.get(column).filter(|name| !name.is_empty()) {
             Some(name) => shortened(name),
-            None => format!("column {}", place + 1),
+            None => format!("column {}", column + 1),
         }
     }
 
-    /// The note that names the columns that are not read, if there are any.
+    /// Returns a note that lists the unused columns, if any.
     pub fn ignored(&self, read: &[usize]) -> Option<Remark> {
-        let others = (0..self.names.len()).filter(|place| !read.contains(place) && !self.names[*place].is_empty());
-        let others: Vec<String> = others.map(|place| self.name(place)).collect();
+        let others = (0..self.names.len()).filter(|column| !read.contains(column) && !self.names[*column].is_empty());
+        let others: Vec<String> = others.map(|column| self.name(column)).collect();
         (!others.is_empty()).then(|| (NoteKind::NotModelled, format!("these columns are ignored: {}", listed(&others))))
     }
 
-    /// The file's name without its directory, as the place of notes.
+    /// Returns the file name without its directory, for notes.
     pub fn file_name(&self) -> String {
         self.path.file_name().unwrap_or(self.path.as_os_str()).to_string_lossy().into_owned()
     }
@@ -202,11 +203,11 @@ impl<'t> Table<'t> {
 
 impl Row<'_> {
     /// A cell without surrounding spaces; empty if the row ends before it.
-    pub fn get(&self, place: usize) -> &str {
-        self.cells.get(place).map_or("", trimmed)
+    pub fn get(&self, column: usize) -> &str {
+        self.cells.get(column).map_or("", trimmed)
     }
 
-    /// Whether its first cell that is not empty names a totals row.
+    /// Whether the first non-empty cell labels a totals row.
     pub fn is_totals(&self) -> bool {
         self.cells().find(|cell| !cell.is_empty()).is_some_and(is_total)
     }
@@ -231,14 +232,14 @@ pub(crate) fn skipped_totals(line: usize) -> Remark {
     (NoteKind::Warning, format!("line {line} is skipped because its name suggests a totals row"))
 }
 
-/// A column name without case and punctuation: `Time (s)` is `time_s`, and `USD/hour` is `usd_per_hour`.
+/// Normalizes a column name: `Time (s)` becomes `time_s`, and `USD/hour` becomes `usd_per_hour`.
 pub(crate) fn key(name: &str) -> String {
     let name = name.to_lowercase().replace('/', " per ");
     let words = name.split(|letter: char| !letter.is_alphanumeric() && letter != '%');
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("_")
 }
 
-/// The first few names of a list, and how many more there are.
+/// Lists the first 12 names and counts the rest.
 pub(crate) fn listed(names: &[String]) -> String {
     const SHOWN: usize = 12;
     match names.len() > SHOWN {
@@ -251,7 +252,7 @@ fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// The CSV parser keeps quotes that follow a space, as in `1, "2"`.
+/// Trims spaces and quotes. The CSV parser keeps quotes that follow a space, as in `1, "2"`.
 fn trimmed(cell: &str) -> &str {
     let cell = cell.trim();
     cell.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).map_or(cell, str::trim)
@@ -283,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_line_of_a_row_is_that_of_the_file() {
+    fn rows_keep_their_line_numbers() {
         let text = "Pods of May\r\n\r\na;b\r\n1;2\r\n;\r\n\r\n\"3\r\n\";4\r\n5;6\r\n";
         let table = Table::open(Path::new("a.csv"), text, |name| ["a", "b"].contains(&name));
         assert_eq!((table.line, table.separator, &table.names[..]), (3, b';', &["a".to_owned(), "b".to_owned()][..]));

@@ -1,9 +1,10 @@
 //! Fits the tables of a scenario to metrics and traces.
 //!
-//! ```text
-//!   names --> graph of services --traces: visits, operations; metrics: flows--> calls and times
-//!         --> rates --> CPU per request --> times without throttling --> tables, measured values and notes
-//! ```
+//! 1. [`names`] matches the measured names with workloads, which become the nodes of the [`graph`].
+//! 2. [`operations`] fits calls and service times to traces, and [`flows`] to metrics.
+//! 3. [`rates`] fits the request rates, and [`cpu`] the CPU time per request.
+//! 4. [`throttling`] removes CPU throttling from the measured times.
+//! 5. [`tables`], [`measured`] and [`findings`] write the results.
 //!
 //! Measured values replace what manifests imply, and keys of scenario files replace measured values.
 
@@ -46,10 +47,10 @@ use throttling::Limit;
 use usage::Usages;
 use visits::Visits;
 
-/// A quota that requests would use to this fraction cannot have been in force when they were measured.
+/// If measured requests would use this fraction of a CPU quota, the quota cannot have applied during the measurement.
 const QUOTA_USED_MAX: f64 = 0.95;
 
-/// The tables of a scenario, completed from the telemetry.
+/// Completes the scenario tables from the telemetry.
 pub(super) fn fit(
     metrics: &Metrics,
     traces: Option<&Traces>,
@@ -102,12 +103,15 @@ fn network_round_trip() -> f64 {
     *SECONDS
 }
 
-/// The namespace and name of everything that states its namespace.
+/// Returns the namespace and name of every measured workload or service that has a namespace.
 fn measured_names<'t>(metrics: &'t Metrics, traces: Option<&'t Traces>) -> BTreeSet<(&'t str, &'t str)> {
-    let of_metrics = metrics.workloads.keys().chain(metrics.services.keys()).map(|it| (&it.namespace, &it.name));
+    let metric_names = metrics.workloads.keys().chain(metrics.services.keys()).map(|it| (&it.namespace, &it.name));
     let services = traces.into_iter().flat_map(|traces| &traces.services);
-    let of_traces = services.map(|service| (&service.namespace, service.workloads.first().unwrap_or(&service.name)));
-    of_metrics.chain(of_traces).filter_map(|(namespace, name)| Some((namespace.as_deref()?, name.as_str()))).collect()
+    let trace_names = services.map(|service| (&service.namespace, service.workloads.first().unwrap_or(&service.name)));
+    metric_names
+        .chain(trace_names)
+        .filter_map(|(namespace, name)| Some((namespace.as_deref()?, name.as_str())))
+        .collect()
 }
 
 fn add_traced<'t>(
@@ -193,7 +197,7 @@ fn drop_unrelated(inventory: &mut Inventory, graph: &mut Graph, findings: &mut F
     }
 }
 
-/// Fits the CPU time of requests, and takes the delays that the simulation adds by itself out of their measured times.
+/// Fits the CPU time per request, and subtracts from the measured times the delays that the simulation adds itself.
 fn fit_cpu(usages: &Usages<'_>, inventory: &Inventory, graph: &mut Graph) {
     for node in graph.nodes.iter_mut().filter(|node| !node.operations.is_empty()) {
         node.cpu = cpu::fit(node, usages, inventory);

@@ -1,7 +1,7 @@
-//! Measured load: what Prometheus, `kubectl top` and the Metrics API say about workloads and their requests.
+//! Load measurements of workloads and their requests, from Prometheus, `kubectl top` and the Metrics API.
 //!
-//! Nothing is counted twice: each figure comes from one source, which it names. An absent figure was not measured, which
-//! is different from zero.
+//! Each value comes from a single named source, so nothing is counted twice. An absent value was not measured, which is
+//! different from zero.
 
 mod near_miss;
 mod reader;
@@ -58,20 +58,20 @@ pub(crate) struct Window {
     pub peak_at: Option<i64>,
 }
 
-/// A quantity over the window. Figures from outside the window, such as `kubectl top`, have only a mean and a peak.
+/// A quantity over the window. Values from outside the window, such as `kubectl top`, have only a mean and a peak.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Series {
     /// The mean of each interval, oldest first. All series of a window have the same intervals.
     pub values: Vec<Option<f64>>,
     /// The mean over the time for which it has data.
     pub mean: f64,
-    /// Its own highest value at [`Window::resolution`]. The peaks of two series need not coincide.
+    /// The highest value at [`Window::resolution`]. The peaks of two series need not coincide.
     pub peak: f64,
-    /// Its value at [`Window::peak_at`]. These values did occur together.
+    /// The value at [`Window::peak_at`], which is the same moment for all series.
     pub at_peak: Option<f64>,
 }
 
-/// Where a figure comes from. If two sources measure the same thing, the lower one is used.
+/// The origin of a measurement. If two sources measure the same thing, the earlier variant is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Source {
     Cadvisor,
@@ -115,7 +115,7 @@ pub(crate) struct Requests {
     pub rate: Series,
     /// The fraction that failed over the window: 5xx, no response, or a span with an error.
     pub error_fraction: f64,
-    /// Over the whole window.
+    /// The latency over the whole window.
     pub latency: Option<Latency>,
 }
 
@@ -134,7 +134,7 @@ pub(crate) struct Latency {
 pub(crate) struct Edge {
     pub from: Name,
     pub to: Name,
-    /// `database` or `messaging_system`, if the service graph says so.
+    /// `database` or `messaging_system`, if the service graph reports it.
     pub connection_type: Option<String>,
     pub requests: Requests,
 }
@@ -142,14 +142,14 @@ pub(crate) struct Edge {
 /// The API requests with one verb, resource and scope, summed over the API servers that were scraped.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct ApiLoad {
-    /// As the API server reports it: `GET`, `LIST`, `WATCH`, `PUT`, `POST`.
+    /// The verb as the API server reports it: `GET`, `LIST`, `WATCH`, `PUT`, `POST`.
     pub verb: String,
     pub resource: String,
     /// `resource`, `namespace` or `cluster`.
     pub scope: String,
     /// Requests per second.
     pub rate: Series,
-    /// `None` for `WATCH` and `CONNECT`, which stay open.
+    /// The mean latency; `None` for `WATCH` and `CONNECT`, which stay open.
     pub mean_seconds: Option<f64>,
 }
 

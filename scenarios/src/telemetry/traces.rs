@@ -1,9 +1,7 @@
 //! Distributed traces in OTLP JSON and Jaeger JSON, reduced to request trees at the level of services.
 //!
-//! ```text
-//!   file --formats, documents, otlp, jaeger, attributes--> Spans of all files --summary--> Traces
-//!   summary, for each trace: spans --tree, outline--> entries and exits --evidence, requests, stages--> visits and calls
-//! ```
+//! [`documents`], [`otlp`] and [`jaeger`] read all files into [`Spans`], and [`summary`] reduces those to [`Traces`].
+//! For each trace, [`outline`] finds the service boundaries, and [`requests`] turns them into visits and calls.
 //!
 //! Attributes hold user data. Only the names of services, workloads and peers are kept, and no error quotes a value.
 
@@ -51,23 +49,24 @@ pub(crate) type VisitId = usize;
 /// A service that reports spans, or a peer that only its callers' spans name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Service {
-    /// `service.name` without Istio's `.NAMESPACE` suffix. For a peer: its Service's name, its host, or else its system.
+    /// `service.name` without Istio's `.NAMESPACE` suffix. For a peer, the Service name, the host, or else the system.
     pub name: String,
-    /// The Kubernetes namespace, if the spans say it.
+    /// The Kubernetes namespace, if the spans report it.
     pub namespace: Option<String>,
     pub kind: ServiceKind,
     /// The database or messaging system of a peer, such as `postgresql` or `kafka`.
     pub system: Option<String>,
-    /// Likely names of its workload, best first: from `k8s.deployment.name` and the like, then from pod and host names.
+    /// Likely workload names, best first: from `k8s.deployment.name` and similar attributes, then from pod and host
+    /// names.
     pub workloads: Vec<String>,
     /// The number of different pods or hosts that reported spans.
     pub pods: usize,
 }
 
-/// How a service is known.
+/// The kind of a service in the traces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ServiceKind {
-    /// It reports spans, itself or through its sidecar.
+    /// A service that reports spans, itself or through its sidecar.
     Traced,
     /// A database or cache.
     Database,
@@ -77,20 +76,20 @@ pub(crate) enum ServiceKind {
     Untraced,
 }
 
-/// A request from outside the traced services. Gateways and load generators that only report a client span are looked through.
+/// A request from outside the traced services. Gateways and load generators that only report a client span are skipped.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Request {
     pub root: VisitId,
-    /// Its start, in nanoseconds since 1970.
+    /// The start time, in nanoseconds since 1970.
     pub start_unix_nanos: u64,
     pub trigger: Trigger,
-    /// The probability with which it was sampled, in (0, 1], if its spans say it.
+    /// The sampling probability in (0, 1], if the spans report it.
     pub sampling: Option<f64>,
-    /// False if its trace has spans whose parent is missing. Its tree then lacks calls, which look like self time.
+    /// False if the trace has spans whose parent is missing. The tree then lacks calls, which look like self time.
     pub is_complete: bool,
 }
 
-/// What started a request.
+/// The cause of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trigger {
     /// A client that waits for the response.
@@ -130,7 +129,7 @@ pub(crate) struct Call {
     pub failed: bool,
 }
 
-/// What was read, dropped and repaired.
+/// Counts of the spans and traces that were read, dropped and repaired.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counts {
     /// All spans that were read, with duplicates.
@@ -153,7 +152,7 @@ pub(crate) struct Counts {
 }
 
 impl Request {
-    /// The number of real requests that it stands for: 1 if the sampling probability is unknown.
+    /// Returns the number of real requests that this one represents: 1 if the sampling probability is unknown.
     pub fn weight(&self) -> f64 {
         self.sampling.map_or(1.0, f64::recip)
     }

@@ -1,14 +1,14 @@
-//! Typed access to the values of a manifest, which tells an absent value from an invalid one.
+//! Typed accessors for manifest values, which distinguish an absent value from an invalid one.
 //!
-//! An accessor that meets an invalid value returns `None` and leaves the reason on the value's [`Mark`]. The importer can thus read
-//! on, and all invalid values of all objects are reported together.
+//! For an invalid value, an accessor returns `None` and records the reason in the value's [`Mark`]. The importer
+//! continues, and all invalid values are reported together.
 
 use super::{Node, Value};
 use crate::problem::{self, did_you_mean};
 use crate::quantity;
 use std::cell::{Cell, OnceCell};
 
-/// What the importer has done with a value. Marks do not count when values are compared.
+/// Records whether the importer has read or rejected a value. Marks are ignored when values are compared.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Mark {
     usage: Cell<Usage>,
@@ -50,14 +50,14 @@ impl PartialEq for Mark {
     }
 }
 
-/// How far a value was read.
+/// Whether the importer has used a value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Usage {
     #[default]
     Unread,
-    /// The importer has asked for it. Its fields have marks of their own.
+    /// The importer has accessed the value. Its fields have their own marks.
     Read,
-    /// The importer has decided that nothing in it matters.
+    /// The importer deliberately ignores the value and all its fields.
     Skipped,
 }
 
@@ -78,12 +78,12 @@ impl std::fmt::Display for IntOrPercent {
 }
 
 impl Node {
-    /// How far the value was read.
+    /// Returns whether the value was read or skipped.
     pub fn usage(&self) -> Usage {
         self.mark.usage.get()
     }
 
-    /// Why the value was refused, if it was.
+    /// Returns the reason why the value is invalid, if it is.
     pub fn problem(&self) -> Option<&Problem> {
         self.mark.problem.get().map(Box::as_ref)
     }
@@ -97,7 +97,8 @@ impl Node {
         self.mark.usage.set(Usage::Skipped);
     }
 
-    /// Refuses the value, so that the import fails with `expected {expected}, found ...`. The first reason counts.
+    /// Marks the value as invalid, so that the import fails with `expected {expected}, found ...`. The first reason is
+    /// kept.
     pub fn refuse(&self, expected: &str) {
         let text = self.text().unwrap_or_default();
         let hint = match text {
@@ -122,7 +123,8 @@ impl Node {
         self.mark.problem.get_or_init(|| Box::new(problem));
     }
 
-    /// Refuses a value of the wrong shape without quoting it. Charts write `{}`, `[]` and `""` alike for nothing, so these pass.
+    /// Marks a value of the wrong type as invalid, without quoting it. `{}`, `[]` and `""` pass, because charts use
+    /// them interchangeably.
     pub(super) fn refuse_shape(&self, expected: &str) {
         let found = match &self.value {
             _ if self.is_null() || self.is_empty() => return,

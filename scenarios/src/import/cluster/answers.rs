@@ -8,13 +8,13 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What they have told so far.
+/// The `aws eks` responses imported so far.
 #[derive(Debug, Default)]
 pub(super) struct Answers {
     pub cluster: Option<Described>,
-    /// Managed node groups, by their names.
+    /// The managed node groups, by name.
     pub groups: BTreeMap<String, DescribedGroup>,
-    /// The subnets of the cluster's VPC by their ids, once all files are read.
+    /// The subnets of the cluster's VPC by ID. Set after all files are read.
     pub subnets: BTreeMap<String, DescribedSubnet>,
     pub vpc_cni: VpcCni,
     pub coredns: Option<Table>,
@@ -27,7 +27,7 @@ pub(super) struct Described {
     pub name: Option<String>,
     pub region: Option<String>,
     pub version: Option<String>,
-    /// Whether its endpoint is public, and whether it is private.
+    /// Whether the API endpoint has public access, and whether it has private access.
     pub access: (bool, bool),
     pub public_cidrs: Vec<String>,
     pub vpc: Option<String>,
@@ -38,15 +38,15 @@ pub(super) struct Described {
     pub is_ipv6: bool,
     pub zonal_shift: bool,
     pub auto_mode: bool,
-    /// Parameters that it sets: path and value.
+    /// The model parameters that the cluster sets, as path and value.
     pub parameters: Vec<(String, String)>,
 }
 
-/// A node group as AWS describes it. Terraform adds what only an Auto Scaling group or a launch template says.
+/// A node group as AWS describes it. Terraform adds the settings of its Auto Scaling group and launch template.
 #[derive(Debug)]
 pub(super) struct DescribedGroup {
     pub line: Line,
-    /// The smallest, the wanted and the largest number of nodes.
+    /// The minimum, desired and maximum size.
     pub sizes: [u64; 3],
     pub instance_types: Vec<String>,
     pub spot: bool,
@@ -54,13 +54,13 @@ pub(super) struct DescribedGroup {
     pub taints: Vec<String>,
     pub subnets: Vec<String>,
     pub auto_repair: bool,
-    /// Whether its nodes are in private subnets, if the routes of those are known.
+    /// Whether the nodes are in private subnets, if the subnets' routes are known.
     pub is_private: Option<bool>,
     pub has_launch_template: bool,
     pub is_managed: bool,
-    /// Its zones, if its subnets do not give them.
+    /// The zones, if the subnets do not determine them.
     pub zones: Vec<String>,
-    /// Those of its launch template, if they are known.
+    /// The security groups of the launch template, if known.
     pub security_groups: Vec<String>,
     /// The On-Demand base capacity and the percentage above it, if the other nodes are Spot Instances.
     pub mix: Option<(u64, u64)>,
@@ -80,34 +80,34 @@ pub(super) struct DescribedSubnet {
 }
 
 impl Answers {
-    /// Takes an answer; says no to what it does not know.
-    pub fn take(&mut self, answer: Object<'_>, fargate: &mut Fargate, diagnostics: &mut Diagnostics) -> bool {
-        if let Some(cluster) = answer.get(&["cluster"]) {
+    /// Imports an `aws eks` response. Returns false for any other object.
+    pub fn take(&mut self, response: Object<'_>, fargate: &mut Fargate, diagnostics: &mut Diagnostics) -> bool {
+        if let Some(cluster) = response.get(&["cluster"]) {
             self.take_cluster(cluster, diagnostics);
-        } else if let Some(group) = answer.get(&["nodegroup"]) {
+        } else if let Some(group) = response.get(&["nodegroup"]) {
             let name = group.text(&["nodegroupName"]).unwrap_or("general").to_owned();
             self.groups.insert(name, described_group(group, diagnostics));
-        } else if let Some(profile) = answer.get(&["fargateProfile"]) {
+        } else if let Some(profile) = response.get(&["fargateProfile"]) {
             fargate.take_answer(profile);
-        } else if let Some(addon) = answer.get(&["addon"]) {
+        } else if let Some(addon) = response.get(&["addon"]) {
             match addon.text(&["addonName"]) {
                 Some("coredns") => self.coredns = coredns::table(addon, diagnostics),
                 _ => self.vpc_cni.take_addon(addon, diagnostics),
             }
         } else {
-            return is_list_of_names(answer, diagnostics);
+            return is_list_of_names(response, diagnostics);
         }
         true
     }
 
-    /// The ids of the subnets that the cluster and its node groups name.
+    /// Returns the IDs of the subnets that the cluster and its node groups use.
     pub fn subnets_in_use(&self) -> BTreeSet<&String> {
-        let of_cluster = self.cluster.iter().flat_map(|cluster| &cluster.subnets);
-        of_cluster.chain(self.groups.values().flat_map(|group| &group.subnets)).collect()
+        let from_cluster = self.cluster.iter().flat_map(|cluster| &cluster.subnets);
+        from_cluster.chain(self.groups.values().flat_map(|group| &group.subnets)).collect()
     }
 
-    /// Whether a node group whose nodes no file has is in private subnets. It is, unless they are known to be public:
-    /// that is the usual design, and the one that depends on NAT gateways.
+    /// Whether a node group without imported nodes is in private subnets. This is assumed unless the subnets are known
+    /// to be public, because it is the usual design and the one that depends on NAT gateways.
     pub fn is_private(&self, group: &DescribedGroup) -> bool {
         let is_public = |id: &String| self.subnets.get(id).is_some_and(|subnet| subnet.public);
         group.subnets.is_empty() || !group.subnets.iter().all(is_public)
@@ -126,18 +126,19 @@ impl Answers {
     }
 }
 
-/// Answers that hold names alone do not help, but it is told what does.
-fn is_list_of_names(answer: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
+/// Whether a response is that of an `aws eks list-*` command. If so, warns and suggests the matching `describe-*`
+/// command.
+fn is_list_of_names(response: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
     let lists = [
         ("clusters", "describe-cluster --name"),
         ("nodegroups", "describe-nodegroup --cluster-name CLUSTER --nodegroup-name"),
         ("addons", "describe-addon --cluster-name CLUSTER --addon-name"),
         ("fargateProfileNames", "describe-fargate-profile --cluster-name CLUSTER --fargate-profile-name"),
     ];
-    let found = lists.iter().find(|(key, _)| answer.get(&[key]).is_some());
+    let found = lists.iter().find(|(key, _)| response.get(&[key]).is_some());
     if let Some((key, command)) = found {
         let text = format!("contains only names; for each of them, add the output of aws eks {command} NAME");
-        diagnostics.warnings.push(Remark { line: answer.line(), about: (*key).to_owned(), text });
+        diagnostics.warnings.push(Remark { line: response.line(), about: (*key).to_owned(), text });
     }
     found.is_some()
 }
@@ -145,15 +146,15 @@ fn is_list_of_names(answer: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
 fn described(cluster: Object<'_>) -> Described {
     let text = |path: &[&str]| cluster.text(path).map(str::to_owned);
     // arn:aws:eks:eu-west-1:111122223333:cluster/shop
-    let of_arn = cluster.text(&["arn"]).and_then(|arn| arn.split(':').nth(3)).map(str::to_owned);
+    let arn_region = cluster.text(&["arn"]).and_then(|arn| arn.split(':').nth(3)).map(str::to_owned);
     // https://0123ABCD.gr7.eu-west-1.eks.amazonaws.com
-    let of_endpoint = || cluster.text(&["endpoint"])?.split_once(".eks.")?.0.rsplit('.').next().map(str::to_owned);
+    let endpoint_region = || cluster.text(&["endpoint"])?.split_once(".eks.")?.0.rsplit('.').next().map(str::to_owned);
     let access = |key| cluster.flag(&["resourcesVpcConfig", key]);
     let is_on = |key| cluster.flag(&[key, "enabled"]) == Some(true);
     Described {
         line: cluster.line(),
         name: text(&["name"]),
-        region: of_arn.filter(|region| !region.is_empty()).or_else(of_endpoint),
+        region: arn_region.filter(|region| !region.is_empty()).or_else(endpoint_region),
         version: text(&["version"]),
         access: (access("endpointPublicAccess").unwrap_or(true), access("endpointPrivateAccess").unwrap_or(false)),
         public_cidrs: cluster.texts(&["resourcesVpcConfig", "publicAccessCidrs"]),
@@ -168,7 +169,7 @@ fn described(cluster: Object<'_>) -> Described {
     }
 }
 
-/// What a cluster says of its control plane and the model has a parameter for.
+/// Returns the control plane settings that map to model parameters.
 fn parameters(cluster: Object<'_>) -> Vec<(String, String)> {
     let tier = cluster.text(&["controlPlaneScalingConfig", "tier"]).and_then(|tier| tier.strip_prefix("tier-"));
     let support = cluster.text(&["upgradePolicy", "supportType"]).filter(|support| *support == "STANDARD");
@@ -185,11 +186,12 @@ fn described_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
     // Terraform may change the bounds alone, and Auto Scaling then moves the size within them.
     let desired = desired.min(size("maxSize").unwrap_or(desired)).max(size("minSize").unwrap_or(0));
     let update = |key| group.count(&["updateConfig", key]);
-    let of_percentage = update("maxUnavailablePercentage").map(|percent| desired.saturating_mul(percent).div_ceil(100));
+    let from_percentage =
+        update("maxUnavailablePercentage").map(|percent| desired.saturating_mul(percent).div_ceil(100));
     if group.text(&["updateConfig", "updateStrategy"]) == Some("MINIMAL") {
         diagnostics.leave_out("nodegroup.updateConfig.updateStrategy: MINIMAL", group.line());
     }
-    let share = |key| group.count(&["instancesDistribution", key]);
+    let distribution = |key| group.count(&["instancesDistribution", key]);
     DescribedGroup {
         line: group.line(),
         sizes: [size("minSize").unwrap_or(desired), desired, size("maxSize").unwrap_or(desired)],
@@ -204,14 +206,14 @@ fn described_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
         is_managed: group.flag(&["selfManaged"]) != Some(true),
         zones: group.texts(&["availabilityZones"]),
         security_groups: group.texts(&["securityGroups"]),
-        mix: share("onDemandBaseCapacity").zip(share("onDemandPercentageAboveBaseCapacity")),
+        mix: distribution("onDemandBaseCapacity").zip(distribution("onDemandPercentageAboveBaseCapacity")),
         max_pods: group.count(&["maxPods"]),
         rebalances: !group.texts(&["suspendedProcesses"]).iter().any(|process| process == "AZRebalance"),
         version: group.text(&["version"]).map(str::to_owned),
         ami_type: group.text(&["amiType"]).map(str::to_owned),
         disk_gib: group.count(&["diskSize"]),
         // EKS updates at most 100 nodes at a time.
-        max_unavailable: update("maxUnavailable").or(of_percentage).map(|nodes| nodes.clamp(1, 100)),
+        max_unavailable: update("maxUnavailable").or(from_percentage).map(|nodes| nodes.clamp(1, 100)),
     }
 }
 
@@ -220,8 +222,8 @@ impl DescribedGroup {
         self.ami_type.as_ref().is_some_and(|ami| ami.starts_with("WINDOWS_"))
     }
 
-    /// Writes the settings that its nodes do not show, unless they are the defaults.
-    pub fn write_settings(&self, answers: &Answers, table: &mut Table) {
+    /// Writes the non-default settings that cannot be inferred from Node objects.
+    pub fn write_settings(&self, eks: &Answers, table: &mut Table) {
         let line = self.line;
         if let Some((base, percent)) = self.mix {
             table.count("on_demand_base", line, base).count("on_demand_percent", line, percent);
@@ -235,14 +237,14 @@ impl DescribedGroup {
         if let Some(nodes) = self.max_unavailable.filter(|nodes| *nodes > 1) {
             table.count("max_unavailable", line, nodes);
         }
-        let of_cluster = answers.cluster.as_ref().and_then(|cluster| cluster.version.as_ref());
-        if let Some(version) = self.version.as_ref().filter(|own| of_cluster != Some(own)) {
+        let from_cluster = eks.cluster.as_ref().and_then(|cluster| cluster.version.as_ref());
+        if let Some(version) = self.version.as_ref().filter(|version| from_cluster != Some(version)) {
             table.text("version", line, version);
         }
         // Source: the EKS API reference, Nodegroup. A CUSTOM image is taken to start like the default one.
         let families = [("AL2_", "AmazonLinux2"), ("BOTTLEROCKET_", "Bottlerocket"), ("WINDOWS_", "Windows")];
-        let is_own = |prefix: &str| self.ami_type.as_ref().is_some_and(|ami| ami.starts_with(prefix));
-        if let Some((_, family)) = families.iter().find(|(prefix, _)| is_own(prefix)) {
+        let has_ami_prefix = |prefix: &str| self.ami_type.as_ref().is_some_and(|ami| ami.starts_with(prefix));
+        if let Some((_, family)) = families.iter().find(|(prefix, _)| has_ami_prefix(prefix)) {
             table.text("ami_family", line, *family);
         }
         if let Some(gib) = self.disk_gib {

@@ -30,7 +30,7 @@ pub(super) fn table(addon: Object<'_>, diagnostics: &mut Diagnostics) -> Option<
     Some(table)
 }
 
-/// A toleration as a scenario writes it: `key=value:effect`.
+/// Formats a toleration as `key=value:effect`.
 fn toleration(item: Object<'_>) -> String {
     let text = |key: &str| item.text(&[key]).filter(|text| !text.is_empty());
     let Some(key) = text("key") else { return "*".to_owned() };

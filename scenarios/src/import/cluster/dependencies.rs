@@ -1,9 +1,7 @@
 //! Databases and caches, from the output of `aws rds` and `aws elasticache`.
 //!
-//! ```text
-//!   describe-db-*  --rds---------\
-//!   describe-*     --elasticache--> candidates --links, with the host names of workloads--> dependencies, calls
-//! ```
+//! [`rds`] and [`elasticache`] read the responses into candidates. [`links`] matches those with the host names in
+//! workload configuration, and writes `dependencies` and `calls`.
 
 mod elasticache;
 mod links;
@@ -15,7 +13,7 @@ use crate::scenario::tree::Line;
 pub(crate) use links::{Candidates, ExternalHost};
 use sim_eks::objects::DependencyKind;
 
-/// What the files say about databases and caches so far.
+/// The databases and caches imported so far.
 #[derive(Debug, Default)]
 pub(super) struct Dependencies {
     rds: rds::Rds,
@@ -32,21 +30,21 @@ struct Candidate {
     zone: Option<String>,
     /// The zone of each standby.
     standbys: Vec<Option<String>>,
-    /// The zones that its instances are in, for those whose zone is not known.
+    /// The possible zones of instances whose zone is unknown.
     zones: Vec<String>,
-    /// The host names that lead to it, in lower case. Shards share theirs.
+    /// The endpoint host names, in lowercase. Shards share theirs.
     hosts: Vec<String>,
     vpc: Option<String>,
-    /// Whether it matters only if a workload names one of its hosts.
+    /// Whether to import it only if a workload refers to one of its hosts.
     needs_caller: bool,
 }
 
-/// The key of each list.
+/// The top-level keys of the supported responses.
 const LISTS: [&str; 6] =
     ["DBInstances", "DBClusters", "ReplicationGroups", "CacheClusters", "ServerlessCaches", "CacheSubnetGroups"];
 
 impl Dependencies {
-    /// Takes a list. Returns false for any other object.
+    /// Imports an RDS or ElastiCache response. Returns false for any other object.
     pub fn take_output(&mut self, output: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let Some(list) = LISTS.into_iter().find(|list| output.get(&[list]).is_some()) else { return false };
         let mut warn =
@@ -70,7 +68,7 @@ impl Dependencies {
         true
     }
 
-    /// Everything that was described. `vpc` is that of the cluster.
+    /// Returns all candidates. `vpc` is the cluster's VPC.
     pub fn finish(self, vpc: Option<String>, diagnostics: &mut Diagnostics) -> Candidates {
         let mut all = self.rds.candidates();
         all.extend(self.elasticache.candidates(diagnostics));
@@ -79,40 +77,41 @@ impl Dependencies {
 }
 
 impl Candidate {
-    /// One without a standby, whose zone is not known.
+    /// Creates a candidate with an unknown zone and no standby.
     fn new(line: Line, name: &str, kind: DependencyKind) -> Candidate {
         let (zone, standbys, zones, hosts, vpc) = Default::default();
         Candidate { line, name: name.to_owned(), kind, zone, standbys, zones, hosts, vpc, needs_caller: false }
     }
 
-    /// One node of a replicated service, for a workload that names that node's own endpoint, which never fails over.
+    /// Creates a candidate for one node of a replicated service. A workload that uses the node's endpoint gets no
+    /// failover.
     fn of_node(&self, name: &str, zone: Option<String>, hosts: Vec<String>) -> Candidate {
         let kind = if self.kind == DependencyKind::RdsMultiAzCluster { DependencyKind::Rds } else { self.kind };
         Candidate { zone, hosts, vpc: self.vpc.clone(), needs_caller: true, ..Candidate::new(self.line, name, kind) }
     }
 }
 
-/// A text that is not empty.
+/// Returns the string at a path, unless it is blank.
 fn text(item: Object<'_>, path: &[&str]) -> Option<String> {
     item.text(path).filter(|text| !text.trim().is_empty()).map(str::to_owned)
 }
 
-/// The name of a zone. ElastiCache writes `Multiple` for a cluster in several.
+/// Returns a zone name. ElastiCache writes `Multiple` for a cluster that spans zones.
 fn zone(item: Object<'_>, key: &str) -> Option<String> {
     text(item, &[key]).filter(|zone| zone != "Multiple")
 }
 
-/// The host names at some paths.
+/// Returns the host names at the given paths, in lowercase.
 fn hosts(item: Object<'_>, paths: &[&[&str]]) -> Vec<String> {
     paths.iter().filter_map(|path| text(item, path)).map(|host| host.to_ascii_lowercase()).collect()
 }
 
-/// The distinct zones among some.
+/// Returns the known zones, sorted and without duplicates.
 fn distinct(zones: impl IntoIterator<Item = Option<String>>) -> Vec<String> {
     zones.into_iter().flatten().collect::<std::collections::BTreeSet<_>>().into_iter().collect()
 }
 
-/// Whether a status says that the resource serves nothing, and is not about to.
+/// Whether a status means that the resource is stopped, deleted or failed.
 fn is_retired(status: Option<&str>) -> bool {
     matches!(status, Some("stopped" | "stopping" | "deleting" | "deleted" | "failed" | "create-failed"))
 }

@@ -1,4 +1,4 @@
-//! Fargate profiles: as AWS describes them, or as the pods on Fargate tell of theirs.
+//! Imports Fargate profiles from the AWS CLI, or infers them from the pods on Fargate.
 
 use super::Object;
 use crate::diagnostics::{Diagnostics, Remark};
@@ -6,14 +6,14 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is known of Fargate so far.
+/// The Fargate nodes and profiles imported so far.
 #[derive(Debug, Default)]
 pub(super) struct Fargate {
-    /// Nodes, and the line of the first.
+    /// The number of nodes, and the line of the first.
     nodes: Option<(u64, Line)>,
-    /// Profiles by their names.
+    /// The profiles from the AWS CLI, by name.
     described: BTreeMap<String, Profile>,
-    /// Profiles that only pods tell of.
+    /// The profiles inferred from pods, by name.
     of_pods: BTreeMap<String, Profile>,
 }
 
@@ -24,7 +24,7 @@ struct Profile {
     selectors: BTreeSet<(String, Vec<(String, String)>)>,
 }
 
-/// Most selectors of a profile.
+/// The maximum number of selectors in a profile.
 const SELECTORS_MAX: usize = sim_eks::plan::FargateProfile::SELECTORS_MAX;
 
 impl Fargate {
@@ -36,7 +36,7 @@ impl Fargate {
         self.nodes.get_or_insert((0, node.line())).0 += 1;
     }
 
-    /// A pod on Fargate has its profile among its labels.
+    /// Records the profile that a pod's label names.
     pub fn take_pod(&mut self, pod: Object<'_>) {
         let Some(name) = pod.text(&["metadata", "labels", "eks.amazonaws.com/fargate-profile"]) else { return };
         let new = || Profile { line: pod.line(), selectors: BTreeSet::new() };
@@ -44,7 +44,7 @@ impl Fargate {
         self.of_pods.entry(name.to_owned()).or_insert_with(new).selectors.insert((namespace, Vec::new()));
     }
 
-    /// Takes what `aws eks describe-fargate-profile` answers.
+    /// Imports the response of `aws eks describe-fargate-profile`.
     pub fn take_answer(&mut self, profile: Object<'_>) {
         let mut selectors = BTreeSet::new();
         for selector in profile.items(&["selectors"]) {
@@ -55,7 +55,7 @@ impl Fargate {
         self.described.insert(name, Profile { line: profile.line(), selectors });
     }
 
-    /// Its tables in the scenario.
+    /// Returns the `cluster.fargate_profiles` tables.
     pub fn tables(self, diagnostics: &mut Diagnostics) -> Vec<Table> {
         let is_assumed = self.described.is_empty();
         let profiles = if is_assumed { self.of_pods } else { self.described };

@@ -1,4 +1,4 @@
-//! Puts together what nodes and answers tell, as tables of the scenario.
+//! Combines the Node objects and the AWS CLI responses into scenario tables.
 
 use super::Cluster;
 use super::answers::Answers;
@@ -10,66 +10,65 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeSet;
 
-/// Sets what is known.
+/// Writes the cluster's tables to `scenario`, and returns the databases and caches.
 pub(super) fn finish(cluster: Cluster, scenario: &mut Table, diagnostics: &mut Diagnostics) -> super::Candidates {
-    let Cluster { mut answers, mut network, mut nodes, mut pools, fargate, dependencies } = cluster;
-    let vpc = network.select_vpc(&mut answers, diagnostics);
-    node_groups::assign_self_managed(&answers, &mut nodes);
-    node_groups::assume_capacity_types(&answers, &mut nodes, diagnostics);
-    let described = answers.cluster.as_ref();
+    let Cluster { answers: mut eks, mut network, mut nodes, mut pools, fargate, dependencies } = cluster;
+    let vpc = network.select_vpc(&mut eks, diagnostics);
+    node_groups::assign_self_managed(&eks, &mut nodes);
+    node_groups::assume_capacity_types(&eks, &mut nodes, diagnostics);
+    let described = eks.cluster.as_ref();
     pools.auto_mode |= nodes.auto_mode || described.is_some_and(|cluster| cluster.auto_mode);
-    let is_known =
-        described.is_some() || !answers.groups.is_empty() || !nodes.by_name.is_empty() || !fargate.is_empty();
+    let is_known = described.is_some() || !eks.groups.is_empty() || !nodes.by_name.is_empty() || !fargate.is_empty();
     let pool_members = pools.adopt(&nodes, diagnostics);
     let mut observed = Vec::new();
-    let line = first_line(&answers, &nodes);
-    let zones = is_known.then(|| Zones::of(&answers, &nodes, line, diagnostics));
+    let line = first_line(&eks, &nodes);
+    let zones = is_known.then(|| Zones::of(&eks, &nodes, line, diagnostics));
     if let Some(zones) = &zones {
         let mut table = Table::new(line);
-        about_cluster(&answers, &nodes, zones, line, &mut table);
-        let (groups, mut members) = node_groups::tables(&answers, &nodes, pools.names(), zones, diagnostics);
+        about_cluster(&eks, &nodes, zones, line, &mut table);
+        let (groups, mut members) = node_groups::tables(&eks, &nodes, pools.names(), zones, diagnostics);
         table.tables("node_groups", line, groups);
         members.extend(pool_members);
         observed = observed_nodes::tables(&members, zones);
         table.tables("fargate_profiles", line, fargate.tables(diagnostics));
-        answers.coredns.iter().for_each(|coredns| _ = table.table("coredns", coredns.clone()));
+        eks.coredns.iter().for_each(|coredns| _ = table.table("coredns", coredns.clone()));
         scenario.table("cluster", table);
     }
-    scenario.table("network", network.table(&answers, zones.as_ref().map(|zones| &zones.names), diagnostics));
-    let of_cluster = described.into_iter().flat_map(|cluster| cluster.parameters.clone());
-    scenario.text_map("parameters", line, of_cluster.chain(answers.vpc_cni.settings()));
+    scenario.table("network", network.table(&eks, zones.as_ref().map(|zones| &zones.names), diagnostics));
+    let parameters = described.into_iter().flat_map(|cluster| cluster.parameters.clone());
+    scenario.text_map("parameters", line, parameters.chain(eks.vpc_cni.settings()));
     pools.set(scenario);
     scenario.tables("observed_nodes", line, observed);
     dependencies.finish(vpc, diagnostics)
 }
 
-/// Where the cluster is told of first.
-fn first_line(answers: &Answers, nodes: &Nodes) -> Line {
-    let groups = answers.groups.values().map(|group| group.line);
-    let known = answers.cluster.iter().map(|cluster| cluster.line).chain(groups);
+/// Returns the first line that describes the cluster.
+fn first_line(eks: &Answers, nodes: &Nodes) -> Line {
+    let groups = eks.groups.values().map(|group| group.line);
+    let known = eks.cluster.iter().map(|cluster| cluster.line).chain(groups);
     known.chain(nodes.by_name.values().map(|node| node.line)).min().unwrap_or_default()
 }
 
-/// The region of the cluster and its zones there.
+/// The cluster's Region and Availability Zones.
 pub(super) struct Zones {
     region: Option<&'static Region>,
-    /// Those of its subnets and nodes; none where no file names them.
+    /// The zones of the subnets and nodes; empty if no file names any.
     pub names: BTreeSet<String>,
-    /// The zones of nodes that the region does not have, in order.
+    /// The node zones that are not Availability Zones of the Region, sorted.
     foreign: Vec<String>,
 }
 
 impl Zones {
-    fn of(answers: &Answers, nodes: &Nodes, line: Line, diagnostics: &mut Diagnostics) -> Zones {
+    fn of(eks: &Answers, nodes: &Nodes, line: Line, diagnostics: &mut Diagnostics) -> Zones {
         let mut assume = |text: String| diagnostics.assumed.push(Remark { line, about: "cluster".to_owned(), text });
-        let used = answers.subnets_in_use();
-        let of_subnets = answers.subnets.iter().filter(|(id, _)| used.is_empty() || used.contains(id));
-        let mut names: BTreeSet<String> = of_subnets.map(|(_, subnet)| subnet.zone.clone()).collect();
+        let used = eks.subnets_in_use();
+        let subnets = eks.subnets.iter().filter(|(id, _)| used.is_empty() || used.contains(id));
+        let mut names: BTreeSet<String> = subnets.map(|(_, subnet)| subnet.zone.clone()).collect();
         names.extend(nodes.zones().into_iter().cloned());
-        names.extend(answers.groups.values().flat_map(|group| group.zones.clone()));
-        let of_zone = names.first().and_then(|zone| catalogue::region_names().find(|name| zone.starts_with(name)));
-        let named = answers.cluster.as_ref().and_then(|cluster| cluster.region.as_deref());
-        let name = named.or(nodes.region.as_deref()).or(of_zone);
+        names.extend(eks.groups.values().flat_map(|group| group.zones.clone()));
+        let zone_region = names.first().and_then(|zone| catalogue::region_names().find(|name| zone.starts_with(name)));
+        let named = eks.cluster.as_ref().and_then(|cluster| cluster.region.as_deref());
+        let name = named.or(nodes.region.as_deref()).or(zone_region);
         let region = name.and_then(catalogue::region);
         if region.is_none() {
             let found =
@@ -103,30 +102,30 @@ impl Zones {
         Zones { region, names, foreign }
     }
 
-    /// The zone of the scenario that a node runs in. Each foreign zone gets one stand-in, and nodes without a zone take
-    /// turns by their `index`.
+    /// Returns the scenario zone of a node. Each foreign zone maps to one substitute, and nodes without a zone are
+    /// assigned round-robin by `index`.
     pub fn of_node(&self, node: &Node, index: usize) -> String {
-        let turn = match &node.zone {
+        let slot = match &node.zone {
             Some(zone) if self.names.contains(zone) => return zone.clone(),
             Some(zone) => self.foreign.iter().position(|foreign| foreign == zone).unwrap_or(index),
             None => index,
         };
-        if let Some(zone) = self.names.iter().nth(turn % self.names.len().max(1)) {
+        if let Some(zone) = self.names.iter().nth(slot % self.names.len().max(1)) {
             return zone.clone();
         }
         let region = self.region.or_else(|| catalogue::region("eu-west-1")).expect("the default region is known");
         let first: Vec<String> = region.eligible_zones().into_iter().take(3).collect();
-        first[turn % first.len()].clone()
+        first[slot % first.len()].clone()
     }
 
-    /// Those of some that the cluster has.
+    /// Returns those of `zones` that the cluster uses.
     pub fn known<'z>(&self, zones: impl IntoIterator<Item = &'z String>) -> BTreeSet<String> {
         zones.into_iter().filter(|zone| self.names.contains(*zone)).cloned().collect()
     }
 }
 
-fn about_cluster(answers: &Answers, nodes: &Nodes, zones: &Zones, line: Line, table: &mut Table) {
-    let described = answers.cluster.as_ref();
+fn about_cluster(eks: &Answers, nodes: &Nodes, zones: &Zones, line: Line, table: &mut Table) {
+    let described = eks.cluster.as_ref();
     let line = described.map_or(line, |cluster| cluster.line);
     if let Some(name) = described.and_then(|cluster| cluster.name.as_ref()) {
         table.text("name", line, name);
@@ -134,9 +133,10 @@ fn about_cluster(answers: &Answers, nodes: &Nodes, zones: &Zones, line: Line, ta
     if let Some(region) = zones.region {
         table.text("region", line, region.name);
     }
-    let of_kubelets = || nodes.minor.map(|minor| format!("1.{minor}"));
-    let of_groups = || answers.groups.values().filter_map(|group| group.version.clone()).max();
-    if let Some(version) = described.and_then(|cluster| cluster.version.clone()).or_else(of_kubelets).or_else(of_groups)
+    let kubelet_version = || nodes.minor.map(|minor| format!("1.{minor}"));
+    let group_version = || eks.groups.values().filter_map(|group| group.version.clone()).max();
+    if let Some(version) =
+        described.and_then(|cluster| cluster.version.clone()).or_else(kubelet_version).or_else(group_version)
     {
         table.text("version", line, version);
     }

@@ -1,9 +1,7 @@
 //! The cluster's VPC, from the output of `aws ec2 describe-*`.
 //!
-//! ```text
-//!   VPCs, subnets, route tables, NAT gateways, endpoints --resources--> the cluster's VPC --egress--> default routes
-//!   nodes, pods, node classes, Fargate profiles          --hosts------> who uses which subnet --subnets--> tables
-//! ```
+//! [`resources`] reads the EC2 responses, and [`egress`] follows the default routes. [`hosts`] finds the subnets that
+//! nodes, NodePools and Fargate profiles use, and [`subnets`] selects those that the scenario lists.
 
 mod egress;
 mod endpoints;
@@ -27,12 +25,13 @@ use sim_eks::plan::EndpointAccess;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// What the files say about the network so far.
+/// The network resources imported so far.
 #[derive(Debug, Default)]
 pub(super) struct Network {
     resources: Resources,
     hosts: Hosts,
-    /// Every text in the eksctl file, if there is one. It names the cluster, and may name its VPC and subnets.
+    /// All strings in the eksctl file, if there is one. They include the cluster name, and may include VPC and subnet
+    /// IDs.
     eksctl: Option<BTreeSet<String>>,
     /// The default route of each subnet, by its id. Set by [`Network::select_vpc`].
     egress: BTreeMap<String, Egress>,
@@ -44,15 +43,15 @@ impl Network {
         self.resources.take(output, diagnostics)
     }
 
-    /// Notes which subnets and addresses an object uses.
+    /// Records the subnets and IP addresses that an object uses.
     pub fn observe(&mut self, object: Object<'_>) {
         self.hosts.take(object);
     }
 
-    /// Notes the eksctl file that defines the cluster.
+    /// Records the strings of the eksctl file.
     pub fn take_eksctl(&mut self, text: &str) {
         let texts = self.eksctl.get_or_insert_default();
-        // Its own reader reports what is wrong with it.
+        // The eksctl reader reports any syntax errors.
         for root in documents_of_part(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default() {
             for part in ["metadata", "vpc", "nodeGroups", "managedNodeGroups"].iter().filter_map(|key| root.get(key)) {
                 collect_texts(&part.node, texts);
@@ -60,11 +59,11 @@ impl Network {
         }
     }
 
-    /// Drops everything outside the cluster's VPC, follows the routes, and gives `answers` the subnets that remain.
-    /// Returns the id of that VPC, if it is known.
-    pub fn select_vpc(&mut self, answers: &mut Answers, diagnostics: &mut Diagnostics) -> Option<String> {
+    /// Drops the resources outside the cluster's VPC, resolves the default routes, and stores the remaining subnets in
+    /// `eks`. Returns the VPC ID, if known.
+    pub fn select_vpc(&mut self, eks: &mut Answers, diagnostics: &mut Diagnostics) -> Option<String> {
         let candidates = self.resources.vpc_ids();
-        let vpc = self.cluster_vpc(answers, &candidates);
+        let vpc = self.cluster_vpc(eks, &candidates);
         match vpc.clone() {
             Some(id) => {
                 if let Some(line) = self.resources.line.filter(|_| !candidates.is_empty() && !candidates.contains(&id))
@@ -92,24 +91,24 @@ impl Network {
         self.egress = egress::of_subnets(&self.resources);
         for (id, subnet) in &self.resources.subnets {
             let public = self.egress[id] == Egress::Internet;
-            answers.subnets.insert(id.clone(), DescribedSubnet { zone: subnet.zone.clone(), public });
+            eks.subnets.insert(id.clone(), DescribedSubnet { zone: subnet.zone.clone(), public });
         }
-        let private: Vec<Option<bool>> = answers.groups.keys().map(|name| self.is_private(name, answers)).collect();
-        answers.groups.values_mut().zip(private).for_each(|(group, is_private)| group.is_private = is_private);
+        let private: Vec<Option<bool>> = eks.groups.keys().map(|name| self.is_private(name, eks)).collect();
+        eks.groups.values_mut().zip(private).for_each(|(group, is_private)| group.is_private = is_private);
         vpc
     }
 
     /// The cluster's VPC, by the strongest evidence that points to exactly one.
-    fn cluster_vpc(&self, answers: &Answers, candidates: &BTreeSet<String>) -> Option<String> {
-        let cluster = answers.cluster.as_ref();
+    fn cluster_vpc(&self, eks: &Answers, candidates: &BTreeSet<String>) -> Option<String> {
+        let cluster = eks.cluster.as_ref();
         if let Some(id) = cluster.and_then(|cluster| cluster.vpc.clone()) {
             return Some(id);
         }
         let in_eksctl = |text: &str| self.eksctl.as_ref().is_some_and(|texts| texts.contains(text));
         let is_name = |name: &str| in_eksctl(name) || cluster.is_some_and(|it| it.name.as_deref() == Some(name));
-        let named = answers.subnets_in_use();
-        let vpcs_of = |holds: &dyn Fn(&String, &resources::Subnet) -> bool| -> BTreeSet<String> {
-            let subnets = self.resources.subnets.iter().filter(|(id, subnet)| holds(id, subnet));
+        let named = eks.subnets_in_use();
+        let vpcs_of = |matches: &dyn Fn(&String, &resources::Subnet) -> bool| -> BTreeSet<String> {
+            let subnets = self.resources.subnets.iter().filter(|(id, subnet)| matches(id, subnet));
             subnets.filter_map(|(_, subnet)| subnet.vpc.clone()).collect()
         };
         let evidence = [
@@ -123,19 +122,19 @@ impl Network {
     }
 
     /// Whether the nodes of a node group are in private subnets, if the routes of its subnets are known.
-    fn is_private(&self, group: &str, answers: &Answers) -> Option<bool> {
-        let used = self.hosts.subnets_of(&hosts::User::NodeGroup(group.to_owned()), answers, &self.resources);
+    fn is_private(&self, group: &str, eks: &Answers) -> Option<bool> {
+        let used = self.hosts.subnets_of(&hosts::User::NodeGroup(group.to_owned()), eks, &self.resources);
         let is_known = !used.is_empty() && !self.resources.route_tables.is_empty();
         is_known.then(|| used.iter().any(|id| self.egress[*id] != Egress::Internet))
     }
 
-    /// The table `network`. `zones` is `None` if no file but an eksctl file describes the cluster.
-    pub fn table(&self, answers: &Answers, zones: Option<&BTreeSet<String>>, diagnostics: &mut Diagnostics) -> Table {
-        let cluster = answers.cluster.as_ref();
+    /// Returns the `network` table. `zones` is `None` if only an eksctl file describes the cluster.
+    pub fn table(&self, eks: &Answers, zones: Option<&BTreeSet<String>>, diagnostics: &mut Diagnostics) -> Table {
+        let cluster = eks.cluster.as_ref();
         let line = cluster.map(|cluster| cluster.line).or(self.resources.line).or(self.hosts.line).unwrap_or_default();
         let zones = zones.filter(|_| self.eksctl.is_none());
         let mut table = Table::new(line);
-        let layout = subnets::Layout::of(self, answers, zones, diagnostics);
+        let layout = subnets::Layout::of(self, eks, zones, diagnostics);
         if let Some(cidr) = self.resources.range_of(&layout.ids) {
             table.text("cidr", line, cidr.to_string());
         }
@@ -147,17 +146,13 @@ impl Network {
         }
         gateways.write(line, &mut table);
         endpoints::write(&self.resources, &layout.used, &mut table, diagnostics);
-        table.tables(
-            "subnets",
-            line,
-            layout.tables(self, answers, &gateways, &answers.vpc_cni.parameters(), diagnostics),
-        );
-        table.tables("security_groups", line, security_groups::tables(self, answers, diagnostics));
+        table.tables("subnets", line, layout.tables(self, eks, &gateways, &eks.vpc_cni.parameters(), diagnostics));
+        table.tables("security_groups", line, security_groups::tables(self, eks, diagnostics));
         if zones.is_some() {
             let parts = [is_assumed.then_some("nat"), cluster.is_none().then_some("access")];
             table.texts("unknown", line, parts.into_iter().flatten().map(str::to_owned));
             let has_private_nodes = match self.hosts.nodes.is_empty() {
-                true => answers.groups.values().any(|group| answers.is_private(group)),
+                true => eks.groups.values().any(|group| eks.is_private(group)),
                 false => self.hosts.has_private_node(),
             };
             if is_assumed && has_private_nodes {
@@ -182,8 +177,8 @@ fn access(cluster: &Described, has_eksctl: bool, has_nat_addresses: bool, table:
     table.text("access", cluster.line, mode);
     if public {
         let mut cidrs = cluster.public_cidrs.clone();
-        // The nodes of a running cluster reach its only endpoint, so one of the ranges has their gateways, whose
-        // addresses the simulation has to make up. A region has at most six zones.
+        // Nodes of a running cluster can reach its public-only endpoint, so one of the ranges covers their NAT
+        // gateways, whose addresses the simulation generates. A Region has at most six zones.
         let is_restricted = !cidrs.is_empty() && cidrs.iter().all(|cidr| cidr != "0.0.0.0/0");
         if is_restricted && !private && !has_nat_addresses && cidrs.len() + 6 <= EndpointAccess::CIDRS_MAX {
             cidrs.push(NAT_GATEWAYS.to_owned());
@@ -208,7 +203,7 @@ fn assume(diagnostics: &mut Diagnostics, line: Line, about: &str, text: String) 
     diagnostics.assumed.push(Remark { line, about: about.to_owned(), text });
 }
 
-/// Names for a message.
+/// Joins names with commas.
 fn joined<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     names.into_iter().map(|name| name.as_ref().to_owned()).collect::<Vec<_>>().join(", ")
 }

@@ -12,7 +12,7 @@ use sim_eks::plan::Mix;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the nodes of one group of the scenario have in common.
+/// The properties by which nodes are partitioned into scenario node groups.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct GroupKey<'n> {
     origin: &'n Origin,
@@ -22,49 +22,53 @@ struct GroupKey<'n> {
     kind: Option<(&'static str, Vec<&'n String>)>,
 }
 
-/// Assigns the nodes that no label ties to a group to the self-managed group that would launch them: the one with their instance
-/// type and taints, and with the most of their labels.
-pub(super) fn assign_self_managed(answers: &Answers, nodes: &mut Nodes) {
+/// Assigns each node without a node group label to the self-managed group that matches its instance type, its taints
+/// and the most labels.
+pub(super) fn assign_self_managed(eks: &Answers, nodes: &mut Nodes) {
     for node in nodes.by_name.values_mut().filter(|node| node.origin == Origin::Unknown) {
         let fits = |group: &DescribedGroup| {
             !group.is_managed
                 && group.instance_types.iter().any(|name| name == node.instance_type.name)
-                && group.labels.iter().all(|(key, value)| node.labels.get(key).is_none_or(|own| own == value))
+                && group
+                    .labels
+                    .iter()
+                    .all(|(key, value)| node.labels.get(key).is_none_or(|node_value| node_value == value))
                 && group.taints.iter().all(|taint| node.taints.contains(taint))
         };
         let rank = |group: &DescribedGroup| {
-            let mut of_subnets = group.subnets.iter().filter_map(|id| Some(&answers.subnets.get(id)?.zone));
+            let mut subnet_zones = group.subnets.iter().filter_map(|id| Some(&eks.subnets.get(id)?.zone));
             let is_in_zone =
-                node.zone.as_ref().is_some_and(|zone| group.zones.contains(zone) || of_subnets.any(|it| it == zone));
+                node.zone.as_ref().is_some_and(|zone| group.zones.contains(zone) || subnet_zones.any(|it| it == zone));
             (group.taints.len(), group.labels.keys().filter(|key| node.labels.contains_key(*key)).count(), is_in_zone)
         };
-        let best = answers.groups.iter().filter(|(_, group)| fits(group)).max_by_key(|(_, group)| rank(group));
+        let best = eks.groups.iter().filter(|(_, group)| fits(group)).max_by_key(|(_, group)| rank(group));
         if let Some((name, _)) = best {
             node.origin = Origin::SelfManaged(name.clone());
         }
     }
 }
 
-/// Gives the nodes of a self-managed group the capacity types that it launches. No label shows these unless its user data adds one.
-pub(super) fn assume_capacity_types(answers: &Answers, nodes: &mut Nodes, diagnostics: &mut Diagnostics) {
-    for (name, group) in answers.groups.iter().filter(|(_, group)| group.spot || group.mix.is_some()) {
+/// Assigns capacity types to the nodes of self-managed groups. These nodes have no such label unless their user data
+/// adds one.
+pub(super) fn assume_capacity_types(eks: &Answers, nodes: &mut Nodes, diagnostics: &mut Diagnostics) {
+    for (name, group) in eks.groups.iter().filter(|(_, group)| group.spot || group.mix.is_some()) {
         let origin = Origin::SelfManaged(name.clone());
-        let mut own: Vec<&mut Node> = nodes.by_name.values_mut().filter(|node| node.origin == origin).collect();
-        if own.is_empty() || own.iter().any(|node| is_spot(&node.labels).is_some()) {
+        let mut members: Vec<&mut Node> = nodes.by_name.values_mut().filter(|node| node.origin == origin).collect();
+        if members.is_empty() || members.iter().any(|node| is_spot(&node.labels).is_some()) {
             continue;
         }
         let mix = group
             .mix
             .map(|(base, percent)| Mix { base: base.min(u32::MAX.into()) as u32, percent: percent.min(100) as u32 });
-        let on_demand = mix.map_or(0, |mix| mix.on_demand_of(own.len() as u32)) as usize;
+        let on_demand = mix.map_or(0, |mix| mix.on_demand_of(members.len() as u32)) as usize;
         // Auto Scaling spreads each capacity type over the zones.
         let mut in_zone: BTreeMap<Option<String>, usize> = BTreeMap::new();
-        own.sort_by_cached_key(|node| *in_zone.entry(node.zone.clone()).and_modify(|rank| *rank += 1).or_default());
-        own.iter_mut().skip(on_demand).for_each(|node| node.spot = true);
+        members.sort_by_cached_key(|node| *in_zone.entry(node.zone.clone()).and_modify(|rank| *rank += 1).or_default());
+        members.iter_mut().skip(on_demand).for_each(|node| node.spot = true);
         let text = format!(
             "no label shows the capacity type of its nodes, so {} of {} are assumed to be Spot Instances",
-            own.len().saturating_sub(on_demand),
-            own.len()
+            members.len().saturating_sub(on_demand),
+            members.len()
         );
         diagnostics.assumed.push(Remark { line: group.line, about: format!("node group {name}"), text });
     }
@@ -72,7 +76,7 @@ pub(super) fn assume_capacity_types(answers: &Answers, nodes: &mut Nodes, diagno
 
 /// The tables of all node groups, and their nodes. `names` holds the names that NodePools already have.
 pub(super) fn tables<'n>(
-    answers: &Answers,
+    eks: &Answers,
     nodes: &'n Nodes,
     mut names: BTreeSet<String>,
     zones: &Zones,
@@ -81,7 +85,7 @@ pub(super) fn tables<'n>(
     let mut groups: BTreeMap<GroupKey<'_>, Vec<&Node>> = BTreeMap::new();
     for node in nodes.by_name.values().filter(|node| !matches!(node.origin, Origin::Pool(_))) {
         let kind = || (node.instance_type.name, node.taints.iter().filter(|taint| !is_temporary(taint)).collect());
-        let mixes = matches!(&node.origin, Origin::SelfManaged(name) if answers.groups.get(name).is_some_and(|it| it.mix.is_some()));
+        let mixes = matches!(&node.origin, Origin::SelfManaged(name) if eks.groups.get(name).is_some_and(|it| it.mix.is_some()));
         let key = GroupKey {
             origin: &node.origin,
             spot: node.spot && !mixes,
@@ -92,10 +96,10 @@ pub(super) fn tables<'n>(
     let mut groups: Vec<Vec<&Node>> = groups.into_values().collect();
     // The largest part of a group that is split keeps its name and sizes.
     groups.sort_by_key(|nodes| (nodes[0].origin.clone(), Reverse(nodes.len())));
-    let mut described: BTreeMap<&String, &DescribedGroup> = answers.groups.iter().collect();
+    let mut described: BTreeMap<&String, &DescribedGroup> = eks.groups.iter().collect();
     let (mut tables, mut all_members) = (Vec::new(), Vec::new());
     for nodes in groups {
-        let (group, own) = match &nodes[0].origin {
+        let (group, description) = match &nodes[0].origin {
             Origin::Managed(name) => (unique_name(name, nodes[0], &mut names), described.remove(name)),
             Origin::SelfManaged(name) if described.get(name).is_some_and(|group| !group.is_managed) => {
                 (unique_name(name, nodes[0], &mut names), described.remove(name))
@@ -106,18 +110,18 @@ pub(super) fn tables<'n>(
             }
         };
         let mut members = Members { group, labels: common_labels(&nodes), taints: common_taints(&nodes), nodes };
-        if let Some(own) = own {
+        if let Some(description) = description {
             // A taint that AWS does not list was added to the nodes, and their replacements lack it.
-            members.taints.retain(|taint| own.taints.contains(taint));
+            members.taints.retain(|taint| description.taints.contains(taint));
         }
-        tables.push(of_nodes(&members, own, answers, zones, diagnostics));
+        tables.push(of_nodes(&members, description, eks, zones, diagnostics));
         all_members.push(members);
     }
-    tables.extend(described.into_iter().map(|(name, group)| of_answer(name, group, answers, zones, diagnostics)));
+    tables.extend(described.into_iter().map(|(name, group)| of_answer(name, group, eks, zones, diagnostics)));
     (tables, all_members)
 }
 
-/// `name`, or if another group has it, that name with the node's instance type.
+/// Reserves a unique group name: `name`, or else `name` with the node's instance type.
 fn unique_name(name: &str, node: &Node, names: &mut BTreeSet<String>) -> String {
     let with_type = format!("{name}-{}", node.instance_type.name.replace('.', "-"));
     let numbered = (2..).map(|number| format!("{with_type}-{number}"));
@@ -127,11 +131,11 @@ fn unique_name(name: &str, node: &Node, names: &mut BTreeSet<String>) -> String 
     name
 }
 
-/// A group that has nodes, with what AWS says of it.
+/// Returns the table of a group that has nodes, with the settings from its AWS description.
 fn of_nodes(
     members: &Members<'_>,
     described: Option<&DescribedGroup>,
-    answers: &Answers,
+    eks: &Answers,
     zones: &Zones,
     diagnostics: &mut Diagnostics,
 ) -> Table {
@@ -157,11 +161,11 @@ fn of_nodes(
             }
         }
     }
-    let subnets = described.into_iter().flat_map(|group| &group.subnets).filter_map(|id| answers.subnets.get(id));
-    let mut own = zones.known(subnets.map(|subnet| &subnet.zone));
-    own.extend(nodes.iter().enumerate().map(|(index, node)| zones.of_node(node, index)));
-    if own != zones.names && !zones.names.is_empty() {
-        table.texts("zones", line, own);
+    let subnets = described.into_iter().flat_map(|group| &group.subnets).filter_map(|id| eks.subnets.get(id));
+    let mut group_zones = zones.known(subnets.map(|subnet| &subnet.zone));
+    group_zones.extend(nodes.iter().enumerate().map(|(index, node)| zones.of_node(node, index)));
+    if group_zones != zones.names && !zones.names.is_empty() {
+        table.texts("zones", line, group_zones);
     }
     table.text_map("labels", line, members.labels.clone()).texts("taints", line, members.taints.clone());
     allocatable(nodes, &mut table);
@@ -169,7 +173,7 @@ fn of_nodes(
     let is_private = by_routes.unwrap_or_else(|| !nodes.iter().any(|node| node.has_public_address));
     flags(&mut table, line, nodes[0].spot && described.is_none_or(|it| it.mix.is_none()), is_managed, is_private);
     if let Some(described) = described {
-        described.write_settings(answers, &mut table);
+        described.write_settings(eks, &mut table);
     }
     table
 }
@@ -185,34 +189,28 @@ fn instance_types(nodes: &[&Node], described: Option<&DescribedGroup>) -> Vec<St
     types.into_iter().map(str::to_owned).collect()
 }
 
-/// A new node gets the least that a node of its type has.
+/// Writes the allocatable resources of new nodes: the minimum among the existing nodes of each instance type.
 fn allocatable(nodes: &[&Node], table: &mut Table) {
     let (line, gpus) = (nodes[0].line, nodes.iter().map(|node| node.allocatable.gpus).min().unwrap_or(0));
     let is_usual = |node: &&Node| u64::from(node.instance_type.offering(0, false).gpus) == node.allocatable.gpus;
     if !nodes.iter().all(is_usual) {
         table.count("gpus", line, gpus.min(64));
     }
-    let mut least: BTreeMap<&str, [u64; 3]> = BTreeMap::new();
+    let mut minimums: BTreeMap<&str, [u64; 3]> = BTreeMap::new();
     for node in nodes.iter().filter(|node| node.allocatable.milli_cpu > 0 && node.allocatable.memory_mib > 0) {
-        let own = [node.allocatable.milli_cpu, node.allocatable.memory_mib, node.allocatable.pods];
-        let known = least.entry(node.instance_type.name).or_insert(own);
-        *known = std::array::from_fn(|index| known[index].min(own[index]));
+        let amounts = [node.allocatable.milli_cpu, node.allocatable.memory_mib, node.allocatable.pods];
+        let known = minimums.entry(node.instance_type.name).or_insert(amounts);
+        *known = std::array::from_fn(|index| known[index].min(amounts[index]));
     }
-    let texts = least.into_iter().map(|(name, [milli_cpu, memory_mib, pods])| {
+    let texts = minimums.into_iter().map(|(name, [milli_cpu, memory_mib, pods])| {
         let pods = if pods > 0 { format!(",pods={pods}") } else { String::new() };
         (name.to_owned(), format!("cpu={milli_cpu}m,memory={memory_mib}Mi{pods}"))
     });
     table.text_map("allocatable", line, texts);
 }
 
-/// A group of which no node stands, or none was handed over.
-fn of_answer(
-    name: &str,
-    group: &DescribedGroup,
-    answers: &Answers,
-    zones: &Zones,
-    diagnostics: &mut Diagnostics,
-) -> Table {
+/// Returns the table of a group that has no nodes in the input.
+fn of_answer(name: &str, group: &DescribedGroup, eks: &Answers, zones: &Zones, diagnostics: &mut Diagnostics) -> Table {
     let line = group.line;
     let mut table = Table::new(line);
     table.text("name", line, name);
@@ -234,10 +232,10 @@ fn of_answer(
         _ => _ = table.texts("instance_types", line, known),
     }
     sizes(line, group.sizes, &mut table);
-    let subnets: Vec<_> = group.subnets.iter().filter_map(|id| answers.subnets.get(id)).collect();
-    let own = zones.known(subnets.iter().map(|subnet| &subnet.zone).chain(&group.zones));
-    if own != zones.names {
-        table.texts("zones", line, own);
+    let subnets: Vec<_> = group.subnets.iter().filter_map(|id| eks.subnets.get(id)).collect();
+    let group_zones = zones.known(subnets.iter().map(|subnet| &subnet.zone).chain(&group.zones));
+    if group_zones != zones.names {
+        table.texts("zones", line, group_zones);
     }
     let mut labels = group.labels.clone();
     if group.is_managed {
@@ -247,12 +245,12 @@ fn of_answer(
         labels.insert("kubernetes.io/os".to_owned(), "windows".to_owned());
     }
     table.text_map("labels", line, labels).texts("taints", line, group.taints.clone());
-    flags(&mut table, line, group.spot, group.is_managed, answers.is_private(group));
+    flags(&mut table, line, group.spot, group.is_managed, eks.is_private(group));
     if subnets.is_empty() {
         let text = "its subnets are not in the input, so they were assumed to be private".to_owned();
         diagnostics.assumed.push(Remark { line, about: format!("node group {name}"), text });
     }
-    group.write_settings(answers, &mut table);
+    group.write_settings(eks, &mut table);
     table
 }
 
@@ -260,10 +258,10 @@ fn sizes(line: Line, [min, desired, max]: [u64; 3], table: &mut Table) {
     table.count("min", line, min).count("desired", line, desired).count("max", line, max.max(desired));
 }
 
-/// The flags that are not as they are without being written.
+/// Writes the flags that differ from their defaults.
 fn flags(table: &mut Table, line: Line, spot: bool, managed: bool, private: bool) {
-    for (key, flag, usual) in [("spot", spot, false), ("managed", managed, true), ("private", private, false)] {
-        if flag != usual {
+    for (key, flag, default) in [("spot", spot, false), ("managed", managed, true), ("private", private, false)] {
+        if flag != default {
             table.flag(key, line, flag);
         }
     }

@@ -7,7 +7,7 @@ use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label, instance_label};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The label that tells nodes of Fargate, EKS Auto Mode and EKS Hybrid Nodes from others.
+/// The label that identifies nodes of Fargate, EKS Auto Mode and EKS Hybrid Nodes.
 pub(super) const COMPUTE_TYPE: &str = "eks.amazonaws.com/compute-type";
 /// The annotation that keeps Karpenter from disrupting a node.
 pub(super) const DO_NOT_DISRUPT: &str = "karpenter.sh/do-not-disrupt";
@@ -19,14 +19,14 @@ const REGION_LABEL: &str = "topology.kubernetes.io/region";
 pub(super) struct Nodes {
     /// The nodes by name. A node that is listed twice counts once.
     pub by_name: BTreeMap<String, Node>,
-    /// Whether EKS Auto Mode has launched any of them.
+    /// Whether EKS Auto Mode has launched any node.
     pub auto_mode: bool,
     pub region: Option<String>,
-    /// The newest minor version of their kubelets.
+    /// The newest kubelet minor version.
     pub minor: Option<u32>,
 }
 
-/// What launched a node.
+/// The node group or NodePool that launched a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Origin {
     /// A managed node group.
@@ -35,11 +35,11 @@ pub(super) enum Origin {
     SelfManaged(String),
     /// A NodePool.
     Pool(String),
-    /// No label says.
+    /// No label identifies the origin.
     Unknown,
 }
 
-/// A node.
+/// An imported Node object.
 #[derive(Debug)]
 pub(super) struct Node {
     pub line: Line,
@@ -48,10 +48,10 @@ pub(super) struct Node {
     pub zone: Option<String>,
     pub instance_type: &'static InstanceType,
     pub spot: bool,
-    /// Its labels, except those that the model derives with the same value.
+    /// The labels, except those that the model derives with the same value.
     pub labels: BTreeMap<String, String>,
     pub taints: Vec<String>,
-    /// The keys of `observed_nodes` that are true for it, such as `unschedulable`.
+    /// The `observed_nodes` flags that are set, such as `unschedulable`.
     pub flags: Vec<&'static str>,
     pub allocatable: Allocatable,
     pub has_public_address: bool,
@@ -98,8 +98,9 @@ impl Nodes {
             name,
         };
         let offering = node.instance_type.offering(node.instance_type.max_pods, node.spot);
-        let own = labels.into_iter().filter(|(key, value)| node.derived_label(&offering, key).as_ref() != Some(value));
-        node.labels = own.collect();
+        let explicit =
+            labels.into_iter().filter(|(key, value)| node.derived_label(&offering, key).as_ref() != Some(value));
+        node.labels = explicit.collect();
         self.by_name.insert(node.name.clone(), node);
     }
 
@@ -110,7 +111,7 @@ impl Nodes {
 }
 
 impl Node {
-    /// The value that the model gives to a label of this node by itself.
+    /// Returns the value that the model derives for a well-known label of this node.
     fn derived_label(&self, offering: &sim_eks::plan::Offering, key: &str) -> Option<String> {
         let key = canonical_label(key);
         match (key.as_ref(), &self.origin) {
@@ -191,8 +192,8 @@ fn origin(labels: &BTreeMap<String, String>) -> Origin {
     let label = |key: &str| labels.get(key).filter(|value| !value.is_empty()).cloned();
     let pool = label("karpenter.sh/nodepool").or_else(|| label("karpenter.sh/provisioner-name"));
     let managed = || label("eks.amazonaws.com/nodegroup").map(Origin::Managed);
-    let of_eksctl = || label("alpha.eksctl.io/nodegroup-name").map(Origin::SelfManaged);
-    pool.map(Origin::Pool).or_else(managed).or_else(of_eksctl).unwrap_or(Origin::Unknown)
+    let self_managed = || label("alpha.eksctl.io/nodegroup-name").map(Origin::SelfManaged);
+    pool.map(Origin::Pool).or_else(managed).or_else(self_managed).unwrap_or(Origin::Unknown)
 }
 
 /// Whether a node is a Spot Instance, if a label says so.
@@ -246,18 +247,18 @@ fn instance_type(
         (None, None) => "the node does not run on AWS".to_owned(),
     };
     let text = format!("{what}, so {} is assumed, which is the closest in size", nearest.name);
-    // Once for all nodes of a type.
+    // Report each instance type only once.
     if !diagnostics.assumed.iter().any(|remark| remark.text == text) {
         diagnostics.assumed.push(Remark { line: node.line(), about: format!("Node {name}"), text });
     }
     nearest
 }
 
-/// The instance type that is nearest to a capacity, the cheapest of equals.
+/// Returns the instance type that is closest to a capacity. Ties go to the cheapest.
 fn nearest(capacity: &Allocatable, arm: bool) -> &'static InstanceType {
-    let ratio = |found: u64, wanted: u64| {
-        let (found, wanted) = (found.max(1) as f64, wanted.max(1) as f64);
-        (found / wanted).max(wanted / found)
+    let ratio = |found: u64, target: u64| {
+        let (found, target) = (found.max(1) as f64, target.max(1) as f64);
+        (found / target).max(target / found)
     };
     let distance = |each: &InstanceType| {
         let cpu = ratio(u64::from(each.vcpu) * 1000, capacity.milli_cpu);

@@ -6,7 +6,7 @@ use crate::scenario::table::Table;
 use sim_eks::objects::ZONE_LABEL;
 use std::collections::BTreeMap;
 
-/// The nodes of one node group or NodePool, with the labels and taints that its own table has.
+/// The nodes of one node group or NodePool, with the group's own labels and taints.
 pub(super) struct Members<'n> {
     pub group: String,
     pub nodes: Vec<&'n Node>,
@@ -14,7 +14,7 @@ pub(super) struct Members<'n> {
     pub taints: Vec<String>,
 }
 
-/// Everything that a table says of its nodes but their names.
+/// The properties that the nodes of one table share.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Description<'n> {
     zone: String,
@@ -30,11 +30,11 @@ struct Description<'n> {
 pub(super) fn tables(groups: &[Members<'_>], zones: &Zones) -> Vec<Table> {
     let mut tables = Vec::new();
     for members in groups {
-        let mut alike: BTreeMap<Description<'_>, Vec<&Node>> = BTreeMap::new();
+        let mut identical: BTreeMap<Description<'_>, Vec<&Node>> = BTreeMap::new();
         for (index, node) in members.nodes.iter().enumerate() {
-            alike.entry(describe(node, zones.of_node(node, index), members)).or_default().push(node);
+            identical.entry(describe(node, zones.of_node(node, index), members)).or_default().push(node);
         }
-        tables.extend(alike.into_iter().map(|(description, nodes)| table(&members.group, description, &nodes)));
+        tables.extend(identical.into_iter().map(|(description, nodes)| table(&members.group, description, &nodes)));
     }
     tables
 }
@@ -42,7 +42,7 @@ pub(super) fn tables(groups: &[Members<'_>], zones: &Zones) -> Vec<Table> {
 fn describe<'n>(node: &'n Node, zone: String, members: &Members<'_>) -> Description<'n> {
     let mut labels = node.labels.clone();
     labels.retain(|key, value| members.labels.get(key) != Some(value));
-    // A zone that the model lacks has a stand-in, but pods still select the real name.
+    // A zone that the model lacks is substituted, but pods still select the real name.
     if let Some(real) = node.zone.as_ref().filter(|real| **real != zone) {
         labels.insert(ZONE_LABEL.to_owned(), real.clone());
     }

@@ -14,7 +14,7 @@ use sim_eks::objects::canonical_label;
 use sim_eks::quantity::counted;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The pools that come with EKS Auto Mode.
+/// The built-in NodePools of EKS Auto Mode.
 const OF_AUTO_MODE: [&str; 2] = ["general-purpose", "system"];
 const OPERATORS: [&str; 8] = ["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt", "Gte", "Lte"];
 const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
@@ -33,12 +33,12 @@ struct Pool {
     table: Table,
     labels: BTreeMap<String, String>,
     taints: Vec<String>,
-    /// The name of its node class.
+    /// The name of the pool's node class.
     class: Option<String>,
 }
 
 impl Pools {
-    /// Takes an object of Karpenter, and returns false for any other.
+    /// Imports a Karpenter object. Returns false for any other object.
     pub fn take(&mut self, kind: &str, object: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let version = object.text(&["apiVersion"]).unwrap_or_default();
         let name = || object.text(&["metadata", "name"]).unwrap_or("default").to_owned();
@@ -57,7 +57,7 @@ impl Pools {
             "EC2NodeClass" if version.starts_with("karpenter.") => {
                 self.classes.insert(name(), NodeClass::read(kind, &name(), object, diagnostics));
             }
-            // Its Node says the same.
+            // The Node has the same information.
             "NodeClaim" if version.starts_with("karpenter.sh/") => object.node.skip(),
             "Provisioner" | "AWSNodeTemplate" if version.starts_with("karpenter.") => {
                 object.node.skip();
@@ -68,7 +68,7 @@ impl Pools {
         true
     }
 
-    /// Assigns nodes to their pools. A pool that no file has is inferred from its nodes.
+    /// Assigns nodes to their pools. A pool that is not in the input is inferred from its nodes.
     pub fn adopt<'n>(&mut self, nodes: &'n Nodes, diagnostics: &mut Diagnostics) -> Vec<Members<'n>> {
         let mut by_pool: BTreeMap<&String, Vec<&Node>> = BTreeMap::new();
         for node in nodes.by_name.values() {
@@ -119,7 +119,7 @@ impl Pools {
     }
 }
 
-/// A pool that launches what its nodes are.
+/// Infers a pool that launches the instance types and capacity types of its nodes.
 fn inferred(name: &str, nodes: &[&Node], diagnostics: &mut Diagnostics) -> Pool {
     let line = nodes[0].line;
     let one_of = |key: &str, values: BTreeSet<&str>| format!("{key} in {}", Vec::from_iter(values).join(","));
@@ -210,7 +210,8 @@ fn requirements(spec: Object<'_>, diagnostics: &mut Diagnostics) -> Vec<String> 
             _ => format!("{key} {} {}", operator.to_lowercase(), values.join(",")).trim_end().to_owned(),
         });
     }
-    // Karpenter allows both capacity types then, and prefers Spot: `getCapacityType` in its AWS provider.
+    // Without this requirement, Karpenter allows both capacity types and prefers Spot (`getCapacityType` in its AWS
+    // provider).
     if !texts.iter().any(|text| text.starts_with(CAPACITY_TYPE)) {
         texts.push(format!("{CAPACITY_TYPE} in spot,on-demand"));
     }

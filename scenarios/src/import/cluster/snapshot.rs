@@ -1,16 +1,16 @@
-//! The index that `ekssim snapshot` writes: what it could not collect.
+//! Reads the index of `ekssim snapshot`, which lists the resources that could not be collected.
 
 use super::Object;
 use crate::diagnostics::{Diagnostics, Remark};
 use std::collections::BTreeMap;
 
-/// Takes the index of a snapshot. Returns false for any other object.
+/// Imports the index of a snapshot. Returns false for any other object.
 pub(super) fn take(object: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
     if object.text(&["apiVersion"]) != Some("ekssim/v1") {
         return false;
     }
     let remark = |text| Remark { line: object.line(), about: "snapshot".to_owned(), text };
-    // The list of files is for the next snapshot into the same folder.
+    // Mark the file list as read. Only the next snapshot into the same directory uses it.
     object.texts(&["files"]);
     let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for missing in object.items(&["missing"]) {

@@ -5,7 +5,7 @@ use crate::load::{Request, load};
 use sim_eks::Plan;
 use std::fs;
 
-/// What the objects of a text become: the tables of a scenario, and what is told beside them.
+/// Imports objects, and returns the scenario text and the diagnostics.
 fn import(objects: &str) -> (String, Diagnostics) {
     let (mut cluster, mut diagnostics) = (Cluster::default(), Diagnostics::default());
     for object in &files::objects_of(objects) {
@@ -16,7 +16,7 @@ fn import(objects: &str) -> (String, Diagnostics) {
     (text::written(&scenario.into()).trim_start().to_owned(), diagnostics)
 }
 
-/// The plan of a scenario on it.
+/// Loads a scenario with the imported tables.
 fn plan(scenario: &str) -> Plan {
     let folder = tempfile::TempDir::new().expect("a folder for tests");
     let file = folder.path().join("a.toml");
@@ -56,10 +56,10 @@ status:
 const GENERAL: &str = "    eks.amazonaws.com/nodegroup: general\n    eks.amazonaws.com/capacityType: ON_DEMAND\n";
 
 #[test]
-fn nodes_that_are_alike_are_a_node_group() {
+fn similar_nodes_form_a_node_group() {
     let nodes = ["a", "b", "c", "a2"].map(|name| node(&format!("n-{name}"), "m5.large", &name[..1], GENERAL)).concat();
     let (scenario, diagnostics) = import(&nodes);
-    let wanted = r#"[cluster]
+    let expected = r#"[cluster]
 region = "eu-west-1"
 version = "1.34"
 zones = ["eu-west-1a", "eu-west-1b", "eu-west-1c"]
@@ -82,7 +82,7 @@ zone = "eu-west-1a"
 instance_type = "m5.large"
 allocatable = { cpu = "1930m", memory = "7050Mi", pods = "29" }
 "#;
-    assert!(scenario.starts_with(wanted), "{scenario}");
+    assert!(scenario.starts_with(expected), "{scenario}");
     assert_eq!(said(&diagnostics.assumed).len(), 1, "{:?}", diagnostics.assumed);
     let plan = plan(&scenario);
     let offering = &plan.cluster.node_groups[0].offerings[0];
@@ -93,11 +93,11 @@ allocatable = { cpu = "1930m", memory = "7050Mi", pods = "29" }
 }
 
 #[test]
-fn aws_knows_the_sizes_of_a_group_and_its_nodes_their_room() {
-    let answer = "---\nnodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 9, desiredSize: 3}\n  instanceTypes: [m5.large, m5a.large]\n  subnets: [subnet-1, subnet-2]\n";
+fn group_sizes_come_from_aws_and_allocatable_from_nodes() {
+    let response = "---\nnodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 9, desiredSize: 3}\n  instanceTypes: [m5.large, m5a.large]\n  subnets: [subnet-1, subnet-2]\n";
     let subnets = "---\nSubnets:\n- {SubnetId: subnet-1, AvailabilityZone: eu-west-1a, CidrBlock: 10.0.0.0/24}\n- {SubnetId: subnet-2, AvailabilityZone: eu-west-1b, CidrBlock: 10.0.32.0/19}\n- {SubnetId: subnet-3, AvailabilityZone: eu-west-1c, CidrBlock: 10.0.64.0/19}\n";
     let nodes = ["a", "b"].map(|zone| node(&format!("n-{zone}"), "m5.large", zone, GENERAL)).concat();
-    let (scenario, diagnostics) = import(&format!("{answer}{subnets}{nodes}"));
+    let (scenario, diagnostics) = import(&format!("{response}{subnets}{nodes}"));
     for line in [
         "zones = [\"eu-west-1a\", \"eu-west-1b\"]",
         "instance_types = [\"m5.large\", \"m5a.large\"]",
@@ -111,7 +111,7 @@ fn aws_knows_the_sizes_of_a_group_and_its_nodes_their_room() {
     }
     assert_eq!(said(&diagnostics.assumed), [""; 0]);
     assert_eq!(plan(&scenario).cluster.node_groups.len(), 1);
-    let alone = import(answer).0;
+    let alone = import(response).0;
     assert_eq!(plan(&alone).cluster.node_groups[0].max, 9, "{alone}");
 }
 
@@ -132,17 +132,17 @@ fn node_group_is_split_only_by_capacity_type() {
         let offering = group.preferred();
         format!("{} {} {} {} {}", group.name, group.desired, offering.spot, group.managed, group.taints.len())
     };
-    let wanted = [
+    let expected = [
         "general 3 false true 0",
         "general-m5-xlarge 1 true true 0",
         "own 1 false false 0",
         "m5-large 1 false false 0",
     ];
-    assert_eq!(cluster.node_groups.iter().map(shown).collect::<Vec<_>>(), wanted);
+    assert_eq!(cluster.node_groups.iter().map(shown).collect::<Vec<_>>(), expected);
 }
 
 #[test]
-fn a_described_cluster_is_the_scenarios() {
+fn describe_cluster_sets_the_scenario_cluster() {
     let (scenario, diagnostics) = import(
         r#"{"cluster": {"name": "shop", "arn": "arn:aws:eks:eu-central-1:111122223333:cluster/shop", "version": "1.34",
         "resourcesVpcConfig": {"subnetIds": ["subnet-1"], "endpointPublicAccess": true, "endpointPrivateAccess": true,
@@ -150,13 +150,13 @@ fn a_described_cluster_is_the_scenarios() {
         "zonalShiftConfig": {"enabled": true}, "upgradePolicy": {"supportType": "STANDARD"},
         "controlPlaneScalingConfig": {"tier": "tier-xl"}, "computeConfig": {"enabled": false}}}"#,
     );
-    let wanted = r#"[cluster]
+    let expected = r#"[cluster]
 name = "shop"
 region = "eu-central-1"
 version = "1.34"
 zonal_shift = true
 "#;
-    assert!(scenario.contains(wanted), "{scenario}");
+    assert!(scenario.contains(expected), "{scenario}");
     assert!(said(&diagnostics.assumed)[0].contains("the zones of the subnets are unknown"));
     let plan = plan(&scenario);
     assert_eq!((plan.cluster.network.access.public, plan.cluster.network.access.private), (true, true));
@@ -165,7 +165,7 @@ zonal_shift = true
 }
 
 #[test]
-fn nodes_elsewhere_and_of_new_types_get_the_nearest_type() {
+fn non_aws_and_unknown_nodes_get_the_nearest_instance_type() {
     let kind = "kind: Node\nmetadata: {name: kind-control-plane}\nspec: {providerID: \"kind://docker/kind/a\"}\nstatus: {capacity: {cpu: \"8\", memory: 32000000Ki}, allocatable: {cpu: \"8\", memory: 32000000Ki, pods: \"110\"}}\n";
     let (scenario, diagnostics) = import(kind);
     let diagnostics = said(&diagnostics.assumed);
@@ -184,9 +184,9 @@ fn nodes_elsewhere_and_of_new_types_get_the_nearest_type() {
 }
 
 #[test]
-fn the_examples_of_karpenter_give_node_pools() {
+fn karpenter_examples_import_as_node_pools() {
     let (scenario, diagnostics) = import(include_str!("../../../tests/data/manifests/karpenter-nodepools.yaml"));
-    let wanted = r#"[autoscaler]
+    let expected = r#"[autoscaler]
 kind = "karpenter"
 
 [[node_pools]]
@@ -194,14 +194,14 @@ name = "limitcpu100"
 requirements = ["kubernetes.io/arch in amd64", "kubernetes.io/os in linux", "karpenter.sh/capacity-type in on-demand", "karpenter.k8s.aws/instance-category in c,m,r", "karpenter.k8s.aws/instance-generation gt 2"]
 cpu_limit = 100
 "#;
-    assert!(scenario.starts_with(wanted), "{scenario}");
+    assert!(scenario.starts_with(expected), "{scenario}");
     assert_eq!(diagnostics.not_modelled.keys().collect::<Vec<_>>(), [""; 0]);
     let system = "[[cluster.node_groups]]\nname = \"system\"\ndesired = 2\n";
     assert_eq!(plan(&format!("{scenario}\n{system}")).cluster.node_groups.len(), 3);
 }
 
 #[test]
-fn what_a_node_pool_says_is_kept_as_far_as_the_format_goes() {
+fn node_pool_settings_are_imported() {
     let pool = "apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata: {name: spot}
@@ -225,7 +225,7 @@ spec:
       - {key: example.com/team, operator: In, values: [shop]}
 ";
     let (scenario, diagnostics) = import(pool);
-    let wanted = r#"[[node_pools]]
+    let expected = r#"[[node_pools]]
 name = "spot"
 requirements = ["topology.kubernetes.io/zone in eu-west-1a", "karpenter.k8s.aws/instance-memory gt 4096", "example.com/team in shop", "karpenter.sh/capacity-type in spot,on-demand"]
 weight = 10
@@ -244,15 +244,15 @@ nodes = "20%"
 nodes = "0"
 schedule = "0 9 * * * for 8h"
 "#;
-    assert!(scenario.ends_with(wanted), "{scenario}");
+    assert!(scenario.ends_with(expected), "{scenario}");
     assert!(diagnostics.not_modelled.is_empty());
     assert_eq!(plan(&format!("{scenario}\n[cluster]\n")).cluster.node_groups.len(), 1);
 }
 
 #[test]
-fn nodes_of_a_pool_tell_what_it_launches() {
-    let of_pool = "    karpenter.sh/nodepool: batch\n    karpenter.sh/capacity-type: spot\n";
-    let nodes = node("a", "m5.large", "a", GENERAL) + &node("b", "c5.xlarge", "b", of_pool);
+fn missing_node_pool_is_inferred_from_its_nodes() {
+    let pool_labels = "    karpenter.sh/nodepool: batch\n    karpenter.sh/capacity-type: spot\n";
+    let nodes = node("a", "m5.large", "a", GENERAL) + &node("b", "c5.xlarge", "b", pool_labels);
     let (scenario, diagnostics) = import(&nodes);
     assert!(
         scenario.contains("\"node.kubernetes.io/instance-type in c5.xlarge\", \"karpenter.sh/capacity-type in spot\""),
@@ -264,14 +264,15 @@ fn nodes_of_a_pool_tell_what_it_launches() {
             .any(|it| it.starts_with("NodePool batch: the NodePool has 1 node but is not in the input"))
     );
     assert_eq!(plan(&scenario).cluster.node_groups.len(), 2);
-    let of_auto_mode = of_pool.replace("batch", "general-purpose") + "    eks.amazonaws.com/compute-type: auto\n";
-    let (scenario, _) = import(&node("a", "c6i.large", "a", &of_auto_mode));
+    let auto_mode_labels =
+        pool_labels.replace("batch", "general-purpose") + "    eks.amazonaws.com/compute-type: auto\n";
+    let (scenario, _) = import(&node("a", "c6i.large", "a", &auto_mode_labels));
     assert!(scenario.contains("kind = \"auto-mode\"") && !scenario.contains("node_pools"), "{scenario}");
     assert_eq!(plan(&scenario).cluster.node_groups.len(), 2);
 }
 
 #[test]
-fn pods_on_fargate_tell_of_their_profile() {
+fn fargate_profile_is_inferred_from_its_pods() {
     let node = node("fargate-ip-1", "", "a", "    eks.amazonaws.com/compute-type: fargate\n");
     let pod = "---\nkind: Pod\nmetadata:\n  namespace: jobs\n  labels: {eks.amazonaws.com/fargate-profile: batch}\n";
     let (scenario, diagnostics) = import(&format!("{node}{pod}"));

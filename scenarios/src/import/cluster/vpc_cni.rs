@@ -9,7 +9,7 @@ use sim_eks::Parameters;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The values of parameters by their paths.
+/// The VPC CNI settings, by parameter path.
 #[derive(Debug, Default)]
 pub(super) struct VpcCni {
     of_addon: BTreeMap<&'static str, String>,
@@ -17,7 +17,7 @@ pub(super) struct VpcCni {
 }
 
 impl VpcCni {
-    /// Takes an add-on. The configuration of the others shows in their Deployments and DaemonSets.
+    /// Imports the VPC CNI add-on. Other add-ons are imported from their Deployments and DaemonSets.
     pub fn take_addon(&mut self, addon: Object<'_>, diagnostics: &mut Diagnostics) {
         let name = addon.text(&["addonName"]).unwrap_or_default();
         let Some(values) = addon.text(&["configurationValues"]).filter(|values| !values.trim().is_empty()) else {
@@ -35,7 +35,7 @@ impl VpcCni {
         }
     }
 
-    /// Takes a DaemonSet, if it is `aws-node`.
+    /// Imports the environment of the `aws-node` DaemonSet, and ignores other DaemonSets.
     pub fn take_daemon_set(&mut self, set: Object<'_>, diagnostics: &mut Diagnostics) {
         let name = (set.text(&["metadata", "namespace"]), set.text(&["metadata", "name"]));
         if name != (Some("kube-system"), Some("aws-node")) {
@@ -50,7 +50,8 @@ impl VpcCni {
         }
     }
 
-    /// The parameters that differ from their defaults, as paths and values. What runs wins over what is configured.
+    /// Returns the non-default parameters as paths and values. The running DaemonSet overrides the add-on
+    /// configuration.
     pub fn settings(&self) -> Vec<(String, String)> {
         let mut settings = self.of_addon.clone();
         settings.extend(self.of_daemon_set.clone());

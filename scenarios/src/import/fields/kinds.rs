@@ -1,4 +1,4 @@
-//! Reports the objects that no importer has taken.
+//! Reports the objects that no importer has accepted.
 
 use super::kind_of;
 use super::known::{self};
@@ -10,7 +10,7 @@ use crate::yaml::Node;
 const ARGO_CD: &str = "helm template CHART, kustomize build PATH or argocd app manifests NAME";
 const HELM: &str = "helm template RELEASE CHART -f VALUES";
 
-/// Kinds that stand for manifests which a controller renders in the cluster, and what renders them locally.
+/// Kinds whose manifests a controller renders in the cluster, each with the command that renders them locally.
 const UNRENDERED: [(&str, &str); 6] = [
     ("argoproj.io/Application", ARGO_CD),
     ("argoproj.io/ApplicationSet", ARGO_CD),
@@ -25,7 +25,7 @@ fn group_of(object: &Node) -> &str {
     version.split_once('/').map_or("", |(group, _)| group)
 }
 
-/// `group/Kind`.
+/// Returns `group/Kind`.
 fn full_kind(object: &Node) -> String {
     format!("{}/{}", group_of(object), kind_of(object).unwrap_or_default())
 }
@@ -45,7 +45,7 @@ pub(crate) fn render_command(object: &Node) -> Option<&'static str> {
     UNRENDERED.iter().find(|(unrendered, _)| *unrendered == name).map(|(_, command)| *command)
 }
 
-/// Counts an object under its kind, or refuses the kind if it is a misspelt one of Kubernetes.
+/// Counts an unsupported object by kind, or rejects it if its kind is a misspelled built-in one.
 pub(crate) fn report_untaken(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
     let Some(kind) = kind_of(object) else { return diagnostics.leave_out("output of the AWS CLI", line) };
@@ -62,7 +62,7 @@ pub(crate) fn report_untaken(file: u32, object: &Node, diagnostics: &mut Diagnos
     }
 }
 
-/// Refuses `kind: deployment`, and `kind: Deployment` with `apiVersion: v1`. Returns whether it did.
+/// Rejects `kind: deployment`, or `kind: Deployment` with `apiVersion: v1`. Returns whether the object was rejected.
 fn refuse_misspelt(object: &Node, kind: &str) -> bool {
     let group = group_of(object);
     // The group of a custom resource must have a dot, and its kinds can have any name.
@@ -70,15 +70,16 @@ fn refuse_misspelt(object: &Node, kind: &str) -> bool {
         return false;
     }
     let built_in = || known::kinds().names().filter_map(|name| name.split_once('/'));
-    let Some(meant) = nearest(kind, built_in().map(|(_, kind)| kind)) else { return false };
-    let meant_group = built_in().find(|(_, known)| *known == meant).map_or("", |(group, _)| group);
-    if meant != kind {
+    let Some(suggested) = nearest(kind, built_in().map(|(_, kind)| kind)) else { return false };
+    let suggested_group = built_in().find(|(_, known)| *known == suggested).map_or("", |(group, _)| group);
+    if suggested != kind {
         let Some(entry) = object.get("kind") else { return false };
-        entry.node.refuse_because(format!("unknown kind {}; did you mean {meant}", entry.node.shown()));
+        entry.node.refuse_because(format!("unknown kind {}; did you mean {suggested}", entry.node.shown()));
     } else {
         // Older clusters served many kinds under `extensions`.
         let Some(entry) = object.get("apiVersion").filter(|_| group != "extensions") else { return false };
-        let expected = if meant_group.is_empty() { "v1".to_owned() } else { format!("a version of {meant_group}") };
+        let expected =
+            if suggested_group.is_empty() { "v1".to_owned() } else { format!("a version of {suggested_group}") };
         entry.node.refuse(&format!("{expected} for the kind {kind}"));
     }
     true

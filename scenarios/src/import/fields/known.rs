@@ -9,19 +9,19 @@ use std::sync::LazyLock;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Field {
     pub class: Class,
-    /// The name of its type, if its own fields are listed.
+    /// The name of the field's type, if its subfields are listed.
     pub type_name: Option<&'static str>,
-    /// Its harmless values, separated by `|`.
+    /// The values that have no effect, separated by `|`.
     defaults: &'static str,
 }
 
 impl Field {
-    /// A field below one that has no type.
+    /// Creates an entry for a subfield of an untyped field.
     pub fn of_class(class: Class) -> Field {
         Field { class, type_name: None, defaults: "" }
     }
 
-    /// Whether a value says no more than leaving the field out.
+    /// Whether a value is equivalent to omitting the field.
     pub fn is_default(&self, value: &Node) -> bool {
         let is_listed = |text| self.defaults.split('|').any(|default| default == text);
         value.is_null() || value.is_empty() || value.text().is_some_and(is_listed)
@@ -36,7 +36,7 @@ impl Field {
 #[derive(Debug, Default)]
 pub(super) struct Type {
     by_name: BTreeMap<&'static str, Field>,
-    /// Fields by the prefix of their keys. The first match counts.
+    /// Fields by key prefix. The first match wins.
     by_prefix: Vec<(&'static str, Field)>,
 }
 
@@ -58,7 +58,7 @@ impl Type {
 
     fn add(&mut self, class: Class, word: &'static str) {
         let (word, defaults) = word.split_once('=').unwrap_or((word, ""));
-        let (name, type_name) = word.split_once(':').map_or((word, None), |(name, of)| (name, Some(of)));
+        let (name, type_name) = word.split_once(':').map_or((word, None), |(name, type_name)| (name, Some(type_name)));
         let field = Field { class, type_name, defaults };
         match name.strip_suffix('*') {
             Some(prefix) => self.by_prefix.push((prefix, field)),

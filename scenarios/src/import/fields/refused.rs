@@ -1,4 +1,4 @@
-//! Finds the values of an object that an accessor has refused.
+//! Collects the values of an object that an accessor has marked as invalid.
 
 use super::kind_of;
 use crate::diagnostics::{Diagnostics, Remark};
@@ -13,7 +13,7 @@ enum Step<'a> {
     Index(usize),
 }
 
-/// Reports every value of `object` that an accessor has refused, and a missing name.
+/// Reports every invalid value of `object`, and a missing name.
 pub(crate) fn report_refused(file: u32, object: &Node, quoting: Quoting, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
     collect_refused(object, line, quoting, &mut Vec::new(), &mut diagnostics.refused);

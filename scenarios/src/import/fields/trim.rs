@@ -1,4 +1,4 @@
-//! Trims an object to what an import makes use of.
+//! Trims an object to the fields that an import uses.
 
 use super::Scope;
 use super::unread::is_only_counted;
@@ -10,9 +10,9 @@ use serde_json::Value as Json;
 
 /// Removes the fields of an object that the importer neither reads nor reports. Importing the rest gives the same model.
 ///
-/// `object` is one Kubernetes object with its `kind`, or one response of the AWS CLI. Of an object that the importer does not take,
-/// only the kind, name and namespace remain. Strings that are not read are redacted. Those that are read stay as they
-/// are, among them environment variables and arguments.
+/// `object` is one Kubernetes object with its `kind`, or one AWS CLI response. An unsupported object keeps only its
+/// kind, name and namespace. Unread strings are redacted. Strings that the importer reads are kept, including
+/// environment variables and arguments.
 pub fn trim_object(object: &mut Json) {
     let mut node = node_of(object);
     strip_object(&mut node);
@@ -45,7 +45,7 @@ pub(crate) fn node_of(json: &Json) -> Node {
     Node::new(1, value)
 }
 
-/// Trims `json` by the marks of `node`, its copy that the importer has seen.
+/// Trims `json` according to the marks on `node`, the copy that was passed to the importer.
 fn retain(json: &mut Json, node: &Node, scope: Scope) {
     let scope = if node.usage() == Usage::Skipped { only_read_fields() } else { scope };
     match (json, &node.value) {

@@ -6,7 +6,7 @@ use crate::problem::{did_you_mean, nearest};
 use crate::scenario::tree::Line;
 use crate::yaml::{Entry, Node, Usage, Value, shortened};
 
-/// Reports the unread fields of an object that the importer has taken, by their paths.
+/// Reports the unread fields of an imported object, by path.
 pub(crate) fn report_unread(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     if object.usage() != Usage::Skipped && !is_only_counted(object) {
         let path = kind_of(object).unwrap_or_default().to_owned();
@@ -14,8 +14,8 @@ pub(crate) fn report_unread(file: u32, object: &Node, diagnostics: &mut Diagnost
     }
 }
 
-/// Whether the importer has left the containers of a pod or a workload unread. It does so for a pod that its owner describes, for a
-/// finished Job and the like, and then no other field matters either.
+/// Whether the importer left the containers of a pod or workload unread, as for an owned pod or a finished Job. No
+/// other field matters then.
 pub(super) fn is_only_counted(object: &Node) -> bool {
     let mut spec = object.peek("spec");
     for template in ["jobTemplate", "template"] {
@@ -62,7 +62,7 @@ impl Walk<'_> {
         };
         let is_scalar = matches!(entry.node.value, Value::Scalar { .. });
         if field.type_name == Some("Pod") && !is_scalar {
-            // A field of a pod is one finding, whichever kind of workload has the template.
+            // Report a pod field once, regardless of the kind of workload that has the template.
             let outer = std::mem::replace(&mut self.path, "Pod".to_owned());
             self.visit(&entry.node, Scope::below(field));
             self.path = outer;
@@ -75,14 +75,15 @@ impl Walk<'_> {
 
     fn report(&mut self, unread: Unread) {
         let path = self.path.rsplit_once('.').map_or(self.path.clone(), |(parent, key)| {
-            // A key that is no field name can be any text.
+            // A map key can be arbitrarily long.
             format!("{parent}.{}", shortened(key))
         });
         self.diagnostics.add_unread(path, unread);
     }
 }
 
-/// A key that the API does not have. kubectl refuses it, and Helm and Argo CD apply the object without it.
+/// Creates the warning for an unknown key. kubectl rejects such a key, while Helm and Argo CD apply the object without
+/// it.
 fn unknown(key: &str, scope: Scope, line: Line) -> Unread {
     let hint = match nearest(key, scope.names()) {
         Some(_) => did_you_mean(key, scope.names()),

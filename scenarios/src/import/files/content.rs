@@ -1,11 +1,11 @@
-//! What a file is, as its content says, and what to do with one that cannot be read as it is.
+//! Detects a file's format from its content, and explains how to convert files that cannot be imported.
 
 use crate::import::terraform;
 use crate::problem::InputError;
 use crate::yaml::{Entry, Node, Value, shortened, template_action};
 use std::path::Path;
 
-/// What a text is written in.
+/// The format of a text file.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Content {
     Yaml,
@@ -14,7 +14,7 @@ pub(super) enum Content {
     Scenario,
 }
 
-/// Refuses files that are no texts, by their first bytes.
+/// Rejects archives and binary files by their first bytes.
 pub(super) fn check_bytes(bytes: &[u8]) -> Result<(), String> {
     match bytes {
         [0x1f, 0x8b, ..] => {
@@ -36,7 +36,7 @@ pub(super) fn check_bytes(bytes: &[u8]) -> Result<(), String> {
     }
 }
 
-/// What a text is, by its first lines; an error where another command gives what is wanted.
+/// Detects the format from the first lines. The error for unsupported output suggests the right command.
 pub(super) fn of(path: &Path, text: &str) -> Result<Content, InputError> {
     let is_comment = |line: &str| line.starts_with('#') || line.starts_with("%YAML") || line == "---";
     let lines = (1..).zip(text.lines().map(str::trim));
@@ -60,7 +60,7 @@ pub(super) fn of(path: &Path, text: &str) -> Result<Content, InputError> {
     })
 }
 
-/// The first line of what commands print for people.
+/// Returns an error message if the first line is from human-readable command output, or another unsupported format.
 fn of_command(line: &str) -> Option<String> {
     let mut words = line.split_whitespace();
     let (first, second) = (words.next()?, words.next().unwrap_or_default());
@@ -75,8 +75,8 @@ fn of_command(line: &str) -> Option<String> {
     if line.starts_with("Error from server") || line.starts_with("error: ") || line.starts_with("Error: ") {
         return Some(format!("found the error message of a failed command: {shown}"));
     }
-    let is_table_of_aws = line.len() > 20 && line.chars().all(|c| matches!(c, '-' | '+' | '|'));
-    if is_table_of_aws
+    let is_aws_table = line.len() > 20 && line.chars().all(|c| matches!(c, '-' | '+' | '|'));
+    if is_aws_table
         || matches!(
             first,
             "CLUSTER" | "NODEGROUP" | "SUBNETS" | "DBINSTANCES" | "DBCLUSTERS" | "REPLICATIONGROUPS" | "CACHECLUSTERS"
@@ -91,7 +91,7 @@ fn of_command(line: &str) -> Option<String> {
     (is_hcl && line.ends_with('{')).then(|| terraform::SOURCE.to_owned())
 }
 
-/// Whether a line is from a `.env` file. As TOML it would be refused with its value, which may be a password.
+/// Whether a line is from a `.env` file. The TOML parser's error would quote its value, which may be a password.
 fn is_variable(line: &str) -> bool {
     let Some((name, value)) = line.trim_start_matches("export ").split_once('=') else { return false };
     let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
@@ -122,7 +122,7 @@ pub(super) fn template_error(path: &Path, text: &str) -> Option<InputError> {
     Some(InputError::new(path, number, "", why))
 }
 
-/// Whether a line is one of TOML: the header of a table, or a key with an equals sign.
+/// Whether a line is a TOML table header or key-value pair.
 fn is_toml(line: &str) -> bool {
     let is_key = |text: &str| {
         !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.' | '"' | ' '))
@@ -136,7 +136,8 @@ fn is_toml(line: &str) -> bool {
     }) || key.is_some_and(is_key)
 }
 
-/// Whether what begins with a bracket is JSON, and no mapping of YAML in braces: its first key or value is quoted.
+/// Whether a text that starts with a bracket is JSON rather than a YAML flow collection: its first key or value is
+/// quoted.
 fn is_json(text: &str) -> bool {
     let inside = text.trim_start().trim_start_matches(['{', '[', ' ', '\t', '\r', '\n']);
     // JSON documents between `---` lines are a YAML stream.
@@ -144,7 +145,7 @@ fn is_json(text: &str) -> bool {
     (inside.starts_with(['"', '}', ']', '/']) || inside.is_empty()) && !has_separator()
 }
 
-/// Answers of the AWS CLI, by their key.
+/// The top-level keys of supported AWS CLI responses.
 const ANSWERS: [&str; 21] = [
     "cluster",
     "nodegroup",
@@ -169,8 +170,8 @@ const ANSWERS: [&str; 21] = [
     "addons",
 ];
 
-/// What `--query` leaves of an AWS CLI response: a field that identifies the item, and the key that the item was under. The items
-/// of EC2, RDS and ElastiCache also hold each other's ids, so the order matters.
+/// For AWS CLI output that `--query` has unwrapped: a field that identifies the item, and the key that the item was
+/// under. The order matters, because EC2, RDS and ElastiCache items also contain each other's IDs.
 const QUERIED: [(&str, &str); 17] = [
     ("nodegroupName", "nodegroup"),
     ("fargateProfileName", "fargateProfile"),
@@ -201,7 +202,7 @@ pub(super) fn rewrapped(node: Node) -> Node {
     Node::new(line, Value::Map(vec![Entry { key: (*key).to_owned(), line, node }]))
 }
 
-/// Files that people have beside their manifests, by a key that only they have.
+/// Files that are often found next to manifests, each with an identifying key and an error message.
 const OTHERS: [(&str, &str); 8] = [
     (
         "AWSTemplateFormatVersion",
@@ -225,18 +226,18 @@ const CHART: &str =
     "the file is the Chart.yaml of a Helm chart; render the chart first: helm template DIR | ekssim ... -f -";
 const KUSTOMIZE: &str = "the file is a kustomization; build it first: kustomize build DIR | ekssim ... -f -";
 
-/// Refuses what is no object of Kubernetes and no answer of the AWS CLI.
+/// Rejects a document that is neither a Kubernetes object nor an AWS CLI response.
 pub(super) fn check_object(path: &Path, node: &Node) -> Result<(), InputError> {
-    let wrong = |line: usize, field: &str, why: String| Err(InputError::new(path, line, field, why));
+    let error_at = |line: usize, field: &str, why: String| Err(InputError::new(path, line, field, why));
     if node.peek_entries().is_empty() {
         // The text is not quoted: it may be a key or a password.
         let found = node.described();
-        return wrong(node.line, "", format!("expected a Kubernetes object, found {found}"));
+        return error_at(node.line, "", format!("expected a Kubernetes object, found {found}"));
     }
     let text = |key: &str| node.get(key).and_then(|entry| entry.node.text());
     let name = node.get("metadata").and_then(|metadata| metadata.node.get("name"));
     if let Some(name) = name.filter(|name| name.node.text().is_some_and(|name| name.contains("{{"))) {
-        return wrong(
+        return error_at(
             name.line,
             "metadata.name",
             format!("found the template expression {}; render the file first", name.node.shown()),
@@ -246,7 +247,7 @@ pub(super) fn check_object(path: &Path, node: &Node) -> Result<(), InputError> {
         Some("Kustomization" | "Component")
             if text("apiVersion").is_none_or(|it| it.starts_with("kustomize.config")) =>
         {
-            wrong(node.line, "", KUSTOMIZE.to_owned())
+            error_at(node.line, "", KUSTOMIZE.to_owned())
         }
         Some(_) => Ok(()),
         None if ANSWERS.iter().any(|key| node.get(key).is_some()) => Ok(()),
@@ -261,7 +262,7 @@ pub(super) fn check_object(path: &Path, node: &Node) -> Result<(), InputError> {
                 Some((_, why)) => why,
                 None => "the object has no kind; every Kubernetes object needs one, such as kind: Deployment",
             };
-            wrong(node.line, "", why.to_owned())
+            error_at(node.line, "", why.to_owned())
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Blanks what Helm and kubectl print around manifests: log lines, the header of a dry run, and a chart's notes.
+//! Blanks out the text that Helm and kubectl print around manifests: log lines, a dry run's header, and a chart's
+//! notes.
 
 /// Starts of lines that are messages and not YAML. Helm 4 prints the first two to stdout when it pulls an OCI chart.
 const MESSAGES: [&str; 8] =
@@ -9,14 +10,15 @@ const MESSAGES: [&str; 8] =
 pub(super) enum Section {
     #[default]
     Manifests,
-    /// From `NAME:` on. With `--debug` it includes the chart's values.
+    /// Starts at `NAME:`. With `--debug`, it includes the chart's values.
     Header,
-    /// From `NOTES:` on.
+    /// Starts at `NOTES:`.
     Notes,
 }
 
 impl Section {
-    /// The line itself if it belongs to a manifest; otherwise an empty line or a document separator, so that line numbers stay.
+    /// Returns the line if it belongs to a manifest, and otherwise an empty line or a document separator, to preserve
+    /// line numbers.
     pub fn filter<'l>(&mut self, line: &'l str) -> &'l str {
         let begins_manifest = || ["# Source: ", "apiVersion: ", "kind: "].iter().any(|start| line.starts_with(start));
         let next = match line.trim_end() {
@@ -45,7 +47,7 @@ fn is_message(line: &str) -> bool {
     is_go_log || is_klog || MESSAGES.iter().any(|start| line.starts_with(start))
 }
 
-/// A whole text, filtered line by line.
+/// Applies [`Section::filter`] to every line of a text.
 pub(super) fn manifests_of(text: &str) -> String {
     let mut section = Section::default();
     text.split_inclusive('\n').map(|line| section.filter(line)).collect()

@@ -10,7 +10,7 @@ use std::cell::{Cell, RefCell};
 use std::fmt;
 use std::io::{self, Read};
 
-/// Reads all values of a stream: kubectl may have run more than once.
+/// Reads all JSON values of a stream, which may be the concatenated output of several kubectl commands.
 pub(super) fn read(reader: impl Read, objects: &mut Objects<'_>) -> Result<(), InputError> {
     let context = Context::default();
     let reader = Counted { reader, lines: &context.lines, buffer: vec![0; 1 << 16], at: 0, end: 0 };
@@ -42,14 +42,14 @@ fn not_json(error: &serde_json::Error, objects: &Objects<'_>) -> InputError {
     InputError::new(objects.path, error.line(), "", why)
 }
 
-/// What all parts of a stream share.
+/// The state that all visitors of a stream share.
 #[derive(Default)]
 struct Context {
-    /// Line breaks that are read.
+    /// The number of line breaks read so far.
     lines: Cell<usize>,
-    /// Why an object was not taken.
+    /// The input error that aborted parsing.
     stopped: RefCell<Option<InputError>>,
-    /// Keys that stand twice in a mapping.
+    /// The duplicate keys, with their lines.
     repeated: RefCell<Vec<(usize, String)>>,
 }
 
@@ -65,14 +65,15 @@ impl Context {
         })
     }
 
-    /// A mapping in which the last of equal keys counts. kubectl sorts them, so that mostly one look is enough.
+    /// Builds a mapping in which the last duplicate key wins. kubectl sorts keys, so one pass usually rules out
+    /// duplicates.
     fn map(&self, line: usize, mut entries: Vec<Entry>) -> Node {
         if !entries.is_sorted_by(|a, b| a.key < b.key) {
             let mut order: Vec<usize> = (0..entries.len()).collect();
             order.sort_by(|a, b| (&entries[*a].key, a).cmp(&(&entries[*b].key, b)));
             let equal = order.windows(2).filter(|pair| entries[pair[0]].key == entries[pair[1]].key);
-            let again = equal.clone().map(|pair| (entries[pair[1]].line, entries[pair[1]].key.clone()));
-            self.repeated.borrow_mut().extend(again);
+            let duplicates = equal.clone().map(|pair| (entries[pair[1]].line, entries[pair[1]].key.clone()));
+            self.repeated.borrow_mut().extend(duplicates);
             let mut earlier: Vec<usize> = equal.map(|pair| pair[0]).collect();
             earlier.sort_unstable();
             earlier.into_iter().rev().for_each(|at| _ = entries.remove(at));
@@ -81,7 +82,7 @@ impl Context {
     }
 }
 
-/// Counts the lines of what is read, and leaves out their indents. The parser asks for single bytes.
+/// A reader that counts lines and skips indentation. The parser reads one byte at a time.
 struct Counted<'c, R> {
     reader: R,
     lines: &'c Cell<usize>,
@@ -100,14 +101,14 @@ impl<R: Read> Read for Counted<'_, R> {
         self.at += 1;
         if *byte == b'\n' {
             self.lines.set(self.lines.get() + 1);
-            // No text goes on behind a line break, so what follows is an indent: half of what kubectl writes.
+            // JSON strings cannot span lines, so these spaces are indentation, which is half of kubectl's output.
             self.at += self.buffer[self.at..self.end].iter().take_while(|byte| **byte == b' ').count();
         }
         Ok(1)
     }
 }
 
-/// A document or an item of a list. Its objects are handed over; what does not say its kind is given back.
+/// Visits a document or a list item. Objects are passed to the importer, but one without a `kind` is returned.
 struct Document<'c, 'o, 'a> {
     context: &'c Context,
     objects: &'o mut Objects<'a>,
@@ -130,25 +131,25 @@ impl<'de> Visitor<'de> for Document<'_, '_, '_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let Document { context, objects } = self;
-        let (line, mut entries, mut unnamed) = (context.line(), Vec::new(), None);
+        let (line, mut entries, mut kindless) = (context.line(), Vec::new(), None);
         let place = if objects.keeps_all_fields() { Place::Elsewhere } else { Place::Object };
         while let Some(key) = map.next_key_seed(Key { context, place })? {
             match key {
                 Some(key) if key.text == "items" => {
-                    unnamed = Some(map.next_value_seed(Items { context, objects: &mut *objects })?);
+                    kindless = Some(map.next_value_seed(Items { context, objects: &mut *objects })?);
                 }
                 key => entries.extend(entry(key, context, &mut map)?),
             }
         }
         let node = context.map(line, entries);
-        match unnamed {
-            Some(unnamed) => context.or_stop(objects.end_list(&node, unnamed)).map(|()| None),
+        match kindless {
+            Some(kindless) => context.or_stop(objects.end_list(&node, kindless)).map(|()| None),
             None if node.get("kind").is_none() => Ok(Some(node)),
             None => context.or_stop(objects.document(node)).map(|()| None),
         }
     }
 
-    /// A list without anything around it, as jq makes it.
+    /// Reads a top-level array, as jq writes it.
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
         let Document { context, objects } = self;
         while let Some(node) = items.next_element_seed(Document { context, objects: &mut *objects })? {
@@ -158,7 +159,7 @@ impl<'de> Visitor<'de> for Document<'_, '_, '_> {
     }
 }
 
-/// The items of a list; those that do not say their kind are given back.
+/// Visits the `items` of a list, and returns those without a `kind`.
 struct Items<'c, 'o, 'a> {
     context: &'c Context,
     objects: &'o mut Objects<'a>,
@@ -181,28 +182,28 @@ impl<'de> Visitor<'de> for Items<'_, '_, '_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
         let (context, objects) = (self.context, self.objects);
-        let mut unnamed = Vec::new();
+        let mut kindless = Vec::new();
         while let Some(node) = items.next_element_seed(Document { context, objects: &mut *objects })? {
-            unnamed.extend(node);
+            kindless.extend(node);
         }
-        Ok(unnamed)
+        Ok(kindless)
     }
 
-    /// An empty list of Go.
+    /// Accepts `null`, which is how Go encodes an empty list.
     fn visit_unit<E: Error>(self) -> Result<Self::Value, E> {
         Ok(Vec::new())
     }
 }
 
-/// A key that is read.
+/// A key whose value is kept.
 struct Known {
     line: usize,
     text: String,
-    /// Where its value stands.
+    /// The position of the key's value in the object.
     place: Place,
 }
 
-/// The key of a mapping at a place; nothing if nobody reads its value.
+/// Visits a mapping key, and yields `None` if its value is dropped.
 struct Key<'c> {
     context: &'c Context,
     place: Place,
@@ -229,7 +230,7 @@ impl<'de> Visitor<'de> for Key<'_> {
     }
 }
 
-/// The value of a key, if it is read.
+/// Reads the value of a kept key, or skips that of a dropped one.
 fn entry<'de, A: MapAccess<'de>>(
     key: Option<Known>,
     context: &Context,
@@ -240,12 +241,12 @@ fn entry<'de, A: MapAccess<'de>>(
     Ok(Some(Entry { key: text, line, node }))
 }
 
-/// A value inside of an object.
+/// Visits a value inside an object.
 #[derive(Clone, Copy)]
 struct Inner<'c> {
     context: &'c Context,
     place: Place,
-    /// The line on which it begins, at least.
+    /// The earliest line on which the value can start.
     line: usize,
 }
 
@@ -258,7 +259,7 @@ impl<'de> DeserializeSeed<'de> for Inner<'_> {
 }
 
 impl Inner<'_> {
-    /// What is not quoted. The parser may have looked beyond the end of its line.
+    /// Creates an unquoted scalar. Uses the stored line, because the parser may have read past the end of that line.
     fn plain<E>(self, text: impl ToString) -> Result<Node, E> {
         Ok(Node::new(self.line, Value::Scalar { text: text.to_string(), plain: true }))
     }
@@ -313,7 +314,7 @@ impl<'de> Visitor<'de> for Inner<'_> {
     }
 }
 
-/// An item of a list inside of an object: its line is known once the parser stands before it.
+/// Visits a list item inside an object, and takes its line when the parser reaches it.
 struct Element<'c>(Inner<'c>);
 
 impl<'de> DeserializeSeed<'de> for Element<'_> {

@@ -1,4 +1,4 @@
-//! Takes the documents of a file apart into objects, and hands them over.
+//! Splits the documents of a file into objects, and passes them to the importer.
 
 use super::reading::strip_object;
 use super::{OBJECTS_MAX, Piece, content};
@@ -9,13 +9,13 @@ use crate::scenario::tree::Line;
 use crate::yaml::{Entry, Node, Value};
 use std::path::Path;
 
-/// Hands the objects of one file to the import, and counts them.
+/// Passes the objects of one file to the importer, and counts them.
 pub(super) struct Objects<'a> {
     pub file: u32,
     pub path: &'a Path,
-    /// Objects of all files so far.
+    /// The number of objects in all files so far.
     pub count: usize,
-    /// Whether one of them is an eksctl `ClusterConfig`, whose text is wanted in place of it.
+    /// Whether the file has an eksctl `ClusterConfig`, which is passed on as text instead.
     pub has_eksctl: bool,
     pub errors: Vec<InputError>,
     diagnostics: &'a mut Diagnostics,
@@ -33,7 +33,7 @@ impl<'a> Objects<'a> {
         Objects { file, path, count, has_eksctl: false, errors: Vec::new(), diagnostics, take }
     }
 
-    /// Takes a whole document: an object, or a list of them.
+    /// Processes a whole document: an object, or a list of objects.
     pub fn document(&mut self, mut node: Node) -> Result<(), InputError> {
         if let Value::List(items) = node.value {
             return items.into_iter().try_for_each(|item| self.document(item));
@@ -49,18 +49,18 @@ impl<'a> Objects<'a> {
         match items {
             None => self.object(node),
             Some(Entry { node: Node { value: Value::List(items), .. }, .. }) => {
-                let mut unnamed = Vec::new();
+                let mut kindless = Vec::new();
                 for item in items {
-                    unnamed.extend(self.item(item)?);
+                    kindless.extend(self.item(item)?);
                 }
-                self.end_list(&node, unnamed)
+                self.end_list(&node, kindless)
             }
-            // An empty list of Go.
+            // Go encodes an empty list as `null`.
             Some(_) => self.end_list(&node, Vec::new()),
         }
     }
 
-    /// Takes an item of a list, and gives back what does not say its kind: the list says it, maybe after its items.
+    /// Processes a list item. An item without a `kind` is returned, because the list's own kind may follow its items.
     pub fn item(&mut self, node: Node) -> Result<Option<Node>, InputError> {
         if node.get("kind").is_none() {
             return Ok(Some(node));
@@ -68,15 +68,15 @@ impl<'a> Objects<'a> {
         self.document(node).map(|()| None)
     }
 
-    /// Takes what a list says beside its items, and its items that do not say their kind.
-    pub fn end_list(&mut self, list: &Node, unnamed: Vec<Node>) -> Result<(), InputError> {
+    /// Finishes a list, and processes the items without a `kind` with the kind that the list implies.
+    pub fn end_list(&mut self, list: &Node, kindless: Vec<Node>) -> Result<(), InputError> {
         let Some(kind) = list.get("kind") else {
             let last = list.entries().iter().map(|entry| entry.line).max().unwrap_or(list.line);
             let why = "the list has no kind; kubectl writes it last, so the file may be truncated";
             return Err(InputError::new(self.path, last, "kind", why));
         };
         let name = kind.node.text().and_then(|kind| kind.strip_suffix("List")).unwrap_or_default().to_owned();
-        for mut node in unnamed {
+        for mut node in kindless {
             let kind = Node::new(node.line, Value::Scalar { text: name.clone(), plain: true });
             match &mut node.value {
                 Value::Map(entries) if !name.is_empty() => {
@@ -118,13 +118,13 @@ impl<'a> Objects<'a> {
         self.diagnostics.manifests.is_some()
     }
 
-    /// Hands over what is no object.
+    /// Passes on a piece that is not an object.
     pub fn hand_over(&mut self, piece: Piece) {
         self.count += 1;
         (self.take)(self.file, piece);
     }
 
-    /// Tells of a key that stands twice in a mapping.
+    /// Warns of a duplicate key.
     pub fn repeated(&mut self, line: usize, key: &str) {
         let line = Line { file: self.file, ..Line::from(line) };
         let text =

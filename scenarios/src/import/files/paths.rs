@@ -1,4 +1,4 @@
-//! The files that `-f` names, as kubectl finds them.
+//! Expands the arguments of `-f` into files, as kubectl does.
 
 use crate::import::terraform;
 use crate::problem::InputError;
@@ -9,25 +9,25 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-/// What the standard input is called in messages.
+/// The name of standard input in messages.
 pub(in crate::import) const STDIN: &str = "stdin";
-/// Deepest folder that is looked into: links may lead in circles.
+/// The maximum directory depth, which bounds symlink loops.
 const DEPTH_MAX: usize = 32;
 /// The extensions of the files that are read from a folder, each also with `.gz` after it.
 const ENDINGS: [&str; 6] = ["yaml", "yml", "json", "jsonl", "ndjson", "tfstate"];
 
-/// Something to read.
+/// An input file, or standard input.
 #[derive(Debug, PartialEq)]
 pub(super) struct Input {
-    /// Its name in messages.
+    /// The name in messages.
     pub path: PathBuf,
-    /// What follows `#` in its argument: the cluster to read from a Terraform file.
+    /// The text after `#` in the argument, which selects a cluster in a Terraform file.
     pub selector: Option<String>,
     is_stdin: bool,
 }
 
 impl Input {
-    /// Opens it. A pipe is fine, as the shell makes one of `<(kubectl get ...)`.
+    /// Opens the input. Pipes are allowed, for process substitution such as `<(kubectl get ...)`.
     pub fn open<'a>(&self, stdin: &'a mut dyn Read) -> io::Result<Box<dyn Read + 'a>> {
         if self.is_stdin {
             return Ok(Box::new(stdin));
@@ -40,7 +40,7 @@ impl Input {
     }
 }
 
-/// All files in the order in which they are named, those of a folder in the order of their names; each once.
+/// Returns the inputs in argument order, without duplicates. The files of a directory are sorted by name.
 pub(super) fn inputs(paths: &[PathBuf], recursive: bool) -> (Vec<Input>, Vec<InputError>) {
     let (mut inputs, mut errors, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
     for path in paths {
@@ -74,13 +74,13 @@ fn split_selector(path: &Path) -> (&Path, Option<&str>) {
     splits.find(|(file, _)| file.is_file()).unwrap_or((path, None))
 }
 
-/// The files of a path: itself, or those of a folder.
+/// Returns the path itself if it is a file, or the input files of a directory.
 fn files_of(path: &Path, recursive: bool) -> Result<Vec<PathBuf>, String> {
     if !path.is_dir() {
         return Ok(vec![path.to_owned()]);
     }
     let found = Folder::read(path, if recursive { DEPTH_MAX } else { 0 })?;
-    let is_yaml = |file: &PathBuf| file.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
+    let is_yaml = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
     if found.has_terraform && (path.join(".terraform").is_dir() || !found.files.iter().any(is_yaml)) {
         return Err(format!(
             "expected manifests, plans or states, found a Terraform working directory; run: terraform -chdir={} show \
@@ -91,14 +91,14 @@ fn files_of(path: &Path, recursive: bool) -> Result<Vec<PathBuf>, String> {
     if !found.files.is_empty() {
         return Ok(found.files);
     }
-    let wanted = "no manifests (.yaml, .yml or .json files)";
+    let missing = "no manifests (.yaml, .yml or .json files)";
     Err(match found.has_folders {
-        true => format!("the directory contains {wanted}, only subdirectories; add -R to read them"),
-        false => format!("the directory contains {wanted}"),
+        true => format!("the directory contains {missing}, only subdirectories; add -R to read them"),
+        false => format!("the directory contains {missing}"),
     })
 }
 
-/// What a folder holds.
+/// The contents of a directory.
 #[derive(Default)]
 struct Folder {
     files: Vec<PathBuf>,
@@ -108,14 +108,14 @@ struct Folder {
 }
 
 impl Folder {
-    /// Looks into a folder, and so many levels below it.
+    /// Lists a directory, and descends at most `levels` levels.
     fn read(path: &Path, levels: usize) -> Result<Folder, String> {
         let why = |error: io::Error| crate::source::why_unreadable(&error);
         let entries = fs::read_dir(path).map_err(why)?.collect::<io::Result<Vec<_>>>().map_err(why)?;
         let mut paths: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
         paths.sort();
-        if let Some(way) = of_tool(path, &paths) {
-            return Err(way);
+        if let Some(problem) = of_tool(path, &paths) {
+            return Err(problem);
         }
         let mut found = Folder::default();
         for path in paths {
@@ -135,21 +135,21 @@ impl Folder {
 }
 
 fn has_known_ending(path: &Path) -> bool {
-    let is_gzip = path.extension().is_some_and(|ending| ending == "gz");
+    let is_gzip = path.extension().is_some_and(|extension| extension == "gz");
     let name = if is_gzip { Path::new(path.file_stem().unwrap_or_default()) } else { path };
-    name.extension().is_some_and(|ending| ENDINGS.iter().any(|known| ending == *known))
+    name.extension().is_some_and(|extension| ENDINGS.iter().any(|known| extension == *known))
 }
 
-/// Whether a file is a `.txt` with the output of `kubectl top pods`. Other text files are no input.
+/// Whether a file is a `.txt` with the output of `kubectl top pods`. Other text files are ignored.
 fn is_saved_top(path: &Path) -> bool {
     let mut start = Vec::new();
-    if path.extension().is_some_and(|ending| ending == "txt") && path.is_file() {
+    if path.extension().is_some_and(|extension| extension == "txt") && path.is_file() {
         _ = File::open(path).and_then(stream::decoded).and_then(|text| text.take(1 << 12).read_to_end(&mut start));
     }
     metrics::is_top_of_pods(&String::from_utf8_lossy(&start))
 }
 
-/// How to read a folder that is the input of another tool.
+/// Returns an error message with the render command if a directory is a Helm chart or a kustomization.
 fn of_tool(folder: &Path, paths: &[PathBuf]) -> Option<String> {
     let has = |name: &str| paths.iter().any(|path| path.ends_with(name));
     let folder = folder.display();

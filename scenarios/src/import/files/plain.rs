@@ -1,17 +1,17 @@
-//! Reads an item of a list in YAML as programs print it: a key or a hyphen on each line, and mostly a short text beside it. That
-//! is 20 times faster than the parser, and gives the same.
+//! A fast reader for list items in machine-generated YAML, with one key or hyphen per line and mostly short scalars. It
+//! gives the same result as the full parser, 20 times faster.
 //!
-//! A value that is anything else, such as a text over several lines, goes to the parser. So does the whole item where a line does not
-//! look as expected, or an anchor, an alias, a tag or a repeated key may matter.
+//! Other values, such as multi-line strings, fall back to the full parser. So does the whole item if a line is
+//! unexpected, or if an anchor, an alias, a tag or a duplicate key may matter.
 
 use super::reading::Place;
 use crate::yaml::{Entry, Node, Value, documents_of_part};
 use std::path::Path;
 
-/// Deepest nesting; what nests deeper is the parser's.
+/// The maximum nesting depth. Deeper items fall back to the full parser.
 const DEPTH_MAX: usize = 50;
 
-/// Reads a text that begins at a line of its file, without what nobody reads. `None` if only the parser can tell what it is.
+/// Reads a text that starts at line `first`, and skips the dropped fields. Returns `None` if it needs the full parser.
 pub(super) fn read(text: &str, first: usize) -> Option<Node> {
     let lines = (first..).zip(text.lines()).map(|(number, whole)| {
         let rest = whole.trim_start_matches(' ');
@@ -23,12 +23,12 @@ pub(super) fn read(text: &str, first: usize) -> Option<Node> {
     text.lines.get(text.at).is_none().then_some(node)
 }
 
-/// A line, or what stands on it behind a hyphen.
+/// A line, or its remainder after a hyphen.
 #[derive(Clone, Copy)]
 struct Line<'t> {
     number: usize,
     whole: &'t str,
-    /// The column of its first letter, and all from there on.
+    /// The column of the first non-space character, at which `rest` starts.
     column: usize,
     rest: &'t str,
 }
@@ -42,17 +42,17 @@ impl<'t> Line<'t> {
         self.rest == "-" || self.rest.starts_with("- ")
     }
 
-    /// A plain key, and what stands beside it.
+    /// Splits the line into an unquoted key and its inline value.
     fn entry(self) -> Option<(&'t str, &'t str)> {
-        let is_of_key = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '/' | '-' | '_');
-        let end = self.rest.find(|c| !is_of_key(c))?;
+        let is_key_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '/' | '-' | '_');
+        let end = self.rest.find(|c| !is_key_char(c))?;
         let value = self.rest[end..].strip_prefix(':')?;
         let is_key = self.rest.starts_with(|c: char| c.is_ascii_alphanumeric());
         (is_key && (value.is_empty() || value.starts_with(' '))).then(|| (&self.rest[..end], value.trim_start()))
     }
 }
 
-/// A text that is read from line to line. Blank lines are passed over after each of them.
+/// A cursor over lines that skips blank lines and comments.
 struct Text<'t> {
     lines: Vec<Line<'t>>,
     at: usize,
@@ -75,7 +75,7 @@ impl<'t> Text<'t> {
         }
     }
 
-    /// A mapping or a list, from the line at hand on.
+    /// Reads the mapping or list that starts at the current line.
     fn block(&mut self, place: Place) -> Option<Node> {
         self.depth += 1;
         let first = self.line().filter(|_| self.depth < DEPTH_MAX)?;
@@ -99,7 +99,7 @@ impl<'t> Text<'t> {
                 self.scalar(line, inner)?
             });
         }
-        // The next key of the mapping around may stand in the column of the hyphens.
+        // The next key of the enclosing mapping may be in the same column as the hyphens.
         self.ends(column + 1).then_some(Value::List(items))
     }
 
@@ -124,17 +124,17 @@ impl<'t> Text<'t> {
         (keys.is_sorted_by(|a, b| a < b) && self.ends(column)).then_some(Value::Map(entries))
     }
 
-    /// Whether what stands in a column can end here: the next line is indented less.
+    /// Whether a block in this column ends here, because the next line is indented less.
     fn ends(&self, column: usize) -> bool {
         self.line().is_none_or(|line| line.column < column)
     }
 
-    /// What stands on the lines below a key.
+    /// Reads the block value on the lines below a key.
     fn below(&mut self, key: Line<'t>, place: Place) -> Option<Node> {
         self.next();
         match self.line() {
             Some(line) if line.column > key.column || line.column == key.column && line.is_item() => self.block(place),
-            // The parser says what nothing is.
+            // Leave empty values to the full parser.
             _ => None,
         }
     }
@@ -148,23 +148,23 @@ impl<'t> Text<'t> {
         }
     }
 
-    /// The value that stands beside a key or a hyphen.
+    /// Reads the inline value after a key or a hyphen.
     fn scalar(&mut self, line: Line<'t>, value: &'t str) -> Option<Node> {
         let first = self.at;
         self.at += 1;
-        // Comments and blank lines may belong to a text.
+        // Comment lines and blank lines may be part of a multi-line string.
         while self.line().is_some_and(|next| next.rest.is_empty() || next.column > line.column) {
             self.at += 1;
         }
-        let is_alone = self.lines[first + 1..self.at].iter().all(|line| line.rest.is_empty());
+        let is_single_line = self.lines[first + 1..self.at].iter().all(|line| line.rest.is_empty());
         let node = |value: Value| Some(Node::new(line.number, value));
-        let simple = if is_alone { simple(value) } else { None };
+        let simple = if is_single_line { simple(value) } else { None };
         let read = simple.map_or_else(|| self.parsed(first), node);
         self.skip_blank();
         read
     }
 
-    /// What the parser makes of the value on the lines since one of them.
+    /// Parses the value on the lines from `first` to the cursor with the full parser.
     fn parsed(&self, first: usize) -> Option<Node> {
         let mut text = String::new();
         for line in &self.lines[first..self.at] {
@@ -184,7 +184,7 @@ impl<'t> Text<'t> {
     }
 }
 
-/// A value that is surely what it looks like.
+/// Parses a value that is unambiguous without the full parser.
 fn simple(value: &str) -> Option<Value> {
     let is_quoted = |quote: char| {
         let inner = value.strip_prefix(quote)?.strip_suffix(quote)?;

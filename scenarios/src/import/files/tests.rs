@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use std::fs;
 use tempfile::TempDir;
 
-/// What a file in a folder of its own gives, and what is told of it.
+/// Writes a file to a temporary directory, and returns its pieces and diagnostics.
 fn read_file(name: &str, content: impl AsRef<[u8]>) -> (Result<Vec<Piece>, String>, Diagnostics) {
     let folder = TempDir::new().expect("a folder for tests");
     fs::write(folder.path().join(name), content).expect("a file for tests");
@@ -56,7 +56,7 @@ const TWO: &str =
     "apiVersion: v1\nkind: Service\nmetadata: {name: a}\n---\n# nothing\n---\nkind: Pod\nmetadata:\n  name: b\n";
 
 #[test]
-fn every_form_of_manifests_gives_their_objects() {
+fn manifests_are_read_in_every_encoding_and_form() {
     let two = ["1: Service a", "7: Pod b"];
     assert_eq!(objects_of("a.yaml", TWO), two);
     assert_eq!(objects_of("a.txt", TWO.replace('\n', "\r\n")), two, "the content says what it is");
@@ -68,7 +68,7 @@ fn every_form_of_manifests_gives_their_objects() {
 }
 
 #[test]
-fn lists_are_taken_apart() {
+fn lists_are_split_into_objects() {
     let list = "apiVersion: v1\nitems:\n- kind: Pod\n  metadata:\n    name: a\n- kind: List\n  items:\n  - kind: Job\n  - kind: Pod\nkind: List\n";
     assert_eq!(objects_of("a.yaml", list), ["3: Pod a", "8: Job ", "9: Pod "]);
     let json = "{\n \"items\": [\n  {\"kind\": \"Pod\", \"metadata\": {\"name\": \"a\"}},\n  {\"kind\": \"PodList\", \"items\": [{}, {\"a\": 1}]}\n ],\n \"kind\": \"List\"\n}\n";
@@ -80,7 +80,7 @@ fn lists_are_taken_apart() {
 }
 
 #[test]
-fn other_contents_are_told_from_objects() {
+fn eksctl_files_scenarios_and_aws_responses_are_detected() {
     let config = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata:\n  name: ${NAME}\n";
     let (read, _) = read_file("a.yaml", format!("kind: Pod\n---\n{config}"));
     let read = read.expect("an eksctl file may stand beside manifests");
@@ -93,13 +93,13 @@ fn other_contents_are_told_from_objects() {
     for scenario in ["# mine\nquestion = \"?\"\n", "[cluster]\nregion = \"x\"\n", "[[deployments]]\nname = \"web\"\n"] {
         assert_eq!(objects_of("a.toml", scenario), ["scenario"], "{scenario}");
     }
-    for answer in ["{\"cluster\": {\"name\": \"a\"}}", "nodegroup:\n  nodegroupName: a\n", "{\"Subnets\": []}"] {
-        assert_eq!(objects_of("a", answer), ["1:  "], "{answer}");
+    for response in ["{\"cluster\": {\"name\": \"a\"}}", "nodegroup:\n  nodegroupName: a\n", "{\"Subnets\": []}"] {
+        assert_eq!(objects_of("a", response), ["1:  "], "{response}");
     }
 }
 
 #[test]
-fn what_cannot_be_read_is_told_with_the_way_to_read_it() {
+fn unsupported_input_gets_an_error_with_advice() {
     for (name, content, message) in [
         (
             "web.yaml",
@@ -156,8 +156,8 @@ fn what_cannot_be_read_is_told_with_the_way_to_read_it() {
             "a.yaml:1: kind: the list has no kind",
         ),
     ] {
-        let diagnostics = error_of(name, content);
-        assert!(diagnostics.starts_with(message), "{content:?} gives {diagnostics}");
+        let error = error_of(name, content);
+        assert!(error.starts_with(message), "{content:?} gives {error}");
     }
     assert!(error_of("a", b"\x1f\x8b\x08\0\0").starts_with("a: unexpected end of gzip data"));
     assert!(error_of("a", b"PK\x03\x04\0").starts_with("a: the file is a ZIP archive"));
@@ -166,7 +166,7 @@ fn what_cannot_be_read_is_told_with_the_way_to_read_it() {
 }
 
 #[test]
-fn instructions_inside_of_texts_are_no_template() {
+fn template_actions_in_strings_are_accepted() {
     let rules = "kind: ConfigMap\nmetadata: {name: a}\ndata:\n  injection: |\n    {{- if .Values.global }}\n    x: {{ .Values.y }}\n";
     assert_eq!(objects_of("a.yaml", rules), ["1: ConfigMap a"]);
     let alert = "kind: PrometheusRule\nspec:\n  summary: \"{{ $labels.pod }} restarts\"\n";
@@ -174,7 +174,7 @@ fn instructions_inside_of_texts_are_no_template() {
 }
 
 #[test]
-fn of_a_key_that_stands_twice_the_last_counts() {
+fn last_duplicate_key_wins() {
     for (name, content) in [
         ("a.yaml", "kind: Pod\nmetadata:\n  name: a\n  name: b\n"),
         ("a.json", "{\"kind\": \"Pod\",\n\"metadata\": {\"name\": \"a\",\n\"b\": 1,\n\"name\": \"b\"}}"),
@@ -218,7 +218,7 @@ fn folders_are_read_as_kubectl_reads_them() {
 
 const DUMP: &str = include_str!("../../../tests/data/dump.yaml");
 
-/// The objects of a text, with lists taken apart item by item from a length on.
+/// Reads a text, and streams lists item by item once they exceed `document_max` bytes.
 fn taken_apart(text: &str, document_max: usize) -> Result<Vec<Piece>, InputError> {
     let (mut pieces, mut diagnostics) = (Vec::new(), Diagnostics::default());
     let mut take = |_, piece| pieces.push(piece);
@@ -228,7 +228,7 @@ fn taken_apart(text: &str, document_max: usize) -> Result<Vec<Piece>, InputError
 }
 
 #[test]
-fn a_long_list_gives_what_the_parser_gives_of_the_whole() {
+fn streamed_list_equals_list_parsed_at_once() {
     let indented = DUMP.replace("\n  ", "\n    ").replace("\n- ", "\n  - ");
     for text in [DUMP, &indented, &DUMP.replace("items:\n", "items:\n# comment\n\n"), &format!("{DUMP}---\n{DUMP}")] {
         let whole = taken_apart(text, usize::MAX).expect("good");
@@ -245,8 +245,8 @@ fn yaml_and_json_give_the_same_objects() {
     let (read, _) = read_file("a.json", json);
     let plain =
         |pieces: Vec<Piece>| pieces.into_iter().map(|piece| format!("{:?}", without_lines(piece))).collect::<Vec<_>>();
-    let of_parser = taken_apart(json, usize::MAX).expect("JSON is YAML");
-    assert!(read.as_ref() == Ok(&of_parser), "with the same lines");
+    let from_yaml = taken_apart(json, usize::MAX).expect("JSON is YAML");
+    assert!(read.as_ref() == Ok(&from_yaml), "with the same lines");
     assert_eq!(plain(read.expect("good")), plain(taken_apart(DUMP, usize::MAX).expect("good")));
 }
 
@@ -273,7 +273,7 @@ fn without_lines(piece: Piece) -> Node {
 #[path = "../../../examples/dump/yaml.rs"]
 mod printed;
 
-/// Values with the keys and texts that matter to a reader of YAML.
+/// Generates values with keys and strings that are hard for a YAML reader.
 fn value() -> impl Strategy<Value = serde_json::Value> {
     let text = "([-a-z0-9:#'\"{}&*!|>. ]{0,12}|yes|null|1\\.30|[a-z ]{60,120}|a\nb: c\n)";
     let scalar = prop_oneof![
@@ -292,7 +292,7 @@ fn value() -> impl Strategy<Value = serde_json::Value> {
 
 proptest! {
     #[test]
-    fn what_programs_print_is_read_as_the_parser_reads_it(value in value(), blank in any::<bool>()) {
+    fn fast_reader_agrees_with_the_full_parser(value in value(), blank in any::<bool>()) {
         let text = printed::item(&value);
         let text = if blank { text.replace(":\n", ":\n\n# x\n") } else { text };
         let parsed = crate::yaml::documents_of_part(Path::new("a"), &text, 6);
@@ -305,7 +305,7 @@ proptest! {
     }
 
     #[test]
-    fn noise_and_files_that_are_cut_off_never_panic(noise in prop::collection::vec(any::<u8>(), 0..200), cut in 0..DUMP.len(), length in 0usize..9_000) {
+    fn random_and_truncated_files_never_panic(noise in prop::collection::vec(any::<u8>(), 0..200), cut in 0..DUMP.len(), length in 0usize..9_000) {
         let _ = read_file("a", &noise);
         let cut = (0..=cut).rev().find(|at| DUMP.is_char_boundary(*at)).unwrap_or_default();
         let _ = taken_apart(&DUMP[..cut], length);

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 /// Missing spans become a warning if they exceed one in this many. Every recording cuts a few traces at its start and end.
 const TOLERATED_ONE_IN: usize = 100;
 
-/// The trace files so far.
+/// The trace files read so far.
 #[derive(Default)]
 pub(super) struct TraceFiles {
     spans: Spans,
-    /// The number and path of the first one, which stands for all in messages.
+    /// The number and path of the first file, which messages use for all of them.
     first: Option<(u32, PathBuf)>,
     warnings: Vec<Remark>,
 }
@@ -33,7 +33,7 @@ impl TraceFiles {
         Ok(())
     }
 
-    /// Whether they have exceeded the limit on spans.
+    /// Whether the span limit is exceeded.
     pub fn is_full(&self) -> bool {
         self.spans.is_full()
     }

@@ -8,10 +8,10 @@ use std::io::BufRead;
 use std::path::Path;
 use std::thread;
 
-/// Largest document that is parsed at once. Items of a longer list are parsed one by one: the same, unless an alias of one has its
-/// anchor in another.
+/// The maximum size of a document that is parsed at once. A longer list is parsed item by item, which gives the same
+/// result unless an alias refers to another item.
 const DOCUMENT_MAX: usize = 4 << 20;
-/// Largest part of a document that must be parsed at once.
+/// The maximum size of a part that cannot be split further.
 const PART_MAX: usize = 64 << 20;
 
 /// Reads all documents of a stream.
@@ -19,7 +19,7 @@ pub(super) fn read(reader: impl BufRead, objects: &mut Objects<'_>) -> Result<()
     read_with(reader, DOCUMENT_MAX, objects)
 }
 
-/// The same with another length from which on lists are taken apart.
+/// Like [`read`], with a custom size from which lists are parsed item by item.
 pub(super) fn read_with(
     mut reader: impl BufRead,
     document_max: usize,
@@ -30,11 +30,11 @@ pub(super) fn read_with(
     let mut section = helm::Section::default();
     for number in 1.. {
         line.clear();
-        let wrong = |why: String| InputError::new(objects.path, number, "", why);
-        if reader.read_until(b'\n', &mut line).map_err(|error| wrong(error.to_string()))? == 0 {
+        let input_error = |why: String| InputError::new(objects.path, number, "", why);
+        if reader.read_until(b'\n', &mut line).map_err(|error| input_error(error.to_string()))? == 0 {
             break;
         }
-        let text = str::from_utf8(&line).map_err(|_| wrong("the file is not valid UTF-8".to_owned()))?;
+        let text = str::from_utf8(&line).map_err(|_| input_error("the file is not valid UTF-8".to_owned()))?;
         let text = section.filter(text);
         if is_marker(text, "---") && document.has_content {
             std::mem::replace(&mut document, Document::new(number, document_max)).end(objects)?;
@@ -44,12 +44,12 @@ pub(super) fn read_with(
     document.end(objects)
 }
 
-/// Whether a line begins or ends a document: that counts even inside of a scalar.
+/// Whether a line starts or ends a document. Markers apply even inside a scalar.
 fn is_marker(line: &str, marker: &str) -> bool {
     line.strip_prefix(marker).is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '\t', '\n', '\r']))
 }
 
-/// Some lines of a document.
+/// Consecutive lines of a document.
 #[derive(Debug, Default)]
 struct Part {
     /// The first line, from 1.
@@ -57,21 +57,21 @@ struct Part {
     text: String,
 }
 
-/// A document so far: what stands before, in and after a list of the key `items`, as kubectl prints it.
+/// A document that is being read, split into the text before, in and after its `items` list.
 struct Document {
     document_max: usize,
     has_content: bool,
     before: Part,
     items: Vec<Part>,
     after: Part,
-    /// How far the hyphens of its items are indented, while the list lasts.
+    /// The indentation of the items' hyphens, while inside the list.
     hyphens: Option<usize>,
-    /// Whether the last line was the key of the list.
+    /// Whether the previous line was `items:`.
     is_list_next: bool,
     bytes: usize,
-    /// Whether some items have been handed over already.
+    /// Whether some items have already been passed to the importer.
     is_long: bool,
-    /// Items that do not say their kind.
+    /// The items without a `kind`.
     unnamed: Vec<Node>,
 }
 
@@ -130,7 +130,7 @@ impl Document {
         }
     }
 
-    /// Hands over the items that are complete.
+    /// Parses the completed items and passes them to the importer.
     fn hand_over(&mut self, objects: &mut Objects<'_>) -> Result<(), InputError> {
         self.is_long = true;
         self.bytes = 0;
@@ -161,30 +161,30 @@ impl Document {
         nodes(&text, self.before.line, objects)?.into_iter().try_for_each(|node| objects.document(node))
     }
 
-    /// Reads what stands around the items of a long list.
+    /// Parses the fields before and after the items of a long list.
     fn end_list(self, objects: &mut Objects<'_>) -> Result<(), InputError> {
-        let mut around: Option<Node> = None;
+        let mut list: Option<Node> = None;
         for part in [self.before, self.after].into_iter().filter(|part| !part.text.is_empty()) {
             for node in nodes(&part.text, part.line, objects)? {
-                match (&mut around, node) {
+                match (&mut list, node) {
                     (Some(Node { value: Value::Map(all), .. }), Node { value: Value::Map(more), .. }) => {
                         all.extend(more)
                     }
-                    (around, node) => *around = Some(node),
+                    (list, node) => *list = Some(node),
                 }
             }
         }
-        let around = around.expect("a list stands below its key");
-        objects.end_list(&around, self.unnamed)
+        let list = list.expect("a list stands below its key");
+        objects.end_list(&list, self.unnamed)
     }
 }
 
-/// Parses lines of the file that begin at one of its lines.
+/// Parses a fragment of the file that starts at `line`.
 fn nodes(text: &str, line: usize, objects: &mut Objects<'_>) -> Result<Vec<Node>, InputError> {
     documents_of_part(objects.path, text, line - 1).map(|documents| diagnostics(documents, objects))
 }
 
-/// The documents, once it is told which keys stand twice.
+/// Warns of duplicate keys, and returns the root nodes.
 fn diagnostics(documents: Documents, objects: &mut Objects<'_>) -> Vec<Node> {
     documents.repeated.iter().for_each(|error| objects.repeated(error.line, &error.field));
     documents.roots
@@ -197,15 +197,15 @@ fn parsed(path: &Path, items: &[Part], keeps_all_fields: bool) -> Vec<Result<Doc
         None => documents_of_part(path, &item.text, item.line - 1),
     };
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let share = items.len().div_ceil(cores).max(1);
+    let chunk = items.len().div_ceil(cores).max(1);
     thread::scope(|scope| {
-        let shares = items.chunks(share).map(|items| scope.spawn(move || items.iter().map(parse).collect::<Vec<_>>()));
-        let shares: Vec<_> = shares.collect();
-        shares.into_iter().flat_map(|share| share.join().expect("the parser does not panic")).collect()
+        let workers = items.chunks(chunk).map(|items| scope.spawn(move || items.iter().map(parse).collect::<Vec<_>>()));
+        let workers: Vec<_> = workers.collect();
+        workers.into_iter().flat_map(|chunk| chunk.join().expect("the parser does not panic")).collect()
     })
 }
 
-/// Whether a document is an eksctl `ClusterConfig`. Its own reader parses it, once its placeholders are filled in.
+/// Whether a document is an eksctl `ClusterConfig`. The eksctl reader parses it after substituting placeholders.
 fn is_eksctl(text: &str) -> bool {
     let is = |line: &str, key: &str, value: &str| {
         let rest = line.strip_prefix(key).and_then(|rest| rest.strip_prefix(':'));

@@ -6,8 +6,9 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-/// Types and their attributes. Every type also keeps its `id`. A dot leads into a nested block, and a suffix gives the type of a
-/// value that is not a string: `:n` count, `:i` integer, `:b` boolean, `:l` list of strings, `:m` map of strings, `:*` anything.
+/// The resource types and their allowed attributes. Every type also keeps its `id`. A dot enters a nested block, and a
+/// suffix gives the type of a non-string value: `:n` count, `:i` integer, `:b` boolean, `:l` list of strings, `:m` map
+/// of strings, `:*` anything.
 const MANAGED: &[(&str, &str)] = &[
     ("aws_eks_cluster", CLUSTER),
     (
@@ -145,10 +146,10 @@ const UNSIMULATED: &str = "aws_eks_ aws_iam_role aws_iam_policy aws_iam_instance
     aws_ecr_ aws_efs_ aws_ebs_ aws_sqs_queue aws_cloudwatch_event_ aws_db_ aws_rds_ aws_elasticache_ aws_docdb_ \
     kubernetes_ kubectl_";
 
-/// What is kept of a value.
+/// The allowed structure of a value.
 #[derive(Debug, Default)]
 pub(super) struct Allowed {
-    /// The suffix in the list. Blocks and strings have none.
+    /// The type suffix from the allow-list. Blocks and strings have none.
     suffix: &'static str,
     children: BTreeMap<&'static str, Allowed>,
 }
@@ -170,7 +171,8 @@ pub(super) fn of_type(mode: Mode, type_name: &str) -> Option<&'static Allowed> {
     TYPES[usize::from(mode == Mode::Data)].get(type_name)
 }
 
-/// What is read of a managed resource of which only a digest is kept, or `None` for any other.
+/// Returns the allowed attributes of an unsimulated managed resource, for which only a digest is kept. `None` for any
+/// other.
 pub(super) fn of_unsimulated(mode: Mode, type_name: &str) -> Option<&'static Allowed> {
     static NOTHING: LazyLock<Allowed> = LazyLock::new(Allowed::default);
     static TAG: LazyLock<Allowed> = LazyLock::new(|| Allowed::of(["key"]));
@@ -194,7 +196,7 @@ pub(super) fn type_in(address: &str) -> &str {
     [""].into_iter().chain(parts()).zip(parts()).find(is_type).map_or("", |(_, part)| part)
 }
 
-/// The attributes of all types, for a file whose sorted keys put the attributes before the type.
+/// Returns the union of all types' attributes, for a file whose sorted keys put the attributes before the type.
 pub(super) fn of_any_type() -> &'static Allowed {
     &ANY_TYPE
 }

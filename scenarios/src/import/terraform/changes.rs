@@ -1,4 +1,5 @@
-//! Pairs the resources of two sides, and tells what happens to each. No value leaves this module.
+//! Pairs the resources of the two sides of a comparison, and classifies each change. No attribute value leaves this
+//! module.
 
 use super::digest;
 use super::prior::{self, Action};
@@ -25,13 +26,13 @@ pub(crate) struct ResourceChange {
     pub is_planned: bool,
     /// Whether such resources are part of the simulated cluster.
     pub is_simulated: bool,
-    /// Whether an update changes attributes that are read, and attributes that are not.
+    /// Whether an update changes attributes that are read, and whether it changes others.
     pub changes_read: bool,
     pub changes_unread: bool,
-    /// Whether an update makes values unknown until apply. They are assumed to stay as they are.
+    /// Whether an update makes values unknown until apply. They are assumed not to change.
     pub has_unknown: bool,
     pub new_nodes: NewNodes,
-    /// The id that it has before the change.
+    /// The resource's ID before the change.
     pub id: Option<String>,
 }
 
@@ -39,17 +40,17 @@ pub(crate) struct ResourceChange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NewNodes {
     No,
-    /// For a new Kubernetes version, AMI or launch template.
+    /// Nodes are replaced for a new Kubernetes version, AMI or launch template.
     Yes,
-    /// For a version of its launch template that differs only in tags.
+    /// Nodes are replaced for a launch template version that differs only in tags.
     ForTags,
 }
 
-/// Where a resource is: the index of its document, and its index there.
+/// The index of a resource's document, and the resource's index in it.
 type Position = (usize, usize);
 
-/// The changes between two sides, sorted by action and address. Prepares the sides for a comparison: a resource that has moved
-/// gets its new address on both, and values that an update makes unknown keep their old ones.
+/// Returns the changes between two sides, sorted by action and address. Also aligns the sides: a moved resource gets
+/// its new address on both, and values that an update makes unknown keep their old values.
 pub(in crate::import) fn compare(before: &mut [(u32, Document)], after: &mut [(u32, Document)]) -> Vec<ResourceChange> {
     if before.is_empty() || after.is_empty() {
         return Vec::new();
@@ -63,10 +64,10 @@ pub(in crate::import) fn compare(before: &mut [(u32, Document)], after: &mut [(u
     // Launch templates come first, because the node groups depend on how they change.
     let mut same_templates = BTreeSet::new();
     for (old, new) in templates.into_iter().chain(rest) {
-        let of_old = old.map_or(0, |(document, _)| document);
+        let old_document = old.map_or(0, |(document, _)| document);
         let mut old = old.map(|(document, index)| &mut before[document].1.root.resources[index]);
         // The sides of a plan have their documents in the same order.
-        let document = new.map_or(of_old.min(after.len() - 1), |(document, _)| document);
+        let document = new.map_or(old_document.min(after.len() - 1), |(document, _)| document);
         let Document { root, prior, outdated, .. } = &mut after[document].1;
         let mut new = new.map(|(_, index)| &mut root.resources[index]);
         if let (Some(old), Some(new)) = (&mut old, &new) {
@@ -107,9 +108,9 @@ fn pair(before: &[(u32, Document)], after: &[(u32, Document)]) -> Vec<(Option<Po
         let mut by_key: BTreeMap<Option<[&str; 2]>, Vec<Position>> = BTreeMap::new();
         old.iter().rev().for_each(|at| by_key.entry(key(resource(before, *at))).or_default().push(*at));
         new.retain(|at| {
-            let twin = key(resource(after, *at)).and_then(|key| by_key.get_mut(&Some(key))?.pop());
-            pairs.extend(twin.map(|twin| (Some(twin), Some(*at))));
-            twin.is_none()
+            let counterpart = key(resource(after, *at)).and_then(|key| by_key.get_mut(&Some(key))?.pop());
+            pairs.extend(counterpart.map(|counterpart| (Some(counterpart), Some(*at))));
+            counterpart.is_none()
         });
         old = by_key.into_values().flatten().collect();
         old.sort_unstable();
@@ -134,7 +135,7 @@ impl ResourceChange {
         }
     }
 
-    /// `is deleted`
+    /// Returns the action as a predicate, such as `is deleted`.
     pub fn verb(&self) -> &'static str {
         match self.action {
             Action::Create => "is created",
@@ -145,7 +146,8 @@ impl ResourceChange {
     }
 }
 
-/// `same_templates` has the ids of the launch templates that change at most in their tags.
+/// Classifies the change of one resource. `same_templates` has the IDs of the launch templates that change at most in
+/// their tags.
 fn change_of(
     old: Option<&Resource>,
     new: Option<&mut Resource>,
@@ -176,7 +178,7 @@ fn change_of(
     (matters || change.new_nodes != NewNodes::No).then_some(change)
 }
 
-/// What must have happened between two descriptions of a resource.
+/// Infers the action from two versions of a resource.
 fn inferred(old: &Resource, new: &Resource) -> Action {
     let differs = |key: &str| old.get(key).map(digest::of_value) != new.get(key).map(digest::of_value);
     if old.type_name == "aws_eks_node_group" && IMMUTABLE.into_iter().any(differs) {
@@ -206,12 +208,12 @@ fn new_nodes(old: &Resource, new: &Resource, same_templates: &BTreeSet<String>) 
 
 fn unread(resource: &Resource) -> [u64; 3] {
     let partly_read = resource.attributes.iter().filter(|(key, _)| PARTLY_READ.contains(&key.as_str()));
-    let of_chart = if resource.type_name == "helm_release" { helm::digest_of_unread(resource) } else { 0 };
-    [resource.unread, digest::of_attributes(partly_read), of_chart]
+    let chart_digest = if resource.type_name == "helm_release" { helm::digest_of_unread(resource) } else { 0 };
+    [resource.unread, digest::of_attributes(partly_read), chart_digest]
 }
 
-/// Gives the values that are unknown until apply their old ones, except for the ids that `references` resolves. Returns whether
-/// one of them could matter.
+/// Restores the old values of attributes that are unknown until apply, except for the IDs that `references` resolves.
+/// Returns whether any of them could matter.
 fn keep_known(new: &mut Value, unknown: &mut Value, old: &Value) -> bool {
     match (new, unknown) {
         (Value::Object(new), Value::Object(unknown)) => {
@@ -271,7 +273,7 @@ fn unsimulated(before: &[(u32, Document)], after: &[(u32, Document)]) -> Vec<Res
     old.keys().chain(new.keys()).collect::<BTreeSet<_>>().into_iter().filter_map(change).collect()
 }
 
-/// Removes from a document that both sides share what a side manages. Its copy would hide the side's change.
+/// Removes the resources that a side manages from a document that both sides share. Their copies would hide the change.
 pub(in crate::import) fn leave_to_sides(shared: &mut Document, sides: &[&Document]) {
     let resources = sides.iter().flat_map(|side| &side.root.resources).filter(|it| it.mode == Mode::Managed);
     // A cluster's id is its name, which is unique only in its region and account.

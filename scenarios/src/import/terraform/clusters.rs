@@ -19,7 +19,8 @@ pub(super) struct Chosen<'i> {
     pub region: Option<&'static Region>,
 }
 
-/// The cluster that the user selected, that another file describes, or else the only one. An error has the number of its file.
+/// Selects the cluster that the user chose, that another file describes, or else the only one. An error carries its
+/// file number.
 pub(super) fn choose<'i>(inventory: &'i Inventory, observed: &Observed) -> Result<Chosen<'i>, (u32, String)> {
     let has_managed = inventory.all("aws_eks_cluster").any(Entry::is_managed);
     let all: Vec<&Entry> = inventory.all("aws_eks_cluster").filter(|it| it.is_managed() == has_managed).collect();
@@ -70,25 +71,26 @@ fn is_selected(cluster: &Entry, selector: &str) -> bool {
 }
 
 fn region(inventory: &Inventory, cluster: Option<&Entry>) -> Option<&'static Region> {
-    let of_cluster = cluster.and_then(|it| it.text("region").or_else(|| it.text("arn")?.split(':').nth(3)));
-    let of_zone = || {
+    let cluster_region = cluster.and_then(|it| it.text("region").or_else(|| it.text("arn")?.split(':').nth(3)));
+    let zone_region = || {
         let zone = inventory.all(network::SUBNETS).find_map(|subnet| subnet.text("availability_zone"))?;
         catalogue::region_names().find(|name| zone.starts_with(name))
     };
-    let of_data = || inventory.all("aws_region").find_map(|region| region.text("name").or(region.text("region")));
-    catalogue::region(of_cluster.or_else(of_zone).or_else(of_data)?)
+    let data_source_region =
+        || inventory.all("aws_region").find_map(|region| region.text("name").or(region.text("region")));
+    catalogue::region(cluster_region.or_else(zone_region).or_else(data_source_region)?)
 }
 
 impl Chosen<'_> {
     /// Whether a resource belongs to this cluster: by the cluster name that it gives, and then by the nearest module.
     pub fn owns(&self, resource: &Entry, cluster_name: Option<&str>) -> bool {
-        let fits = |name: Option<&str>| name.zip(cluster_name).is_none_or(|(own, given)| own == given);
-        let rivals = self.all.iter().filter(|cluster| fits(cluster.text("name")));
-        let nearest = rivals.map(|cluster| cluster.closeness(resource)).max();
+        let fits = |name: Option<&str>| name.zip(cluster_name).is_none_or(|(actual, given)| actual == given);
+        let candidates = self.all.iter().filter(|cluster| fits(cluster.text("name")));
+        let nearest = candidates.map(|cluster| cluster.closeness(resource)).max();
         fits(self.name.as_deref()) && self.entry.is_none_or(|cluster| Some(cluster.closeness(resource)) == nearest)
     }
 
-    /// Its resources of some types.
+    /// Returns this cluster's resources of the given types.
     pub fn members<'i>(&self, inventory: &'i Inventory, types: &'static str) -> Vec<&'i Entry> {
         inventory.all(types).filter(|member| self.owns(member, member.text("cluster_name"))).collect()
     }
@@ -106,7 +108,10 @@ pub(super) fn translate(inventory: &Inventory, chosen: &Chosen<'_>, output: &mut
     let is_orphan = |group: &&Entry| {
         let name = group.text("cluster_name");
         !chosen.owns(group, name)
-            && chosen.all.iter().all(|cluster| cluster.text("name").is_some_and(|own| Some(own) != name))
+            && chosen
+                .all
+                .iter()
+                .all(|cluster| cluster.text("name").is_some_and(|cluster_name| Some(cluster_name) != name))
     };
     for group in
         inventory.all("aws_eks_node_group").filter(|group| group.get("cluster_name").is_some()).filter(is_orphan)
@@ -169,7 +174,7 @@ fn describe(inventory: &Inventory, chosen: &Chosen<'_>, cluster: &Entry, output:
 fn describe_add_on(add_on: &Entry, output: &mut Output<'_>) {
     let (name, values) = (add_on.text("addon_name").unwrap_or_default(), add_on.text("configuration_values"));
     output.add(add_on, &json!({ "addon": { "addonName": name, "configurationValues": values } }));
-    let is_running = output.observed.names("Deployment").any(|own| own == "kube-system/coredns");
+    let is_running = output.observed.names("Deployment").any(|observed_name| observed_name == "kube-system/coredns");
     if name != "coredns" || is_running {
         return;
     }

@@ -53,15 +53,15 @@ pub(super) fn translate(inventory: &Inventory, output: &mut Output<'_>) {
     }
 }
 
-/// The identifier in an attribute. If AWS generates it during apply, one is made of the address.
+/// Returns the identifier in an attribute. If AWS generates it during apply, derives one from the address.
 fn name(resource: &Entry, path: &str) -> String {
-    let of_address = || {
+    let from_address = || {
         let words = resource.address.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-        let is_telling = |word: &&str| !["", "module", "this"].contains(word) && *word != resource.type_name;
-        let words: Vec<&str> = words.filter(is_telling).collect();
+        let is_meaningful = |word: &&str| !["", "module", "this"].contains(word) && *word != resource.type_name;
+        let words: Vec<&str> = words.filter(is_meaningful).collect();
         if words.is_empty() { resource.type_name.clone() } else { words.join("-") }
     };
-    resource.text(path).map_or_else(of_address, str::to_owned)
+    resource.text(path).map_or_else(from_address, str::to_owned)
 }
 
 fn vpc_of<'i>(inventory: &'i Inventory, subnet_group: &'i Entry) -> Option<&'i str> {
@@ -129,8 +129,8 @@ fn replication_group(group: &Entry, output: &mut Output<'_>) {
     let name = name(group, "replication_group_id");
     let shards = group.count("num_node_groups").unwrap_or(1).clamp(1, SHARDS_MAX);
     let total = group.count("num_cache_clusters").or(group.count("number_cache_clusters")).filter(|nodes| *nodes > 0);
-    let of_replicas = group.count("replicas_per_node_group").map(|replicas| replicas.saturating_add(1));
-    let nodes = total.map(|total| total / shards).or(of_replicas).unwrap_or(1).clamp(1, SHARD_NODES_MAX);
+    let nodes_per_shard = group.count("replicas_per_node_group").map(|replicas| replicas.saturating_add(1));
+    let nodes = total.map(|total| total / shards).or(nodes_per_shard).unwrap_or(1).clamp(1, SHARD_NODES_MAX);
     let zones = group.texts("preferred_cache_cluster_azs");
     let member = |index: u64| {
         let zone = zones.get(index as usize).filter(|_| shards == 1);
@@ -156,7 +156,7 @@ fn replication_group(group: &Entry, output: &mut Output<'_>) {
         "NodeGroups": vec![shard; shards as usize],
     });
     output.add_item(group, "ReplicationGroups", item);
-    // The reader finds the VPC of a replication group through its members.
+    // The ElastiCache importer finds the VPC of a replication group through its members.
     let subnet_group = group.text("subnet_group_name");
     let member = json!({ "CacheClusterId": format!("{name}-001"), "ReplicationGroupId": name, "CacheSubnetGroupName": subnet_group });
     output.add_item(group, "CacheClusters", member);

@@ -7,7 +7,7 @@ use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Seq
 use serde_json::{Map, Value};
 use std::fmt;
 
-/// Attributes that describe a resource, steer Terraform, are computed by AWS, or concern only logs and backups.
+/// Attributes that are descriptive, control Terraform itself, are computed by AWS, or only concern logs and backups.
 const HARMLESS: &str = "id arn description tags_all tag_specifications timeouts status created_at create_date modified_at \
     owner_id unique_id latest_version default_version update_default_version metadata resources platform_version \
     certificate_authority identity enabled_cluster_log_types enabled_cloudwatch_logs_exports enabled_metrics monitoring \
@@ -42,7 +42,7 @@ pub(super) fn of_attribute(key: &str, value: &Value) -> u64 {
     }
 }
 
-/// The same for the next value of a stream.
+/// Like [`of_attribute`], for the next value of a stream.
 pub(super) fn of_next_attribute<'de, A: MapAccess<'de>>(key: &str, map: &mut A) -> Result<u64, A::Error> {
     if TAGS.contains(&key) {
         map.next_value().map(|tags| of_attribute(key, &tags))
@@ -58,9 +58,10 @@ pub(super) fn of_value(value: &Value) -> u64 {
 }
 
 fn tags_of_controllers(tags: &Value) -> Map<String, Value> {
-    let of_map = tags.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value));
-    let of_blocks = tags.as_array().into_iter().flatten().filter_map(|tag| Some((tag["key"].as_str()?, &tag["value"])));
-    let read = of_map.chain(of_blocks).filter(|(key, _)| is_read_by_controllers(key));
+    let map_tags = tags.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value));
+    let block_tags =
+        tags.as_array().into_iter().flatten().filter_map(|tag| Some((tag["key"].as_str()?, &tag["value"])));
+    let read = map_tags.chain(block_tags).filter(|(key, _)| is_read_by_controllers(key));
     // A tag with an empty value counts too.
     read.map(|(key, value)| (key.to_owned(), Value::from(format!("={value}")))).collect()
 }

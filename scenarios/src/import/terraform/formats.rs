@@ -14,7 +14,7 @@ pub(in crate::import) fn is_source(path: &Path) -> bool {
     [".tf", ".tofu", ".tfvars", ".hcl"].iter().any(|ending| name.ends_with(ending))
 }
 
-/// The problem with a text from Terraform that is not JSON. Other parsers would quote its lines.
+/// Returns an error message if a text is non-JSON Terraform output. The other parsers' errors would quote its lines.
 pub(in crate::import) fn near_miss(path: &Path, start: &str) -> Option<&'static str> {
     const OF_PLAN: [&str; 6] = [
         "Terraform used the selected providers",

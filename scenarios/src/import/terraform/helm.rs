@@ -30,7 +30,9 @@ pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mu
     let mut unread = Vec::new();
     for release in cluster.members(inventory, "helm_release") {
         let (chart, name) = (chart_of(release), release.text("name").unwrap_or(&release.name));
-        let is_named = |own: &str| own.rsplit('/').next().is_some_and(|own| own.contains(chart.unwrap_or(name)));
+        let is_named = |workload: &str| {
+            workload.rsplit('/').next().is_some_and(|workload| workload.contains(chart.unwrap_or(name)))
+        };
         let running =
             ["Deployment", "StatefulSet", "DaemonSet"].iter().find_map(|it| observed.names(it).find(|it| is_named(it)));
         if running.is_some() && observed.wins {
@@ -103,7 +105,7 @@ fn deployment(release: &Entry, chart: &str, values: &Values) -> Value {
     let labels = json!({ "app.kubernetes.io/name": chart, "app.kubernetes.io/instance": release.text("name") });
     let selector = json!({ "matchLabels": labels });
     let mut pod = json!({ "priorityClassName": "system-cluster-critical" });
-    let apart = json!({ "labelSelector": selector, "topologyKey": "kubernetes.io/hostname" });
+    let anti_affinity = json!({ "labelSelector": selector, "topologyKey": "kubernetes.io/hostname" });
     let mut container = json!({ "name": chart, "image": chart, "resources": values.get("resources") });
     let mut replicas = values.count("replicaCount").unwrap_or(if chart == CLUSTER_AUTOSCALER { 1 } else { 2 });
     match chart {
@@ -118,12 +120,12 @@ fn deployment(release: &Entry, chart: &str, values: &Values) -> Value {
                 json!([{ "matchExpressions": [{ "key": "karpenter.sh/nodepool", "operator": "DoesNotExist" }] }]);
             pod["affinity"] = json!({
                 "nodeAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": { "nodeSelectorTerms": off_own_nodes } },
-                "podAntiAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": [apart] },
+                "podAntiAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": [anti_affinity] },
             });
         }
         CLUSTER_AUTOSCALER => container["args"] = autoscaler_flags(values).into(),
         _ => {
-            let preferred = json!([{ "weight": 100, "podAffinityTerm": apart }]);
+            let preferred = json!([{ "weight": 100, "podAffinityTerm": anti_affinity }]);
             pod["affinity"] =
                 json!({ "podAntiAffinity": { "preferredDuringSchedulingIgnoredDuringExecution": preferred } });
         }

@@ -9,7 +9,7 @@ use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-/// A resource, and the line that stands for its address.
+/// A resource, and the synthetic line number that represents its address.
 #[derive(Debug)]
 pub(super) struct Entry {
     pub line: Line,
@@ -19,7 +19,7 @@ pub(super) struct Entry {
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
     by_type: BTreeMap<String, OfType>,
-    /// The routes, rules and NAT gateways that a plan deletes or changes, as they were.
+    /// The previous versions of the routes, rules and NAT gateways that a plan deletes or changes.
     pub outdated: Vec<Entry>,
     /// The number of the file whose argument selects a cluster, and the selector.
     pub selector: Option<(u32, String)>,
@@ -41,7 +41,7 @@ impl Deref for Entry {
 }
 
 impl Entry {
-    /// Its id, or its address if it has none yet.
+    /// Returns the resource's ID, or its address if it has no ID yet.
     pub fn id(&self) -> &str {
         self.text("id").unwrap_or(&self.address)
     }
@@ -50,17 +50,17 @@ impl Entry {
         self.mode == Mode::Managed
     }
 
-    /// What its author calls it: the innermost `for_each` key, or the name of the resource or of its module.
+    /// Returns a short name: the innermost `for_each` key, or the name of the resource or of its module.
     pub fn label(&self) -> String {
         let indexes = [&self.index].into_iter().chain(self.module.last().map(|step| &step.index));
         let key = indexes.flatten().find_map(|index| if let Index::Key(key) = index { Some(key) } else { None });
-        let of_module = self.module.last().filter(|_| self.name == "this").map(|step| &step.name);
-        key.or(of_module).unwrap_or(&self.name).clone()
+        let module_name = self.module.last().filter(|_| self.name == "this").map(|step| &step.name);
+        key.or(module_name).unwrap_or(&self.name).clone()
     }
 
-    /// How closely two resources are related: whether they are in the same file, and how many module levels they share.
+    /// Ranks how closely two resources are related: by whether they share a file, then by their common module depth.
     pub fn closeness(&self, other: &Entry) -> (bool, usize) {
-        let shared = self.module.iter().zip(&other.module).take_while(|(own, other)| own == other).count();
+        let shared = self.module.iter().zip(&other.module).take_while(|(step, other)| step == other).count();
         if self.line.file == other.line.file { (true, shared) } else { (false, 0) }
     }
 }
@@ -68,7 +68,7 @@ impl Entry {
 impl Inventory {
     pub fn new(documents: Vec<(u32, Document)>, output: &mut Output<'_>) -> Inventory {
         let mut inventory = Inventory::default();
-        // Line 1 is the default for what has no place of its own.
+        // Line 1 is reserved for values without a source position.
         let mut number = 1;
         let has_several_plans = documents.iter().filter(|(_, document)| document.is_plan).count() > 1;
         for (position, (file, mut document)) in (1..).zip(documents) {
@@ -109,19 +109,19 @@ impl Inventory {
         inventory
     }
 
-    /// The resources and data sources of some types, which are separated by spaces.
+    /// Returns the resources and data sources of the space-separated `types`.
     pub fn all(&self, types: &'static str) -> impl Iterator<Item = &Entry> + Clone {
-        types.split_whitespace().filter_map(|name| self.by_type.get(name)).flat_map(|of_type| &of_type.entries)
+        types.split_whitespace().filter_map(|name| self.by_type.get(name)).flat_map(|group| &group.entries)
     }
 
     pub fn by_id(&self, types: &str, id: &str) -> Option<&Entry> {
-        let mut of_types = types.split_whitespace().filter_map(|name| self.by_type.get(name));
-        of_types.find_map(|of_type| Some(&of_type.entries[*of_type.by_id.get(id)?]))
+        let mut groups = types.split_whitespace().filter_map(|name| self.by_type.get(name));
+        groups.find_map(|group| Some(&group.entries[*group.by_id.get(id)?]))
     }
 }
 
 impl OfType {
-    /// Of two descriptions of one AWS object, a resource beats a data source, and otherwise the later one counts.
+    /// Adds an entry. For the same AWS object, a resource wins over a data source, and otherwise the later entry wins.
     fn add(&mut self, entry: Entry) {
         // A cluster's id is its name, which is unique only in its region and account.
         let id = entry.text("arn").unwrap_or(entry.id()).to_owned();

@@ -31,8 +31,8 @@ pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mu
 
 fn nat_gateways(inventory: &Inventory, are_routes_known: bool, output: &mut Output<'_>) {
     let vpc_of = |gateway: &Entry| {
-        let of_subnet = || inventory.by_id(SUBNETS, gateway.text("subnet_id")?)?.text("vpc_id");
-        gateway.text("vpc_id").or_else(of_subnet).map(str::to_owned)
+        let subnet_vpc = || inventory.by_id(SUBNETS, gateway.text("subnet_id")?)?.text("vpc_id");
+        gateway.text("vpc_id").or_else(subnet_vpc).map(str::to_owned)
     };
     let described = |gateway: &Entry, state: &str| {
         json!({
@@ -63,7 +63,7 @@ fn nat_gateways(inventory: &Inventory, are_routes_known: bool, output: &mut Outp
     }
 }
 
-/// The values of one attribute of some resources, by the value of another.
+/// Groups the `value` attributes of some resource types by their `key` attribute.
 fn grouped<'i>(
     inventory: &'i Inventory,
     types: &'static str,
@@ -80,12 +80,12 @@ fn grouped<'i>(
 fn subnets(inventory: &Inventory, cluster: &Chosen<'_>, output: &mut Output<'_>) {
     let zones = cluster.region.map(|region| region.eligible_zones()).unwrap_or_default();
     let mut guessed = Vec::new();
-    // A data source that is read during apply says nothing yet.
+    // A data source that is read during apply has no values yet.
     for subnet in inventory.all(SUBNETS).filter(|subnet| subnet.is_managed() || subnet.get("cidr_block").is_some()) {
         let zone = subnet.text("availability_zone").or_else(|| zone_of_id(inventory, subnet)).or_else(|| {
-            let turn = if let Some(Index::Count(index)) = subnet.index { index as usize } else { guessed.len() };
+            let slot = if let Some(Index::Count(index)) = subnet.index { index as usize } else { guessed.len() };
             guessed.push(subnet);
-            zones.get(turn % zones.len().clamp(1, 3)).map(String::as_str)
+            zones.get(slot % zones.len().clamp(1, 3)).map(String::as_str)
         });
         let tags: Vec<Value> =
             subnet.text_map("tags").map(|(key, value)| json!({ "Key": key, "Value": value })).collect();
@@ -110,12 +110,12 @@ fn subnets(inventory: &Inventory, cluster: &Chosen<'_>, output: &mut Output<'_>)
     }
 }
 
-/// The name of a zone that is given by its id. The names differ between accounts.
+/// Resolves a subnet's zone ID to a zone name, which differs between accounts.
 fn zone_of_id<'i>(inventory: &'i Inventory, subnet: &Entry) -> Option<&'i str> {
     let id = subnet.text("availability_zone_id")?;
     let mut pairs =
         inventory.all("aws_availability_zones").flat_map(|it| it.texts("zone_ids").into_iter().zip(it.texts("names")));
-    pairs.find(|(own, _)| *own == id).map(|(_, name)| name)
+    pairs.find(|(zone_id, _)| *zone_id == id).map(|(_, name)| name)
 }
 
 fn endpoints(inventory: &Inventory, output: &mut Output<'_>) {
@@ -143,7 +143,7 @@ fn endpoints(inventory: &Inventory, output: &mut Output<'_>) {
     }
 }
 
-/// The subnets in an attribute. A CIDR block in place of an id is a mistake that only `apply` reports.
+/// Returns the subnet IDs in an attribute. A CIDR block in place of an ID is an error that only `apply` reports.
 pub(super) fn subnet_ids(inventory: &Inventory, user: &Entry, path: &str, output: &mut Output<'_>) -> Vec<String> {
     let given = user.texts(path);
     let is_cidr = |id: &str| id.parse::<ipnet::Ipv4Net>().is_ok();

@@ -35,10 +35,10 @@ fn refers_to(resource: &Entry, acl: &Entry) -> bool {
 
 /// Whether the first IPv4 rule of one direction does anything but allow all traffic.
 fn restricts(inventory: &Inventory, acl: &Entry, side: &str) -> bool {
-    let own = inventory.all("aws_network_acl_rule").filter(|rule| refers_to(rule, acl));
-    let own = own.filter(|rule| rule.flag("egress").unwrap_or(false) == (side == "egress"));
-    let own: Vec<Value> = own.map(|rule| Value::Object(rule.attributes.clone())).collect();
-    let rules = acl.items(side).iter().chain(&own).filter(|rule| text_at(rule, "ipv6_cidr_block").is_none());
+    let acl_rules = inventory.all("aws_network_acl_rule").filter(|rule| refers_to(rule, acl));
+    let acl_rules = acl_rules.filter(|rule| rule.flag("egress").unwrap_or(false) == (side == "egress"));
+    let acl_rules: Vec<Value> = acl_rules.map(|rule| Value::Object(rule.attributes.clone())).collect();
+    let rules = acl.items(side).iter().chain(&acl_rules).filter(|rule| text_at(rule, "ipv6_cidr_block").is_none());
     let rank = |rule: &Value| {
         let number = value_at(rule, "rule_no").or(value_at(rule, "rule_number")).and_then(Value::as_i64);
         let allows_all = text_at(rule, "action").or(text_at(rule, "rule_action")) == Some("allow")

@@ -1,4 +1,4 @@
-//! Managed node groups and the Auto Scaling groups of self-managed nodes, as `aws eks describe-nodegroup` reports the former.
+//! Translates managed node groups and self-managed Auto Scaling groups into `aws eks describe-nodegroup` responses.
 
 mod templates;
 
@@ -50,10 +50,10 @@ impl Translator<'_, '_, '_> {
         let template = Template::of(self.inventory, group);
         let mut types = group.texts("instance_types");
         match (template.instance_type(), types.is_empty()) {
-            (Some(own), true) => types.push(own),
-            (Some(own), false) if types != [own] => {
+            (Some(group_subnets), true) => types.push(group_subnets),
+            (Some(group_subnets), false) if types != [group_subnets] => {
                 let text = format!(
-                    "the node group has {} and its launch template has {own}. EKS rejects instance types in both, and \
+                    "the node group has {} and its launch template has {group_subnets}. EKS rejects instance types in both, and \
                      the node group's are used",
                     types.join(", ")
                 );
@@ -107,11 +107,11 @@ impl Translator<'_, '_, '_> {
         let template = Template::of(self.inventory, group);
         let mut user_data = template.user_data();
         let cluster_name = tags.keys().find_map(|key| key.strip_prefix("kubernetes.io/cluster/"));
-        let is_of_module = group.module.iter().any(|step| step.name == "self_managed_node_group");
+        let is_in_eks_module = group.module.iter().any(|step| step.name == "self_managed_node_group");
         // The tags are unknown as a whole if one of them has a value from a resource that the plan creates.
-        let is_beside_cluster = self.cluster.entry.is_some_and(|cluster| cluster.closeness(group) > (true, 0));
-        let is_of_module = is_of_module || is_beside_cluster && group.is_unknown("tag");
-        if cluster_name.is_none() && user_data.ami_type.is_none() && !is_of_module {
+        let shares_cluster_module = self.cluster.entry.is_some_and(|cluster| cluster.closeness(group) > (true, 0));
+        let is_in_eks_module = is_in_eks_module || shares_cluster_module && group.is_unknown("tag");
+        if cluster_name.is_none() && user_data.ami_type.is_none() && !is_in_eks_module {
             let text =
                 "ignored, because neither a tag kubernetes.io/cluster/NAME nor its user data ties it to the cluster";
             return self.output.warn(group, "Auto Scaling group", text);
@@ -148,8 +148,8 @@ impl Translator<'_, '_, '_> {
             "launchTemplate": { "id": "set" },
         });
         described["scalingConfig"] = self.sizes(group, ["min_size", "desired_capacity", "max_size"].map(str::to_owned));
-        let own_name = group.text("name").filter(|_| group.get("name_prefix").is_none());
-        let name = own_name.map_or_else(|| short_name(group, "name_prefix"), str::to_owned);
+        let explicit_name = group.text("name").filter(|_| group.get("name_prefix").is_none());
+        let name = explicit_name.map_or_else(|| short_name(group, "name_prefix"), str::to_owned);
         self.add(group, name, described, &template, &user_data);
     }
 
@@ -161,7 +161,7 @@ impl Translator<'_, '_, '_> {
         Value::Object(sizes.map(|(key, path)| (key.to_owned(), group.count(path).into())).collect::<Map<_, _>>())
     }
 
-    /// Adds what both kinds of groups have.
+    /// Adds the fields that both kinds of group share, and emits the response.
     fn add(
         &mut self,
         group: &Entry,
@@ -195,17 +195,17 @@ impl Translator<'_, '_, '_> {
 
     fn subnets(&mut self, group: &Entry) -> Vec<String> {
         let path = if group.type_name == "aws_eks_node_group" { "subnet_ids" } else { "vpc_zone_identifier" };
-        let own = network::subnet_ids(self.inventory, group, path, self.output);
-        if !own.is_empty() || !group.texts("availability_zones").is_empty() {
-            return own;
+        let group_subnets = network::subnet_ids(self.inventory, group, path, self.output);
+        if !group_subnets.is_empty() || !group.texts("availability_zones").is_empty() {
+            return group_subnets;
         }
         self.output.warn(
             group,
             path,
             "unknown until apply, so the nodes are assumed to use the subnets of the cluster",
         );
-        let of_cluster = self.cluster.entry.map(|cluster| cluster.texts("vpc_config.subnet_ids"));
-        of_cluster.into_iter().flatten().map(str::to_owned).collect()
+        let cluster_subnets = self.cluster.entry.map(|cluster| cluster.texts("vpc_config.subnet_ids"));
+        cluster_subnets.into_iter().flatten().map(str::to_owned).collect()
     }
 
     /// The zones of a group whose subnets no file describes. It cannot have more zones than subnets.
@@ -261,7 +261,7 @@ fn taints(user_data: &UserData) -> impl Iterator<Item = Value> {
     user_data.taints.iter().map(taint)
 }
 
-/// Takes the labels and taints that the tags of an Auto Scaling group announce to the Cluster Autoscaler.
+/// Adds the labels and taints from the Cluster Autoscaler's node template tags of an Auto Scaling group.
 fn add_node_template(tags: &BTreeMap<&str, &str>, user_data: &mut UserData) {
     for (key, value) in tags {
         match key.strip_prefix(NODE_TEMPLATE_TAG).and_then(|rest| rest.split_once('/')) {

@@ -1,4 +1,4 @@
-//! What the other input files describe. An observed object replaces the resource that declares it.
+//! An index of the objects in the other input files. An observed object replaces the resource that declares it.
 
 use crate::yaml::{Node, Value};
 use std::collections::BTreeSet;
@@ -29,7 +29,7 @@ pub(crate) type Identity = (String, String);
 
 #[derive(Debug, Default)]
 pub(super) struct Observed {
-    /// Whether it replaces what is declared. Otherwise it only tells which names objects have.
+    /// Whether observed objects replace declared ones. Otherwise they only provide names.
     pub wins: bool,
     identities: BTreeSet<Identity>,
     /// The managed node groups that Nodes belong to.
@@ -64,14 +64,14 @@ impl Observed {
         self.wins && identities(object).iter().any(|identity| self.identities.contains(identity))
     }
 
-    /// The names or ids of a kind. Those of Kubernetes objects start with the namespace and a slash.
+    /// Returns the names or IDs of a kind. Kubernetes objects are named `namespace/name`.
     pub fn names<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a str> {
         let from = self.identities.range((kind.to_owned(), String::new())..);
-        from.take_while(move |(own, _)| own == kind).map(|(_, name)| name.as_str())
+        from.take_while(move |(other_kind, _)| other_kind == kind).map(|(_, name)| name.as_str())
     }
 
     pub fn has_node_group(&self, name: &str) -> bool {
-        self.groups_of_nodes.contains(name) || self.names("nodegroup").any(|own| own == name)
+        self.groups_of_nodes.contains(name) || self.names("nodegroup").any(|group| group == name)
     }
 }
 
@@ -79,12 +79,12 @@ pub(in crate::import) fn is_workload(kind: &str) -> bool {
     WORKLOADS.contains(&kind)
 }
 
-/// Leaves the fields unmarked, so that they are still reported if no importer reads them.
+/// Returns the string at a path without marking it as read, so that it is still reported if no importer reads it.
 pub(in crate::import) fn text<'n>(object: &'n Node, path: &[&str]) -> Option<&'n str> {
     path.iter().try_fold(object, |node, key| node.peek(key))?.text()
 }
 
-/// Those of a Kubernetes object, or of the items of a response.
+/// Returns the identity of a Kubernetes object, or the identities of the items of a response.
 pub(in crate::import) fn identities(object: &Node) -> Vec<Identity> {
     if let Some(kind) = text(object, &["kind"]) {
         let namespace = text(object, &["metadata", "namespace"]).unwrap_or("default");

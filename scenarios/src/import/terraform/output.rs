@@ -46,7 +46,7 @@ impl<'a> Output<'a> {
         self.objects.push((source.line.file, object));
     }
 
-    /// Reports a guess or a mistake that can change a verdict.
+    /// Reports an assumption or a misconfiguration that can change a verdict.
     pub fn warn(&mut self, source: &Entry, about: &str, text: impl Into<String>) {
         let remark = self.remark(source, about, text.into());
         self.diagnostics.warnings.push(remark);
@@ -78,7 +78,8 @@ impl<'a> Output<'a> {
         self.objects.push((line.file, object));
     }
 
-    /// `is_reconciled` says that the other files already have the changes of the resources that they replace.
+    /// Returns the objects and their addresses. `is_reconciled` means that the observed objects already include the
+    /// planned changes.
     pub fn finish(mut self, is_reconciled: bool) -> (Vec<Translated>, Addresses) {
         if is_reconciled {
             self.replaced.clear();

@@ -1,7 +1,7 @@
-//! What a plan says about the time before it: the prior state, and what it does to each resource.
+//! A plan's prior state, and its action for each resource.
 //!
-//! Terraform refreshes the prior state, so `resource_drift` is already part of it and is no change of the plan. A resource that the
-//! plan imports is in it too.
+//! Terraform refreshes the prior state, so it already includes `resource_drift`, which is therefore not a planned
+//! change. It also includes the resources that the plan imports.
 
 use super::resources::{Mode, Resource};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +16,7 @@ const OUTLIVED: [&str; 5] = [
     "aws_nat_gateway",
 ];
 
-/// What happens to a resource.
+/// The planned action for a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Action {
     Delete,
@@ -36,16 +36,16 @@ pub(super) struct Prior {
     /// Managed resources and data sources.
     pub resources: Vec<Resource>,
     pub unsimulated: Digests,
-    /// By address. Resources that stay as they are, or that Terraform only forgets, have none.
+    /// The actions, by address. Resources that are unchanged, or that Terraform only forgets, have none.
     pub actions: BTreeMap<String, Action>,
 }
 
-/// What `resource_changes` adds to the prior state.
+/// The contents of `resource_changes`.
 #[derive(Default)]
 pub(super) struct Changes {
     /// Whether the list has any item.
     pub exist: bool,
-    /// The resources that change, as they were.
+    /// The changed resources before the change.
     pub before: Prior,
     /// The new address of each resource that has moved, by its previous one.
     pub moved: BTreeMap<String, String>,
@@ -70,8 +70,8 @@ impl Action {
 }
 
 impl Prior {
-    /// Completes the prior state from the changes and the planned values. The latter get the resources that live on although
-    /// they lack them: those that Terraform forgets, and those that `-target` leaves out.
+    /// Completes the prior state from the changes and the planned values. Also adds to the planned values the resources
+    /// that still exist but are not listed: those that Terraform forgets, and those that `-target` excludes.
     pub fn complete(&mut self, changes: Changes, planned: &mut Vec<Resource>, planned_digests: &mut Digests) {
         self.actions = changes.before.actions;
         if self.resources.iter().all(|resource| resource.mode == Mode::Data) && self.unsimulated.is_empty() {
@@ -88,13 +88,14 @@ impl Prior {
         for (address, digest) in changes.before.unsimulated {
             self.unsimulated.entry(address).or_insert(digest);
         }
-        // Without a list of changes, only a plan that plans nothing can be told from one that deletes.
+        // Without a list of changes, an omitted resource is indistinguishable from a deleted one, unless the plan is
+        // empty.
         let is_listed = changes.exist || planned.is_empty();
-        let lives_on = |address: &String| is_listed && self.actions.get(address) != Some(&Action::Delete);
+        let survives = |address: &String| is_listed && self.actions.get(address) != Some(&Action::Delete);
         let known = addresses(planned);
         let others = self.resources.iter().filter(|it| !known.contains(&it.address));
-        planned.extend(others.filter(|it| it.mode == Mode::Data || lives_on(&it.address)).cloned());
-        for (address, digest) in self.unsimulated.iter().filter(|(address, _)| lives_on(address)) {
+        planned.extend(others.filter(|it| it.mode == Mode::Data || survives(&it.address)).cloned());
+        for (address, digest) in self.unsimulated.iter().filter(|(address, _)| survives(address)) {
             planned_digests.entry(address.clone()).or_insert(*digest);
         }
     }

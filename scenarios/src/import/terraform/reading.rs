@@ -16,7 +16,7 @@ use std::fmt;
 use std::io::{BufReader, Read};
 use std::path::Path;
 
-/// The most values that are kept of one file. Each takes about 100 bytes, and a resource has about 20.
+/// The maximum number of values that are kept per file. Each takes about 100 bytes, and a resource has about 20.
 const VALUES_MAX: usize = 5_000_000;
 
 /// A plan or a state.
@@ -26,7 +26,8 @@ pub(crate) struct Document {
     pub(super) is_plan: bool,
     /// Whether the plan covers only some resources, as with `-target`.
     pub(super) is_partial: bool,
-    /// The routes, rules and NAT gateways that the plan deletes or changes, as they were. Others may still refer to them.
+    /// The previous versions of the routes, rules and NAT gateways that the plan deletes or changes. Others may still
+    /// refer to them.
     pub(super) outdated: Vec<Resource>,
     pub(super) unsimulated: Digests,
     /// The state that a plan starts from.
@@ -36,7 +37,7 @@ pub(crate) struct Document {
 }
 
 impl Document {
-    /// What exists before a plan is applied. `None` for a state.
+    /// Returns a plan's prior state as a document, or `None` for a state.
     pub(in crate::import) fn before(&self) -> Option<Document> {
         let Prior { resources, unsimulated, .. } = self.prior.clone()?;
         let (configuration, variables) = (self.root.configuration.clone(), self.root.variables.clone());
@@ -84,7 +85,7 @@ fn not_json(path: &Path, error: &serde_json::Error) -> InputError {
     InputError::new(path, error.line(), "", problem)
 }
 
-/// What has been read of one document.
+/// A document that is being read.
 #[derive(Default)]
 struct Found {
     document: Document,
@@ -96,7 +97,7 @@ struct Found {
     unknown: BTreeMap<String, Value>,
     has_resources: bool,
     values: usize,
-    /// The field and the problem that ended the reading.
+    /// The field and the error that aborted reading.
     stopped: Option<(String, String)>,
 }
 
@@ -150,7 +151,7 @@ impl Found {
         Ok(())
     }
 
-    /// Returns the resource as it was.
+    /// Records a resource change, and returns the resource before the change.
     fn take_change(&mut self, block: Block) -> Result<Instances, (String, String)> {
         self.changes.exist = true;
         let Some(change) = block.into_change()? else { return Ok(Instances::default()) };
@@ -202,9 +203,9 @@ impl Found {
 /// Returns the old resources that others may still refer to. Drops the data sources that describe what the plan deletes.
 fn settle_outdated(prior: &[Resource], planned: &mut Vec<Resource>) -> Vec<Resource> {
     let by_address: BTreeMap<&String, &Resource> = planned.iter().map(|it| (&it.address, it)).collect();
-    let twin = |old: &Resource| by_address.get(&old.address).copied();
-    let outdated = prior.iter().filter(|old| prior::is_outdated(old, twin(old))).cloned().collect();
-    let deleted = prior.iter().filter(|old| old.mode == Mode::Managed && twin(old).is_none());
+    let planned_version = |old: &Resource| by_address.get(&old.address).copied();
+    let outdated = prior.iter().filter(|old| prior::is_outdated(old, planned_version(old))).cloned().collect();
+    let deleted = prior.iter().filter(|old| old.mode == Mode::Managed && planned_version(old).is_none());
     let deleted: BTreeSet<(&str, &str)> =
         deleted.filter_map(|it| Some((it.type_name.as_str(), it.text("id")?))).collect();
     let is_deleted = |it: &Resource| it.text("id").is_some_and(|id| deleted.contains(&(it.type_name.as_str(), id)));
@@ -215,7 +216,7 @@ fn settle_outdated(prior: &[Resource], planned: &mut Vec<Resource>) -> Vec<Resou
 fn size_of_value(value: &Value) -> usize {
     match value {
         Value::Array(items) => 1 + items.iter().map(size_of_value).sum::<usize>(),
-        // A map allocates room for several entries at once.
+        // A map allocates capacity for several entries at once.
         Value::Object(map) => 6 + map.values().map(size_of_value).sum::<usize>(),
         _ => 1,
     }

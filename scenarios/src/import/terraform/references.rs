@@ -27,14 +27,14 @@ use serde_json::Value;
 use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeMap;
 
-/// How many references and candidates are examined in one plan. A resource needs a few dozen.
+/// The maximum number of references and candidates that are examined per plan. A resource needs a few dozen.
 const MAX_STEPS: usize = 3_000_000;
 
-/// How many further addresses a finding lists.
+/// The maximum number of further addresses in a finding.
 const MAX_LISTED: usize = 3;
 
-/// Gives each resource that the plan creates a placeholder `id` that starts with `prefix`, and fills in the attributes that refer
-/// to such a resource. Returns what had to be assumed.
+/// Gives each resource that the plan creates a placeholder `id` that starts with `prefix`, and fills in the attributes
+/// that refer to such a resource. Returns the assumptions that were made.
 pub(super) fn resolve(root: &mut RootModule, prefix: &str) -> Vec<Finding> {
     let RootModule { resources, configuration, variables, .. } = root;
     let mut modules = Modules::new(resources, configuration, variables);
@@ -55,7 +55,7 @@ pub(super) fn resolve(root: &mut RootModule, prefix: &str) -> Vec<Finding> {
     findings.into_list()
 }
 
-/// What becomes of each unknown value of one attribute, with the position of its resource.
+/// Resolves each unknown value of one attribute, and returns the outcomes with the positions of their resources.
 fn outcomes(link: &Link, mut search: Search<'_, '_>) -> Vec<(usize, Place, Outcome)> {
     let mut outcomes = Vec::new();
     for (index, resource) in search.resources.iter().enumerate() {
@@ -109,7 +109,7 @@ impl Findings {
     }
 }
 
-/// `a, b, c and 4 more`
+/// Lists the first names and counts the rest: `a, b, c and 4 more`.
 fn listed<T: AsRef<str>>(names: &[T]) -> String {
     short_list(names, MAX_LISTED, ListStyle::And)
 }

@@ -17,14 +17,14 @@ pub(crate) struct RootModule {
 /// One instance of a resource or data source.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Resource {
-    /// `module.eks.module.group["a"].aws_eks_node_group.this[0]`
+    /// The full address, such as `module.eks.module.group["a"].aws_eks_node_group.this[0]`.
     pub address: String,
     /// The module instances that contain it, outermost first. Empty in the root module.
     pub module: Vec<ModuleStep>,
     pub mode: Mode,
-    /// `aws_eks_node_group`
+    /// The resource type, such as `aws_eks_node_group`.
     pub type_name: String,
-    /// `this`
+    /// The block name, such as `this`.
     pub name: String,
     pub index: Option<Index>,
     /// The attributes in the allow-list. Nested blocks are arrays, and values that are unknown until apply are absent.
@@ -56,18 +56,18 @@ pub(crate) enum Index {
     Key(String),
 }
 
-/// Something that was assumed about a resource, or that is wrong with it. It becomes a warning.
+/// An assumption or a problem concerning a resource, which becomes a warning.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Finding {
     /// The address of the resource.
     pub address: String,
-    /// What the user should know, without a final period. It never quotes a constant or a variable.
+    /// The message, without a final period. It never quotes a constant or a variable.
     pub text: String,
 }
 
 impl Resource {
-    /// The value at a dotted path, where a nested block stands for its first item: `vpc_config.subnet_ids`. Null and the empty
-    /// string count as unset.
+    /// Returns the value at a dotted path, such as `vpc_config.subnet_ids`, using the first item of a nested block.
+    /// Null and the empty string count as unset.
     pub fn get(&self, path: &str) -> Option<&Value> {
         let (first, rest) = path.split_once('.').unwrap_or((path, ""));
         value_at(self.attributes.get(first)?, rest)
@@ -101,7 +101,7 @@ impl Resource {
         entries.filter_map(|(key, value)| Some((key.as_str(), value.as_str()?)))
     }
 
-    /// Takes the address of another resource.
+    /// Moves this resource to the address of `other`.
     pub fn move_to(&mut self, other: &Resource) {
         self.address.clone_from(&other.address);
         self.module.clone_from(&other.module);

@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const TABLES: &str = "aws_route_table aws_default_route_table";
 
-/// The targets of a route: the attribute, the field in EC2, and the prefix by which the reader tells what a target is.
+/// The route targets: the Terraform attribute, the EC2 field, and the ID prefix by which the network importer
+/// recognizes the target.
 const TARGETS: [(&str, &str, &str); 8] = [
     ("nat_gateway_id", "NatGatewayId", "nat-"),
     ("transit_gateway_id", "TransitGatewayId", ""),
@@ -23,12 +24,12 @@ const TARGETS: [(&str, &str, &str); 8] = [
 
 struct Table<'i> {
     source: &'i Entry,
-    /// By destination. `None` if the target is unknown.
+    /// The route targets by destination; `None` if unknown.
     routes: BTreeMap<&'i str, Option<Value>>,
     subnets: Vec<&'i str>,
 }
 
-/// An id that starts as those of AWS do, also if it is a placeholder.
+/// Adds the AWS prefix to an ID that lacks it, such as a placeholder.
 pub(super) fn with_prefix(prefix: &str, id: &str) -> String {
     if id.starts_with(prefix) { id.to_owned() } else { format!("{prefix}{id}") }
 }
@@ -106,9 +107,9 @@ fn route<'v>(inventory: &Inventory, destination: &str, attribute: impl Fn(&str) 
     let (field, prefix, id) =
         TARGETS.iter().find_map(|(key, field, prefix)| Some((*field, *prefix, attribute(key)?)))?;
     // AWS also accepts a NAT gateway as `gateway_id`.
-    let of_type = [("aws_internet_gateway", "igw-"), ("aws_nat_gateway", "nat-")];
-    let of_type = of_type.into_iter().find(|(type_name, _)| inventory.by_id(type_name, id).is_some());
-    let id = with_prefix(of_type.map_or(prefix, |(_, prefix)| prefix), id);
+    let gateway_prefixes = [("aws_internet_gateway", "igw-"), ("aws_nat_gateway", "nat-")];
+    let gateway_prefixes = gateway_prefixes.into_iter().find(|(type_name, _)| inventory.by_id(type_name, id).is_some());
+    let id = with_prefix(gateway_prefixes.map_or(prefix, |(_, prefix)| prefix), id);
     Some(json!({ "DestinationCidrBlock": destination, field: id }))
 }
 

@@ -34,13 +34,18 @@ struct Rule {
     peer: (&'static str, &'static str, String),
 }
 
-/// `of_nodes` are the ids of the groups in the launch templates.
-pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, of_nodes: &[String], output: &mut Output<'_>) {
+/// Translates the security groups in use. `node_security_groups` has the IDs of those in the launch templates.
+pub(super) fn translate(
+    inventory: &Inventory,
+    cluster: &Chosen<'_>,
+    node_security_groups: &[String],
+    output: &mut Output<'_>,
+) {
     let (Some(source), Some(primary)) = (cluster.entry, cluster.security_group()) else { return };
     if output.observed.wins && output.observed.names("SecurityGroups").next().is_some() {
         return;
     }
-    match collect(inventory, source, primary, of_nodes) {
+    match collect(inventory, source, primary, node_security_groups) {
         Ok(groups) => {
             for (id, rules) in groups {
                 let permissions = |is_egress: bool| -> Vec<Value> {
@@ -64,14 +69,15 @@ fn collect<'i>(
     inventory: &'i Inventory,
     cluster: &'i Entry,
     primary: &'i str,
-    of_nodes: &'i [String],
+    node_security_groups: &'i [String],
 ) -> Result<BTreeMap<&'i str, BTreeSet<Rule>>, &'i Entry> {
     let additional = cluster.texts("vpc_config.security_group_ids");
     if additional.is_empty() && cluster.is_unknown("vpc_config.security_group_ids") {
         return Err(cluster);
     }
     let mut groups = BTreeMap::from([(primary, default_rules(primary, cluster))]);
-    for id in additional.into_iter().chain(of_nodes.iter().map(String::as_str)).filter(|id| *id != primary) {
+    for id in additional.into_iter().chain(node_security_groups.iter().map(String::as_str)).filter(|id| *id != primary)
+    {
         let group = inventory.by_id(GROUPS, id).ok_or(cluster)?;
         let mut rules = BTreeSet::new();
         for (key, is_egress) in [("ingress", false), ("egress", true)] {
@@ -123,8 +129,8 @@ impl Rule {
                 .map_or(&[][..], |it| it.as_array().map_or(std::slice::from_ref(it), Vec::as_slice));
             values.iter().filter_map(Value::as_str).map(move |value| (list, field, value.to_owned()))
         });
-        let own = (block["self"] == true).then(|| ("UserIdGroupPairs", "GroupId", group.to_owned()));
-        named.chain(own).map(|peer| Rule { is_egress, protocol: protocol.clone(), ports, peer }).collect()
+        let self_peer = (block["self"] == true).then(|| ("UserIdGroupPairs", "GroupId", group.to_owned()));
+        named.chain(self_peer).map(|peer| Rule { is_egress, protocol: protocol.clone(), ports, peer }).collect()
     }
 
     fn permission(&self) -> Value {

@@ -12,7 +12,7 @@ use crate::scenario::tree::Line;
 use configuration::ConfigMaps;
 use std::collections::BTreeMap;
 
-/// The most ExternalName Services in a row that are followed.
+/// The longest chain of ExternalName Services that is followed.
 const ALIASES_MAX: usize = 4;
 
 /// The usual ports of MySQL, PostgreSQL, SQL Server, Redis and its Sentinel, Memcached, MongoDB, Cassandra, Elasticsearch,
@@ -22,13 +22,13 @@ const DATA_PORTS: [u16; 12] = [3306, 5432, 1433, 6379, 26379, 11211, 27017, 9042
 /// A namespace and a name.
 type Name = (String, String);
 
-/// A host that a workload's configuration names.
+/// A host in a workload's configuration.
 #[derive(Debug)]
 pub(super) struct Address {
-    /// In lower case; for an ExternalName Service, the name that it stands for. A bare word after a key such as `DB_HOST` counts
-    /// too, so print a host only once it is known to be one.
+    /// The lowercase host name, with ExternalName Services resolved. It may be any word after a key such as `DB_HOST`,
+    /// so print it only if it is known to be a host.
     pub host: String,
-    /// The Service of that name, if the files have one.
+    /// The Service with this name, if it is in the input.
     pub service: Option<Name>,
     /// Whether it is written as a gRPC target: `dns:///cart:7070`.
     pub is_dns_target: bool,
@@ -38,10 +38,10 @@ pub(super) struct Address {
     pub line: Line,
 }
 
-/// What is needed to resolve addresses: ConfigMaps, and the names of Services.
+/// The ConfigMaps and Services that are needed to resolve addresses.
 #[derive(Debug, Default)]
 pub(super) struct AddressBook {
-    /// By namespace.
+    /// The ConfigMaps, by namespace.
     config_maps: BTreeMap<String, ConfigMaps>,
     services: BTreeMap<Name, Service>,
 }
@@ -54,7 +54,7 @@ struct Service {
 }
 
 impl AddressBook {
-    /// Notes a ConfigMap or a Service of the core API group, which others may read too.
+    /// Records a ConfigMap or a Service. Other importers may read the same object.
     pub fn note(&mut self, kind: &str, object: Part<'_>) {
         let text = |path: &str| object.at(path)?.node.text();
         let Some(name) = text("metadata.name").map(str::to_owned) else { return };
@@ -72,7 +72,7 @@ impl AddressBook {
         self.services.insert((namespace, name), service);
     }
 
-    /// The addresses of a pod, each once, in the order of their hosts.
+    /// Returns a pod's addresses, sorted by host and without duplicates.
     pub fn addresses(&self, namespace: &str, configuration: &Configuration) -> Vec<Address> {
         let hosts = configuration.hosts(namespace, self.config_maps_of(namespace));
         let mut all: Vec<Address> = hosts.into_iter().map(|(host, line)| self.resolve(host, namespace, line)).collect();
@@ -81,7 +81,7 @@ impl AddressBook {
         all
     }
 
-    /// Where a pod takes its variables from a ConfigMap that is not in the files.
+    /// Returns the line at which a pod's `envFrom` refers to a ConfigMap that is not in the input.
     pub fn missing_config_map(&self, namespace: &str, configuration: &Configuration) -> Option<Line> {
         configuration.missing(self.config_maps_of(namespace))
     }

@@ -23,9 +23,9 @@ pub(super) struct Constraints {
 struct Term {
     scope: Scope,
     is_anti: bool,
-    /// `None` if it is required.
+    /// The weight of a preferred term; `None` for a required one.
     weight: Option<u64>,
-    /// `namespaces`, or the pod's own if the term names none in any way.
+    /// The term's `namespaces`. Defaults to the pod's namespace if there is no `namespaceSelector` either.
     namespaces: Vec<String>,
     namespace_selector: Option<Selector>,
 }
@@ -41,7 +41,7 @@ struct Spread {
     honors_taints: bool,
 }
 
-/// The pods and the domains that a constraint is about.
+/// The pod selector and topology key of a constraint.
 #[derive(Clone, Debug, PartialEq)]
 struct Scope {
     topology_key: String,
@@ -63,7 +63,7 @@ enum Selected {
 }
 
 impl Constraints {
-    /// Reads those of a pod's spec.
+    /// Reads the constraints of a pod spec.
     pub fn read(spec: Part<'_>, namespace: &str) -> Constraints {
         let mut terms = Vec::new();
         for (path, is_anti) in [("affinity.podAffinity", false), ("affinity.podAntiAffinity", true)] {
@@ -90,12 +90,12 @@ impl Constraints {
         self.terms.push(Term { scope, is_anti: true, weight, namespaces, namespace_selector: None });
     }
 
-    /// Whether it has a term of affinity or anti-affinity.
+    /// Whether there is an affinity or anti-affinity term.
     pub fn has_terms(&self) -> bool {
         !self.terms.is_empty()
     }
 
-    /// Takes the kinds of constraint that admission has added to a running pod of the same template.
+    /// Adds the kinds of constraint that admission has added to a running pod of the same template.
     pub fn adopt(&mut self, observed: Constraints) {
         if self.terms.is_empty() {
             self.terms = observed.terms;
@@ -105,7 +105,7 @@ impl Constraints {
         }
     }
 
-    /// The label keys that its selectors mention.
+    /// Returns the label keys that the selectors use.
     pub fn label_keys(&self) -> impl Iterator<Item = &str> {
         let scopes = self.terms.iter().map(|term| &term.scope).chain(self.spread.iter().map(|spread| &spread.scope));
         scopes.flat_map(|scope| &scope.selector).flat_map(|selector| &selector.0).map(|each| each.key.as_str())
@@ -117,11 +117,11 @@ fn texts(part: Part<'_>, path: &str) -> Vec<String> {
 }
 
 impl Term {
-    fn read(term: Part<'_>, is_anti: bool, weight: Option<u64>, own_namespace: &str) -> Term {
+    fn read(term: Part<'_>, is_anti: bool, weight: Option<u64>, pod_namespace: &str) -> Term {
         let namespace_selector = term.get("namespaceSelector").map(Selector::of);
         let mut namespaces = texts(term, "namespaces");
         if namespaces.is_empty() && namespace_selector.is_none() {
-            namespaces.push(own_namespace.to_owned());
+            namespaces.push(pod_namespace.to_owned());
         }
         Term { scope: Scope::read(term), is_anti, weight, namespaces, namespace_selector }
     }
@@ -142,7 +142,7 @@ impl Spread {
             scope: Scope::read(constraint),
             max_skew: positive("maxSkew").unwrap_or(1),
             schedule_anyway: action == Some("ScheduleAnyway"),
-            min_domains: positive("minDomains").filter(|least| *least > 1),
+            min_domains: positive("minDomains").filter(|domains| *domains > 1),
             ignores_node_affinity: policy("nodeAffinityPolicy") == Some("Ignore"),
             honors_taints: policy("nodeTaintsPolicy") == Some("Honor"),
         }

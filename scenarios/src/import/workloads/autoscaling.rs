@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 
 /// The largest `hpa_target`, in percent.
 const TARGET_MAX: u64 = 1_000;
-/// The most replicas that a scenario takes.
+/// The maximum replica count in a scenario.
 const REPLICAS_MAX: u64 = 100_000;
 
 /// The kinds of target that become a Deployment or StatefulSet of the same name.
@@ -38,7 +38,7 @@ impl Scalers {
         self.0.insert((namespace, kind.to_owned(), name), scaler);
     }
 
-    /// Writes the keys of each into its target's table.
+    /// Writes each autoscaler's settings to the table of its target workload.
     pub fn apply(self, owners: &mut Owners, diagnostics: &mut Diagnostics) {
         let mut by_target: BTreeMap<Key, Vec<Scaler>> = BTreeMap::new();
         for mut scaler in self.0.into_values() {
@@ -55,7 +55,7 @@ impl Scalers {
             scaler.remarks.tell(diagnostics);
         }
         for (target, mut scalers) in by_target {
-            // In a dump, KEDA's own HorizontalPodAutoscaler says the same as its ScaledObject, and has a status.
+            // In a dump, the HPA that KEDA creates duplicates the ScaledObject and also has a status, so prefer it.
             if scalers.iter().any(|scaler| scaler.is_owned_by_keda) {
                 scalers.retain(|scaler| !scaler.is_scaled_object || scaler.paused.is_some());
                 scalers.sort_by_key(|scaler| scaler.paused.is_none());
@@ -88,13 +88,13 @@ struct Scaler {
     max: Option<u64>,
     metrics: Vec<Metric>,
     behavior: Vec<(&'static str, Table)>,
-    /// What its status says that each pod uses, and the number of those pods.
+    /// The current per-pod usage from the status.
     current: Vec<ResourceMetric>,
     current_replicas: Option<u64>,
     is_scaled_object: bool,
     /// Whether it is the HorizontalPodAutoscaler of a ScaledObject.
     is_owned_by_keda: bool,
-    /// Whether it is paused, and at how many replicas if it says so.
+    /// Set if autoscaling is paused, with the pinned replica count if there is one.
     paused: Option<Option<u64>>,
     line: Line,
     remarks: Remarks,
@@ -114,7 +114,7 @@ impl Scaler {
         }
     }
 
-    /// What both kinds have in common.
+    /// Reads the fields that HorizontalPodAutoscalers and ScaledObjects share.
     fn of_target(namespace: &str, object: Part<'_>, remarks: Remarks) -> Scaler {
         let target_kind = object.text("spec.scaleTargetRef.kind").unwrap_or("Deployment").to_owned();
         Scaler {
@@ -145,7 +145,7 @@ impl Scaler {
         }
         let min = self.min.max(1);
         let declared = workload.replicas.or(self.current_replicas).unwrap_or(min);
-        // Zero replicas switch a HorizontalPodAutoscaler off. KEDA itself scales up from there.
+        // Zero replicas disable a HorizontalPodAutoscaler. KEDA itself scales up from zero.
         if declared == 0 && !(self.is_scaled_object && self.min > 0) {
             if self.is_scaled_object {
                 self.remarks.warn(self.line, "its target has 0 replicas, and scaling from zero is not simulated");
@@ -179,20 +179,23 @@ impl Scaler {
         let containers = &workload.pod.containers;
         // With pod-level resources, utilization refers to those (`calculateRequests`).
         let fit_amount = |metric: &mut ResourceMetric| {
-            let of_pod = containers.of_pod.requests.get(metric.resource.name()).filter(|_| metric.container.is_none());
-            if let (Amount::Percent(percent), Some(request)) = (metric.amount, of_pod.filter(|request| **request > 0)) {
+            let pod_request =
+                containers.of_pod.requests.get(metric.resource.name()).filter(|_| metric.container.is_none());
+            if let (Amount::Percent(percent), Some(request)) =
+                (metric.amount, pod_request.filter(|request| **request > 0))
+            {
                 metric.amount =
                     Amount::of_quantity(metric.resource, request.saturating_mul(percent.into()).div_ceil(100));
             }
         };
         self.current.iter_mut().for_each(fit_amount);
         for metric in &mut self.metrics {
-            let Metric::Resource(own) = metric else { continue };
-            fit_amount(own);
-            if let Some(name) = own.container.as_ref().filter(|name| !containers.has(name)) {
+            let Metric::Resource(resource_metric) = metric else { continue };
+            fit_amount(resource_metric);
+            if let Some(name) = resource_metric.container.as_ref().filter(|name| !containers.has(name)) {
                 self.remarks
                     .warn(self.line, format!("the pods have no container named {name}, so that metric has no values"));
-                *metric = Metric::Other("External", format!("{} of {name}", own.resource.name()));
+                *metric = Metric::Other("External", format!("{} of {name}", resource_metric.resource.name()));
             }
         }
     }
@@ -215,16 +218,16 @@ impl Scaler {
         }
     }
 
-    /// What each pod uses of a resource that a metric follows, and whether the status says so. Otherwise it is taken to be
-    /// the lowest target, at which the replicas stay as they are.
+    /// Returns the per-pod usage of a resource that a metric tracks, and whether it comes from the status. The fallback
+    /// is the lowest target, at which the replica count is stable.
     fn usage(&mut self, workload: &Workload, resource: MetricResource) -> Option<(u64, bool)> {
         let main = workload.pod.containers.main_name();
-        let of_pod = |metric: &ResourceMetric| {
+        let usage_of = |metric: &ResourceMetric| {
             let covers_main = metric.container.as_ref().is_none_or(|name| name == main);
             (metric.resource == resource && covers_main).then(|| pod_usage(workload, metric))
         };
         let followed = self.metrics.iter().filter_map(|metric| match metric {
-            Metric::Resource(metric) if metric.resource == resource => Some(of_pod(metric)),
+            Metric::Resource(metric) if metric.resource == resource => Some(usage_of(metric)),
             _ => None,
         });
         let targets: Vec<Option<u64>> = followed.collect();
@@ -233,7 +236,7 @@ impl Scaler {
         }
         // The metric of a sidecar says nothing about the pod.
         let lowest_target = targets.into_iter().flatten().min().unwrap_or_else(|| request(workload, resource, None));
-        if let Some(observed) = self.current.iter().filter_map(of_pod).max() {
+        if let Some(observed) = self.current.iter().filter_map(usage_of).max() {
             return Some((observed, true));
         }
         let name = if resource == MetricResource::Cpu { "CPU" } else { "memory" };
@@ -245,7 +248,7 @@ impl Scaler {
     }
 }
 
-/// The use of a whole pod at a metric's amount. Sidecars use no CPU, and the memory that they request.
+/// Converts a metric's amount to the usage of the whole pod. Sidecars use no CPU, and the memory that they request.
 fn pod_usage(workload: &Workload, metric: &ResourceMetric) -> u64 {
     let covered = request(workload, metric.resource, metric.container.as_deref());
     let used = match metric.amount {

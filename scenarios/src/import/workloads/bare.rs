@@ -1,4 +1,4 @@
-//! Pods that belong to no workload. Equal ones of a series, such as `load-0` to `load-999`, are one.
+//! Bare pods. Identical pods with numbered names, such as `load-0` to `load-999`, become one workload.
 
 use super::observed::Sighting;
 use super::owners::{Key, Kind, Owners, Source, Workload};
@@ -7,21 +7,21 @@ use super::pod::Pod;
 use super::remarks::{Remarks, about};
 use std::collections::BTreeMap;
 
-/// Equal pods.
+/// A group of identical pods.
 #[derive(Debug)]
 struct Series {
-    /// The name of the first one.
+    /// The alphabetically first pod name.
     first: String,
     pods: u64,
     pod: Pod,
 }
 
-/// Bare pods by their namespace and what their names have in common.
+/// The bare pods, by namespace and name prefix.
 #[derive(Debug, Default)]
 pub(super) struct BarePods(BTreeMap<(String, String), Vec<Series>>);
 
 impl BarePods {
-    /// Counts a pod.
+    /// Adds a pod to the series that it matches, or starts a new one.
     pub fn take(&mut self, object: Part<'_>, namespace: String, name: String) {
         let mut pod = Pod::read(object, &namespace, Remarks::new(about("Pod", &namespace, &name)));
         let sighting = pod.is_admitted.then(|| Sighting::of(object, &pod));
@@ -32,7 +32,7 @@ impl BarePods {
         match all.iter_mut().find(|series| series.pod.is_like(&pod)) {
             Some(series) => {
                 series.pods += 1;
-                // The pod with the first name stands for all, whatever the order of the documents.
+                // The first pod by name represents the series, so that document order does not matter.
                 if name < series.first {
                     series.first = name;
                     std::mem::swap(&mut series.pod, &mut pod);
@@ -43,12 +43,13 @@ impl BarePods {
         }
     }
 
-    /// Makes a Deployment of each series: the model has no pods that nothing replaces.
+    /// Converts each series to a Deployment, because every pod in the model has a controller.
     pub fn finish(&mut self, owners: &mut Owners) {
         for ((namespace, stem), all) in std::mem::take(&mut self.0) {
-            let is_one = all.len() == 1;
+            let is_only_series = all.len() == 1;
             for mut series in all {
-                let name = if is_one && series.pods > 1 && !stem.is_empty() { stem.clone() } else { series.first };
+                let name =
+                    if is_only_series && series.pods > 1 && !stem.is_empty() { stem.clone() } else { series.first };
                 let text =
                     "this pod has no controller, but is simulated as a Deployment, so it is replaced when it is lost";
                 let line = series.pod.table.line();

@@ -9,7 +9,7 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
-/// The PodDisruptionBudgets of the files, by namespace and name.
+/// The imported PodDisruptionBudgets, by namespace and name.
 #[derive(Debug, Default)]
 pub(super) struct Budgets(BTreeMap<(String, String), Budget>);
 
@@ -23,7 +23,7 @@ struct Budget {
 }
 
 impl Budgets {
-    /// Takes a PodDisruptionBudget.
+    /// Imports a PodDisruptionBudget.
     pub fn take(&mut self, namespace: String, name: String, object: Part<'_>) {
         let [min, max] = [("spec.minAvailable", "min_available"), ("spec.maxUnavailable", "max_unavailable")]
             .map(|(path, key)| Some((key, object.int_or_percent(path)?.to_string())));
@@ -70,7 +70,7 @@ impl Budgets {
             }
         }
         let coredns = Key { namespace: "kube-system".to_owned(), kind: Kind::Deployment, name: "coredns".to_owned() };
-        // The EKS add-on comes with a budget, which files that hold only Deployments lack.
+        // The EKS add-on includes a PodDisruptionBudget, which an input with only Deployments lacks.
         if let Some(workload) = owners.workloads.get_mut(&coredns).filter(|_| !budgets_of.contains_key(&coredns)) {
             let line = workload.pod.table.line();
             workload.pod.table.text("pdb_max_unavailable", line, "1");

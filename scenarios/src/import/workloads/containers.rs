@@ -1,4 +1,4 @@
-//! The containers of a pod, and what they request together.
+//! The containers of a pod, and their total resource requests.
 
 mod main_container;
 mod writing;
@@ -16,7 +16,7 @@ pub(super) const PROBE_PERIOD_S: u64 = 10;
 const PROBE_TIMEOUT_S: u64 = 1;
 const PROBE_FAILURES: u64 = 3;
 
-/// When a container runs.
+/// The role of a container in the pod's lifecycle.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Role {
     /// An entry of `containers`.
@@ -34,7 +34,7 @@ pub(super) struct Container {
     pub name: String,
     pub role: Role,
     pub origin: Origin,
-    /// Empty if it is unknown.
+    /// The image, or empty if unknown.
     pub image: String,
     /// Whether `imagePullPolicy` is `Always`, if it is given.
     pub always_pulls: Option<bool>,
@@ -43,7 +43,7 @@ pub(super) struct Container {
     pub startup: Option<Probe>,
     pub liveness: Option<Probe>,
     pub readiness: Option<Probe>,
-    /// How long an init container was seen to run, in seconds.
+    /// The observed run time of an init container, in seconds.
     pub run_time: Option<u64>,
 }
 
@@ -52,7 +52,7 @@ pub(super) struct Container {
 pub(super) struct Port {
     name: String,
     number: u64,
-    /// The node's port that it occupies, such as `TCP/80`.
+    /// The host port that it occupies, such as `TCP/80`.
     on_host: Option<String>,
 }
 
@@ -65,18 +65,18 @@ pub(super) struct Probe {
     timeout: u64,
     failures: u64,
     pub successes: u64,
-    /// Whether the server has to handle it like a request, as with HTTP and gRPC.
+    /// Whether the server handles the probe like a request, as with HTTP and gRPC.
     is_request: bool,
 }
 
 /// All containers of a pod.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Containers {
-    /// Init containers in their order, then the regular ones by name.
+    /// The init containers in order, then the regular containers sorted by name.
     pub all: Vec<Container>,
-    /// The pod's own `resources`, which override those of its containers.
+    /// The pod-level `resources`, which override those of the containers.
     pub of_pod: Resources,
-    /// The overhead of its RuntimeClass.
+    /// The pod overhead from the RuntimeClass.
     pub overhead: Amounts,
     pub host_network: bool,
     /// The annotation `kubectl.kubernetes.io/default-container`.
@@ -87,7 +87,7 @@ pub(super) struct Containers {
 }
 
 impl Containers {
-    /// Reads those of a pod. The main container is provisional until [`Containers::choose_main`].
+    /// Reads the containers of a pod. The main container is provisional until [`Containers::choose_main`].
     pub fn read(pod: Part<'_>, spec: Part<'_>, remarks: &mut Remarks) -> Containers {
         let host_network = spec.is_set("hostNetwork");
         let mut all = Vec::new();
@@ -113,7 +113,7 @@ impl Containers {
         containers
     }
 
-    /// Adds a container under a name that no other has.
+    /// Adds a container, and makes its name unique.
     pub fn add(&mut self, mut container: Container) {
         let stem = if container.name.is_empty() { "container".to_owned() } else { container.name.clone() };
         container.name.clone_from(&stem);
@@ -125,8 +125,8 @@ impl Containers {
         let comes_later = |other: &Container| {
             other.role == Role::Regular && (container.role != Role::Regular || other.name > container.name)
         };
-        let place = self.all.iter().position(comes_later).unwrap_or(self.all.len());
-        self.all.insert(place, container);
+        let position = self.all.iter().position(comes_later).unwrap_or(self.all.len());
+        self.all.insert(position, container);
     }
 
     /// Whether a container has this name.
@@ -134,7 +134,7 @@ impl Containers {
         self.all.iter().any(|container| container.name == name)
     }
 
-    /// The containers that run for the pod's whole life.
+    /// Returns the regular containers and native sidecars.
     pub fn running(&self) -> impl Iterator<Item = &Container> {
         self.all.iter().filter(|container| container.role != Role::Init)
     }
@@ -166,18 +166,18 @@ impl Containers {
 
     /// A pod's request in thousandths. Follows `PodRequests` in k8s.io/component-helpers/resource.
     pub fn total(&self, resource: &str) -> u128 {
-        let of_containers = || self.running_sum(resource).max(self.init_peak(resource));
+        let container_total = || self.running_sum(resource).max(self.init_peak(resource));
         // The pod's limit is its request only if no container has one, as in `defaultPodRequests`.
-        let limit = self.of_pod.limits.get(resource).filter(|_| of_containers() == 0);
-        let own = self.of_pod.requests.get(resource).or(limit).copied();
-        own.unwrap_or_else(of_containers).saturating_add(self.overhead.get(resource).copied().unwrap_or(0))
+        let limit = self.of_pod.limits.get(resource).filter(|_| container_total() == 0);
+        let pod_level = self.of_pod.requests.get(resource).or(limit).copied();
+        pod_level.unwrap_or_else(container_total).saturating_add(self.overhead.get(resource).copied().unwrap_or(0))
     }
 
     fn running_sum(&self, resource: &str) -> u128 {
         self.running().map(|container| container.request(resource)).fold(0, u128::saturating_add)
     }
 
-    /// The most that an init container requests together with the native sidecars that start before it.
+    /// Returns the highest request of an init container plus the native sidecars that start before it.
     fn init_peak(&self, resource: &str) -> u128 {
         let (mut sidecars, mut peak) = (0_u128, 0);
         for container in &self.all {
@@ -230,15 +230,20 @@ impl Port {
             (number > 0).then_some(number)
         };
         let protocol = port.one_of("protocol", &["TCP", "UDP", "SCTP"]).unwrap_or("TCP");
-        let (own, of_host) = (number("containerPort"), number("hostPort"));
+        let (container_port, host_port) = (number("containerPort"), number("hostPort"));
         // On the host's network every port is a host port, as in `defaultHostNetworkPorts`.
-        let on_host = of_host.or(own.filter(|_| host_network)).map(|number| format!("{protocol}/{number}"));
-        Some(Port { name: port.text("name").unwrap_or_default().to_owned(), number: own.or(of_host)?, on_host })
+        let on_host =
+            host_port.or(container_port.filter(|_| host_network)).map(|number| format!("{protocol}/{number}"));
+        Some(Port {
+            name: port.text("name").unwrap_or_default().to_owned(),
+            number: container_port.or(host_port)?,
+            on_host,
+        })
     }
 }
 
 impl Probe {
-    /// Reads a probe. Kubernetes takes 0 for the default.
+    /// Reads a probe. As in Kubernetes, 0 means the default.
     fn read(container: Part<'_>, field: &str) -> Option<Probe> {
         let probe = container.get(field).filter(|probe| !probe.is_empty())?;
         let given = |field: &str, default: u64| probe.count(field).filter(|count| *count > 0).unwrap_or(default);

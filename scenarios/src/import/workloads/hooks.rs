@@ -1,4 +1,4 @@
-//! Hooks of Helm and Argo CD, which run during a release and are no part of the steady cluster.
+//! Helm and Argo CD hooks, which run during a release and are not part of the steady state.
 
 use super::part::Part;
 use super::pod::annotation;

@@ -13,18 +13,18 @@ use std::collections::BTreeMap;
 pub(super) struct Runs(BTreeMap<(String, String), u64>);
 
 impl Runs {
-    /// Takes a Job that has still work to do; of another one it keeps how long it ran.
+    /// Imports an unfinished Job. For a finished Job of a CronJob, only records the run time.
     pub fn job(&mut self, owners: &mut Owners, object: Part<'_>, namespace: String, name: String) {
         let mut conditions =
             object.items("status.conditions").filter(|condition| condition.text("status") == Some("True"));
-        let is_over = conditions.any(|condition| matches!(condition.text("type"), Some("Complete" | "Failed")));
-        if is_over || object.text("status.completionTime").is_some() {
+        let is_finished = conditions.any(|condition| matches!(condition.text("type"), Some("Complete" | "Failed")));
+        if is_finished || object.text("status.completionTime").is_some() {
             let times = object.text("status.startTime").zip(object.text("status.completionTime"));
-            let ran = times.and_then(|(start, end)| seconds_between(start, end));
-            if let (Some(ran), Some(("CronJob", owner))) = (ran, controller(object)) {
+            let duration = times.and_then(|(start, end)| seconds_between(start, end));
+            if let (Some(duration), Some(("CronJob", owner))) = (duration, controller(object)) {
                 // The longest run counts, so that the order of the Jobs does not matter.
                 let longest = self.0.entry((namespace, owner.to_owned())).or_default();
-                *longest = ran.max(*longest);
+                *longest = duration.max(*longest);
             }
             return object.skip();
         }
@@ -40,7 +40,7 @@ impl Runs {
         for (key, workload) in owners.workloads.iter_mut().filter(|(key, _)| key.kind == Kind::Job) {
             let line = workload.pod.table.line();
             match self.0.get(&(key.namespace.clone(), key.name.clone())) {
-                Some(ran) => _ = workload.pod.table.text("run_time", line, run_time(*ran)),
+                Some(duration) => _ = workload.pod.table.text("run_time", line, run_time(*duration)),
                 None => unknown.push(&mut workload.pod),
             }
         }
@@ -59,12 +59,12 @@ impl Runs {
     }
 }
 
-/// A run time in one unit, as a distribution needs it.
+/// Formats a run time in a single unit, as the distribution syntax requires.
 fn run_time(seconds: u64) -> String {
     if seconds.is_multiple_of(60) { format!("{}m", seconds / 60) } else { format!("{seconds}s") }
 }
 
-/// Takes a CronJob.
+/// Imports a CronJob.
 pub(super) fn cron_job(owners: &mut Owners, object: Part<'_>, namespace: String, name: String) {
     let (Some(template), Some(schedule)) = (object.at("spec.jobTemplate"), object.at("spec.schedule")) else {
         return object.node.refuse_because("a CronJob needs spec.schedule and spec.jobTemplate".to_owned());
@@ -85,7 +85,7 @@ pub(super) fn cron_job(owners: &mut Owners, object: Part<'_>, namespace: String,
     }
 }
 
-/// Adds a Job that an object describes, as it is or in its template.
+/// Adds a Job workload. `job` is the object itself, or the `jobTemplate` of a CronJob.
 fn add(owners: &mut Owners, key: Key, object: Part<'_>, job: Part<'_>) {
     let Some(template) = job.at("spec.template") else { return };
     let kind = object.text("kind").unwrap_or("Job");
@@ -94,13 +94,13 @@ fn add(owners: &mut Owners, key: Key, object: Part<'_>, job: Part<'_>) {
     pod.table = pod.table.at(object.line());
     let line = job.at("spec").unwrap_or(job).line();
     let parallelism = job.count("spec.parallelism").unwrap_or(1);
-    // Without completions the pods share a queue of work, and all end with it.
+    // Without `completions`, the pods share a work queue and all finish when it is empty.
     let completions = job.count("spec.completions").unwrap_or(parallelism);
-    let left = completions.saturating_sub(job.count("status.succeeded").unwrap_or(0));
-    if left == 0 || parallelism == 0 {
+    let remaining = completions.saturating_sub(job.count("status.succeeded").unwrap_or(0));
+    if remaining == 0 || parallelism == 0 {
         return object.skip();
     }
-    pod.table.count("completions", line, left).count("parallelism", line, parallelism.min(left));
+    pod.table.count("completions", line, remaining).count("parallelism", line, parallelism.min(remaining));
     if let Some(limit) = job.count("spec.backoffLimit") {
         pod.table.count("backoff_limit", line, limit);
     }

@@ -21,13 +21,13 @@ struct Limits {
 }
 
 impl LimitRanges {
-    /// Takes a LimitRange.
+    /// Imports a LimitRange.
     pub fn take(&mut self, namespace: &str, name: &str, object: Part<'_>, remarks: &mut Remarks) {
         let entries = object.items("spec.limits").filter_map(|entry| Limits::read(entry, remarks)).collect();
         self.0.entry(namespace.to_owned()).or_default().insert(name.to_owned(), entries);
     }
 
-    /// Fills in the defaults of a namespace. Returns why the API server would refuse the pod, if it would.
+    /// Applies the defaults of a namespace. Returns the reason if the API server would reject the pod.
     pub fn admit(&self, namespace: &str, containers: &mut Containers) -> Option<String> {
         let ranges = self.0.get(namespace)?;
         for limits in ranges.values().flatten().filter(|limits| !limits.is_of_pod) {

@@ -5,7 +5,7 @@ use super::pod::mesh_annotations;
 use super::selectors::Labels;
 use std::collections::BTreeMap;
 
-/// The Namespaces of the files.
+/// The imported Namespaces, by name.
 #[derive(Debug, Default)]
 pub(super) struct Namespaces(BTreeMap<String, Namespace>);
 
@@ -19,14 +19,14 @@ impl Namespaces {
     /// The label that the API server gives every Namespace.
     pub const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
-    /// Takes a Namespace. Several charts may declare the same one, each with labels of its own.
+    /// Imports a Namespace. Several charts may declare the same one, so labels are merged.
     pub fn take(&mut self, name: &str, object: Part<'_>) {
         let namespace = self.0.entry(name.to_owned()).or_default();
         namespace.labels.extend(object.texts("metadata.labels"));
         namespace.mesh_annotations.extend(mesh_annotations(object));
     }
 
-    /// Whether a file has this Namespace.
+    /// Whether the input has this Namespace.
     pub fn has(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }

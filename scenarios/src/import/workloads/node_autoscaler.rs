@@ -1,4 +1,4 @@
-//! The Deployment of the Cluster Autoscaler or of Karpenter: a scenario has a table of its own for it.
+//! Imports the Deployment of the Cluster Autoscaler or Karpenter, for which a scenario has a dedicated table.
 
 mod settings;
 
@@ -13,11 +13,11 @@ use settings::Setting;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// What runs in the main container of a pod, as far as a node autoscaler needs it.
+/// The image and settings of a pod's main container, for detecting node autoscalers.
 #[derive(Debug, Default)]
 pub(super) struct Program {
     image: String,
-    /// The flags of what may be an autoscaler, and for Karpenter its environment too.
+    /// The flags of a likely autoscaler, and for Karpenter its environment too.
     settings: Vec<Setting>,
 }
 
@@ -39,10 +39,10 @@ impl Program {
     }
 }
 
-/// Takes the node autoscalers out of the workloads, and sets them. One that is scaled to zero does nothing.
+/// Moves the node autoscalers from the workloads to their own tables. One that is scaled to zero is dropped.
 pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut Table, diagnostics: &mut Diagnostics) {
-    let of_nodes = |(key, workload): (&Key, &Workload)| Some((key.clone(), kind(key, workload)?));
-    let found: Vec<(Key, &'static str)> = owners.workloads.iter().filter_map(of_nodes).collect();
+    let as_autoscaler = |(key, workload): (&Key, &Workload)| Some((key.clone(), kind(key, workload)?));
+    let found: Vec<(Key, &'static str)> = owners.workloads.iter().filter_map(as_autoscaler).collect();
     let mut tables: BTreeMap<&str, Table> = BTreeMap::new();
     for (key, kind) in found {
         let Some(workload) = owners.workloads.remove(&key) else { continue };
@@ -60,7 +60,7 @@ pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut T
         workload.pod.remarks.tell(diagnostics);
     }
     match tables.remove("karpenter") {
-        // Its NodePools have already implied Karpenter, but its Deployment says more.
+        // The Deployment replaces the default table that the NodePools implied.
         Some(karpenter) => {
             scenario.remove("autoscaler");
             scenario.table("autoscaler", karpenter);
@@ -72,13 +72,13 @@ pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut T
     }
 }
 
-/// Writes an autoscaler's affinity and spread constraints by selector. The shorthand would name it, but only listed
-/// Deployments have a name, so it is written as a kind that has no shorthand.
+/// Writes an autoscaler's affinity and spread constraints with selectors. The shorthand can only name listed
+/// Deployments, so the autoscaler is passed as a DaemonSet, which has no shorthand.
 fn with_constraints(key: &Key, workload: Workload, namespaces: &Namespaces, diagnostics: &mut Diagnostics) -> Workload {
-    let mut alone = Owners::default();
-    alone.workloads.insert(Key { kind: Kind::DaemonSet, ..key.clone() }, workload);
-    affinity::write(&mut alone, namespaces, diagnostics);
-    alone.workloads.into_values().next().expect("it was just inserted")
+    let mut owners = Owners::default();
+    owners.workloads.insert(Key { kind: Kind::DaemonSet, ..key.clone() }, workload);
+    affinity::write(&mut owners, namespaces, diagnostics);
+    owners.workloads.into_values().next().expect("it was just inserted")
 }
 
 fn table(key: &Key, kind: &str, workload: &mut Workload, scenario: &mut Table) -> Table {
@@ -93,7 +93,8 @@ fn table(key: &Key, kind: &str, workload: &mut Workload, scenario: &mut Table) -
     table.shaped("autoscaler").0
 }
 
-/// Says that Karpenter was added for NodePools. In a dump, where it should have been, that is a warning.
+/// Notes that Karpenter was assumed because there are NodePools. For a dump, which should contain it, this is a
+/// warning.
 fn note_assumed_karpenter(scenario: &Table, diagnostics: &mut Diagnostics) {
     let Some(implied) = scenario.child("autoscaler").filter(|table| table.text("kind") == Some("karpenter")) else {
         return;
@@ -104,7 +105,7 @@ fn note_assumed_karpenter(scenario: &Table, diagnostics: &mut Diagnostics) {
     remarks.push(Remark { line: implied.line, about: "Karpenter".to_owned(), text: text.to_owned() });
 }
 
-/// Which autoscaler a workload is, by its image or its name.
+/// Identifies a node autoscaler by its image or its name.
 fn kind(key: &Key, workload: &Workload) -> Option<&'static str> {
     let image = without_tag(&workload.pod.program.image);
     let is_cluster_autoscaler = |name: &str| name == "cluster-autoscaler" || name.starts_with("cluster-autoscaler-a");

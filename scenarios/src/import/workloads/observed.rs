@@ -1,4 +1,4 @@
-//! The pods of a dump: where they run, and what admission has added to their templates.
+//! The pods of a cluster dump: their nodes, and the changes that admission has made to their templates.
 
 use super::owners::{Age, Key, Kind, Owners, Source, Workload, controller, without_hash};
 use super::part::Part;
@@ -9,18 +9,18 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Item;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Why a container waits if it will not become ready by itself.
+/// The waiting reasons of a container that will not become ready by itself.
 const FAILING: [&str; 5] =
     ["CrashLoopBackOff", "ImagePullBackOff", "ErrImagePull", "CreateContainerConfigError", "InvalidImageName"];
 
-/// An unready container with this many restarts is taken to be between two crashes.
+/// An unready container with this many restarts is assumed to be crash-looping.
 const CRASH_LOOP_RESTARTS: u64 = 3;
 
 /// A pod in a dump.
 #[derive(Clone, Debug)]
 pub(super) struct Sighting {
     pub name: String,
-    /// Its ordinal in a StatefulSet, counted from 0.
+    /// The 0-based ordinal in a StatefulSet.
     pub ordinal: Option<u64>,
     pub node: Option<String>,
     is_crash_looping: bool,
@@ -63,7 +63,7 @@ struct Group {
 pub(super) struct ObservedPods(BTreeMap<Key, Group>);
 
 impl ObservedPods {
-    /// Takes a pod that has a controller. A static pod belongs to its node.
+    /// Imports a pod that has a controller. Static pods are skipped.
     pub fn take(&mut self, object: Part<'_>, namespace: &str) {
         let Some((owner_kind, owner)) = controller(object) else { return };
         let (kind, owner) = match owner_kind {
@@ -78,19 +78,19 @@ impl ObservedPods {
             return object.skip();
         }
         let pod = Pod::read(object, namespace, Remarks::new(key.about()));
-        let (sighting, age) = (Sighting::of(object, &pod), Age::of(object));
+        let (observed, age) = (Sighting::of(object, &pod), Age::of(object));
         let Some(group) = self.0.get_mut(&key) else {
             let is_operated = kind == Kind::Deployment && !owner_kind.starts_with("Replica");
-            self.0.insert(key, Group { newest: (age, pod), pods: vec![sighting], is_operated });
+            self.0.insert(key, Group { newest: (age, pod), pods: vec![observed], is_operated });
             return;
         };
-        group.pods.push(sighting);
+        group.pods.push(observed);
         if age > group.newest.0 {
             group.newest = (age, pod);
         }
     }
 
-    /// Gives each workload its pods, and makes workloads of the pods whose owner is in no file.
+    /// Assigns the pods to their workloads, and creates workloads for pods whose owner is not in the input.
     pub fn finish(&mut self, owners: &mut Owners) {
         for (mut key, Group { newest: (_, mut newest), mut pods, is_operated }) in std::mem::take(&mut self.0) {
             pods.sort_by(|a, b| (a.name.len(), &a.name).cmp(&(b.name.len(), &b.name)));
@@ -136,22 +136,23 @@ fn number_by_name(pods: &mut [Sighting], first_ordinal: u64) {
     }
 }
 
-/// Adds to a declared template what its newest pod shows: injected containers, defaults and changed requests.
+/// Merges the injected containers, defaults and changed requests of the newest pod into a declared template.
 fn adopt(declared: &mut Pod, observed: Pod, pods: Vec<Sighting>) {
     let totals = |pod: &Pod| ["cpu", "memory"].map(|resource| pod.containers.total(resource));
     let before = totals(declared);
-    for seen in observed.containers.all {
-        let Some(own) = declared.containers.all.iter_mut().find(|own| own.name == seen.name) else {
-            declared.containers.add(seen);
+    for running in observed.containers.all {
+        let Some(container) = declared.containers.all.iter_mut().find(|container| container.name == running.name)
+        else {
+            declared.containers.add(running);
             continue;
         };
-        own.run_time = seen.run_time;
-        let mut fallback = seen.resources;
+        container.run_time = running.run_time;
+        let mut fallback = running.resources;
         if !declared.is_redefined {
-            std::mem::swap(&mut own.resources, &mut fallback);
+            std::mem::swap(&mut container.resources, &mut fallback);
         }
-        fill(&mut own.resources.requests, &fallback.requests);
-        fill(&mut own.resources.limits, &fallback.limits);
+        fill(&mut container.resources.requests, &fallback.requests);
+        fill(&mut container.resources.limits, &fallback.limits);
     }
     fill(&mut declared.containers.overhead, &observed.containers.overhead);
     declared.node_rules.adopt(observed.node_rules);
@@ -173,7 +174,8 @@ fn adopt(declared: &mut Pod, observed: Pod, pods: Vec<Sighting>) {
     declared.observed = pods;
 }
 
-/// Sets `observed_pods` of a Deployment or StatefulSet. Returns the number of its pods on nodes that are in no file.
+/// Writes `observed_pods` of a Deployment or StatefulSet. Returns the number of pods on nodes that are not in the
+/// input.
 pub(super) fn write(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
     if pod.is_redefined {
         // A changed template is rolled out, so its pods are scheduled again.
@@ -182,16 +184,16 @@ pub(super) fn write(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
     let line = pod.table.line();
     // Fargate gives each pod a node of its own, which the model starts itself.
     let on_ec2 =
-        pod.observed.iter().filter(|seen| !seen.node.as_ref().is_some_and(|node| node.starts_with("fargate-")));
+        pod.observed.iter().filter(|observed| !observed.node.as_ref().is_some_and(|node| node.starts_with("fargate-")));
     let (placed, unknown): (Vec<&Sighting>, Vec<&Sighting>) =
-        on_ec2.partition(|seen| seen.node.as_deref().is_none_or(&is_known));
+        on_ec2.partition(|observed| observed.node.as_deref().is_none_or(&is_known));
     let mut table = Table::new(line);
     for (list, map, is_crash_looping) in
         [("nodes", "ordinals", false), ("crash_looping", "crash_looping_ordinals", true)]
     {
-        let pods = placed.iter().filter(|seen| seen.is_crash_looping == is_crash_looping);
+        let pods = placed.iter().filter(|observed| observed.is_crash_looping == is_crash_looping);
         let pods: Vec<(Option<u64>, &String)> =
-            pods.filter_map(|seen| Some((seen.ordinal, seen.node.as_ref()?))).collect();
+            pods.filter_map(|observed| Some((observed.ordinal, observed.node.as_ref()?))).collect();
         let numbered: BTreeMap<u64, &String> =
             pods.iter().filter_map(|(ordinal, node)| Some(((*ordinal)?, *node))).collect();
         table.text_map(map, line, numbered.into_iter().map(|(ordinal, node)| (ordinal.to_string(), node.clone())));
@@ -201,7 +203,7 @@ pub(super) fn write(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
             interleaved(pods.iter().filter(|(ordinal, _)| ordinal.is_none()).map(|(_, node)| *node)),
         );
     }
-    let pending = placed.iter().filter(|seen| seen.node.is_none()).count() as u64;
+    let pending = placed.iter().filter(|observed| observed.node.is_none()).count() as u64;
     if pending > 0 {
         table.count("pending", line, pending);
     }
@@ -210,7 +212,7 @@ pub(super) fn write(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
     unknown
 }
 
-/// The first pod of each node, then the second, and so on. With fewer replicas the crowded nodes lose pods first.
+/// Orders pods round-robin by node, so that with fewer replicas the fullest nodes lose pods first.
 fn interleaved<'a>(nodes: impl Iterator<Item = &'a String>) -> Vec<String> {
     let mut counts: BTreeMap<&String, u32> = BTreeMap::new();
     let mut ranked = BTreeSet::new();

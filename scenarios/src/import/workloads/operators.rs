@@ -15,7 +15,7 @@ use crate::scenario::tree::Line;
 use sim_eks::objects::HOSTNAME_LABEL;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Fields of a spec that suggest that the resource stands for pods.
+/// Spec fields that suggest that a resource creates pods.
 const POD_FIELDS: [&str; 8] =
     ["replicas", "instances", "replicaCount", "podTemplate", "nodeSets", "members", "clusterSize", "resources"];
 
@@ -35,7 +35,7 @@ const POD_KINDS: [&str; 12] = [
     "postgresql",
 ];
 
-/// Groups whose resources have such fields and create no pods of their own.
+/// API groups whose resources have such fields but create no pods.
 const OTHER_GROUPS: [&str; 6] = ["k8s.io", "karpenter.sh", "k8s.aws", "argoproj.io", "fluxcd.io", "crossplane.io"];
 
 /// A custom resource by its namespace, kind and name.
@@ -44,20 +44,20 @@ type Reference = (String, String, String);
 #[derive(Debug)]
 struct Resource {
     line: Line,
-    /// The StatefulSets that stand for its pods; `None` if its operator is unknown.
+    /// The StatefulSets that model its pods; `None` if the operator is unknown.
     derived: Option<Vec<(String, u64, Pod)>>,
 }
 
-/// The custom resources of the files.
+/// The imported custom resources.
 #[derive(Debug, Default)]
 pub(super) struct Operators {
     resources: BTreeMap<Reference, Resource>,
-    /// The owners that any object names.
+    /// The targets of all owner references.
     owners: BTreeSet<Reference>,
 }
 
 impl Operators {
-    /// Looks at any object. Returns whether it is a custom resource that creates pods.
+    /// Inspects any object. Returns whether it is a custom resource that creates pods.
     pub fn take(&mut self, kind: &str, namespace: &str, name: &str, object: Part<'_>) -> bool {
         if ["Pod", "Deployment", "StatefulSet", "DaemonSet", "Job", "StrimziPodSet"].contains(&kind) {
             let owner = super::owners::controller(object).filter(|(kind, _)| *kind != "ReplicaSet");
@@ -84,7 +84,7 @@ impl Operators {
         true
     }
 
-    /// Adds the pods of the resources whose pods are in no file.
+    /// Adds workloads for the resources whose pods are not in the input.
     pub fn finish(&mut self, owners: &mut Owners, summaries: &mut Summaries) {
         for (reference, Resource { line, derived }) in std::mem::take(&mut self.resources) {
             if self.owners.contains(&reference) {
@@ -129,9 +129,9 @@ fn labels(pairs: &[(&str, &str)]) -> Labels {
 }
 
 impl<'a> Reader<'a> {
-    /// A pod with the fields of a pod's spec that `spec` has, and a main container with the `resources` of `owner`.
+    /// Builds a pod from the pod spec fields in `spec`, with a main container that has the `resources` of `owner`.
     fn pod(&self, spec: Option<Part<'a>>, container: &str, owner: Part<'a>, labels: Labels) -> Pod {
-        // The metadata has none of a pod's fields.
+        // The metadata serves as an empty placeholder, because it has no pod fields.
         let blank = self.object.get("metadata").unwrap_or(self.object);
         let mut pod = Pod::read_parts(blank, spec.unwrap_or(blank), self.namespace, Remarks::new(&self.about));
         pod.labels = labels;
@@ -163,13 +163,13 @@ impl<'a> Reader<'a> {
     /// Source: its API reference, `replicas` and `shards`. The names and labels of the pods are assumed.
     fn prometheus(&self, kind: &str) -> (String, u64, Pod) {
         let program = kind.to_ascii_lowercase();
-        let mut own = self.spec.texts("podMetadata.labels");
-        own.extend(labels(&[
+        let mut pod_labels = self.spec.texts("podMetadata.labels");
+        pod_labels.extend(labels(&[
             ("app.kubernetes.io/name", &program),
             ("app.kubernetes.io/instance", self.name),
             (&program, self.name),
         ]));
-        let mut pod = self.pod(Some(self.spec), &program, self.spec, own);
+        let mut pod = self.pod(Some(self.spec), &program, self.spec, pod_labels);
         match self.spec.at("storage.volumeClaimTemplate") {
             Some(template) => _ = pod.volumes.templates.insert("db".to_owned(), Claim::read(template)),
             None => pod.volumes.has_local_storage = true,
@@ -181,8 +181,8 @@ impl<'a> Reader<'a> {
     /// CloudNativePG, whose instances prefer different nodes by default.
     /// Source: cloudnative-pg/cloudnative-pg, pkg/specs/pods.go, `CreateGeneratedAntiAffinity`.
     fn postgres(&self) -> (String, u64, Pod) {
-        let own = labels(&[("cnpg.io/cluster", self.name)]);
-        let mut pod = self.pod(Some(self.spec), "postgres", self.spec, own.clone());
+        let pod_labels = labels(&[("cnpg.io/cluster", self.name)]);
+        let mut pod = self.pod(Some(self.spec), "postgres", self.spec, pod_labels.clone());
         let affinity = self.spec.get("affinity");
         if let Some(affinity) = affinity {
             pod.node_rules.adopt(super::placing::NodeRules::read(affinity, false, false));
@@ -199,7 +199,7 @@ impl<'a> Reader<'a> {
             let text = |field| affinity.and_then(|affinity| affinity.text(field)).filter(|text| !text.is_empty());
             let weight = (text("podAntiAffinityType") != Some("required")).then_some(100);
             let topology = text("topologyKey").unwrap_or(HOSTNAME_LABEL);
-            pod.constraints.avoid(self.namespace, own, topology, weight, Origin(self.spec.line()));
+            pod.constraints.avoid(self.namespace, pod_labels, topology, weight, Origin(self.spec.line()));
         }
         for field in ["storage", "walStorage"] {
             self.spec.get(field).into_iter().for_each(|it| Self::add_volume(&mut pod, field, it, "storageClass"));
@@ -210,8 +210,8 @@ impl<'a> Reader<'a> {
     /// Strimzi. A Kafka without `replicas` leaves its brokers to KafkaNodePools.
     /// All amounts come from the resource. The names and labels of the pods are assumed.
     fn kafka(&self, kind: &str) -> Vec<(String, u64, Pod)> {
-        let of_pool = self.object.texts("metadata.labels").remove("strimzi.io/cluster");
-        let cluster = of_pool.as_deref().unwrap_or(self.name);
+        let pool_cluster = self.object.texts("metadata.labels").remove("strimzi.io/cluster");
+        let cluster = pool_cluster.as_deref().unwrap_or(self.name);
         let parts = match kind {
             "Kafka" => ["kafka", "zookeeper"].map(|program| (program, program, self.spec.get(program))).to_vec(),
             _ => vec![(self.name, "kafka", Some(self.spec))],
@@ -219,12 +219,12 @@ impl<'a> Reader<'a> {
         let mut derived = Vec::new();
         for (name, program, part) in parts {
             let Some((part, replicas)) = part.and_then(|part| Some((part, part.count("replicas")?))) else { continue };
-            let own = labels(&[
+            let pod_labels = labels(&[
                 ("strimzi.io/cluster", cluster),
                 ("strimzi.io/name", &format!("{cluster}-{program}")),
                 ("app.kubernetes.io/name", program),
             ]);
-            let mut pod = self.pod(part.at("template.pod"), program, part, own);
+            let mut pod = self.pod(part.at("template.pod"), program, part, pod_labels);
             for (index, storage) in part.get("storage").into_iter().chain(part.items("storage.volumes")).enumerate() {
                 Self::add_volume(&mut pod, &format!("data-{index}"), storage, "class");
             }
@@ -239,11 +239,11 @@ impl<'a> Reader<'a> {
         let mut derived = Vec::new();
         for set in self.spec.items("nodeSets") {
             let name = format!("{}-es-{}", self.name, set.text("name").unwrap_or("default"));
-            let of_cluster = labels(&[("elasticsearch.k8s.elastic.co/cluster-name", self.name)]);
-            let mut own = set.texts("podTemplate.metadata.labels");
-            own.extend(of_cluster.clone());
-            own.insert("elasticsearch.k8s.elastic.co/statefulset-name".to_owned(), name.clone());
-            let mut pod = self.pod(set.at("podTemplate.spec"), "elasticsearch", set, own);
+            let cluster_labels = labels(&[("elasticsearch.k8s.elastic.co/cluster-name", self.name)]);
+            let mut pod_labels = set.texts("podTemplate.metadata.labels");
+            pod_labels.extend(cluster_labels.clone());
+            pod_labels.insert("elasticsearch.k8s.elastic.co/statefulset-name".to_owned(), name.clone());
+            let mut pod = self.pod(set.at("podTemplate.spec"), "elasticsearch", set, pod_labels);
             let main = pod.containers.all.iter_mut().find(|each| each.name == "elasticsearch");
             if let Some(main) = main.filter(|main| main.resources == Resources::default()) {
                 let memory = BTreeMap::from([("memory".to_owned(), 2_000 << 30)]);
@@ -251,7 +251,7 @@ impl<'a> Reader<'a> {
             }
             let origin = Origin(set.line());
             if !pod.constraints.has_terms() {
-                pod.constraints.avoid(self.namespace, of_cluster, HOSTNAME_LABEL, Some(100), origin);
+                pod.constraints.avoid(self.namespace, cluster_labels, HOSTNAME_LABEL, Some(100), origin);
             }
             for (index, template) in set.items("volumeClaimTemplates").enumerate() {
                 pod.volumes.templates.insert(format!("data-{index}"), Claim::read(template));

@@ -1,4 +1,4 @@
-//! Whose pods are whose: each workload counts once, however many of its objects the files hold.
+//! The registry of workloads. A Deployment, its ReplicaSets and its pods all map to one entry.
 
 use super::part::Part;
 use super::pod::Pod;
@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const DEFINED_TWICE: &str = "defined twice; the last definition is used, as with kubectl apply";
 
-/// What a workload is for a scenario.
+/// The kind of a workload in a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Deployment,
@@ -18,7 +18,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// Its kind in Kubernetes.
+    /// Returns the Kubernetes kind.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Deployment => "Deployment",
@@ -28,7 +28,7 @@ impl Kind {
         }
     }
 
-    /// The list of a scenario that it is in.
+    /// Returns the scenario list that holds this kind.
     pub fn list(self) -> &'static str {
         match self {
             Kind::Deployment | Kind::StatefulSet => "deployments",
@@ -47,13 +47,13 @@ pub(super) struct Key {
 }
 
 impl Key {
-    /// The workload as its author knows it.
+    /// Returns the workload's name for messages, such as `Deployment shop/web`.
     pub fn about(&self) -> String {
         about(self.kind.name(), &self.namespace, &self.name)
     }
 }
 
-/// Which objects a workload is known by; the later ones know it better.
+/// The objects from which a workload is derived, from least to most authoritative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Source {
     Pods,
@@ -61,11 +61,11 @@ pub(super) enum Source {
     Itself,
 }
 
-/// A workload so far.
+/// A workload that is being imported.
 #[derive(Debug)]
 pub(super) struct Workload {
     pub source: Source,
-    /// Pods that it wants; `None` where it leaves that to its autoscaler, or to the default.
+    /// The desired replicas; `None` if left to an autoscaler or the default.
     pub replicas: Option<u64>,
     pub pod: Pod,
 }
@@ -74,14 +74,14 @@ pub(super) struct Workload {
 #[derive(Debug, Default)]
 pub(super) struct Owners {
     pub workloads: BTreeMap<Key, Workload>,
-    /// The workloads that a scenario cannot call by their own name.
+    /// The new names of workloads whose own names clash in a scenario.
     renamed: BTreeMap<Key, String>,
     newest_replica_sets: BTreeMap<Key, (bool, Age)>,
 }
 
 impl Owners {
-    /// Gives each workload a unique name, once all are known. A scenario takes a name once in a namespace, where
-    /// Kubernetes takes it once for each kind; the names of DaemonSets are unique in the whole cluster.
+    /// Gives each workload a unique name. In a scenario, names are unique per namespace across kinds, and DaemonSet
+    /// names are unique in the whole cluster.
     pub fn assign_names(&mut self) {
         let scope = |key: &Key| if key.kind == Kind::DaemonSet { String::new() } else { key.namespace.clone() };
         let mut taken: BTreeSet<(String, String)> =
@@ -117,7 +117,7 @@ impl Owners {
             .collect()
     }
 
-    /// Adds a workload that an object describes. Of two objects of one name the last one counts, as for `kubectl apply`.
+    /// Adds a declared workload. A later definition replaces an earlier one, as with `kubectl apply`.
     pub fn add(&mut self, key: Key, mut workload: Workload) {
         if let Some(earlier) = self.workloads.get(&key).filter(|earlier| earlier.source == Source::Itself) {
             let is_same = earlier.replicas == workload.replicas && earlier.pod.is_like(&workload.pod);
@@ -129,7 +129,8 @@ impl Owners {
         self.workloads.insert(key, workload);
     }
 
-    /// Counts a ReplicaSet for its Deployment, in case no file has that. The newest one with pods gives the template.
+    /// Adds a ReplicaSet's replicas to its Deployment, unless that is declared. The newest ReplicaSet with pods
+    /// provides the template.
     pub fn add_replica_set(&mut self, key: Key, replicas: u64, age: Age, pod: Pod) {
         let before = match self.workloads.get(&key) {
             Some(known) if known.source == Source::Itself => return,
@@ -158,14 +159,14 @@ impl Age {
     }
 }
 
-/// The kind and the name of what controls an object.
+/// Returns the kind and name of an object's controller.
 pub(super) fn controller(object: Part<'_>) -> Option<(&str, &str)> {
     let references = || object.items("metadata.ownerReferences");
     let owner = references().find(|owner| owner.is_set("controller")).or_else(|| references().next())?;
     Some((owner.text("kind")?, owner.text("name")?))
 }
 
-/// The Deployment of a ReplicaSet, whose name ends in the hash of its template; a ReplicaSet of its own keeps its name.
+/// Returns the Deployment name of a ReplicaSet by stripping the template hash. A standalone ReplicaSet keeps its name.
 pub(super) fn without_hash<'a>(replica_set: &'a str, labels: Part<'_>) -> &'a str {
     let hashes = ["pod-template-hash", "rollouts-pod-template-hash"].into_iter().filter_map(|key| labels.text(key));
     let mut names = hashes.filter_map(|hash| replica_set.strip_suffix(hash)?.strip_suffix('-'));

@@ -1,7 +1,7 @@
-//! A part of an object, read field by field, with its source position.
+//! A cursor into a Kubernetes object, with typed accessors and the source position.
 //!
-//! Every accessor marks the field as read. It returns `None` for an absent value, and also for an invalid one, which it refuses: the
-//! import then fails once all files are read.
+//! Every accessor marks the field as read. It returns `None` for an absent or invalid value. An invalid value makes the
+//! import fail once all files are read.
 
 use crate::scenario::tree::Line;
 use crate::yaml::{IntOrPercent, Node};
@@ -16,12 +16,12 @@ pub(super) struct Part<'a> {
 }
 
 impl<'a> Part<'a> {
-    /// A whole object of a file.
+    /// Creates a cursor at the root of an object.
     pub fn new(file: u32, node: &'a Node) -> Part<'a> {
         Part { file, number: node.line, node }
     }
 
-    /// Where it stands.
+    /// Returns the source position.
     pub fn line(self) -> Line {
         Line { file: self.file, number: u32::try_from(self.number).unwrap_or(u32::MAX) }
     }
@@ -31,7 +31,7 @@ impl<'a> Part<'a> {
         self.node.get(key).map(|entry| Part { file: self.file, number: entry.line, node: &entry.node })
     }
 
-    /// The value at a path of keys without dots: `spec.template`. The empty path is the value itself.
+    /// Returns the value at a dotted path, such as `spec.template`. The empty path is the value itself.
     pub fn at(self, path: &str) -> Option<Part<'a>> {
         path.split_terminator('.').try_fold(self, Part::get)
     }
@@ -76,7 +76,7 @@ impl<'a> Part<'a> {
         self.at(path)?.node.checked_int_or_percent()
     }
 
-    /// Refuses the value, so that the import fails with `expected {expected}, found ...`.
+    /// Marks the value as invalid, so that the import fails with `expected {expected}, found ...`.
     pub fn refuse(self, expected: &str) {
         self.node.refuse(expected);
     }
@@ -86,7 +86,7 @@ impl<'a> Part<'a> {
         self.node.skip();
     }
 
-    /// The items of a list, and none where there is no list.
+    /// Returns the items of the list at a path, if any.
     pub fn items(self, path: &str) -> impl Iterator<Item = Part<'a>> + use<'a> {
         let file = self.file;
         let items = self.at(path).into_iter().flat_map(|list| list.node.items());
@@ -99,13 +99,13 @@ impl<'a> Part<'a> {
         entries.map(move |entry| (entry.key.as_str(), Part { file: self.file, number: entry.line, node: &entry.node }))
     }
 
-    /// The texts of a mapping by their keys, such as labels.
+    /// Returns the string map at a path, such as labels.
     pub fn texts(self, path: &str) -> BTreeMap<String, String> {
         let entries = self.at(path).into_iter().flat_map(Part::entries);
         entries.map(|(key, value)| (key.to_owned(), value.text("").unwrap_or_default().to_owned())).collect()
     }
 
-    /// Whether there is nothing in it: `{}`, `[]`.
+    /// Whether the value is `{}`, `[]` or `""`.
     pub fn is_empty(self) -> bool {
         self.node.is_empty()
     }

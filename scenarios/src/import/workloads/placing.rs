@@ -12,16 +12,17 @@ use sim_eks::plan::{NodeRequirement, Operator};
 /// The key of a requirement on a node's name.
 const NODE_NAME: &str = "metadata.name";
 
-/// How long a pod tolerates them by default, in seconds. Source: the admission plugin DefaultTolerationSeconds.
+/// The default toleration of a not-ready or unreachable node, in seconds. Source: the admission plugin
+/// DefaultTolerationSeconds.
 const TOLERATION_S: u64 = 300;
 
-/// A pod's rules about nodes.
+/// A pod's node selector, node affinity and tolerations.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct NodeRules {
     pub selector: Labels,
     /// Requirements that hold in addition to the terms.
     pub required: Vec<NodeRequirement>,
-    /// Alternatives, of which a node must meet one.
+    /// The required node selector terms, of which a node must match one.
     terms: Vec<Vec<NodeRequirement>>,
     preferred: Vec<(u64, Vec<NodeRequirement>)>,
     pub tolerations: Vec<Toleration>,
@@ -41,7 +42,7 @@ pub(super) struct Toleration {
 }
 
 impl NodeRules {
-    /// Reads them from a spec. The `nodeName` of a pod is where it was scheduled, and no rule.
+    /// Reads the rules from a spec. The `nodeName` of a Pod object is a scheduling result, not a rule.
     pub fn read(spec: Part<'_>, is_pod: bool, is_daemon_pod: bool) -> NodeRules {
         let affinity = spec.at("affinity.nodeAffinity");
         let listed = |path| affinity.into_iter().flat_map(move |affinity| affinity.items(path));
@@ -68,7 +69,7 @@ impl NodeRules {
         }
     }
 
-    /// Adds what admission has given a running pod of the same template.
+    /// Merges the rules that admission has added to a running pod of the same template.
     pub fn adopt(&mut self, observed: NodeRules) {
         for (key, value) in observed.selector {
             self.selector.entry(key).or_insert(value);
@@ -82,7 +83,7 @@ impl NodeRules {
         self.tolerate(observed.tolerations);
     }
 
-    /// Appends the tolerations that it does not have yet.
+    /// Appends tolerations, skipping duplicates.
     pub fn tolerate(&mut self, tolerations: impl IntoIterator<Item = Toleration>) {
         for toleration in tolerations {
             if !self.tolerations.contains(&toleration) {
@@ -91,11 +92,11 @@ impl NodeRules {
         }
     }
 
-    /// Sets their keys.
+    /// Writes the rules to a workload's table.
     pub fn write(&self, kind: Kind, table: &mut Table) {
         table.text_map("node_selector", self.origin.0, self.selector.clone());
         self.write_required(table);
-        // A DaemonSet's pod is made for one node, so that preferences have no effect.
+        // A DaemonSet pod is bound to one node, so preferences have no effect.
         if kind != Kind::DaemonSet {
             self.write_preferred(table);
         }
@@ -146,10 +147,11 @@ impl NodeRules {
         let line = self.origin.0;
         let permanent: Vec<&Toleration> = self.tolerations.iter().filter(|each| each.seconds.is_none()).collect();
         // Every pod that requests memory tolerates memory pressure.
-        let own = permanent.iter().filter(|each| each.key.as_deref() != Some("node.kubernetes.io/memory-pressure"));
+        let explicit =
+            permanent.iter().filter(|each| each.key.as_deref() != Some("node.kubernetes.io/memory-pressure"));
         // A pod with a nodeName bypasses the scheduler, which alone enforces NoSchedule.
         let bypass = self.node_name.as_ref().map(|_| "*:NoSchedule".to_owned());
-        table.texts("tolerations", line, own.map(|each| each.shown()).chain(bypass));
+        table.texts("tolerations", line, explicit.map(|each| each.shown()).chain(bypass));
 
         let mut timed: Vec<&Toleration> = Vec::new();
         for (index, toleration) in self.tolerations.iter().enumerate().filter(|(_, each)| each.seconds.is_some()) {
@@ -161,11 +163,12 @@ impl NodeRules {
                 timed.push(toleration);
             }
         }
-        let is_alone = |toleration: &Toleration| {
+        let is_uncovered = |toleration: &Toleration| {
             !self.tolerations.iter().any(|other| other.key.is_none() && other.covers(toleration))
                 && !permanent.iter().any(|other| other.covers(toleration))
         };
-        let lost: Vec<&Toleration> = timed.iter().copied().filter(|it| it.is_of_lost_node() && is_alone(it)).collect();
+        let lost: Vec<&Toleration> =
+            timed.iter().copied().filter(|it| it.is_of_lost_node() && is_uncovered(it)).collect();
         timed.retain(|each| !(lost.contains(each) && each.seconds == Some(TOLERATION_S)));
         if let [first, second] = lost[..]
             && first.seconds == second.seconds
@@ -219,20 +222,20 @@ impl Toleration {
         }
     }
 
-    /// Whether it matches every NoExecute taint that another does.
+    /// Whether this toleration matches every NoExecute taint that `other` matches.
     fn covers(&self, other: &Toleration) -> bool {
         (self.key.is_none() || self.key == other.key)
             && (self.value.is_none() || self.value == other.value)
             && self.effect.is_none_or(|effect| effect == "NoExecute")
     }
 
-    /// Whether it is for one of the taints of a lost node, which have no value.
+    /// Whether this tolerates the not-ready or unreachable taint, which have no value.
     fn is_of_lost_node(&self) -> bool {
         self.key.as_deref().is_some_and(|key| LOST_NODE_TAINTS.contains(&key))
             && self.value.as_ref().is_none_or(String::is_empty)
     }
 
-    /// `key=value`, `key` or `*`.
+    /// Formats the tolerated taint as `key=value`, `key` or `*`.
     fn taint(&self) -> String {
         match (&self.key, &self.value) {
             (None, _) => "*".to_owned(),
@@ -241,7 +244,7 @@ impl Toleration {
         }
     }
 
-    /// As an entry of `tolerations`: `key=value:NoSchedule`.
+    /// Formats the toleration as `key=value:NoSchedule`.
     fn shown(&self) -> String {
         self.effect.map_or_else(|| self.taint(), |effect| format!("{}:{effect}", self.taint()))
     }

@@ -19,12 +19,12 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
-/// The pods of a workload.
+/// The pod template of a workload.
 #[derive(Debug)]
 pub(super) struct Pod {
-    /// Their keys in a scenario. The typed fields below are added once all objects are known.
+    /// The workload's scenario table. The typed fields below are written to it once all objects are known.
     pub table: Table,
-    /// Their total requests; final only after admission.
+    /// The total requests, which are final only after admission.
     pub requests: Requests,
     pub labels: Labels,
     pub containers: Containers,
@@ -33,7 +33,7 @@ pub(super) struct Pod {
     pub volumes: Volumes,
     /// The annotations that configure a service mesh's sidecar injector.
     pub mesh_annotations: BTreeMap<String, String>,
-    /// The name of their PriorityClass, where their priority is not known yet.
+    /// The name of the PriorityClass, if the priority is not resolved yet.
     pub priority_class: Option<(String, Line)>,
     pub runtime_class: Option<(String, Line)>,
     /// The pods that a dump shows.
@@ -87,7 +87,9 @@ impl Pod {
     /// Reads the `metadata` and `status` of `pod`, and the fields of a pod's spec from `spec`.
     pub fn read_parts(pod: Part<'_>, spec: Part<'_>, namespace: &str, mut remarks: Remarks) -> Pod {
         let mut labels = pod.texts("metadata.labels");
-        labels.retain(|key, _| !REVISION_LABELS.iter().chain(&JOB_LABELS).chain(&POD_LABELS).any(|own| own == key));
+        labels.retain(|key, _| {
+            !REVISION_LABELS.iter().chain(&JOB_LABELS).chain(&POD_LABELS).any(|generated| generated == key)
+        });
         let mut table = Table::new(pod.line());
         let is_pod = pod.text("kind") == Some("Pod");
         let owner = controller(pod).map(|(kind, _)| kind);
@@ -117,7 +119,7 @@ impl Pod {
         }
     }
 
-    /// Whether another pod or template says the same, wherever it is defined.
+    /// Whether another pod or template is equivalent, ignoring source positions.
     pub fn is_like(&self, other: &Pod) -> bool {
         self.table.says_the_same(&other.table)
             && (&self.labels, &self.containers, &self.node_rules)
@@ -137,7 +139,7 @@ pub(super) fn mesh_annotations(object: Part<'_>) -> BTreeMap<String, String> {
     let mut given = BTreeMap::new();
     for key in super::sidecars::annotations() {
         let Some(value) = annotations.get(key).filter(|value| !value.is_empty()) else { continue };
-        // All but the two switches are resources of the proxy.
+        // All annotations except the two `inject` switches are resource quantities.
         if key.ends_with("/inject") || value.quantity("").is_some() {
             given.insert(key.to_owned(), value.node.text().unwrap_or_default().to_owned());
         }
@@ -148,7 +150,7 @@ pub(super) fn mesh_annotations(object: Part<'_>) -> BTreeMap<String, String> {
 fn disruption_annotations(pod: Part<'_>, table: &mut Table) {
     let line = pod.at("metadata.annotations").unwrap_or(pod).line();
     let keys = ["karpenter.sh/do-not-disrupt", "karpenter.sh/do-not-evict"];
-    // A duration protects a pod only for that long after its start; protecting it throughout is the cautious reading.
+    // A duration protects a pod only for that long after its start. Protecting it throughout is conservative.
     let protects = |value: &str| value == "true" || value.starts_with(|c: char| c.is_ascii_digit());
     if keys.into_iter().filter_map(|key| annotation(pod, key)).any(protects) {
         table.flag("do_not_disrupt", line, true);
@@ -158,10 +160,10 @@ fn disruption_annotations(pod: Part<'_>, table: &mut Table) {
     }
 }
 
-/// How long a scheduling gate is taken to stay: the controllers that set them, such as Kueue, respond within seconds.
+/// The assumed lifetime of a scheduling gate. Controllers that set them, such as Kueue, respond within seconds.
 const GATE: &str = "10s";
 
-/// Schedulers of the model; Fargate's acts where a profile selects the pod.
+/// The modeled schedulers. Fargate's applies if a profile selects the pod.
 const SCHEDULERS: [Option<&str>; 2] = [Some("default-scheduler"), Some("fargate-scheduler")];
 
 fn gates_and_scheduler(spec: Part<'_>, table: &mut Table, remarks: &mut Remarks) {
@@ -179,7 +181,7 @@ fn gates_and_scheduler(spec: Part<'_>, table: &mut Table, remarks: &mut Remarks)
     }
 }
 
-/// Sets the priority where the pod has a number, as running pods have; else returns the name of its class.
+/// Writes the priority if the spec has a number, as running pods do. Otherwise returns the PriorityClass name.
 fn priority(spec: Part<'_>, table: &mut Table) -> Option<(String, Line)> {
     if let Some(policy) = spec.one_of("preemptionPolicy", &["PreemptLowerPriority", "Never"]) {
         table.text("preemption_policy", spec.line(), policy);
@@ -192,7 +194,7 @@ fn priority(spec: Part<'_>, table: &mut Table) -> Option<(String, Line)> {
     Some((class?.text("").filter(|name| !name.is_empty())?.to_owned(), class?.line()))
 }
 
-/// A priority as a scenario has it: those above what users may have are named.
+/// Formats a priority for a scenario, with the system priorities by name.
 pub(super) fn priority_text(value: &str) -> &str {
     match value {
         "2000000000" => "system-cluster-critical",

@@ -11,23 +11,23 @@ struct Class {
     never_preempts: bool,
 }
 
-/// The PriorityClasses of the files.
+/// The imported PriorityClasses.
 #[derive(Debug, Default)]
 pub(super) struct Priorities {
     classes: BTreeMap<String, Class>,
-    /// The name of the class of pods that name none.
+    /// The name of the `globalDefault` class.
     usual: Option<String>,
 }
 
 impl Priorities {
-    /// Takes a PriorityClass.
+    /// Imports a PriorityClass.
     pub fn take(&mut self, name: String, object: Part<'_>) {
         let value = object.text("value").unwrap_or("0").to_owned();
         let never_preempts = object.one_of("preemptionPolicy", &["PreemptLowerPriority", "Never"]) == Some("Never");
         self.classes.insert(name.clone(), Class { value, never_preempts });
-        // Of several defaults the lowest counts, as in `getDefaultPriorityClass` of the Priority admission plugin.
+        // Among several defaults the lowest wins, as in `getDefaultPriorityClass` of the Priority admission plugin.
         let rank = |name: &String| (self.classes[name].value.parse::<i64>().unwrap_or(0), name.clone());
-        if object.is_set("globalDefault") && self.usual.as_ref().is_none_or(|usual| rank(&name) < rank(usual)) {
+        if object.is_set("globalDefault") && self.usual.as_ref().is_none_or(|default| rank(&name) < rank(default)) {
             self.usual = Some(name);
         }
     }
@@ -40,7 +40,7 @@ impl Priorities {
         let named = pod.priority_class.take();
         let (name, line) = match (&named, &self.usual) {
             (Some((name, line)), _) => (name, *line),
-            (None, Some(usual)) => (usual, pod.table.line()),
+            (None, Some(default)) => (default, pod.table.line()),
             (None, None) => return,
         };
         match self.classes.get(name) {

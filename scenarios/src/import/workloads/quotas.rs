@@ -7,7 +7,7 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
-/// The keys of `spec.hard` that mean each key of a scenario. Where several are given, the smallest counts.
+/// Each scenario key with its `spec.hard` keys. If several are set, the smallest applies.
 const RESOURCES: [(&str, &[&str]); 6] = [
     ("pods", &["pods", "count/pods"]),
     ("cpu", &["requests.cpu", "cpu"]),
@@ -27,7 +27,7 @@ const SCOPES: [&str; 7] = [
     "VolumeAttributesClass",
 ];
 
-/// The ResourceQuotas of the files, by namespace and name.
+/// The imported ResourceQuotas, by namespace and name.
 #[derive(Debug, Default)]
 pub(super) struct Quotas {
     quotas: BTreeMap<(String, String), Quota>,
@@ -43,12 +43,12 @@ struct Quota {
 }
 
 impl Quotas {
-    /// Takes a PriorityClass, which a scope may name.
+    /// Records a PriorityClass, which a quota scope may refer to.
     pub fn take_priority_class(&mut self, name: &str, object: Part<'_>) {
         self.priorities.insert(name.to_owned(), object.integer("value").unwrap_or(0));
     }
 
-    /// Takes a ResourceQuota, if it limits pods.
+    /// Imports a ResourceQuota, if it limits pods.
     pub fn take(&mut self, namespace: String, name: String, object: Part<'_>, diagnostics: &mut Diagnostics) {
         let mut quota = Quota { table: Table::new(object.line()), classes: BTreeMap::new() };
         let limits_pods = object.at("spec.hard").is_some_and(|hard| read_hard(hard, &mut quota.table));
@@ -120,12 +120,12 @@ fn read_hard(hard: Part<'_>, table: &mut Table) -> bool {
         let Some((thousandths, line)) = given.filter_map(|part| Some((part.quantity("")?, part.line()))).min() else {
             continue;
         };
-        // Far beyond any cluster, yet within the range of every key.
-        let whole = |unit: u128, most: u64| (thousandths / unit).min(most.into()) as u64;
+        // The cap is far beyond any cluster, but within the range of every key.
+        let in_units = |unit: u128, max: u64| (thousandths / unit).min(max.into()) as u64;
         match key {
-            "cpu" | "cpu_limit" => table.text(key, line, show_cpu(whole(1, 1 << 32))),
-            "memory" | "memory_limit" => table.text(key, line, show_memory(whole(1000 << 20, 1 << 32))),
-            _ => table.count(key, line, whole(1000, u32::MAX.into())),
+            "cpu" | "cpu_limit" => table.text(key, line, show_cpu(in_units(1, 1 << 32))),
+            "memory" | "memory_limit" => table.text(key, line, show_memory(in_units(1000 << 20, 1 << 32))),
+            _ => table.count(key, line, in_units(1000, u32::MAX.into())),
         };
     }
     RESOURCES.iter().any(|(key, _)| table.has(key))

@@ -45,13 +45,13 @@ impl Resources {
     }
 }
 
-/// What one pod requests in total.
+/// The total requests of one pod.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Requests {
     pub milli_cpu: u64,
-    /// Bytes.
+    /// The memory request, in bytes.
     pub memory: u64,
-    /// The use in bytes at which its main container is killed, while the others use what they request.
+    /// The pod memory usage, in bytes, at which the main container is OOM-killed if the others use their requests.
     pub memory_limit: Option<u64>,
 }
 
@@ -83,7 +83,7 @@ pub(super) fn in_units(resource: &str, thousandths: u128) -> u64 {
     u64::try_from(units).unwrap_or(u64::MAX)
 }
 
-/// An amount as a scenario has it.
+/// Formats an amount for a scenario.
 pub(super) fn show(resource: &str, thousandths: u128) -> String {
     let units = in_units(resource, thousandths);
     match resource {
@@ -93,7 +93,7 @@ pub(super) fn show(resource: &str, thousandths: u128) -> String {
     }
 }
 
-/// Shows bytes exactly, in the shortest way in which people write them.
+/// Formats bytes exactly, with the unit that gives the shortest text.
 pub(super) fn show_bytes(bytes: u64) -> String {
     const UNITS: [(&str, u64); 8] = [
         ("Ti", MIB << 20),
@@ -110,7 +110,7 @@ pub(super) fn show_bytes(bytes: u64) -> String {
     match shown {
         Some(shown) => shown,
         None if bytes == 0 => "0".to_owned(),
-        // A bare number so small is taken for a forgotten unit.
+        // A small number without a unit would be reported as a forgotten unit.
         None if bytes < MIB => format!("{}.{:03}k", bytes / 1_000, bytes % 1_000),
         None => bytes.to_string(),
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// Labels by their keys.
 pub(super) type Labels = BTreeMap<String, String>;
 
-/// What labels must fulfil, all of it; an empty selector selects everything.
+/// A label selector, whose requirements must all match. An empty selector matches everything.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Selector(pub Vec<NodeRequirement>);
 
@@ -21,7 +21,7 @@ impl Selector {
         read
     }
 
-    /// The selector of a plain map of labels, as a Service has it.
+    /// Creates a selector from a label map, as in a Service.
     pub fn of_labels(labels: Labels) -> Selector {
         let exact = |(key, value)| NodeRequirement { key, operator: Operator::In, values: vec![value] };
         Selector(labels.into_iter().map(exact).collect())
@@ -45,7 +45,7 @@ impl Selector {
         table.text_map("selector", line, labels).texts("selector_expressions", line, expressions);
     }
 
-    /// A label that all have which it selects, by which they can be looked up; `None` if there is no such one.
+    /// Returns a label that every match must have, for index lookups.
     pub fn exact(&self) -> Option<(&str, &str)> {
         self.0.iter().find_map(|requirement| match (requirement.operator, &requirement.values[..]) {
             (Operator::In, [value]) => Some((requirement.key.as_str(), value.as_str())),
@@ -53,13 +53,13 @@ impl Selector {
         })
     }
 
-    /// Whether it selects what has these labels.
+    /// Whether the selector matches these labels.
     pub fn selects(&self, labels: &Labels) -> bool {
         self.0.iter().all(|requirement| requirement.is_met(labels.get(&requirement.key).map(String::as_str)))
     }
 }
 
-/// Reads `matchExpressions`. Those that the API server would refuse are refused.
+/// Reads `matchExpressions`, and marks as invalid those that the API server would reject.
 pub(super) fn requirements<'a>(expressions: impl Iterator<Item = Part<'a>>) -> Vec<NodeRequirement> {
     expressions.filter_map(requirement).collect()
 }
@@ -88,7 +88,7 @@ fn requirement(expression: Part<'_>) -> Option<NodeRequirement> {
     is_valid.then(|| NodeRequirement { key: key.to_owned(), operator, values })
 }
 
-/// A requirement as a scenario has it: `key in a,b`.
+/// Formats a requirement in scenario syntax: `key in a,b`.
 pub(super) fn shown(requirement: &NodeRequirement) -> String {
     let operator = match requirement.operator {
         Operator::In => "in",

@@ -1,4 +1,4 @@
-//! What a pod's spec says of it as a server: its credentials, and the addresses that it is configured with.
+//! The parts of a pod spec that the traffic model needs: AWS credentials, readiness gates and configured addresses.
 
 use super::addresses::{Address, AddressBook, Configuration};
 use super::owners::Key;
@@ -7,14 +7,14 @@ use super::pod::Pod;
 use crate::diagnostics::Class;
 use crate::scenario::table::Table;
 
-/// What links a pod to other objects.
+/// A pod's references to other objects.
 #[derive(Debug, Default)]
 pub(super) struct Links {
     pub configuration: Configuration,
-    /// The hosts that its configuration names, once all files are read.
+    /// The hosts in the configuration. Set after all files are read.
     pub addresses: Vec<Address>,
     pub service_account: String,
-    /// Whether it has a readiness gate of the AWS Load Balancer Controller.
+    /// Whether the pod has a readiness gate of the AWS Load Balancer Controller.
     pub has_gate: bool,
 }
 

@@ -23,14 +23,15 @@ const LINKERD_RESOURCES: [&str; 4] = [
     "config.linkerd.io/proxy-memory-limit",
 ];
 
-/// In the same order. Source: the istiod chart's values.yaml, `global.proxy.resources`.
-/// Linkerd has no defaults: linkerd/linkerd2, charts/linkerd-control-plane/values.yaml, `proxy.resources`.
+/// The default proxy resources, in the order of [`ISTIO_RESOURCES`]. Source: the istiod chart's values.yaml,
+/// `global.proxy.resources`. Linkerd has no defaults: linkerd/linkerd2, charts/linkerd-control-plane/values.yaml,
+/// `proxy.resources`.
 const ISTIO_DEFAULTS: [&str; 4] = ["100m", "128Mi", "2", "1Gi"];
 
 /// Namespaces in which neither injector acts.
 const SYSTEM_NAMESPACES: [&str; 3] = ["kube-system", "kube-public", "kube-node-lease"];
 
-/// All annotations that matter here.
+/// Returns all injection annotations that are read.
 pub(super) fn annotations() -> impl Iterator<Item = &'static str> {
     [ISTIO_INJECT, LINKERD_INJECT].into_iter().chain(ISTIO_RESOURCES).chain(LINKERD_RESOURCES)
 }
@@ -70,15 +71,16 @@ fn is_exempt_from_linkerd(namespace: &str, namespaces: &Namespaces) -> bool {
 
 /// Follows the selectors of the istiod chart's MutatingWebhookConfiguration.
 fn is_istio_enabled(pod: &Pod, namespace: &str, namespaces: &Namespaces) -> bool {
-    let of_namespace = namespaces.labels(namespace);
+    let namespace_labels = namespaces.labels(namespace);
     let label = pod.labels.get(ISTIO_INJECT);
     if label.or(pod.mesh_annotations.get(ISTIO_INJECT)).is_some_and(|value| value == "false") {
         return false;
     }
-    match of_namespace.get("istio-injection") {
+    match namespace_labels.get("istio-injection") {
         Some(value) => value == "enabled",
         None => {
-            let has_revision = [&of_namespace, &pod.labels].iter().any(|labels| labels.contains_key("istio.io/rev"));
+            let has_revision =
+                [&namespace_labels, &pod.labels].iter().any(|labels| labels.contains_key("istio.io/rev"));
             has_revision || label.is_some_and(|value| value == "true")
         }
     }

@@ -1,4 +1,4 @@
-//! How pods start and end: their images, init containers, probes, hooks and grace.
+//! Pod startup and termination: images, init containers, readiness probes, preStop hooks and grace periods.
 
 use super::containers::{Containers, PROBE_PERIOD_S, Role};
 use super::part::Part;
@@ -8,10 +8,10 @@ use crate::scenario::table::Table;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
-/// What Kubernetes takes where a pod says nothing. Source: kubernetes/kubernetes, pkg/apis/core/v1/defaults.go.
+/// The default termination grace period, in seconds. Source: kubernetes/kubernetes, pkg/apis/core/v1/defaults.go.
 const GRACE_S: u64 = 30;
 
-/// How long an init container is taken to run of which nothing is known: most wait for a service or copy a file.
+/// The assumed run time of an init container, in seconds. Most wait for a service or copy a file.
 const INIT_S: u64 = 1;
 
 /// Sets the images of a pod and the time until it is Ready.
@@ -20,19 +20,19 @@ pub(super) fn write_start(containers: &Containers, table: &mut Table, remarks: &
     readiness(containers, table);
 }
 
-/// The main container's image, and those of the others, which the node must also pull before the pod is Ready.
+/// Writes the main image, and the other images that the node must pull before the pod is Ready.
 fn images(containers: &Containers, table: &mut Table, remarks: &mut Remarks) {
     let Some(main) = containers.main() else { return };
     let line = main.origin.0;
     if !main.image.is_empty() {
         table.text("image", line, &main.image).text("registry", line, registry(&main.image));
-        // `Never` asks no registry: the image is on the node before.
+        // `Never` is treated as `IfNotPresent`, because the image must already be on the node.
         let always = main.always_pulls.unwrap_or_else(|| pull_policy(&main.image) == "Always");
         table.text("image_pull_policy", line, if always { "Always" } else { "IfNotPresent" });
     }
-    let home = registry(&main.image);
+    let main_registry = registry(&main.image);
     let mut guessed = None;
-    let mut before = Vec::new();
+    let mut init_containers = Vec::new();
     for other in containers.all.iter().filter(|other| !std::ptr::eq(*other, main)) {
         let runs_first = other.role == Role::Init;
         if runs_first && other.run_time.is_none() {
@@ -41,25 +41,25 @@ fn images(containers: &Containers, table: &mut Table, remarks: &mut Remarks) {
         let seconds = if runs_first { other.run_time.unwrap_or(INIT_S) } else { 0 };
         match other.image.as_str() {
             "" if !runs_first => {}
-            "" => before.push(format!("{seconds}s")),
-            image if registry(image) == home => before.push(format!("{seconds}s {image}")),
-            image => before.push(format!("{seconds}s {image} {}", registry(image))),
+            "" => init_containers.push(format!("{seconds}s")),
+            image if registry(image) == main_registry => init_containers.push(format!("{seconds}s {image}")),
+            image => init_containers.push(format!("{seconds}s {image} {}", registry(image))),
         }
     }
-    table.texts("init_containers", line, before);
+    table.texts("init_containers", line, init_containers);
     if let Some(line) = guessed {
         remarks.assume(line, format!("the run time of the init containers is unknown, so {INIT_S}s each is assumed"));
     }
 }
 
-/// How long an init container of a running pod has run, in seconds.
+/// Returns the observed run time of an init container, in seconds.
 pub(super) fn run_time(name: &str, status: Option<Part<'_>>) -> Option<u64> {
     let mut known = status?.items("initContainerStatuses");
     let ended = known.find(|known| known.text("name") == Some(name))?.at("state.terminated")?;
     seconds_between(ended.text("startedAt")?, ended.text("finishedAt")?)
 }
 
-/// Whether an image comes from Amazon ECR, from Docker Hub, which counts pulls, or from elsewhere on the internet.
+/// Classifies an image's registry as Amazon ECR, Docker Hub (which rate-limits pulls), or another internet registry.
 fn registry(image: &str) -> &'static str {
     let host = image.split_once('/').map(|(host, _)| host);
     match host.filter(|host| host.contains(['.', ':']) || *host == "localhost") {
@@ -69,7 +69,7 @@ fn registry(image: &str) -> &'static str {
     }
 }
 
-/// What Kubernetes takes where nothing is said: the tag `latest`, or none, may name another image tomorrow.
+/// Returns the default pull policy: `Always` for the tag `latest` or no tag.
 fn pull_policy(image: &str) -> &'static str {
     match &image[without_tag(image).len()..] {
         "" | ":latest" => "Always",
@@ -83,8 +83,8 @@ pub(super) fn without_tag(image: &str) -> &str {
     image[path..].find([':', '@']).map_or(image, |end| &image[..path + end])
 }
 
-/// When the readiness probe of the slowest container first asks. Without an initial delay nothing is known of the program,
-/// and the usual time until a pod is Ready stands.
+/// Writes the delay until the slowest container can pass its readiness probe. Without an initial delay, the default
+/// startup time applies.
 fn readiness(containers: &Containers, table: &mut Table) {
     let probed = containers.running().filter_map(|container| {
         let ready = container.readiness.as_ref()?;
@@ -100,7 +100,8 @@ fn readiness(containers: &Containers, table: &mut Table) {
     }
 }
 
-/// Its grace and its preStop hooks, which run side by side. How long the program takes after them no file says: its grace.
+/// Writes the grace period and the longest preStop hook. After the hook, the process is assumed to use the rest of the
+/// grace period.
 pub(super) fn end(spec: Part<'_>, table: &mut Table, remarks: &mut Remarks) {
     let given = spec.get("terminationGracePeriodSeconds");
     let grace = spec.count("terminationGracePeriodSeconds").unwrap_or(GRACE_S);
@@ -131,7 +132,8 @@ pub(super) fn end(spec: Part<'_>, table: &mut Table, remarks: &mut Remarks) {
     }
 }
 
-/// How long a hook sleeps: `sleep: {seconds: 15}`, or a command such as `sh -c "sleep 15; nginx -s quit"`.
+/// Returns the seconds that a hook sleeps: `sleep: {seconds: 15}`, or a command such as `sh -c "sleep 15; nginx -s
+/// quit"`.
 fn sleeps(hook: Part<'_>) -> Option<u64> {
     if let Some(seconds) = hook.count("sleep.seconds") {
         return Some(seconds);
@@ -146,7 +148,7 @@ fn sleeps(hook: Part<'_>) -> Option<u64> {
     (!slept.is_empty() || words.contains(&"/wait-shutdown")).then(|| slept.into_iter().fold(0, u64::saturating_add))
 }
 
-/// Seconds as a scenario has them; what is longer than a month is a slip, and as good as a month.
+/// Formats seconds as a duration, capped at 31 days, which is the longest run.
 pub(super) fn seconds(count: u64) -> String {
     show_duration(SimDuration::from_secs(count.min(31 * 86_400)))
 }

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 pub(super) struct Volumes {
     /// The names of the PersistentVolumeClaims that it mounts.
     pub claims: Vec<(String, Origin)>,
-    /// The `volumeClaimTemplates` of its StatefulSet, by name.
+    /// The StatefulSet's `volumeClaimTemplates`, by name.
     pub templates: BTreeMap<String, Claim>,
     /// The ordinal in the name of the StatefulSet's first pod.
     pub first_ordinal: u64,
@@ -53,7 +53,7 @@ impl Volumes {
         volumes
     }
 
-    /// Reads what a StatefulSet says of the volumes of its pods.
+    /// Reads a StatefulSet's `volumeClaimTemplates` and first ordinal.
     pub fn read_templates(&mut self, stateful_set: Part<'_>) {
         for template in stateful_set.items("spec.volumeClaimTemplates") {
             self.templates.insert(template.text("metadata.name").unwrap_or_default().to_owned(), Claim::read(template));
@@ -80,7 +80,7 @@ struct ZonalClaim {
 /// Finds the zonal volumes of workloads, and collects their claims.
 pub(super) struct Binder<'a> {
     storage: &'a Storage,
-    /// The zone of each node of the files, by name.
+    /// The zone of each imported node, by name.
     node_zones: &'a BTreeMap<String, Option<String>>,
     summaries: &'a mut Summaries,
     claims: BTreeMap<(String, String), ZonalClaim>,
@@ -95,7 +95,7 @@ impl<'a> Binder<'a> {
         Binder { storage, node_zones, summaries, claims: BTreeMap::new() }
     }
 
-    /// Sets the volume keys of a workload, which the scenario calls `name`.
+    /// Writes the volume keys of the workload that the scenario calls `name`.
     pub fn bind(&mut self, key: &Key, name: &str, workload: &mut Workload) {
         let pod = &mut workload.pod;
         if key.kind == Kind::StatefulSet {
@@ -124,9 +124,10 @@ impl<'a> Binder<'a> {
         let volumes = pod.volumes.clone();
         // Each ordinal's claims: those named after a template, and those that only its pod mounts.
         let mut owned: BTreeMap<(u64, String), Option<&Claim>> = BTreeMap::new();
-        for seen in &pod.observed {
-            let own = seen.claims.iter().filter(|claim| volumes.claims.iter().all(|(shared, _)| shared != *claim));
-            owned.extend(own.filter_map(|claim| Some(((seen.ordinal?, claim.clone()), None))));
+        for observed_pod in &pod.observed {
+            let exclusive =
+                observed_pod.claims.iter().filter(|claim| volumes.claims.iter().all(|(shared, _)| shared != *claim));
+            owned.extend(exclusive.filter_map(|claim| Some(((observed_pod.ordinal?, claim.clone()), None))));
         }
         let mut declared_bytes = None;
         for (template_name, template) in &volumes.templates {
@@ -155,14 +156,15 @@ impl<'a> Binder<'a> {
                 self.claims.insert((key.namespace.clone(), claim_name), ZonalClaim { stateful_pod, ..claim });
             }
         }
-        // Existing claims show what the volumes really are.
+        // Existing claims take precedence over the templates.
         let bytes = if has_existing { bytes_by_ordinal.into_values().max() } else { declared_bytes };
         if let Some(bytes) = bytes {
             pod.table.text("volume", line, show_bytes(bytes));
         }
     }
 
-    /// The claim of this name, if its volume is zonal. One that is in no file is taken to be like its template, or EBS.
+    /// Returns the named claim if its volume is zonal. A claim that is not in the input is assumed to match its
+    /// template, or to be EBS.
     fn zonal(
         &mut self,
         key: &Key,
@@ -171,8 +173,8 @@ impl<'a> Binder<'a> {
         line: Line,
         pod: &mut Pod,
     ) -> Option<ZonalClaim> {
-        let mounting = pod.observed.iter().filter(|seen| seen.claims.iter().any(|claim| claim == name));
-        let zone_of_pod = mounting.filter_map(|seen| self.zone_of_node(seen.node.as_ref()?)).min();
+        let mounting = pod.observed.iter().filter(|observed_pod| observed_pod.claims.iter().any(|claim| claim == name));
+        let zone_of_pod = mounting.filter_map(|observed_pod| self.zone_of_node(observed_pod.node.as_ref()?)).min();
         let Some(claim) = self.storage.claim(&key.namespace, name).or(template) else {
             let about = format!("PersistentVolumeClaim {}/{name}", key.namespace);
             let text = "the claim is mounted but not in the input, so it is assumed to be an EBS volume, which keeps its \

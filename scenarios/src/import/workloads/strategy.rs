@@ -10,13 +10,13 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Node};
 use crate::yaml::IntOrPercent;
 
-/// How long a person is assumed to take to promote a Rollout that waits for it.
+/// The assumed delay until a paused Rollout is promoted manually.
 const MANUAL_PROMOTION: &str = "1m";
 
 /// The keys that a Deployment's strategy can set.
 const DEPLOYMENT_KEYS: [&str; 5] = ["strategy", "max_surge", "max_unavailable", "min_ready", "paused"];
 
-/// Reads how a workload replaces its pods.
+/// Reads a workload's update strategy.
 pub(super) fn strategy(kind: &str, object: Part<'_>, pod: &mut Pod) {
     read(kind, object, &mut pod.table, &mut pod.remarks);
 }
@@ -53,7 +53,7 @@ fn read(kind: &str, object: Part<'_>, table: &mut Table, remarks: &mut Remarks) 
     }
 }
 
-/// Reports a bound of `updateStrategy.rollingUpdate` that the model has only at its default.
+/// Reports a non-default bound of `updateStrategy.rollingUpdate`, for which the model only supports the default.
 fn leave_out_unless(spec: Part<'_>, field: &str, default: u64, kind: &str, remarks: &mut Remarks) {
     let path = format!("updateStrategy.rollingUpdate.{field}");
     let is_default =
@@ -109,7 +109,7 @@ fn canary(strategy: Part<'_>, table: &mut Table, remarks: &mut Remarks) {
     table.tables("canary_steps", strategy.line(), steps);
 }
 
-/// A pause is a number of seconds or a duration such as `10m`. Without either it lasts until a person promotes the Rollout.
+/// Reads a pause: seconds, or a duration such as `10m`. Without a duration, it lasts until a manual promotion.
 fn pause_duration(pause: Part<'_>, remarks: &mut Remarks) -> String {
     match pause.text("duration") {
         Some(text) => text.parse().map_or_else(|_| text.to_owned(), seconds),
@@ -195,7 +195,7 @@ struct ReferringRollout {
 }
 
 impl ReferringRollouts {
-    /// Takes a Rollout that has a `workloadRef`.
+    /// Imports a Rollout that has a `workloadRef`.
     pub fn take(&mut self, namespace: String, name: String, object: Part<'_>) {
         let mut remarks = Remarks::new(super::about("Rollout", &namespace, &name));
         let mut table = Table::new(object.line());
@@ -206,7 +206,7 @@ impl ReferringRollouts {
         self.0.push(ReferringRollout { key, deployment, replicas: object.count("spec.replicas"), table, remarks });
     }
 
-    /// Puts each Rollout in the place of its Deployment, which a finished migration has scaled to zero.
+    /// Replaces each referenced Deployment, which a finished migration has scaled to zero, with its Rollout.
     pub fn finish(&mut self, owners: &mut Owners, diagnostics: &mut Diagnostics) {
         for rollout in std::mem::take(&mut self.0) {
             let referenced = Key { name: rollout.deployment, ..rollout.key.clone() };

@@ -1,4 +1,4 @@
-//! Notes that may hold for many objects, reported once with the number of the others.
+//! Notes that may apply to many objects. Each is reported once, with the number of objects.
 
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 pub(super) struct Summaries(BTreeMap<(bool, String), BTreeMap<String, Line>>);
 
 impl Summaries {
-    /// Notes something that could change the verdict.
+    /// Records a warning.
     pub fn warn(&mut self, line: Line, about: &str, text: &str) {
         self.0.entry((true, text.to_owned())).or_default().entry(about.to_owned()).or_insert(line);
     }
 
-    /// Notes an assumption.
+    /// Records an assumption.
     pub fn assume(&mut self, line: Line, about: &str, text: &str) {
         self.0.entry((false, text.to_owned())).or_default().entry(about.to_owned()).or_insert(line);
     }

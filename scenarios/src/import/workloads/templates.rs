@@ -32,7 +32,7 @@ const KINDS: [(&str, &[&str]); 8] = [
     ("Service", &[""]),
 ];
 
-/// What the RuntimeClass admission plugin adds to a pod.
+/// The settings that the RuntimeClass admission plugin adds to a pod.
 #[derive(Debug)]
 struct RuntimeClass {
     overhead: Amounts,
@@ -40,7 +40,7 @@ struct RuntimeClass {
     tolerations: Vec<Toleration>,
 }
 
-/// The objects that change what the pods of a template are like.
+/// The objects that affect the pods of a template.
 #[derive(Debug, Default)]
 pub(super) struct Templates {
     pub observed: ObservedPods,
@@ -57,7 +57,7 @@ pub(super) struct Templates {
 }
 
 impl Templates {
-    /// Looks at any object. Returns whether no other part of the importer needs to.
+    /// Inspects any object. Returns true if no other importer needs it.
     pub fn take(&mut self, kind: &str, object: Part<'_>, diagnostics: &mut Diagnostics) -> bool {
         let namespace = object.text("metadata.namespace").filter(|name| !name.is_empty()).unwrap_or("default");
         let name = object.text("metadata.name").unwrap_or_default();
@@ -105,7 +105,8 @@ impl Templates {
         self.operators.finish(owners, &mut self.summaries);
     }
 
-    /// Writes each workload's template into its table, but for the constraints on other pods. Returns `volume_claims`.
+    /// Writes each workload's pod template to its table, except for affinity and spread. Returns the `volume_claims`
+    /// tables.
     pub fn finish(&mut self, owners: &mut Owners, diagnostics: &mut Diagnostics) -> Vec<Table> {
         label_jobs(owners);
         let names: Vec<String> = owners.workloads.keys().map(|key| owners.name(key).to_owned()).collect();
@@ -147,8 +148,8 @@ impl Templates {
             self.summaries.assume(line, &pod.remarks.about, text);
         }
         // Built-in plugins run again after a webhook has changed the pod, so injected containers get defaults too.
-        if let Some(refusal) = self.limit_ranges.admit(&key.namespace, &mut pod.containers) {
-            self.summaries.warn(line, &pod.remarks.about, &format!("{refusal}; the pods are simulated anyway"));
+        if let Some(rejection) = self.limit_ranges.admit(&key.namespace, &mut pod.containers) {
+            self.summaries.warn(line, &pod.remarks.about, &format!("{rejection}; the pods are simulated anyway"));
         }
     }
 
@@ -180,7 +181,7 @@ impl Templates {
     }
 }
 
-/// Gives the pods of Jobs the labels with their Job's name, if a constraint asks for them.
+/// Adds the job name labels to the pods of Jobs, if any constraint uses them.
 fn label_jobs(owners: &mut Owners) {
     let mentioned = owners.workloads.values().flat_map(|workload| workload.pod.constraints.label_keys());
     let used: BTreeSet<String> = mentioned.filter(|key| JOB_LABELS[..2].contains(key)).map(str::to_owned).collect();

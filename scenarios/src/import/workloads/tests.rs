@@ -10,7 +10,7 @@ mod fields;
 mod objects;
 mod samples;
 
-/// What comes of manifests: the lists of a scenario as TOML, and what is told.
+/// The result of an import: the scenario lists as TOML, and the diagnostics.
 struct Imported {
     toml: String,
     diagnostics: Diagnostics,
@@ -62,23 +62,23 @@ fn value(node: Node) -> String {
 }
 
 impl Imported {
-    /// The lines of the one workload, without those of what it is.
-    fn said(&self) -> String {
-        let of_all = ["[[", "name = ", "labels = ", "image = ", "replicas = 1\n"];
-        let lines = self.toml.lines().filter(|line| !of_all.iter().any(|start| format!("{line}\n").starts_with(start)));
+    /// Returns the TOML lines of the only workload, without its header, name, labels and image.
+    fn settings(&self) -> String {
+        let common = ["[[", "name = ", "labels = ", "image = ", "replicas = 1\n"];
+        let lines = self.toml.lines().filter(|line| !common.iter().any(|start| format!("{line}\n").starts_with(start)));
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    /// All remarks and what is left out, one a line.
-    fn diagnostics(&self) -> String {
+    /// Returns all diagnostics, one per line.
+    fn messages(&self) -> String {
         let remarks = self.diagnostics.assumed.iter().chain(&self.diagnostics.warnings);
         let remarks = remarks.map(|remark| format!("{}: {}: {}", remark.line.number, remark.about, remark.text));
-        let left_out =
+        let not_modelled =
             self.diagnostics.not_modelled.iter().map(|(name, (count, _))| format!("not modelled: {name} ({count})"));
-        remarks.chain(left_out).collect::<Vec<_>>().join("\n")
+        remarks.chain(not_modelled).collect::<Vec<_>>().join("\n")
     }
 
-    /// The plan of a scenario that holds the workloads.
+    /// Loads a scenario with the imported workloads.
     fn plan(&self) -> Plan {
         let folder = tempfile::tempdir().expect("a folder for the test");
         let file = folder.path().join("imported.toml");

@@ -1,8 +1,8 @@
-//! Points in time as Kubernetes writes them: `2026-05-01T10:00:00Z`.
+//! Kubernetes timestamps, such as `2026-05-01T10:00:00Z`.
 
 use sim_eks::quantity::Date;
 
-/// Seconds from one time to another that is not before it.
+/// Returns the seconds from `from` to `to`, or `None` if `to` is earlier or either is invalid.
 pub(super) fn seconds_between(from: &str, to: &str) -> Option<u64> {
     let (from_day, from) = read(from)?;
     let (to_day, to) = read(to)?;
@@ -22,7 +22,7 @@ mod tests {
     use super::seconds_between;
 
     #[test]
-    fn time_passes_over_midnight_and_not_backwards() {
+    fn seconds_between_spans_midnight_and_rejects_negative_intervals() {
         for (from, to, seconds) in [
             ("2026-05-01T10:00:00Z", "2026-05-01T10:01:30Z", Some(90)),
             ("2026-12-31T23:59:59Z", "2027-01-01T00:00:01.250000Z", Some(2)),

@@ -1,4 +1,5 @@
-//! Services and webhooks, the workloads behind them, the entries in front of them, and the calls that the configuration of pods suggests.
+//! Imports Services and webhooks with their workloads, the load balancers and proxies in front of them, and the calls
+//! between them.
 
 mod calls;
 mod config_maps;
@@ -24,10 +25,10 @@ type Name = (String, String);
 /// The workloads behind each Service that has any.
 type Served<'a> = BTreeMap<&'a Name, Vec<&'a Home>>;
 
-/// The most tables that a scenario takes in a list.
+/// The maximum number of tables in a scenario list.
 const TABLES_MAX: usize = 10_000;
 
-/// What is known of Services and their entries so far.
+/// The Services and related objects imported so far.
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
     services: BTreeMap<Name, Service>,
@@ -61,7 +62,7 @@ const KINDS: [(&str, &[&str]); 6] = [
     ("ValidatingWebhookConfiguration", &["admissionregistration.k8s.io"]),
 ];
 
-/// What traffic adds to a scenario.
+/// The traffic tables of a scenario.
 pub(super) struct Tables {
     pub lists: Vec<(&'static str, Vec<Table>)>,
     /// The key `sidecar` of each workload that has one, by the workload's index.
@@ -71,7 +72,7 @@ pub(super) struct Tables {
 }
 
 impl Traffic {
-    /// Takes an object if it tells of traffic alone.
+    /// Imports an object that only concerns traffic. Returns false for any other object.
     pub fn take(&mut self, kind: &str, object: Part<'_>, diagnostics: &mut Diagnostics) -> bool {
         let is_known = super::is_of(&KINDS, kind, object);
         if is_known && kind.ends_with("WebhookConfiguration") {
@@ -104,7 +105,7 @@ impl Traffic {
         true
     }
 
-    /// Gives the pods of ServiceAccounts with an IAM role their credentials.
+    /// Marks a workload as using IRSA if its ServiceAccount has an IAM role.
     pub fn give_credentials(&self, key: &Key, workload: &mut Workload) {
         let role = self.roles.get(&(key.namespace.clone(), workload.pod.links.service_account.clone()));
         if let Some(line) = role.filter(|_| !workload.pod.table.has("credentials")) {
@@ -112,7 +113,7 @@ impl Traffic {
         }
     }
 
-    /// The lists of a scenario from `services` to `calls`.
+    /// Returns the scenario lists from `services` to `calls`.
     pub fn tables(&self, workloads: &[(Key, Workload)], all: &Neighbourhood, diagnostics: &mut Diagnostics) -> Tables {
         let served =
             self.services.iter().filter_map(|(name, service)| Some((name, service.workloads(name, all, diagnostics)?)));
@@ -132,13 +133,14 @@ impl Traffic {
         tables
     }
 
-    /// A Service with the name of its only workload needs no table, unless another Service shares that workload.
+    /// Returns the `services` tables. A Service named like its only workload needs none, unless another Service shares
+    /// that workload.
     fn service_tables(&self, served: &Served<'_>) -> Vec<Table> {
-        let several = served.iter().filter(|(_, homes)| homes.len() > 1);
+        let several = served.iter().filter(|(_, backends)| backends.len() > 1);
         let shared: BTreeSet<(&String, &String)> =
-            several.flat_map(|(name, homes)| homes.iter().map(|home| (&name.0, &home.name))).collect();
-        let table = |(name, homes): (&&Name, &Vec<&Home>)| {
-            self.services[*name].table(name, homes, shared.contains(&(&name.0, &name.1)))
+            several.flat_map(|(name, backends)| backends.iter().map(|backend| (&name.0, &backend.name))).collect();
+        let table = |(name, backends): (&&Name, &Vec<&Home>)| {
+            self.services[*name].table(name, backends, shared.contains(&(&name.0, &name.1)))
         };
         served.iter().filter_map(table).collect()
     }
@@ -164,7 +166,7 @@ fn reference((namespace, name): &Name) -> String {
     format!("{namespace}/{name}")
 }
 
-/// The name, with a number if it is taken in its scope.
+/// Reserves a name in a scope, with a numeric suffix if it is taken.
 fn unique(name: &str, scope: &str, taken: &mut BTreeSet<Name>) -> String {
     let mut names = std::iter::once(name.to_owned()).chain((2..).map(|number| format!("{name}-{number}")));
     names.find(|name| taken.insert((scope.to_owned(), name.clone()))).expect("numbers do not end")
@@ -205,7 +207,7 @@ impl Service {
         service
     }
 
-    /// The workloads whose pods it selects, if there are any.
+    /// Returns the workloads that the Service selects, if any.
     fn workloads<'h>(
         &self,
         name: &Name,
@@ -220,11 +222,11 @@ impl Service {
         Some(selected)
     }
 
-    /// Its table, unless the name of its only workload says it all.
-    fn table(&self, (namespace, name): &Name, homes: &[&Home], is_shared: bool) -> Option<Table> {
+    /// Returns the Service's table, unless the name of its only workload implies it.
+    fn table(&self, (namespace, name): &Name, backends: &[&Home], is_shared: bool) -> Option<Table> {
         let (line, mut table) = (self.line, Table::new(self.line));
         table.text("name", line, name).text("namespace", line, namespace);
-        match homes {
+        match backends {
             [only] if only.name == *name && self.distribution.is_none() && !is_shared => return None,
             [only] => table.text("deployment", line, &only.name),
             _ => table.text_map("selector", line, self.selector.clone()),

@@ -9,7 +9,7 @@ use crate::scenario::table::Table;
 use crate::scenario::tree::Entry;
 use std::collections::BTreeMap;
 
-/// Fields of a pod that only some kinds of workload have a key for, by that key.
+/// Pod fields that only some workload kinds support, by scenario key.
 const PLACING: [(&str, &str); 4] = [
     ("gpus", "containers.resources.nvidia.com/gpu"),
     ("gated_for", "schedulingGates"),
@@ -17,7 +17,7 @@ const PLACING: [(&str, &str); 4] = [
     ("host_network", "hostNetwork (host ports are simulated, but the pods still use an IP address)"),
 ];
 
-/// Lists of a scenario, in its order.
+/// The scenario lists, in the order in which they are written.
 const LISTS: [&str; 10] = [
     "deployments",
     "jobs",
@@ -31,7 +31,7 @@ const LISTS: [&str; 10] = [
     "calls",
 ];
 
-/// Writes all workloads, in the order of the files. Returns the hosts outside the cluster that they name.
+/// Writes all workloads in input order. Returns the external hosts that they refer to.
 pub(super) fn write(
     mut owners: Owners,
     traffic: &Traffic,
@@ -41,9 +41,9 @@ pub(super) fn write(
     let mut workloads: Vec<(Key, Workload)> = std::mem::take(&mut owners.workloads).into_iter().collect();
     workloads.sort_by_key(|(_, workload)| workload.pod.table.line());
     let names: Vec<String> = workloads.iter().map(|(key, _)| owners.name(key).to_owned()).collect();
-    let neighbourhood = Neighbourhood::of(&workloads, &names);
-    let hosts = external_hosts(&workloads, &neighbourhood);
-    let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &neighbourhood, diagnostics);
+    let workload_index = Neighbourhood::of(&workloads, &names);
+    let hosts = external_hosts(&workloads, &workload_index);
+    let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &workload_index, diagnostics);
     let mut lists = BTreeMap::from_iter(lists);
     // A proxy ends when it has drained, not at the end of its grace period.
     proxies.into_iter().for_each(|index| workloads[index].1.pod.table.remove("ends_after"));
@@ -65,11 +65,11 @@ pub(super) fn write(
     hosts
 }
 
-fn external_hosts(workloads: &[(Key, Workload)], neighbourhood: &Neighbourhood) -> Vec<ExternalHost> {
+fn external_hosts(workloads: &[(Key, Workload)], workload_index: &Neighbourhood) -> Vec<ExternalHost> {
     let mut hosts = Vec::new();
     for (index, (_, workload)) in workloads.iter().enumerate() {
         for address in workload.pod.links.addresses.iter().filter(|address| address.service.is_none()) {
-            let caller = neighbourhood.home(index).map(|home| home.name.clone());
+            let caller = workload_index.home(index).map(|candidate| candidate.name.clone());
             hosts.push(ExternalHost { caller, host: address.host.clone(), line: address.line });
         }
     }
@@ -109,11 +109,11 @@ pub(super) struct Home {
     pub index: usize,
     namespace: String,
     labels: Labels,
-    /// Its name, with its namespace where that is not unique.
+    /// The name, qualified with the namespace if it is not unique.
     pub name: String,
 }
 
-/// All of them, and the places of those that have a label: a large cluster has thousands.
+/// The selectable workloads, indexed by label, because a large cluster has thousands.
 pub(super) struct Neighbourhood {
     homes: Vec<Home>,
     by_label: BTreeMap<(String, String), Vec<usize>>,
@@ -123,36 +123,37 @@ impl Neighbourhood {
     fn of(workloads: &[(Key, Workload)], names: &[String]) -> Neighbourhood {
         let listed =
             || workloads.iter().zip(names).enumerate().filter(|(_, ((key, _), _))| key.kind.list() == LISTS[0]);
-        let mut times: BTreeMap<&str, u32> = BTreeMap::new();
-        listed().for_each(|(_, (_, name))| *times.entry(name).or_insert(0) += 1);
-        let homes = listed().map(|(index, ((key, workload), name))| Home {
+        let mut name_counts: BTreeMap<&str, u32> = BTreeMap::new();
+        listed().for_each(|(_, (_, name))| *name_counts.entry(name).or_insert(0) += 1);
+        let selectable = listed().map(|(index, ((key, workload), name))| Home {
             index,
             namespace: key.namespace.clone(),
             labels: workload.pod.labels.clone(),
-            name: if times[name.as_str()] > 1 { format!("{}/{name}", key.namespace) } else { name.clone() },
+            name: if name_counts[name.as_str()] > 1 { format!("{}/{name}", key.namespace) } else { name.clone() },
         });
-        let homes: Vec<Home> = homes.collect();
+        let selectable: Vec<Home> = selectable.collect();
         let mut by_label: BTreeMap<(String, String), Vec<usize>> = BTreeMap::new();
-        for (place, home) in homes.iter().enumerate() {
-            for (key, value) in &home.labels {
-                by_label.entry((key.clone(), value.clone())).or_default().push(place);
+        for (position, candidate) in selectable.iter().enumerate() {
+            for (key, value) in &candidate.labels {
+                by_label.entry((key.clone(), value.clone())).or_default().push(position);
             }
         }
-        Neighbourhood { homes, by_label }
+        Neighbourhood { homes: selectable, by_label }
     }
 
     /// The workload with this index, if a Service can select it.
     pub fn home(&self, index: usize) -> Option<&Home> {
-        self.homes.binary_search_by_key(&index, |home| home.index).ok().map(|place| &self.homes[place])
+        self.homes.binary_search_by_key(&index, |candidate| candidate.index).ok().map(|position| &self.homes[position])
     }
 
-    /// The workloads whose pods a Service selects; none without a selector.
+    /// Returns the workloads whose pods a Service selects. An empty selector selects none.
     pub fn selected(&self, namespace: &str, selector: &Labels) -> Vec<&Home> {
         let with = |(key, value): (&String, &String)| self.by_label.get(&(key.clone(), value.clone()));
-        let fewest = selector.iter().filter_map(with).min_by_key(|places| places.len());
-        let is_selected = |home: &&Home| {
-            home.namespace == namespace && selector.iter().all(|(key, value)| home.labels.get(key) == Some(value))
+        let smallest = selector.iter().filter_map(with).min_by_key(|positions| positions.len());
+        let is_selected = |candidate: &&Home| {
+            candidate.namespace == namespace
+                && selector.iter().all(|(key, value)| candidate.labels.get(key) == Some(value))
         };
-        fewest.into_iter().flatten().map(|place| &self.homes[*place]).filter(is_selected).collect()
+        smallest.into_iter().flatten().map(|position| &self.homes[*position]).filter(is_selected).collect()
     }
 }

@@ -23,9 +23,9 @@ const MONTHS: [&str; 12] = [
 #[derive(Clone, Copy)]
 pub(super) struct DateTime {
     pub year: u32,
-    /// The month and the day, unless the order is open.
+    /// The month and the day, in that order unless the order is ambiguous.
     pub fields: [u32; 2],
-    /// The form has both orders in use: `01/02/2026`.
+    /// Whether either the day or the month may come first, as in `01/02/2026`.
     pub is_order_open: bool,
     nanos_of_day: u64,
     /// Seconds ahead of UTC, if stated.
@@ -76,8 +76,8 @@ impl DateTime {
     }
 }
 
-/// Reads a date and time such as `2026-03-01T12:00:00Z` as seconds since 1970. Without an offset, it is in UTC. `None` for
-/// any other text, and for a date such as `01/02/2026` whose order is open.
+/// Parses a date and time such as `2026-03-01T12:00:00Z` into seconds since 1970. The default offset is UTC. Returns
+/// `None` for any other text, and for an ambiguous date such as `01/02/2026`.
 pub fn parse_time(text: &str) -> Option<i64> {
     let nanos = DateTime::read(text.trim()).filter(|date| !date.is_order_open)?.nanos(false)?;
     Some((nanos / SECOND) as i64)

@@ -1,4 +1,4 @@
-//! Decimal numbers as programs and spreadsheets write them, `10.5`, `1.05E+01`, without a loss by floats.
+//! Exact parsing of decimal numbers such as `10.5` and `1.05E+01`, without floating-point rounding.
 
 /// A number of 0 or more: `digits` times ten to the power of `exponent`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -7,11 +7,11 @@ pub struct Decimal {
     exponent: i32,
 }
 
-/// Most digits that are read: beyond, a number is refused.
+/// The maximum number of digits.
 const DIGITS_MAX: usize = 30;
 
 impl Decimal {
-    /// Reads a number; `None` if the text is none.
+    /// Parses a number, or returns `None` for any other text.
     pub fn read(text: &str) -> Option<Decimal> {
         let (number, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
         let exponent: i32 = exponent.parse().ok().filter(|power| (-40..=40).contains(power))?;
@@ -25,12 +25,12 @@ impl Decimal {
         Some(Decimal { digits, exponent: exponent - fraction.len() as i32 })
     }
 
-    /// The number in units of ten to the power of `-places`, cut off; `None` where it is beyond 64 bits.
+    /// Returns the number times `10^places`, rounded down, or `None` on overflow.
     pub fn floor(self, places: i32) -> Option<u64> {
         self.scaled(places, |digits, divisor| digits / divisor)
     }
 
-    /// The number rounded up to a whole one; `None` where it is beyond 64 bits.
+    /// Returns the number rounded up to an integer, or `None` on overflow.
     pub fn ceil(self) -> Option<u64> {
         self.scaled(0, u128::div_ceil)
     }
@@ -67,8 +67,8 @@ mod tests {
         ] {
             assert_eq!(nanos(text), Some(expected), "{text}");
         }
-        for wrong in ["", "-1", "nan", "1.x", "1,234", "1.2.3", "e5", "1e", "99999999999999", "1e41"] {
-            assert_eq!(nanos(wrong), None, "{wrong}");
+        for invalid in ["", "-1", "nan", "1.x", "1,234", "1.2.3", "e5", "1e", "99999999999999", "1e41"] {
+            assert_eq!(nanos(invalid), None, "{invalid}");
         }
     }
 
@@ -80,7 +80,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_a_number_or_none(text in "[0-9.,eE+-]{0,40}") {
+        fn floor_is_at_most_ceil_for_any_text(text in "[0-9.,eE+-]{0,40}") {
             if let Some(number) = Decimal::read(&text) {
                 prop_assert!(number.floor(0) <= number.ceil());
             }

@@ -8,10 +8,10 @@ use std::borrow::Cow;
 /// Separators that only ever group thousands.
 const GROUPING: [char; 6] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '\u{2019}'];
 
-/// How a file writes numbers. Only cells such as `1.200` and `1,200` depend on it; all others speak for themselves.
+/// The number format of a file. Only ambiguous cells such as `1.200` and `1,200` depend on it.
 pub(crate) struct Numbers {
     delimiter: u8,
-    /// The decimal separators that cells have proved.
+    /// Whether unambiguous cells use a decimal point, or a decimal comma.
     has_points: bool,
     has_commas: bool,
     /// No value reaches 1,000, so `4.608` is not ambiguous.
@@ -28,11 +28,11 @@ pub(crate) struct Ambiguous {
     pub mark: char,
 }
 
-/// What the separators within one number prove.
+/// The decimal separator that can be inferred from a single number.
 #[derive(Clone, Copy)]
 enum Shape {
     Integer,
-    /// This is the decimal separator, whether or not the number has decimals.
+    /// The decimal separator is known, even if the number has no decimals.
     Decimal(char),
     Ambiguous(char),
 }
@@ -43,14 +43,15 @@ impl Numbers {
         Numbers { delimiter, has_points: false, has_commas: false, is_small: false, ambiguous: [None, None] }
     }
 
-    /// For values that are too small to have thousands separators. It needs no [`observe`](Self::observe).
+    /// Creates a format for values that are too small to have thousands separators. It needs no
+    /// [`observe`](Self::observe).
     pub fn small(table: &Table<'_>) -> Numbers {
         Numbers { is_small: true, ..Numbers::new(table) }
     }
 
-    /// Learns from a cell of a numeric column.
-    pub fn observe(&mut self, row: &Row<'_>, place: usize) {
-        let cell = row.get(place);
+    /// Updates the format from a cell of a numeric column.
+    pub fn observe(&mut self, row: &Row<'_>, column: usize) {
+        let cell = row.get(column);
         if is_digits(cell) {
             return;
         }
@@ -59,7 +60,7 @@ impl Numbers {
             Some(Shape::Decimal(_)) => self.has_commas = true,
             Some(Shape::Ambiguous(mark)) => {
                 let first = &mut self.ambiguous[usize::from(mark == ',')];
-                first.get_or_insert_with(|| Ambiguous { line: row.line, place, cell: cell.to_owned(), mark });
+                first.get_or_insert_with(|| Ambiguous { line: row.line, place: column, cell: cell.to_owned(), mark });
             }
             Some(Shape::Integer) | None => {}
         }
@@ -95,7 +96,7 @@ impl Numbers {
         }
     }
 
-    /// The first ambiguous cell that the delimiter's convention does not explain, or that is read against it.
+    /// Returns the first ambiguous cell whose reading is not the usual one for the file's delimiter.
     pub fn guess(&self) -> Option<&Ambiguous> {
         let is_usual = |mark| matches!((self.delimiter, mark), (b',', '.') | (b';', ','));
         let is_guess = |mark| match self.has_points == self.has_commas {
@@ -116,9 +117,9 @@ impl Numbers {
 
 impl Ambiguous {
     pub fn error(&self, table: &Table<'_>) -> InputError {
-        let [own, other] = if self.mark == '.' { ["point", "comma"] } else { ["comma", "point"] };
+        let [used, other] = if self.mark == '.' { ["point", "comma"] } else { ["comma", "point"] };
         let problem = format!(
-            "expected an unambiguous number, found {}; the {own} may be a thousands separator, so remove it or use a decimal {other}",
+            "expected an unambiguous number, found {}; the {used} may be a thousands separator, so remove it or use a decimal {other}",
             quoted(&self.cell)
         );
         table.error(self.line, self.place, problem)
@@ -142,7 +143,7 @@ fn split(cell: &str) -> (&str, &str, &str) {
     (digits, &rest[..rest.len() - unit.len()], unit.trim_start())
 }
 
-/// `None` if the separators fit no locale, as in `1.2.3`.
+/// Classifies a number. Returns `None` if the separators fit no locale, as in `1.2.3`.
 fn shape(digits: &str) -> Option<Shape> {
     let Some(last) = digits.rfind(['.', ',']) else {
         return (is_digits(digits) || is_grouped(digits, &GROUPING)).then_some(Shape::Integer);

@@ -28,20 +28,20 @@ enum Format {
 /// Converts the times of one file.
 pub(crate) struct Clock {
     format: Format,
-    /// Whether its times may be times of day without a date, which start again at midnight.
+    /// Whether the values may be times of day, which wrap at midnight.
     pub has_times_of_day: bool,
-    /// What had to be guessed.
+    /// A warning if the format was guessed.
     pub warning: Option<Remark>,
 }
 
-/// Collects what the cells of a file's time columns reveal about their format.
+/// Collects evidence about the time format from the cells of a file.
 #[derive(Default)]
 pub(crate) struct TimeSurvey {
     first_date: Option<DateTime>,
     has_several_days: bool,
     /// Whether a date such as `13/01/2026` has settled the order.
     is_day_first: Option<bool>,
-    /// The first date whose order matters and is open: its line, column and text.
+    /// The line, column and text of the first date in which the day and month are ambiguous.
     open_date: Option<(usize, usize, String)>,
     /// The first number, the lowest and the highest.
     numbers: Option<[f64; 3]>,
@@ -54,7 +54,7 @@ pub(crate) struct TimeSurvey {
 }
 
 impl TimeSurvey {
-    pub fn observe(&mut self, line: usize, place: usize, cell: &str, numbers: &Numbers) {
+    pub fn observe(&mut self, line: usize, column: usize, cell: &str, numbers: &Numbers) {
         if let Some((text, "")) = numbers.read(cell) {
             let Ok(number) = text.parse::<f64>() else { return };
             let [first, low, high] = *self.numbers.get_or_insert([number; 3]);
@@ -68,7 +68,7 @@ impl TimeSurvey {
             let [left, right] = date.fields;
             if date.is_order_open && left != right {
                 self.is_day_first = self.is_day_first.or((left.max(right) > 12).then_some(left > 12));
-                self.open_date.get_or_insert_with(|| (line, place, cell.to_owned()));
+                self.open_date.get_or_insert_with(|| (line, column, cell.to_owned()));
             }
         } else if is_time_of_day(cell) {
             self.has_times_of_day = true;
@@ -84,13 +84,14 @@ impl TimeSurvey {
         };
         if let Some(first) = self.first_date {
             // Within a single day, the order changes no interval.
-            if let (Some((line, place, cell)), None, true) = (&self.open_date, self.is_day_first, self.has_several_days)
+            if let (Some((line, column, cell)), None, true) =
+                (&self.open_date, self.is_day_first, self.has_several_days)
             {
                 let problem = format!(
                     "expected an unambiguous date, found {}; the day or the month may come first, so format dates as YYYY-MM-DD",
                     quoted(cell)
                 );
-                return Err(table.error(*line, *place, problem));
+                return Err(table.error(*line, *column, problem));
             }
             let is_day_first = self.is_day_first.unwrap_or(false);
             return clock(Format::Date { is_day_first, has_offset: first.offset_s.is_some() }, None);
@@ -125,7 +126,7 @@ impl TimeSurvey {
 }
 
 impl Clock {
-    /// Whether the times are points in the calendar, so that only their differences matter.
+    /// Whether the times are absolute, so that only their differences matter.
     pub fn is_absolute(&self) -> bool {
         !matches!(self.format, Format::Elapsed(_))
     }
@@ -153,8 +154,8 @@ impl Clock {
     }
 
     /// The error for a cell that [`nanos`](Self::nanos) rejects.
-    pub fn error(&self, table: &Table<'_>, row: &Row<'_>, place: usize) -> InputError {
-        let wanted = match self.format {
+    pub fn error(&self, table: &Table<'_>, row: &Row<'_>, column: usize) -> InputError {
+        let expected = match self.format {
             Format::Elapsed(SECOND) => "seconds from 0, a Unix time or a date such as 2026-12-01 10:00:00",
             Format::Elapsed(_) => "a number from 0 or a duration such as 1m30s",
             Format::Unix(_) => "a Unix time in the unit of the first row",
@@ -162,7 +163,7 @@ impl Clock {
             Format::Date { has_offset: true, .. } => "a valid date with a UTC offset, such as 2026-12-01T10:00:00Z",
             Format::Date { .. } => "a valid date in the format of the other rows, such as 2026-12-01 10:00:00",
         };
-        table.unexpected(row, place, wanted)
+        table.unexpected(row, column, expected)
     }
 }
 

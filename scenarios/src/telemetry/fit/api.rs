@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 /// The resources that simulated kubelets and controllers read and write.
 const SIMULATED: [&str; 8] =
     ["leases", "nodes", "pods", "events", "endpoints", "endpointslices", "replicasets", "deployments"];
-/// Requests that are answered without etcd.
+/// Resources that the API server handles without etcd.
 const NOT_STORED: [&str; 3] = ["tokenreviews", "subjectaccessreviews", "selfsubjectaccessreviews"];
-/// Less than one request an hour is left out.
+/// The minimum rate: one request per hour.
 const RATE_MIN: f64 = 1.0 / 3600.0;
 /// A client has enough workers for its rate at this latency, in seconds, within the limits of a scenario.
 const LATENCY_ALLOWED: f64 = 0.2;
@@ -53,7 +53,7 @@ pub(super) fn add_clients(api: &[ApiLoad], inventory: &mut Inventory, findings: 
     findings.assume("clients", text);
 }
 
-/// What a client of the scenario does for such requests.
+/// Returns the scenario's request type for a measured API load.
 fn request_of(load: &ApiLoad) -> Option<&'static str> {
     let resource = load.resource.as_str();
     match load.verb.as_str() {

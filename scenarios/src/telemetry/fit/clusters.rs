@@ -6,10 +6,10 @@
 use super::graph::{Call, NodeId, calls_of_mean};
 use std::collections::BTreeMap;
 
-/// How much less it matters which operation a call reaches than whether it is made.
+/// The weight of which operation a call reaches, relative to whether the call is made.
 const OPERATION_IMPORTANCE: f64 = 0.25;
 
-/// What a request to one service does.
+/// The call pattern and speed of a request to one service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Shape {
     /// The callee and its operation for each call, stage by stage.
@@ -36,9 +36,9 @@ struct Split {
     mean: f64,
 }
 
-/// The indices of the weighted shapes in each of up to `most` clusters.
-pub(super) fn divide(shapes: &[(Shape, f64)], most: usize) -> Vec<Vec<usize>> {
-    if shapes.len() <= most {
+/// Partitions the weighted shapes into at most `max_clusters` clusters of indices.
+pub(super) fn divide(shapes: &[(Shape, f64)], max_clusters: usize) -> Vec<Vec<usize>> {
+    if shapes.len() <= max_clusters {
         return (0..shapes.len()).map(|index| vec![index]).collect();
     }
     let points: Vec<(Features, f64)> = shapes.iter().map(|(shape, weight)| (features(shape), *weight)).collect();
@@ -46,7 +46,7 @@ pub(super) fn divide(shapes: &[(Shape, f64)], most: usize) -> Vec<Vec<usize>> {
     let totals = moments(&points, &all);
     let with_split = |members: Vec<usize>| (best_split(&points, &members, &totals), members);
     let mut clusters = vec![with_split(all)];
-    for _ in 1..most {
+    for _ in 1..max_clusters {
         let splits = clusters.iter().enumerate().filter_map(|(index, (split, _))| Some((index, (*split)?)));
         let Some((index, split)) = splits.max_by(|one, other| one.1.gain.total_cmp(&other.1.gain)) else { break };
         let is_above = |member: &usize| points[*member].0.get(&split.feature).unwrap_or(&0.0) > &split.mean;
@@ -56,24 +56,26 @@ pub(super) fn divide(shapes: &[(Shape, f64)], most: usize) -> Vec<Vec<usize>> {
     clusters.into_iter().map(|(_, members)| members).collect()
 }
 
-/// The calls that stand for a cluster: those of its most typical shape, shortened or extended to the cluster's means.
+/// Returns the calls that represent a cluster: those of its most typical shape, shortened or extended to the cluster's
+/// means.
 pub(super) fn calls(shapes: &[(Shape, f64)], members: &[usize]) -> Vec<Vec<Call>> {
-    let of_shape = |shape: &Shape| -> Vec<Vec<Call>> {
+    let calls_of = |shape: &Shape| -> Vec<Vec<Call>> {
         let call =
             |&(callee, operation): &(NodeId, usize)| Call { callee, operation: Some(operation), probability: 1.0 };
         shape.stages.iter().map(|stage| stage.iter().map(call).collect()).collect()
     };
     if let [only] = members {
-        return of_shape(&shapes[*only].0);
+        return calls_of(&shapes[*only].0);
     }
     let points: Vec<(Features, f64)> = members.iter().map(|it| (features(&shapes[*it].0), shapes[*it].1)).collect();
     let total: f64 = points.iter().map(|(_, weight)| weight).sum();
     let sums = moments(&points, &Vec::from_iter(0..points.len()));
     let means: Features = sums.into_iter().map(|(feature, [sum, _])| (feature, sum / total)).collect();
     // The squared distance from the means, less a term that all members share.
-    let distance = |index: &usize| points[*index].0.iter().map(|(it, own)| own * (own - 2.0 * means[it])).sum::<f64>();
+    let distance =
+        |index: &usize| points[*index].0.iter().map(|(it, value)| value * (value - 2.0 * means[it])).sum::<f64>();
     let typical = (0..points.len()).min_by(|one, other| distance(one).total_cmp(&distance(other))).unwrap_or(0);
-    let mut stages = of_shape(&shapes[members[typical]].0);
+    let mut stages = calls_of(&shapes[members[typical]].0);
     for (feature, mean) in &means {
         let Feature::Calls(callee) = *feature else { continue };
         let mut reached = means.range(Feature::CallsOf(callee, 0)..Feature::CallsOf(callee + 1, 0));
@@ -86,7 +88,7 @@ pub(super) fn calls(shapes: &[(Shape, f64)], members: &[usize]) -> Vec<Vec<Call>
     stages
 }
 
-/// Puts other calls in the places of those to a callee. Further ones run in parallel if the last ones did.
+/// Replaces the calls to a callee. Additional calls run in parallel if the last ones did.
 fn replace_calls(stages: &mut Vec<Vec<Call>>, callee: NodeId, mut calls: impl Iterator<Item = Call>) {
     let count_in = |stage: &[Call]| stage.iter().filter(|call| call.callee == callee).count();
     let last = stages.iter().rposition(|stage| count_in(stage) > 0);

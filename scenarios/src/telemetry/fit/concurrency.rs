@@ -1,7 +1,8 @@
 //! Finds the calls that a service makes concurrently.
 //!
-//! One trace cannot tell: a short concurrent call may end before the next one starts, but would not hold it up if it were
-//! slow. Calls that often overlap in requests with the same callees are therefore concurrent in all of them.
+//! A single trace is not enough: a short concurrent call may end before the next one starts, yet would not delay it if
+//! it were slow. Calls that often overlap in requests with the same callees are therefore treated as concurrent in all
+//! of them.
 
 use super::graph::NodeId;
 use crate::telemetry::traces::{Call, Traces, Visit};
@@ -16,13 +17,13 @@ const CALLEES_MAX: usize = 32;
 #[derive(Default)]
 struct Overlaps {
     requests: u32,
-    /// By two callees in ascending order: the requests in which they share a stage.
+    /// The number of requests in which two callees share a stage, by ordered pair.
     pairs: BTreeMap<(NodeId, NodeId), u32>,
 }
 
 pub(super) struct Concurrency<'t> {
     traces: &'t Traces,
-    /// By service.
+    /// The graph node of each service.
     nodes: &'t [NodeId],
     overlaps: BTreeMap<(NodeId, BTreeSet<NodeId>), Overlaps>,
 }
@@ -46,9 +47,9 @@ impl<'t> Concurrency<'t> {
     pub fn stages(&self, visit: &Visit) -> Vec<Vec<Call>> {
         let traced = traced_stages(visit);
         let Some(overlaps) = self.key(visit, &traced).and_then(|key| self.overlaps.get(&key)) else { return traced };
-        let least = OVERLAPPING_MIN * f64::from(overlaps.requests);
+        let threshold = OVERLAPPING_MIN * f64::from(overlaps.requests);
         let is_concurrent =
-            |pair: (NodeId, NodeId)| overlaps.pairs.get(&pair).is_some_and(|it| f64::from(*it) >= least);
+            |pair: (NodeId, NodeId)| overlaps.pairs.get(&pair).is_some_and(|it| f64::from(*it) >= threshold);
         let joins = |last: &[Call], next: &[Call]| {
             let (last, next) = (self.callees(last), self.callees(next));
             last.is_disjoint(&next) && pairs(&last, &next).all(is_concurrent)

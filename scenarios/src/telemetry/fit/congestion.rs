@@ -1,4 +1,4 @@
-//! Keeps together the slow parts of a request.
+//! Preserves the correlation between the service times within a request.
 //!
 //! A congested service slows all calls of a request at once. Drawing their times independently would raise the median and lose
 //! the tail. So the requests are sorted into bands by how slow they are for their shape, and each band gets its own operations.
@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 /// The fractions of requests at which the second and the third band begin. Assumed.
 const BAND_STARTS: [f64; 2] = [0.5, 0.85];
 pub(super) const BANDS: usize = BAND_STARTS.len() + 1;
-/// The fewest requests that are divided into bands.
+/// The minimum number of requests for a division into bands.
 const REQUESTS_MIN: usize = 200;
-/// How many times the variance of independent parts the requests must have. Assumed.
+/// The minimum ratio of the observed variance to that of independent parts. Assumed.
 const VARIANCE_RATIO_MIN: f64 = 1.5;
-/// A smaller variance of a request, in square seconds, is only rounding.
+/// A smaller variance, in square seconds, is a rounding error.
 const VARIANCE_MIN: f64 = 1e-10;
 
-/// The own times of the visits of one request, in seconds.
+/// The self times of the visits of one request, in seconds.
 #[derive(Clone, Copy, Default)]
 struct Parts {
     sum: f64,
@@ -59,13 +59,13 @@ fn mean_by_span_name(visits: &[Served]) -> BTreeMap<u32, f64> {
     totals.into_iter().map(|(name, (sum, count))| (name, sum / count)).collect()
 }
 
-/// The variance of a sum of independent parts is the sum of their variances.
+/// Tests for correlation: the variance of a sum of independent parts would be the sum of their variances.
 fn are_correlated(requests: &BTreeMap<usize, Parts>) -> bool {
-    let of_sums: f64 = requests.values().map(|parts| parts.sum - parts.expected).map(|it| it * it).sum();
+    let observed_variance: f64 = requests.values().map(|parts| parts.sum - parts.expected).map(|it| it * it).sum();
     let if_independent: f64 = requests.values().map(|parts| parts.squares).sum();
     requests.len() >= REQUESTS_MIN
-        && of_sums > VARIANCE_MIN * requests.len() as f64
-        && of_sums > VARIANCE_RATIO_MIN * if_independent
+        && observed_variance > VARIANCE_MIN * requests.len() as f64
+        && observed_variance > VARIANCE_RATIO_MIN * if_independent
 }
 
 fn band_by_request(requests: &BTreeMap<usize, Parts>) -> BTreeMap<usize, usize> {

@@ -1,4 +1,4 @@
-//! Puts the requests that metrics count on the nodes and edges of the graph.
+//! Adds the request counts from metrics to the nodes and edges of the graph.
 
 use super::Findings;
 use super::graph::{Graph, NodeId};
@@ -15,8 +15,8 @@ pub(super) fn add(
     findings: &mut Findings,
 ) {
     let mut by_source: BTreeMap<Source, BTreeSet<&Name>> = BTreeMap::new();
-    let of_edges = metrics.edges.iter().flat_map(|edge| [(&edge.from, &edge.requests), (&edge.to, &edge.requests)]);
-    for (name, requests) in metrics.services.iter().chain(of_edges) {
+    let edge_ends = metrics.edges.iter().flat_map(|edge| [(&edge.from, &edge.requests), (&edge.to, &edge.requests)]);
+    for (name, requests) in metrics.services.iter().chain(edge_ends) {
         by_source.entry(requests.source).or_default().insert(name);
     }
     let is_external = |edge: &&Edge| edge.connection_type.as_deref() == Some("database") || edge.to.name.contains('.');
@@ -67,20 +67,21 @@ pub(super) fn combine(sum: &mut Option<Requests>, other: &Requests) {
 }
 
 pub(super) fn add_series(sum: &mut Series, other: &Series) {
-    let add = |own: Option<f64>, other: Option<f64>| own.into_iter().chain(other).reduce(|own, other| own + other);
+    let add = |left: Option<f64>, other: Option<f64>| left.into_iter().chain(other).reduce(|left, other| left + other);
     sum.values.resize(sum.values.len().max(other.values.len()), None);
-    sum.values.iter_mut().zip(&other.values).for_each(|(own, other)| *own = add(*own, *other));
+    sum.values.iter_mut().zip(&other.values).for_each(|(left, other)| *left = add(*left, *other));
     (sum.mean, sum.peak, sum.at_peak) = (sum.mean + other.mean, sum.peak + other.peak, add(sum.at_peak, other.at_peak));
 }
 
-/// The histogram of both, of which the second has this share. With different bounds, the larger one's buckets are kept.
-fn mixed(own: &Latency, other: &Latency, share: f64) -> Latency {
-    let mix = |own: f64, other: f64| own + (other - own) * share;
-    let mut both = if share > 0.5 { other.clone() } else { own.clone() };
-    if own.buckets.iter().map(|it| it.0).eq(other.buckets.iter().map(|it| it.0)) {
+/// Mixes two histograms, where `other` has the weight `share`. If their bounds differ, the buckets of the larger one
+/// are kept.
+fn mixed(first: &Latency, other: &Latency, share: f64) -> Latency {
+    let mix = |first: f64, other: f64| first + (other - first) * share;
+    let mut both = if share > 0.5 { other.clone() } else { first.clone() };
+    if first.buckets.iter().map(|it| it.0).eq(other.buckets.iter().map(|it| it.0)) {
         both.buckets =
-            own.buckets.iter().zip(&other.buckets).map(|(own, other)| (own.0, mix(own.1, other.1))).collect();
+            first.buckets.iter().zip(&other.buckets).map(|(first, other)| (first.0, mix(first.1, other.1))).collect();
     }
-    both.mean_seconds = own.mean_seconds.zip(other.mean_seconds).map(|(own, other)| mix(own, other));
+    both.mean_seconds = first.mean_seconds.zip(other.mean_seconds).map(|(first, other)| mix(first, other));
     both
 }

@@ -1,4 +1,4 @@
-//! Divides the CPU that a service uses into a time per request and a constant rest.
+//! Splits a service's CPU usage into a time per request and a constant baseline.
 
 use super::counters::add_series;
 use super::graph::Node;
@@ -7,11 +7,12 @@ use super::usage::{Usages, other_containers};
 use crate::telemetry::metrics::Series;
 use sim_eks::objects::{Proxy, ProxyPreset};
 
-/// What a regression needs: intervals, a range of the request rate per pod, and R². All three are assumed.
+/// The requirements for a regression: the number of intervals, the range of the request rate per pod, and R². All are
+/// assumed.
 const INTERVALS_MIN: usize = 12;
 const RATE_RANGE_MIN: f64 = 1.5;
 const R_SQUARED_MIN: f64 = 0.7;
-/// The most CPU time per request that a scenario allows.
+/// The maximum CPU time per request in a scenario.
 const SECONDS_MAX: f64 = 3600.0;
 
 /// The CPU usage of a service's main containers.
@@ -20,7 +21,7 @@ pub(super) struct CpuFit {
     pub seconds_per_request: f64,
     /// The standard deviation of that time, divided by its mean.
     pub variation: f64,
-    /// Whether that time includes what idle pods use.
+    /// Whether that time includes the usage of idle pods.
     pub is_upper_bound: bool,
     /// The cores of each pod that do not depend on the simulated requests.
     pub constant_cores: f64,
@@ -31,24 +32,24 @@ pub(super) struct CpuFit {
 pub(super) fn fit(node: &Node, usages: &Usages<'_>, inventory: &Inventory) -> Option<CpuFit> {
     let (mut cores, mut pods, mut others) = (Series::default(), Series::default(), 0.0);
     for member in inventory.members(node.target) {
-        let Some((usage, own)) = usages.get(&member).and_then(|it| Some((it, it.cpu_cores.as_ref()?))) else {
+        let Some((usage, member_cores)) = usages.get(&member).and_then(|it| Some((it, it.cpu_cores.as_ref()?))) else {
             continue;
         };
         let workload = &inventory.workloads[member];
         let replicas = Series { mean: workload.replicas() as f64, ..Series::default() };
-        add_series(&mut cores, own);
+        add_series(&mut cores, member_cores);
         add_series(&mut pods, usage.pods.as_ref().unwrap_or(&replicas));
         others += other_containers(workload, usage).map(|(_, cores)| cores).sum::<f64>();
     }
     let rate = node.measured_rate.filter(|rate| *rate > 0.0 && pods.mean > 0.0)?;
-    let of_sidecar =
+    let sidecar_cores =
         sidecar(node, inventory).map_or(0.0, |(proxy, passes)| passes * proxy.cpu_per_request.as_secs_f64());
-    let main = (cores.mean - others - of_sidecar * node.rate).max(0.0);
+    let main = (cores.mean - others - sidecar_cores * node.rate).max(0.0);
     let pod_counts = (!pods.values.is_empty()).then_some(&pods);
     let slope = node.counted.as_ref().and_then(|counted| regression(&cores, pod_counts, &counted.rate));
     let seconds_per_request = match slope {
         Some(slope) => slope * main / cores.mean,
-        // What exceeds a request's whole latency is most likely not caused by it, as in a nearly idle service.
+        // CPU time beyond a request's whole latency is probably not caused by the request, as in a nearly idle service.
         None => (main / rate).min(node.latency.as_ref().map_or(f64::INFINITY, |latency| latency.mean_seconds)),
     };
     let seconds_per_request = seconds_per_request.min(SECONDS_MAX);
@@ -85,9 +86,9 @@ fn regression(cores: &Series, pods: Option<&Series>, rate: &Series) -> Option<f6
     let mean = |of: &dyn Fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / count as f64;
     let (mean_rate, mean_cores) = (mean(&|point| point.0), mean(&|point| point.1));
     let covariance = mean(&|(rate, cores)| (rate - mean_rate) * (cores - mean_cores));
-    let of_rate = mean(&|(rate, _)| (rate - mean_rate) * (rate - mean_rate));
-    let of_cores = mean(&|(_, cores)| (cores - mean_cores) * (cores - mean_cores));
-    let is_explained = covariance > 0.0 && covariance * covariance >= R_SQUARED_MIN * of_rate * of_cores;
-    // Idle pods cannot use less than nothing.
-    is_explained.then(|| (covariance / of_rate).min(mean_cores / mean_rate))
+    let rate_variance = mean(&|(rate, _)| (rate - mean_rate) * (rate - mean_rate));
+    let cores_variance = mean(&|(_, cores)| (cores - mean_cores) * (cores - mean_cores));
+    let is_explained = covariance > 0.0 && covariance * covariance >= R_SQUARED_MIN * rate_variance * cores_variance;
+    // The idle usage cannot be negative.
+    is_explained.then(|| (covariance / rate_variance).min(mean_cores / mean_rate))
 }

@@ -11,10 +11,10 @@ pub(super) const LEVELS: [f64; 21] = [
 /// The range of a service time, in seconds. Twice the upper end is the longest timeout of a scenario.
 const SHORTEST: f64 = 1e-6;
 const LONGEST: f64 = 1800.0;
-/// The fraction of a measured time that remains however much is subtracted from it.
+/// The minimum fraction of a measured time that remains after a subtraction.
 const KEPT_MIN: f64 = 0.1;
 
-/// A duration in seconds, and the number of requests that it stands for.
+/// A duration in seconds, and its weight in requests.
 pub(super) type Sample = (f64, f64);
 
 /// The seconds at each of [`LEVELS`], ascending.
@@ -22,7 +22,7 @@ pub(super) type Sample = (f64, f64);
 pub(super) struct Distribution(pub [f64; LEVELS.len()]);
 
 impl Distribution {
-    /// `None` without samples.
+    /// Fits a distribution to weighted samples. Returns `None` if there are none.
     pub fn of_samples(mut samples: Vec<Sample>) -> Option<Self> {
         samples.retain(|(_, weight)| *weight > 0.0);
         samples.sort_by(|one, other| one.0.total_cmp(&other.0));
@@ -92,18 +92,18 @@ impl Distribution {
         Some(Self::of_samples(samples)?.with_mean(mean))
     }
 
-    /// Makes values ascend, within the range of a service time.
+    /// Creates a distribution from values that are made ascending and clamped to the range of a service time.
     pub fn bounded(values: [f64; LEVELS.len()]) -> Self {
-        let mut least = SHORTEST;
+        let mut lower_bound = SHORTEST;
         Self(values.map(|value| {
-            least = least.max(value).min(LONGEST);
-            least
+            lower_bound = lower_bound.max(value).min(LONGEST);
+            lower_bound
         }))
     }
 
     /// The quantile at a probability from 0 to 1.
     pub fn at(&self, level: f64) -> f64 {
-        let upper = LEVELS.partition_point(|own| *own < level).clamp(1, LEVELS.len() - 1);
+        let upper = LEVELS.partition_point(|stored| *stored < level).clamp(1, LEVELS.len() - 1);
         between((LEVELS[upper - 1], self.0[upper - 1]), (LEVELS[upper], self.0[upper]), level)
     }
 
@@ -112,7 +112,7 @@ impl Distribution {
         intervals.map(|(levels, values)| (levels[1] - levels[0]) * values[0].midpoint(values[1])).sum()
     }
 
-    /// The same shape with another mean.
+    /// Scales the distribution to another mean.
     pub fn with_mean(&self, mean: f64) -> Self {
         let factor = mean / self.mean();
         Self::bounded(self.0.map(|value| value * factor))
@@ -133,12 +133,12 @@ impl Distribution {
         })))
     }
 
-    /// Every value plus some seconds, which may be negative.
+    /// Shifts every value by `seconds`, which may be negative.
     pub fn plus(&self, seconds: f64) -> Self {
         Self::bounded(self.0.map(|value| less(value, -seconds)))
     }
 
-    /// As a scenario writes it.
+    /// Formats the distribution in scenario syntax.
     pub fn text(&self) -> String {
         let mut points: Vec<(String, f64)> = Vec::new();
         for (value, level) in self.0.iter().map(|value| millis(*value)).zip(LEVELS) {
@@ -166,7 +166,7 @@ pub(super) fn mean(samples: &[Sample]) -> Option<f64> {
     (total > 0.0).then(|| samples.iter().map(|(value, weight)| value * weight).sum::<f64>() / total)
 }
 
-/// A measured time without a part that the simulation adds by itself.
+/// Subtracts from a measured time a part that the simulation adds itself.
 pub(super) fn less(seconds: f64, part: f64) -> f64 {
     (seconds - part).max(seconds * KEPT_MIN)
 }

@@ -1,4 +1,4 @@
-//! What the fit assumed or could not use, as notes of the import.
+//! Reports the fit's assumptions and unused data as import notes.
 
 use super::format::{names, percent, rate, rounded};
 use super::graph::{Graph, Node, NodeId};
@@ -9,9 +9,9 @@ use sim_eks::Parameters;
 use sim_eks::quantity::show_duration;
 use std::collections::BTreeSet;
 
-/// Measured errors matter from the fraction that the default objective allows.
+/// The error fraction from which measured errors are reported: what the default objective allows.
 const FAILED_FRACTION_MIN: f64 = 0.001;
-/// The requests and calls a second from which a run of an hour takes more than some seconds.
+/// The rate of requests and calls per second above which an hour takes more than a few seconds to simulate.
 const SLOW_RATE: f64 = 5_000.0;
 /// The fraction of a service's measured requests that may be missing from the simulation without a warning. Assumed.
 const MISSING_FRACTION_MAX: f64 = 0.05;
@@ -20,15 +20,17 @@ const MISSING_FRACTION_MAX: f64 = 0.05;
 pub(super) struct Findings {
     warnings: Vec<(&'static str, String)>,
     assumed: Vec<(&'static str, String)>,
-    /// The names that match several workloads, those that match one but for their spelling, and but for its prefix.
+    /// The names that match several workloads, that match one except for spelling, and that match one except for a
+    /// prefix.
     pub ambiguous: BTreeSet<String>,
     pub similar: BTreeSet<String>,
     pub without_prefix: BTreeSet<String>,
-    /// The services that no kept entry reaches.
+    /// The services that no retained entry point reaches.
     pub unrelated: Vec<String>,
     /// The nodes with more calls in a request than are simulated.
     pub truncated: BTreeSet<NodeId>,
-    /// The workloads that use more memory than their limit, and those with another number of pods than was measured.
+    /// The workloads that use more memory than their limit, and those whose replicas differ from the measured pod
+    /// count.
     pub above_limit: Vec<String>,
     pub other_size: Vec<String>,
 }
@@ -42,7 +44,7 @@ impl Findings {
         self.assumed.push((about, text.into()));
     }
 
-    /// Warns of some names, unless there is none.
+    /// Adds a warning about the names in `listed`, unless it is empty.
     fn warn_of(&mut self, about: &'static str, listed: &[String], text: impl FnOnce(String) -> String) {
         if !listed.is_empty() {
             self.warn(about, text(names(listed)));
@@ -130,7 +132,7 @@ impl Findings {
         }
     }
 
-    /// Work that no client waits for is not simulated, so the services that it calls get fewer requests than were measured.
+    /// Reports services that get fewer requests than were measured, because background work is not simulated.
     fn of_background_calls(&mut self, graph: &Graph, inventory: &Inventory) {
         let name = |id: NodeId| inventory.reference(graph.nodes[id].target);
         let mut waited_for: Vec<f64> = graph.nodes.iter().map(|node| node.traced_entry).collect();
@@ -195,7 +197,7 @@ impl Findings {
     }
 }
 
-fn names_of(graph: &Graph, inventory: &Inventory, is_meant: impl Fn(&Node) -> bool) -> Vec<String> {
-    let nodes = graph.order.iter().map(|node| &graph.nodes[*node]).filter(|node| is_meant(node));
+fn names_of(graph: &Graph, inventory: &Inventory, predicate: impl Fn(&Node) -> bool) -> Vec<String> {
+    let nodes = graph.order.iter().map(|node| &graph.nodes[*node]).filter(|node| predicate(node));
     nodes.map(|node| inventory.reference(node.target)).collect()
 }

@@ -1,7 +1,7 @@
 //! Fits calls and times to metrics, where no traces show them.
 //!
-//! The calls per request are the rate of an edge divided by its caller's rate (the forced flow law). A service's own
-//! time is its mean latency less the mean time of its calls, with the shape of its latency histogram.
+//! The calls per request are the rate of an edge divided by its caller's rate (the forced flow law). A service's self
+//! time is its mean latency minus the mean time of its calls, with the shape of its latency histogram.
 
 use super::counters::combine;
 use super::distribution::{Distribution, less};
@@ -15,7 +15,7 @@ use crate::telemetry::metrics::Requests;
 struct Flow {
     callee: NodeId,
     per_request: f64,
-    /// The mean seconds that the caller waits for one; 0 if that was not measured.
+    /// The mean duration of a call in seconds, as the caller sees it; 0 if not measured.
     seconds: f64,
 }
 
@@ -64,38 +64,41 @@ fn mean_latency(requests: &Requests) -> Option<f64> {
     latency.mean_seconds.or_else(|| Some(Distribution::of_histogram(latency)?.mean()))
 }
 
-/// Gives a node one operation, whose time is at first its whole latency. The callers' view counts if they are most of it.
+/// Gives a node one operation, whose time is initially its whole latency. Client-side latency is used if it covers most
+/// requests.
 fn fit_latency(id: NodeId, calls_to: Option<&Requests>, is_called_only: bool, graph: &mut Graph) {
     let node = &mut graph.nodes[id];
     node.operations = vec![Operation { count: 1.0, weight: 1.0, ..Operation::default() }];
     let Some(counted) = &node.counted else { return };
     node.failed_fraction = counted.error_fraction;
     let is_slower = |calls: &&Requests| mean_latency(calls) > mean_latency(counted);
-    let of_callers = calls_to.filter(|calls| calls.rate.mean > 0.9 * counted.rate.mean).filter(is_slower);
-    let Some(distribution) = of_callers.unwrap_or(counted).latency.as_ref().and_then(Distribution::of_histogram) else {
+    let client_side = calls_to.filter(|calls| calls.rate.mean > 0.9 * counted.rate.mean).filter(is_slower);
+    let Some(distribution) = client_side.unwrap_or(counted).latency.as_ref().and_then(Distribution::of_histogram)
+    else {
         return;
     };
-    let is_seen_by_caller = is_called_only || of_callers.is_some();
+    let is_seen_by_caller = is_called_only || client_side.is_some();
     node.times = vec![distribution.plus(if is_seen_by_caller { -network_round_trip() } else { 0.0 })];
     let mean_seconds = distribution.mean();
     node.latency = Some(MeasuredLatency { distribution, mean_seconds, samples: None, is_seen_by_caller });
 }
 
-/// Adds calls to each operation, and takes their time out of the node's own. They run in sequence if they fit into it.
+/// Adds calls to each operation, and subtracts their time from the node's self time. They run in sequence if they fit
+/// into it.
 fn add_calls(id: NodeId, flows: &[Flow], graph: &mut Graph) {
     if flows.is_empty() {
         return;
     }
     let node = &mut graph.nodes[id];
     let in_sequence: f64 = flows.iter().map(|flow| flow.per_request * flow.seconds).sum();
-    let own = node.time().map(|time| time.mean());
-    let is_parallel = own.is_some_and(|own| in_sequence > own);
+    let self_time = node.time().map(|time| time.mean());
+    let is_parallel = self_time.is_some_and(|self_time| in_sequence > self_time);
     let calls: Vec<Call> = flows.iter().flat_map(|it| calls_of_mean(it.callee, None, it.per_request)).collect();
     let stages = if is_parallel { vec![calls] } else { calls.into_iter().map(|call| vec![call]).collect() };
     node.operations.iter_mut().for_each(|operation| operation.stages.extend(stages.iter().cloned()));
     node.notes.push("metrics do not show the order of its calls, or how their number varies".to_owned());
-    let Some(own) = own else { return };
+    let Some(self_time) = self_time else { return };
     let slowest = flows.iter().map(|flow| flow.per_request.min(1.0) * flow.seconds).fold(0.0, f64::max);
-    let factor = less(own, if is_parallel { slowest } else { in_sequence }) / own;
+    let factor = less(self_time, if is_parallel { slowest } else { in_sequence }) / self_time;
     node.times.iter_mut().for_each(|time| *time = time.with_mean(time.mean() * factor));
 }

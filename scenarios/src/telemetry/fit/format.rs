@@ -1,9 +1,9 @@
-//! Measured quantities as a scenario writes them, with no more digits than a measurement has.
+//! Formats measured quantities in scenario syntax, without spurious precision.
 
 use crate::quantity::{show_cpu, show_memory};
 use sim_eks::internal::{ListStyle, short_list};
 
-/// The most names in one message.
+/// The maximum number of names in a message.
 const NAMED_MAX: usize = 3;
 
 /// Rounds to three significant digits.
@@ -39,7 +39,7 @@ pub(super) fn memory(bytes: f64) -> String {
     show_memory(mebibytes(bytes))
 }
 
-/// The first few names, and how many more there are.
+/// Lists the first few names and counts the rest.
 pub(super) fn names(names: &[impl AsRef<str>]) -> String {
     short_list(names, NAMED_MAX, ListStyle::Commas)
 }

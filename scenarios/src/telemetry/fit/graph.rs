@@ -1,4 +1,4 @@
-//! The fitted call graph: what each service receives, does and calls.
+//! The fitted call graph, with the request rates, operations and calls of each service.
 
 use super::cpu::CpuFit;
 use super::distribution::Distribution;
@@ -14,7 +14,7 @@ pub(super) struct Graph {
     pub nodes: Vec<Node>,
     /// The measured calls, by caller and callee.
     pub edges: BTreeMap<(NodeId, NodeId), Edge>,
-    /// All nodes, each before those that it calls. A measured call in the other direction closes a cycle.
+    /// All nodes, with callers before callees. A measured call in the other direction closes a cycle.
     pub order: Vec<NodeId>,
     by_target: BTreeMap<Target, NodeId>,
 }
@@ -22,30 +22,30 @@ pub(super) struct Graph {
 /// A service or dependency that telemetry names.
 pub(super) struct Node {
     pub target: Target,
-    /// Its place in [`Graph::order`].
+    /// The node's position in [`Graph::order`].
     pub rank: usize,
     /// Whether it is an ingress proxy, whose calls are its routes.
     pub is_gateway: bool,
-    /// All its requests and those from outside, if metrics count them.
+    /// The total requests and the external requests, if metrics count them.
     pub counted: Option<Requests>,
     pub counted_entry: Option<f64>,
-    /// All its visits and those from outside in the traces, corrected for known sampling.
+    /// The total visits and the external visits in the traces, corrected for known sampling.
     pub traced: f64,
     pub traced_entry: f64,
-    /// The best measurement of its requests a second.
+    /// The best measurement of the requests per second.
     pub measured_rate: Option<f64>,
-    /// The simulated requests a second from outside, and all of them.
+    /// The simulated external and total requests per second.
     pub entry_rate: f64,
     pub rate: f64,
     pub operations: Vec<Operation>,
-    /// The distributions of its own time, which its operations refer to. Empty if no latency was measured.
+    /// The self time distributions, which the operations refer to. Empty if no latency was measured.
     pub times: Vec<Distribution>,
     pub latency: Option<MeasuredLatency>,
-    /// The mean seconds that calls wait before and after its span, beyond the usual gap; `None` without client spans.
+    /// The mean seconds that calls wait outside the server span, beyond the usual gap; `None` without client spans.
     pub queueing_seconds: Option<f64>,
     pub failed_fraction: f64,
     pub cpu: Option<CpuFit>,
-    /// Why a simulation may differ from the measurements, as clauses.
+    /// Reasons why a simulation may differ from the measurements, as clauses.
     pub notes: Vec<String>,
 }
 
@@ -58,12 +58,12 @@ pub(super) struct Edge {
 /// A kind of request to a node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Operation {
-    /// Its measured requests, and those of them for which no step names it.
+    /// The number of measured requests, and how many of them no step names explicitly.
     pub count: f64,
     pub weight: f64,
     /// The index into [`Node::times`].
     pub time: usize,
-    /// Its calls, stage by stage.
+    /// The calls, stage by stage.
     pub stages: Vec<Vec<Call>>,
 }
 
@@ -141,13 +141,13 @@ impl Graph {
         let mut named: Vec<Vec<f64>> = self.nodes.iter().map(|node| vec![0.0; node.operations.len()]).collect();
         let mut unnamed = vec![0.0; self.nodes.len()];
         for &id in &self.order {
-            let (node, own) = (&mut self.nodes[id], std::mem::take(&mut named[id]));
-            let called = unnamed[id] + own.iter().sum::<f64>();
+            let (node, named_rates) = (&mut self.nodes[id], std::mem::take(&mut named[id]));
+            let called = unnamed[id] + named_rates.iter().sum::<f64>();
             node.entry_rate = entry_rate(id, node, called);
             node.rate = called + node.entry_rate;
             let weights: f64 = node.operations.iter().map(|operation| operation.weight).sum();
-            for (operation, own) in node.operations.iter().zip(own) {
-                let rate = own + (unnamed[id] + node.entry_rate) * operation.weight / weights;
+            for (operation, named_rates) in node.operations.iter().zip(named_rates) {
+                let rate = named_rates + (unnamed[id] + node.entry_rate) * operation.weight / weights;
                 for call in operation.stages.iter().flatten() {
                     let sum = call.operation.map_or(&mut unnamed[call.callee], |index| &mut named[call.callee][index]);
                     *sum += rate * call.probability;
@@ -190,7 +190,7 @@ impl Node {
         self.operations.iter().map(|operation| calls(operation) * operation.count / total).sum()
     }
 
-    /// Its own time over all operations.
+    /// Returns the self time distribution over all operations.
     pub fn time(&self) -> Option<Distribution> {
         match &self.times[..] {
             [] => None,
@@ -200,7 +200,7 @@ impl Node {
     }
 }
 
-/// A mean number of calls as whole calls and the probability of one more.
+/// Converts a mean number of calls into whole calls plus one with a probability.
 pub(super) fn calls_of_mean(callee: NodeId, operation: Option<usize>, mean: f64) -> impl Iterator<Item = Call> {
     let probabilities = (0..mean.ceil() as u32).map(move |made| (mean - f64::from(made)).min(1.0));
     probabilities.filter(|it| *it > 1e-6).map(move |probability| Call { callee, operation, probability })

@@ -1,4 +1,4 @@
-//! Decides what becomes of the calls that were guessed from manifests, once telemetry shows calls.
+//! Reconciles the calls that were inferred from manifests with those that telemetry shows.
 //!
 //! A guess between two measured services is confirmed or removed. A guess to a target that telemetry does not cover, such
 //! as a cache without spans, stays, because requests may still fail with it. Its time is part of its caller's measured time.
@@ -14,10 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The service time of such a target, in seconds: enough for the default CPU time of a request.
 const UNMEASURED_SECONDS: f64 = 200e-6;
 
-/// The two ends of a call, with versions of one service taken together.
+/// Returns the caller and callee of a call, with the versions of a service merged.
 pub(super) type Ends<'e> = &'e dyn Fn(&Item, &Inventory) -> Option<(Target, Target)>;
 
-/// If metrics count requests but not who sends them, divides each service's among its guessed callers by their own rates.
+/// Splits each service's requests among its inferred callers in proportion to their rates, if metrics do not identify
+/// callers.
 pub(super) fn count_edges(ends: Ends<'_>, inventory: &Inventory, graph: &mut Graph, findings: &mut Findings) {
     let rate = |node: NodeId| graph.nodes[node].counted.as_ref().map_or(0.0, |counted| counted.rate.mean);
     let (exposed, mut callers) = (inventory.exposed(), BTreeMap::<NodeId, BTreeSet<NodeId>>::new());

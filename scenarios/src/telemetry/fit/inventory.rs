@@ -1,4 +1,5 @@
-//! What the other files describe, taken out of the scenario's tables to be completed and put back.
+//! The workloads, Services and dependencies of the other input files, extracted from the scenario tables so that the
+//! fit can complete them.
 
 use crate::library::OF_THE_CLUSTER;
 use crate::quantity::{parse_cpu, parse_memory};
@@ -17,7 +18,7 @@ pub(super) type WorkloadId = usize;
 
 /// A workload of any kind.
 pub(super) struct Workload {
-    /// The scenario's list that has it.
+    /// The scenario list that contains the workload.
     pub list: &'static str,
     pub name: String,
     pub namespace: String,
@@ -35,7 +36,7 @@ pub(super) struct Service {
     pub members: Vec<WorkloadId>,
 }
 
-/// What receives requests. The numbers are indices into the lists of the [`Inventory`].
+/// A receiver of requests. The numbers are indices into the lists of the [`Inventory`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Target {
     Workload(WorkloadId),
@@ -55,7 +56,7 @@ pub(super) struct Inventory {
     pub workloads: Vec<Workload>,
     pub services: Vec<Service>,
     pub dependencies: Vec<Item>,
-    /// How many of the dependencies the files describe. The others are assumed.
+    /// The number of dependencies that the files describe. The others are assumed.
     pub described_dependencies: usize,
     pub calls: Vec<Item>,
     /// The scenario's other tables.
@@ -128,15 +129,15 @@ impl Inventory {
         }
     }
 
-    /// Adds tables that those of scenario files change by name.
+    /// Adds fitted tables, which the tables of scenario files override by name.
     pub fn lay_under(&mut self, fitted: Table) {
         let both = given::together(&fitted.into(), &self.rest);
-        let Node::Table(own) = &mut self.rest.node else { return };
+        let Node::Table(existing) = &mut self.rest.node else { return };
         let Node::Table(entries) = both.node else { return };
         for entry in entries {
-            match own.iter_mut().find(|own| own.key == entry.key) {
-                Some(own) => *own = entry,
-                None => own.push(entry),
+            match existing.iter_mut().find(|existing| existing.key == entry.key) {
+                Some(existing) => *existing = entry,
+                None => existing.push(entry),
             }
         }
     }
@@ -168,18 +169,19 @@ impl Inventory {
         self.workloads.iter().filter(is_described).any(|workload| !OF_THE_CLUSTER.contains(&&*workload.namespace))
     }
 
-    /// The Deployment or StatefulSet that a scenario means by `NAME` or `NAMESPACE/NAME`.
+    /// Resolves `NAME` or `NAMESPACE/NAME` to a Deployment or StatefulSet.
     pub fn deployment(&self, reference: &str) -> Option<WorkloadId> {
         let (namespace, name) = split(reference);
-        let is_meant = |own: &Workload| own.list == DEPLOYMENTS && namespace.is_none_or(|it| it == own.namespace);
-        self.workloads_named(name).iter().copied().find(|index| is_meant(&self.workloads[*index]))
+        let matches =
+            |workload: &Workload| workload.list == DEPLOYMENTS && namespace.is_none_or(|it| it == workload.namespace);
+        self.workloads_named(name).iter().copied().find(|index| matches(&self.workloads[*index]))
     }
 
-    /// What a scenario means by such a reference as the target of requests.
+    /// Resolves `NAME` or `NAMESPACE/NAME` to a target of requests.
     pub fn target(&self, reference: &str) -> Option<Target> {
         let (namespace, name) = split(reference);
-        let is_meant = |index: &&usize| namespace.is_none_or(|it| it == self.services[**index].namespace);
-        let service = self.services_named(name).iter().find(is_meant).and_then(|index| self.target_of_service(*index));
+        let matches = |index: &&usize| namespace.is_none_or(|it| it == self.services[**index].namespace);
+        let service = self.services_named(name).iter().find(matches).and_then(|index| self.target_of_service(*index));
         service
             .or_else(|| self.deployment(reference).map(Target::Workload))
             .or_else(|| self.dependency_named(reference).map(Target::Dependency))
@@ -210,17 +212,18 @@ impl Inventory {
             Target::Dependency(index) => return self.dependencies[index].text("name").unwrap_or_default().to_owned(),
         };
         let workloads = self.workloads_named(name).iter().map(|index| &self.workloads[*index]);
-        let of_workloads = workloads.filter(|it| it.list == DEPLOYMENTS && !it.is_dropped).map(|it| &it.namespace);
-        let of_services = self.services_named(name).iter().map(|index| &self.services[*index].namespace);
+        let workload_namespaces =
+            workloads.filter(|it| it.list == DEPLOYMENTS && !it.is_dropped).map(|it| &it.namespace);
+        let service_namespaces = self.services_named(name).iter().map(|index| &self.services[*index].namespace);
         // Every cluster has CoreDNS, whether the files list it or not.
         let hides_add_on = name == "coredns" && namespace != "kube-system";
-        match !hides_add_on && of_workloads.chain(of_services).all(|other| other == namespace) {
+        match !hides_add_on && workload_namespaces.chain(service_namespaces).all(|other| other == namespace) {
             true => name.clone(),
             false => format!("{namespace}/{name}"),
         }
     }
 
-    /// The workloads behind the references that the tables of a list have under the first of some keys.
+    /// Returns the workloads that `tables` refer to, each under the first of `keys` that it has.
     pub fn workloads_behind<'i>(
         &self,
         tables: impl IntoIterator<Item = &'i Item>,
@@ -272,7 +275,7 @@ impl Inventory {
 }
 
 impl Workload {
-    /// The table of its main container, if it lists its containers.
+    /// Returns the main container's table, if the workload lists its containers.
     pub fn main_container(&self) -> Option<&Item> {
         match self.table.list("containers")? {
             [only] => Some(only),
@@ -280,7 +283,7 @@ impl Workload {
         }
     }
 
-    /// A key of its main container, which the workload's own table may state instead.
+    /// Returns a key of the main container, or else of the workload's table.
     pub fn main_key(&self, key: &str) -> Option<&Item> {
         self.table.get(key).or_else(|| self.main_container()?.get(key))
     }
@@ -289,7 +292,7 @@ impl Workload {
         parse_cpu(scalar(self.main_key("cpu_limit")?)?).ok().filter(|limit| *limit > 0)
     }
 
-    /// The memory at which a pod is killed, while its other containers use what they request.
+    /// Returns the pod memory usage at which the main container is OOM-killed, if the others use their requests.
     pub fn memory_limit_mib(&self) -> Option<u64> {
         let amount = |table: &Item, key: &str| parse_memory(scalar(table.get(key)?)?).ok();
         amount(&self.table, "memory_limit").or_else(|| {
@@ -321,10 +324,10 @@ impl Editor {
             if self.is_overridden(table, &entry.key) {
                 continue;
             }
-            let Node::Table(own) = &mut table.node else { return };
-            match own.iter_mut().find(|own| own.key == entry.key) {
-                Some(own) => *own = entry,
-                None => own.push(entry),
+            let Node::Table(existing) = &mut table.node else { return };
+            match existing.iter_mut().find(|existing| existing.key == entry.key) {
+                Some(existing) => *existing = entry,
+                None => existing.push(entry),
             }
         }
     }
@@ -336,7 +339,7 @@ pub(super) fn remove(table: &mut Item, keys: &[&str]) {
     }
 }
 
-/// The tables of a list, to be changed.
+/// Returns the tables of a list, for modification.
 pub(super) fn list_mut<'t>(table: &'t mut Item, key: &str) -> Option<&'t mut Vec<Item>> {
     let Node::Table(entries) = &mut table.node else { return None };
     match &mut entries.iter_mut().find(|entry| entry.key == key)?.item.node {
@@ -369,12 +372,12 @@ fn split(reference: &str) -> (Option<&str>, &str) {
     reference.split_once('/').map_or((None, reference), |(namespace, name)| (Some(namespace), name))
 }
 
-/// Empties a list, which keeps its place.
+/// Takes the items of a list, and leaves the empty list in place.
 fn take_list(tables: &mut Item, key: &str) -> Vec<Item> {
     list_mut(tables, key).map(std::mem::take).unwrap_or_default()
 }
 
-/// A key that is no list stays as it is, to be refused when the scenario is read.
+/// Appends items to a list. A key that is not a list is left for the scenario reader to reject.
 fn append(tables: &mut Item, key: &str, line: Line, items: impl IntoIterator<Item = Item>) {
     let mut items = items.into_iter().peekable();
     if tables.get(key).is_none()

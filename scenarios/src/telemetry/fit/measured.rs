@@ -7,11 +7,11 @@ use super::usage;
 use crate::scenario::table::Table;
 use crate::telemetry::metrics::{Series, Usage, Window};
 
-/// What is known of one workload.
+/// The measurements of one workload.
 pub(super) struct Known<'k> {
     pub workload: WorkloadId,
     pub usage: Option<&'k Usage>,
-    /// Its service, and its share of that service's pods.
+    /// The workload's service, and its share of that service's pods.
     pub node: Option<(&'k Node, f64)>,
 }
 
@@ -30,9 +30,9 @@ pub(super) fn table(known: &Known<'_>, periods: &Periods, inventory: &Inventory)
     }
     let node = known.node.map(|(node, _)| node);
     let counted = node.and_then(|node| node.counted.as_ref());
-    let of_metrics = known.usage.map(|usage| usage.source).into_iter().chain(counted.map(|counted| counted.source));
+    let metric_sources = known.usage.map(|usage| usage.source).into_iter().chain(counted.map(|counted| counted.source));
     let traced = node.filter(|node| node.traced > 0.0).map(|_| "traces".to_owned());
-    let sources = Vec::from_iter(of_metrics.map(|source| source.to_string()).chain(traced));
+    let sources = Vec::from_iter(metric_sources.map(|source| source.to_string()).chain(traced));
     if !sources.is_empty() {
         table.text("source", line, sources.join(", "));
     }

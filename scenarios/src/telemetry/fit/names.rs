@@ -1,28 +1,28 @@
-//! Finds the workloads, Services and dependencies that the names in telemetry stand for.
+//! Matches the names in telemetry with workloads, Services and dependencies.
 
 use super::Findings;
 use super::inventory::{DEFAULT_NAMESPACE, DEPLOYMENTS, Inventory, Target, WorkloadId};
 use crate::telemetry::metrics::Name;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The words that end many names of services without telling them apart.
+/// Generic suffixes of service names, which are ignored when names are compared.
 const GENERIC_ENDINGS: [&str; 5] = ["service", "svc", "server", "deployment", "app"];
-/// The length limit of a Kubernetes name, less what a number needs to make it unique.
+/// The length limit of a Kubernetes name, minus space for a numeric suffix.
 const NAME_LENGTH_MAX: usize = 56;
-/// The most unknown peers that become dependencies of their own. The least busy others, such as the hosts of webhooks, share one.
+/// The maximum number of unknown peers with their own dependency. The less busy ones, such as webhook hosts, share one.
 const PEERS_MAX: usize = 100;
 
 /// A service as telemetry names it.
 pub(super) struct Query<'q> {
     pub name: &'q str,
     pub namespace: Option<&'q str>,
-    /// Likely names of its workload, best first.
+    /// Likely workload names, best first.
     pub hints: &'q [String],
     /// Whether only its callers report it, so that it may be outside the cluster.
     pub is_peer: bool,
-    /// The number of its pods; 0 if that is unknown.
+    /// The number of pods; 0 if unknown.
     pub pods: u64,
-    /// Its requests, in any unit that is the same for all queries of a source.
+    /// The request volume, in a unit that is the same for all queries of a source.
     pub requests: f64,
 }
 
@@ -37,19 +37,20 @@ impl<'q> Query<'q> {
 }
 
 pub(super) struct Matcher {
-    /// By name: the measured namespace that a workload of the default namespace is in. Manifests often state none.
+    /// The measured namespace of each workload in the default namespace, by name. Manifests often omit the namespace.
     installed_in: BTreeMap<String, String>,
     /// The Service of each workload that is one version of it, such as a canary.
     versions: BTreeMap<WorkloadId, usize>,
 }
 
 impl Matcher {
-    /// `measured` has the namespace and name of everything in the telemetry.
+    /// Creates a matcher. `measured` has the namespace and name of everything in the telemetry.
     pub fn new(measured: &BTreeSet<(&str, &str)>, inventory: &Inventory, findings: &mut Findings) -> Self {
         let (mut counts, mut namespaces) = (BTreeMap::<&str, usize>::new(), BTreeMap::<&str, Vec<&str>>::new());
         for &(namespace, name) in measured {
-            let is_in =
-                |own: &str| inventory.workloads_named(name).iter().any(|it| inventory.workloads[*it].namespace == own);
+            let is_in = |expected: &str| {
+                inventory.workloads_named(name).iter().any(|it| inventory.workloads[*it].namespace == expected)
+            };
             if is_in(DEFAULT_NAMESPACE) && (namespace == DEFAULT_NAMESPACE || !is_in(namespace)) {
                 *counts.entry(namespace).or_default() += 1;
                 namespaces.entry(name).or_default().push(namespace);
@@ -66,9 +67,9 @@ impl Matcher {
         let mut versions = BTreeMap::new();
         for (index, service) in inventory.services.iter().enumerate().filter(|(_, it)| it.members.len() > 1) {
             let names = || service.members.iter().map(|member| &inventory.workloads[*member].name);
-            let is_of_versions =
+            let are_versions =
                 names().all(|name| name.starts_with(&service.name)) || names().any(|it| *it == service.name);
-            if is_of_versions && service.members.iter().all(|member| !versions.contains_key(member)) {
+            if are_versions && service.members.iter().all(|member| !versions.contains_key(member)) {
                 versions.extend(service.members.iter().map(|member| (*member, index)));
             }
         }
@@ -87,7 +88,7 @@ impl Matcher {
         self.choose(&query, &name.name, &others, findings).or_else(|| all.iter().find(is_daemon).map(|it| it.1))
     }
 
-    /// The target of each name of one source. Whatever is not found is added to the inventory.
+    /// Resolves the names of one source to targets. Unmatched names are added to the inventory.
     pub fn targets(
         &mut self,
         queries: &[Query<'_>],
@@ -156,10 +157,10 @@ impl Matcher {
         inventory: &Inventory,
         findings: &mut Findings,
     ) -> Option<WorkloadId> {
-        let own: Vec<String> = query.names().filter_map(|name| keys(name).into_iter().next()).collect();
+        let query_keys: Vec<String> = query.names().filter_map(|name| keys(name).into_iter().next()).collect();
         let is_free = |index: &usize| inventory.workloads[*index].list == DEPLOYMENTS && !taken.contains(index);
         [1, usize::MAX].into_iter().find_map(|compared| {
-            let is_similar = |index: &usize| all_keys[*index].iter().take(compared).any(|key| own.contains(key));
+            let is_similar = |index: &usize| all_keys[*index].iter().take(compared).any(|key| query_keys.contains(key));
             let all = (0..all_keys.len()).filter(is_free).filter(is_similar);
             let all: Vec<(&str, WorkloadId)> =
                 all.map(|index| (&*inventory.workloads[index].namespace, index)).collect();
@@ -173,8 +174,12 @@ impl Matcher {
 
     /// The only candidate in the namespace of a query.
     fn choose<T: Copy>(&self, query: &Query<'_>, name: &str, all: &[(&str, T)], findings: &mut Findings) -> Option<T> {
-        let within = |namespace: &str| all.iter().filter(|(own, _)| *own == namespace).collect::<Vec<_>>();
-        let is_installed_in = |namespace: &str| self.installed_in.get(name).is_none_or(|own| own == namespace);
+        let within = |namespace: &str| {
+            all.iter().filter(|(candidate_namespace, _)| *candidate_namespace == namespace).collect::<Vec<_>>()
+        };
+        let is_installed_in = |namespace: &str| {
+            self.installed_in.get(name).is_none_or(|candidate_namespace| candidate_namespace == namespace)
+        };
         let candidates = match query.namespace {
             Some(namespace) if within(namespace).is_empty() && is_installed_in(namespace) => within(DEFAULT_NAMESPACE),
             Some(namespace) => within(namespace),
@@ -187,7 +192,7 @@ impl Matcher {
     }
 }
 
-/// A name without punctuation and generic ending, and then the same without each of its leading words.
+/// Returns the comparison keys of a name: without punctuation and generic suffix, then with each leading word removed.
 fn keys(name: &str) -> Vec<String> {
     let lower = name.to_ascii_lowercase();
     let words: Vec<&str> = lower.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
@@ -199,7 +204,7 @@ fn keys(name: &str) -> Vec<String> {
     (0..words.len()).filter_map(key).collect()
 }
 
-/// A name that Kubernetes and the names of metrics allow.
+/// Converts a name to one that is valid in Kubernetes and in metric names.
 pub(super) fn valid_name(name: &str) -> String {
     let lower = name.to_ascii_lowercase();
     let words: Vec<&str> = lower.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();

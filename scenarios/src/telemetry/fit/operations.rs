@@ -11,13 +11,13 @@ use super::inventory::Target;
 use super::visits::{Served, Visits};
 use std::collections::BTreeMap;
 
-/// The most operations of a service, and of each band if it has several. With the most calls of each, they stay within the
-/// steps that a scenario allows.
+/// The maximum number of operations per service, and per band if there are several. Even with the maximum calls each,
+/// they stay within a scenario's step limit.
 const OPERATIONS_MAX: usize = 48;
 const OPERATIONS_OF_BAND_MAX: usize = 32;
-/// The fewest visits from which a distribution of their own is fitted.
+/// The minimum number of visits for a separate distribution.
 const SAMPLES_MIN: usize = 20;
-/// The fewest calls from which the mean of their queueing is estimated.
+/// The minimum number of calls for estimating the mean queueing time.
 const GAPS_MIN: usize = 200;
 
 pub(super) fn fit(visits: &Visits<'_>, served: &[Vec<Served>], graph: &mut Graph) {
@@ -25,9 +25,9 @@ pub(super) fn fit(visits: &Visits<'_>, served: &[Vec<Served>], graph: &mut Graph
     for id in graph.order.clone().into_iter().rev().filter(|id| !served[*id].is_empty()) {
         let in_band = |band: usize| served[id].iter().filter(|visit| visit.band == band).collect::<Vec<_>>();
         let bands: Vec<Vec<&Served>> = (0..BANDS).map(in_band).filter(|members| !members.is_empty()).collect();
-        let most = if bands.len() > 1 { OPERATIONS_OF_BAND_MAX } else { OPERATIONS_MAX };
+        let max_operations = if bands.len() > 1 { OPERATIONS_OF_BAND_MAX } else { OPERATIONS_MAX };
         for members in &bands {
-            let classes = classes(members, most, visits, &operation_of, graph);
+            let classes = classes(members, max_operations, visits, &operation_of, graph);
             add_operations(id, classes, visits, &mut operation_of, graph);
         }
         let node = &mut graph.nodes[id];
@@ -63,10 +63,10 @@ fn add_operations(
 
 type Class<'s> = (Vec<Vec<Call>>, Vec<&'s Served>);
 
-/// The calls and the visits of up to `most` operations of a node, the most frequent first.
+/// Returns the calls and visits of at most `max_operations` operations of a node, the most frequent first.
 fn classes<'s>(
     served: &[&'s Served],
-    most: usize,
+    max_operations: usize,
     visits: &Visits<'_>,
     operation_of: &[usize],
     graph: &Graph,
@@ -96,7 +96,7 @@ fn classes<'s>(
         }
         (stages, cluster.iter().flat_map(|shape| members[*shape].iter().copied()).collect())
     };
-    let mut classes: Vec<Class<'_>> = clusters::divide(&shapes, most).into_iter().map(class).collect();
+    let mut classes: Vec<Class<'_>> = clusters::divide(&shapes, max_operations).into_iter().map(class).collect();
     classes.sort_by(|one, other| weight(&other.1).total_cmp(&weight(&one.1)));
     classes
 }
@@ -118,19 +118,20 @@ fn weigh_unnamed_calls(
     }
 }
 
-/// Tells fast endpoints from slow ones that make the same calls.
+/// Classifies endpoints by speed, to separate fast and slow ones that make the same calls.
 fn speeds_by_span_name(served: &[&Served]) -> BTreeMap<u32, i32> {
     let mut by_name: BTreeMap<u32, Vec<&Served>> = BTreeMap::new();
     served.iter().for_each(|&visit| by_name.entry(visit.span_name).or_default().push(visit));
-    let usual = median(served.iter().copied());
-    let of = |members: Vec<&Served>| if members.len() < SAMPLES_MIN { 0 } else { speed(median(members), usual) };
-    by_name.into_iter().map(|(name, members)| (name, of(members))).collect()
+    let typical = median(served.iter().copied());
+    let speed_of =
+        |members: Vec<&Served>| if members.len() < SAMPLES_MIN { 0 } else { speed(median(members), typical) };
+    by_name.into_iter().map(|(name, members)| (name, speed_of(members))).collect()
 }
 
-/// The distributions of own time, and the index of each class's. Classes of similar speed share one.
+/// Returns the self time distributions, and each class's index into them. Classes of similar speed share one.
 fn times(classes: &[&[&Served]]) -> (Vec<Distribution>, Vec<usize>) {
-    let usual = median(classes.iter().flat_map(|members| members.iter().copied()));
-    let speeds: Vec<i32> = classes.iter().map(|members| speed(median(members.iter().copied()), usual)).collect();
+    let typical = median(classes.iter().flat_map(|members| members.iter().copied()));
+    let speeds: Vec<i32> = classes.iter().map(|members| speed(median(members.iter().copied()), typical)).collect();
     let mut counts: BTreeMap<i32, usize> = BTreeMap::new();
     classes.iter().zip(&speeds).for_each(|(members, speed)| *counts.entry(*speed).or_default() += members.len());
     let kept: Vec<i32> =
@@ -149,9 +150,9 @@ fn median<'s>(visits: impl IntoIterator<Item = &'s Served>) -> f64 {
     Distribution::of_samples(samples.collect()).map_or(0.0, |distribution| distribution.at(0.5))
 }
 
-/// How often a time is doubled or halved from the usual one.
-fn speed(seconds: f64, usual: f64) -> i32 {
-    libm::log2(seconds / usual).round() as i32
+/// Returns the rounded binary logarithm of a time relative to the median.
+fn speed(seconds: f64, typical: f64) -> i32 {
+    libm::log2(seconds / typical).round() as i32
 }
 
 fn queueing_seconds(served: &[Served]) -> Option<f64> {

@@ -1,4 +1,4 @@
-//! The rate of requests from outside to each service. Counters come before traces, which are usually sampled.
+//! Fits each service's external request rate. Counters take precedence over traces, which are usually sampled.
 
 use super::Findings;
 use super::format::rate;
@@ -7,10 +7,11 @@ use super::inventory::Target;
 use crate::telemetry::metrics::Source;
 use crate::telemetry::traces::Traces;
 
-/// A called service with less than this fraction of its requests from outside has none: such a rest is probes and noise.
+/// Below this fraction of external requests, a called service is treated as having none: the remainder is probes and
+/// noise.
 const ENTRY_SHARE_MIN: f64 = 0.05;
 
-/// `knows_callers` says whether the metrics tell calls from other requests.
+/// Sets the entry rates. `knows_callers` means that the metrics distinguish calls from external requests.
 pub(super) fn fit(traces: Option<&Traces>, knows_callers: bool, graph: &mut Graph, findings: &mut Findings) {
     for (&(caller, callee), edge) in &graph.edges {
         if let Some(counted) = edge.counted.as_ref().filter(|_| graph.nodes[caller].is_gateway) {
@@ -45,7 +46,8 @@ fn entry_rate(node: &Node, called: f64, knows_callers: bool) -> f64 {
     }
 }
 
-/// The requests a second that one traced visit stands for. Services that also have counters reveal the sampling.
+/// Returns the requests per second that one traced visit represents. Services that also have counters reveal the
+/// sampling rate.
 fn rate_per_visit(traces: &Traces, graph: &Graph, findings: &mut Findings) -> Option<f64> {
     let (mut counted, mut traced) = (0.0, 0.0);
     for node in &graph.nodes {

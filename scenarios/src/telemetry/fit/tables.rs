@@ -17,10 +17,10 @@ const ENTRIES_MAX: usize = 90;
 /// A pod gets this many times the workers that are busy on average, if the default is fewer.
 const WORKERS_HEADROOM: f64 = 4.0;
 const WORKERS_MAX: f64 = 10_000.0;
-/// The keys with which a scenario file says how often a call is made.
+/// The keys with which a scenario file sets a call's frequency.
 const FREQUENCY_KEYS: [&str; 5] = ["share", "fan_out", "stage", "one_of", "classes"];
 
-/// By callee: the name of a workload's call. `None` if a scenario file says how often that call is made.
+/// The name of a workload's call to each callee; `None` if a scenario file sets that call's frequency.
 type CallNames = BTreeMap<NodeId, Option<String>>;
 
 pub(super) struct Writer<'w> {
@@ -49,8 +49,8 @@ impl<'w> Writer<'w> {
 
     pub fn write_server(&mut self, node: &Node) {
         if let Target::Dependency(index) = node.target {
-            let (mut table, own) = (self.inventory.editor.table(), &self.inventory.dependencies[index]);
-            let has_times = !self.inventory.editor.is_overridden(own, "latency");
+            let (mut table, existing) = (self.inventory.editor.table(), &self.inventory.dependencies[index]);
+            let has_times = !self.inventory.editor.is_overridden(existing, "latency");
             node.time().into_iter().for_each(|time| _ = table.text("latency", table.line(), time.text()));
             table.tables("operations", table.line(), self.operations(node, &CallNames::new(), has_times));
             return self.inventory.update(node.target, &table);
@@ -115,16 +115,16 @@ impl<'w> Writer<'w> {
     fn write_call(&mut self, caller: WorkloadId, callee: NodeId) -> Option<String> {
         let (callee, editor) = (&self.graph.nodes[callee], &self.inventory.editor);
         let (from, to) = (self.inventory.reference(Target::Workload(caller)), self.inventory.reference(callee.target));
-        let (line, mut table, usual_name) = (editor.line, editor.table(), format!("{from}-{to}"));
+        let (line, mut table, default_name) = (editor.line, editor.table(), format!("{from}-{to}"));
         // A scenario file may change a call by its name alone.
         let is_partial = |index: &usize| self.inventory.calls[*index].get("to").is_none();
-        let partial = self.names.get(&usual_name).copied().filter(is_partial);
+        let partial = self.names.get(&default_name).copied().filter(is_partial);
         let listed = self.listed.get(&(caller, callee.target)).cloned().unwrap_or_default();
-        let is_own = |index: &usize| editor.is_overridden(&self.inventory.calls[*index], "to");
-        let index = match listed.iter().copied().find(is_own).or(listed.first().copied()).or(partial) {
+        let is_user_defined = |index: &usize| editor.is_overridden(&self.inventory.calls[*index], "to");
+        let index = match listed.iter().copied().find(is_user_defined).or(listed.first().copied()).or(partial) {
             Some(index) => index,
             None => {
-                let name = unique(&usual_name, |name| self.names.contains_key(name));
+                let name = unique(&default_name, |name| self.names.contains_key(name));
                 self.names.insert(name.clone(), self.inventory.calls.len());
                 table.text("name", line, name);
                 self.inventory.calls.push(editor.table().into());
@@ -191,7 +191,7 @@ impl<'w> Writer<'w> {
         }
     }
 
-    /// Telemetry does not see the clients' network, and simulated latency should be comparable with it.
+    /// Measures latency at the entry point, because telemetry does not include the clients' network.
     fn measure_latency_at_entry(&mut self, findings: &mut Findings) {
         let rest = &self.inventory.rest;
         let is_nested = |it: &Item| it.get("app_client").is_some_and(|group| group.get("round_trip").is_some());
@@ -208,10 +208,10 @@ impl<'w> Writer<'w> {
     }
 }
 
-/// Requests that succeeded in reality must not exceed an assumed timeout.
-fn set_timeout(table: &mut Table, callee: &Node, usual_seconds: f64) {
+/// Raises an assumed timeout, so that requests that succeeded in reality do not exceed it.
+fn set_timeout(table: &mut Table, callee: &Node, default_seconds: f64) {
     let needed = callee.latency.as_ref().map_or(0.0, |latency| 2.0 * latency.distribution.at(1.0));
-    if needed > usual_seconds {
+    if needed > default_seconds {
         table.text("timeout", table.line(), seconds(needed.ceil()));
     }
 }
@@ -219,8 +219,8 @@ fn set_timeout(table: &mut Table, callee: &Node, usual_seconds: f64) {
 /// The name of a call, as the scenario will have it.
 fn name_of(call: &Item, inventory: &Inventory) -> String {
     let end = |key: &str| Some(inventory.reference(inventory.target(call.text(key)?)?));
-    let usual = || Some(format!("{}-{}", end("from")?, end("to")?));
-    call.text("name").map(str::to_owned).or_else(usual).unwrap_or_default()
+    let default_name = || Some(format!("{}-{}", end("from")?, end("to")?));
+    call.text("name").map(str::to_owned).or_else(default_name).unwrap_or_default()
 }
 
 fn operation_name(index: usize) -> String {
@@ -241,14 +241,14 @@ fn steps<'n>(stages: &[Vec<Call>], names: &'n CallNames) -> Vec<Step<'n>> {
     for stage in stages {
         let runs = stage.chunk_by(|one, next| one == next && one.probability == 1.0);
         let named = runs.filter_map(|run| Some((names.get(&run[0].callee)?.as_deref()?, run[0], run.len() as u64)));
-        let own: Vec<(&str, Call, u64)> = named.collect();
-        match (steps.last_mut(), &own[..]) {
+        let stage_calls: Vec<(&str, Call, u64)> = named.collect();
+        match (steps.last_mut(), &stage_calls[..]) {
             (Some(last), [(_, call, fan_out)])
                 if (last.call, last.fan_out) == (*call, *fan_out) && !last.is_parallel =>
             {
                 last.times += 1;
             }
-            _ => steps.extend((0..).zip(own).map(|(index, (name, call, fan_out)): (usize, _)| Step {
+            _ => steps.extend((0..).zip(stage_calls).map(|(index, (name, call, fan_out)): (usize, _)| Step {
                 name,
                 call,
                 times: 1,

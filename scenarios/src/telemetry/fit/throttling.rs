@@ -1,4 +1,4 @@
-//! Takes the wait at a CPU limit out of the measured times, because the simulation adds that wait by itself.
+//! Removes CPU throttling from the measured times, because the simulation adds it again.
 //!
 //! Requests are replayed through the call graph at the measured rates, with nothing but each pod's CPU quota. The measured
 //! times are then thinned out where the throttled requests of the replay fall, until the mean with throttling is the measured
@@ -17,29 +17,30 @@ use replay::{Replay, Replayed};
 /// The rounds of replay, and how far each of the first moves the variation toward its estimate.
 const ROUNDS: usize = 5;
 const STEPS: [f64; 4] = [1.0, 0.6, 0.4, 0.3];
-/// The fewest visits of a replay that change a distribution, and the smallest wait relative to its mean.
+/// The minimum replayed visits, and the minimum wait relative to the mean, for a distribution to be changed.
 const SAMPLES_MIN: usize = 200;
 const WAIT_MIN: f64 = 0.02;
 /// Queueing is attributed to throttling if it is this fraction of the mean time, and throttling already explains that fraction
 /// of it. Both are assumed.
 const QUEUEING_MIN: f64 = 0.25;
 const EXPLAINED_MIN: f64 = 0.1;
-/// The measured quantile that throttling alone must not exceed, and one that stands for a request without a wait.
+/// The measured quantile that throttling alone must not exceed, and the quantile of a typical unthrottled request.
 const TAIL_LEVEL: f64 = 0.95;
 const UNTHROTTLED_LEVEL: f64 = 0.25;
 /// The range of the squared coefficient of variation. It is assumed.
 const VARIANCE: [f64; 2] = [0.09, 16.0];
-/// Waits grow about in proportion to that square plus this term, which stands for bursts of calls. It only affects convergence.
+/// Waits grow roughly in proportion to that square plus this term, which accounts for bursts of calls. It only affects
+/// convergence.
 const VARIANCE_OF_ARRIVALS: f64 = 3.0;
 
-/// The CPU limit of a node's pods, without what they use constantly.
+/// The CPU limit of a node's pods, minus their constant usage.
 #[derive(Clone, Copy)]
 pub(super) struct Limit {
     pub milli: u64,
     pub pods: u64,
 }
 
-/// `limits` is by node.
+/// Removes throttling from the times of all nodes. `limits` is indexed by node.
 pub(super) fn remove(limits: &[Option<Limit>], graph: &mut Graph) {
     let measured: Vec<Vec<Distribution>> = graph.nodes.iter().map(|node| node.times.clone()).collect();
     let mut is_changing = limits.iter().zip(&measured).any(|(limit, times)| limit.is_some() && !times.is_empty());
@@ -88,14 +89,16 @@ fn without_waits(measured: &Distribution, replayed: &Replayed, growth: f64) -> O
         return None;
     }
     let mut throttled = [0.0; LEVELS.len() - 1];
-    for (own, wait) in &replayed.throttled {
-        let interval = measured.0.partition_point(|bound| *bound < own + wait).clamp(1, throttled.len()) - 1;
+    for (self_time, wait) in &replayed.throttled {
+        let interval = measured.0.partition_point(|bound| *bound < self_time + wait).clamp(1, throttled.len()) - 1;
         throttled[interval] += 1.0 / replayed.visits as f64;
     }
     // A strength of 1 removes exactly the replay's throttled requests, but real ones are distributed a little differently.
     let candidates = (0..=64).map(|step| f64::from(step) / 16.0).filter_map(|strength| {
-        let kept =
-            LEVELS.windows(2).zip(throttled).map(|(levels, own)| (levels[1] - levels[0] - strength * own).max(0.0));
+        let kept = LEVELS
+            .windows(2)
+            .zip(throttled)
+            .map(|(levels, self_time)| (levels[1] - levels[0] - strength * self_time).max(0.0));
         measured.thinned(&Vec::from_iter(kept))
     });
     let error = |fitted: &Distribution| (fitted.mean() + wait - measured.mean()).abs();

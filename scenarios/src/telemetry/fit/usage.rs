@@ -16,7 +16,7 @@ use sim_eks::Parameters;
 use sim_eks::quantity::parse_duration;
 use std::collections::BTreeMap;
 
-/// The most replicas that a scenario allows.
+/// The maximum replica count in a scenario.
 const REPLICAS_MAX: f64 = 100_000.0;
 /// The replicas of a manifest and the measured pods may differ by this factor without a warning.
 const PODS_TOLERANCE: f64 = 1.25;
@@ -26,7 +26,7 @@ const PROBE_FAILURES: u64 = 3;
 
 pub(super) type Usages<'m> = BTreeMap<WorkloadId, &'m Usage>;
 
-/// Without manifests, the measured applications become workloads that request what they use.
+/// Adds workloads for the measured applications if there are no manifests. They request what they use.
 pub(super) fn assume_workloads(
     metrics: &Metrics,
     matcher: &Matcher,
@@ -43,9 +43,9 @@ pub(super) fn assume_workloads(
             Some("DaemonSet") => DAEMON_SETS,
             _ => DEPLOYMENTS,
         };
-        let is_taken = |own: &str| list == DAEMON_SETS && !inventory.workloads_named(own).is_empty();
-        let own = if is_valid(&name.name) { name.name.clone() } else { valid_name(&name.name) };
-        table.text("name", line, unique(&own, is_taken));
+        let is_taken = |candidate: &str| list == DAEMON_SETS && !inventory.workloads_named(candidate).is_empty();
+        let candidate = if is_valid(&name.name) { name.name.clone() } else { valid_name(&name.name) };
+        table.text("name", line, unique(&candidate, is_taken));
         if list == DEPLOYMENTS {
             namespace.into_iter().for_each(|namespace| _ = table.text("namespace", line, namespace));
             table.count("replicas", line, pods(usage).unwrap_or(1));
@@ -71,7 +71,7 @@ fn is_of_cluster(name: &Name) -> bool {
     name.namespace.as_deref().is_some_and(|namespace| OF_THE_CLUSTER.contains(&namespace))
 }
 
-/// The measurements of each workload. Those without one are reported.
+/// Returns the measurements of each workload, and reports workloads without any.
 pub(super) fn find<'m>(
     metrics: &'m Metrics,
     matcher: &Matcher,
@@ -86,7 +86,7 @@ pub(super) fn find<'m>(
                 .push((usage.cpu_cores.as_ref().map_or(0.0, |it| it.mean), name)),
         }
     }
-    let [of_applications, of_cluster] = missing.map(|mut missing| {
+    let [applications, add_ons] = missing.map(|mut missing| {
         missing.sort_by(|one, other| other.0.total_cmp(&one.0));
         let cores = cpu(missing.iter().map(|(cores, _)| cores).sum());
         let listed = names(&Vec::from_iter(missing.iter().map(|(_, name)| name.to_string())));
@@ -101,8 +101,8 @@ pub(super) fn find<'m>(
     if !others.is_empty() && !usages.is_empty() {
         findings.assume("measured", format!("the metrics have no CPU or memory usage of {}", names(&others)));
     }
-    of_applications.into_iter().for_each(|text| findings.warn("measured", text));
-    of_cluster.into_iter().for_each(|text| findings.assume("measured", text));
+    applications.into_iter().for_each(|text| findings.warn("measured", text));
+    add_ons.into_iter().for_each(|text| findings.assume("measured", text));
     usages
 }
 
@@ -174,15 +174,15 @@ fn write_memory(workload: &Workload, usage: &Usage, table: &mut Table, findings:
     table.text("memory_used", table.line(), show_memory(used.min(limit)));
 }
 
-/// An autoscaled workload starts with the measured pods. Any other keeps its replicas.
+/// Sets an autoscaled workload's initial replicas to the measured pod count. Other workloads keep their replicas.
 fn write_replicas(workload: &Workload, usage: &Usage, table: &mut Table, findings: &mut Findings) {
     let Some(measured) = pods(usage) else { return };
-    let (replicas, own) = (workload.replicas(), &workload.table);
-    let range = count(own, "hpa_max").map(|max| (count(own, "hpa_min").unwrap_or(1), max));
+    let (replicas, declared) = (workload.replicas(), &workload.table);
+    let range = count(declared, "hpa_max").map(|max| (count(declared, "hpa_min").unwrap_or(1), max));
     if workload.is_assumed {
         table.count("replicas", table.line(), measured);
     } else if let Some((min, max)) = range {
-        if replicas > 0 && own.get("observed_pods").is_none() {
+        if replicas > 0 && declared.get("observed_pods").is_none() {
             table.count("replicas", table.line(), measured.min(max).max(min));
         }
     } else if measured.max(replicas) as f64 > PODS_TOLERANCE * measured.min(replicas) as f64 {
@@ -192,20 +192,20 @@ fn write_replicas(workload: &Workload, usage: &Usage, table: &mut Table, finding
 
 /// The time from a container's start until it responds; `None` if its probe's delay hides that.
 ///
-/// The measured time from scheduling to readiness also has the image pull, the sandbox and the wait for the next probe,
-/// which the simulation adds. The fastest quarter of the starts most likely had their image.
+/// The measured time from scheduling to readiness includes the image pull, the sandbox and the wait for the next probe,
+/// which the simulation adds. The fastest quarter of the starts probably had a cached image.
 fn startup_seconds(workload: &Workload, ascending: &[f64]) -> Option<f64> {
     let duration = |table: &Item, key: &str| Some(parse_duration(table.text(key)?).ok()?.as_secs_f64());
-    let own = &workload.table;
-    let of_init = own.list("init_containers").unwrap_or_default().iter().filter_map(|container| {
+    let declared = &workload.table;
+    let init_times = declared.list("init_containers").unwrap_or_default().iter().filter_map(|container| {
         Some(parse_duration(super::inventory::scalar(container)?.split(' ').next()?).ok()?.as_secs_f64())
     });
-    let delay = duration(own, "readiness_initial_delay").unwrap_or(0.0);
-    let period = duration(own, "readiness_period").unwrap_or(PROBE_PERIOD_SECONDS);
-    let simulated = Parameters::default().pod.sandbox_time.mean() + of_init.sum::<f64>() + period / 2.0;
+    let delay = duration(declared, "readiness_initial_delay").unwrap_or(0.0);
+    let period = duration(declared, "readiness_period").unwrap_or(PROBE_PERIOD_SECONDS);
+    let simulated = Parameters::default().pod.sandbox_time.mean() + init_times.sum::<f64>() + period / 2.0;
     let time = ascending.get(ascending.len().saturating_sub(1) / 4)? - simulated;
     // These pods did start, so they responded before a probe killed them.
-    let in_main = |key: &str| workload.main_container().and_then(|main| main.get(key)).or_else(|| own.get(key));
+    let in_main = |key: &str| workload.main_container().and_then(|main| main.get(key)).or_else(|| declared.get(key));
     let allowed = in_main("startup_probe").or_else(|| in_main("liveness_probe")).map_or(f64::INFINITY, |probe| {
         let failures = count(probe, "failures").unwrap_or(PROBE_FAILURES).saturating_sub(1) as f64;
         duration(probe, "initial_delay").unwrap_or(0.0)

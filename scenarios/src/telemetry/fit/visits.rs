@@ -1,4 +1,4 @@
-//! Sorts the visits of traces by node, with the time that each spent itself and the calls that can be simulated.
+//! Groups traced visits by node, each with its self time and the calls that can be simulated.
 
 use super::concurrency::Concurrency;
 use super::distribution::less;
@@ -6,21 +6,21 @@ use super::graph::{Graph, NodeId};
 use super::{Findings, network_round_trip};
 use crate::telemetry::traces::{Call, Traces, Trigger, Visit, VisitId};
 
-/// The most calls of one request to one service. The time of further calls counts as its own.
+/// The maximum number of calls in one visit. The time of further calls counts as self time.
 pub(super) const CALLS_MAX: usize = 500;
 
 /// A request to one node that the simulation reproduces.
 pub(super) struct Served {
     pub id: VisitId,
-    /// The same for all visits of one client request.
+    /// Identifies the client request that the visit belongs to.
     pub request: usize,
-    /// How slow that request is for its shape, from 0. See [`super::congestion`].
+    /// The request's slowness band, from 0. See [`super::congestion`].
     pub band: usize,
-    /// The number of real requests that it stands for.
+    /// The number of real requests that this one represents.
     pub weight: f64,
     /// The hash of its span's name.
     pub span_name: u32,
-    /// The seconds that its caller saw; without a client span, those of its own span.
+    /// The latency in seconds as seen by the caller, or the server span's duration without a client span.
     pub latency: f64,
     pub is_seen_by_caller: bool,
     /// The part of the latency that is outside its own span.
@@ -36,7 +36,7 @@ pub(super) struct Served {
 /// Traces whose services have nodes.
 pub(super) struct Visits<'t> {
     pub traces: &'t Traces,
-    /// By service.
+    /// The graph node of each service.
     pub nodes: Vec<NodeId>,
 }
 
@@ -77,10 +77,10 @@ impl Visits<'_> {
         for entry in entries.iter().filter(|entry| entry.is_complete || balance[self.node(entry.visit)] < 0) {
             let mut open = vec![(entry.visit, None)];
             while let Some((id, call)) = open.pop() {
-                let (own, calls) = self.serve(id, call, graph, &concurrency);
+                let (served_visit, calls) = self.serve(id, call, graph, &concurrency);
                 findings.truncated.extend((calls.len() == CALLS_MAX).then(|| self.node(id)));
                 open.extend(calls.into_iter().map(|call| (call.callee, Some(call))));
-                served[self.node(id)].push(Served { request: entry.visit, weight: entry.weight, ..own });
+                served[self.node(id)].push(Served { request: entry.visit, weight: entry.weight, ..served_visit });
             }
         }
         served
@@ -103,7 +103,8 @@ impl Visits<'_> {
         entries
     }
 
-    /// A visit as a request of its own, and its calls. A callee that would close a cycle becomes part of it, with its own calls.
+    /// Converts a visit into a served request and its calls. A callee that would close a cycle is inlined, with its own
+    /// calls.
     fn serve(
         &self,
         id: VisitId,

@@ -1,11 +1,11 @@
-//! Metrics in formats that cannot be read, and the command that gives a file that can.
+//! Error messages for metrics in unsupported formats.
 
 const REPLY: &str = "found a reply of the Prometheus API, which does not say what was queried; run: ekssim snapshot \
      --prometheus URL -o DIR";
 const EXPOSITION: &str = "found metrics in the Prometheus text format, whose counters give no rates; query the server that \
      scrapes them: ekssim snapshot --prometheus URL -o DIR";
 
-/// The problem with a file that starts with this text, if it is such a format.
+/// Returns an error message if a file that starts with this text is in such a format.
 pub(crate) fn near_miss(start: &str) -> Option<&'static str> {
     let head: String = start.chars().filter(|letter| !letter.is_whitespace()).take(200).collect();
     let is_reply = ["{\"status\":\"success\"", "{\"status\":\"error\"", "{\"data\":{\"result", "{\"resultType\":"];

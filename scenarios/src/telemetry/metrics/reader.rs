@@ -6,7 +6,7 @@ use super::{Metrics, Name, Source, Usage, requests, usage};
 use crate::yaml::Node;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The kinds whose names explain those of pods.
+/// The workload kinds from whose names pod names are derived.
 const WORKLOAD_KINDS: [&str; 7] =
     ["Deployment", "Rollout", "StatefulSet", "DaemonSet", "CronJob", "Job", "ReplicationController"];
 
@@ -22,8 +22,8 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// Takes an object if it holds metrics, refuses its invalid values, and returns what the summary calls it. Of any other
-    /// object, only a workload's name is noted.
+    /// Imports a metrics object, marks its invalid values, and returns its noun for the summary. For any other object,
+    /// only records a workload's name.
     pub fn take(&mut self, file: u32, object: &Node) -> Option<&'static str> {
         let noun = match object.peek("kind").and_then(Node::text).unwrap_or_default() {
             "PrometheusSnapshot" => {
@@ -43,7 +43,7 @@ impl Reader {
         Some(noun)
     }
 
-    /// Takes the readings of `kubectl top`.
+    /// Imports the readings of `kubectl top`.
     pub fn take_readings(&mut self, file: u32, readings: Vec<Reading>) {
         self.first_file.get_or_insert(file);
         self.readings.extend(readings);

@@ -40,7 +40,7 @@ pub(super) fn amount(text: &str) -> Option<f64> {
     quantity::parse(number).map(|(thousandths, _)| thousandths as f64 / divisor)
 }
 
-/// The pod and the containers of a `PodMetrics` object. `None` if it was refused.
+/// Reads the pod and containers of a `PodMetrics` object. Returns `None` if it is invalid.
 pub(super) fn pod_metrics(object: &Node) -> Option<(Name, BTreeMap<String, Use>)> {
     let metadata = required(object, "metadata")?;
     let name = required(metadata, "name")?.checked_text()?.to_owned();
@@ -117,13 +117,13 @@ fn owner<'d>(pod: &Name, declared: &'d Declared) -> (Name, Option<&'d str>) {
     let kind_of = |name: &str| {
         let mut kinds = declared.get(name)?.iter();
         let is_near = |namespace: &Option<String>| namespace.is_none() || pod.namespace.is_none();
-        let own = kinds.clone().find(|(namespace, _)| **namespace == pod.namespace);
-        own.or_else(|| kinds.find(|(namespace, _)| is_near(namespace))).map(|(_, kind)| kind.as_str())
+        let same_namespace = kinds.clone().find(|(namespace, _)| **namespace == pod.namespace);
+        same_namespace.or_else(|| kinds.find(|(namespace, _)| is_near(namespace))).map(|(_, kind)| kind.as_str())
     };
     let explains =
         |(name, kinds): (&str, &[&str])| Some((name.to_owned(), kind_of(name).filter(|kind| kinds.contains(kind))?));
     let found = possible_owners(&pod.name).into_iter().find_map(explains).or_else(|| {
-        // A long name loses its end, and the hyphen before the random characters.
+        // A long name is truncated, which also drops the hyphen before the random suffix.
         let prefix = pod.name.get(..PREFIX_MAX).filter(|_| pod.name.len() == PREFIX_MAX + SUFFIX)?;
         let longer = declared.range(prefix.to_owned()..).next().map(|(name, _)| name.as_str());
         let names = [longer.filter(|name| name.starts_with(prefix)), prefix.rsplit_once('-').map(|(name, _)| name)];
@@ -142,7 +142,7 @@ fn possible_owners(pod: &str) -> Vec<(&str, &'static [&'static str])> {
     }
     if last.len() == SUFFIX {
         owners.push((front, &["DaemonSet", "Job", "ReplicationController"]));
-        // A hash, a time or an index, and not a word of another workload's name.
+        // The suffix must be a hash, a timestamp or an index, not a word of another workload's name.
         let is_word =
             |text: &str| text.contains(['a', 'e', 'i', 'o', 'u']) && !text.contains(|it: char| it.is_ascii_digit());
         if let Some((name, _)) = front.rsplit_once('-').filter(|(_, middle)| !is_word(middle)) {
@@ -152,7 +152,8 @@ fn possible_owners(pod: &str) -> Vec<(&str, &'static [&'static str])> {
     owners
 }
 
-/// `web` for `web-5f6585d649-fnmft`, `web-fnmft` and `web-0`. The Prometheus queries have the same patterns.
+/// Guesses the owner from a pod name: `web` for `web-5f6585d649-fnmft`, `web-fnmft` and `web-0`. The Prometheus queries
+/// use the same patterns.
 fn guessed_owner(pod: &str) -> &str {
     let is_generated = |text: &str| text.chars().all(|letter| GENERATED.contains(letter));
     let is_hash = |text: &str| match text.len() {

@@ -124,7 +124,7 @@ fn streams<'s>(saved: &'s Saved, id: &str, source: Source) -> impl Iterator<Item
     })
 }
 
-/// The mean of a native histogram's row is its sum.
+/// Builds a latency distribution. For a native histogram, the row's mean holds the sum.
 fn latency([buckets, sum, count, native]: [Option<&Row>; 4]) -> Option<Latency> {
     let (buckets, sum, count) = match native {
         Some(_) if buckets.is_none() => (native, native, None),
@@ -149,13 +149,13 @@ impl Stream {
     /// These calls, averaged over the time in which their caller has data. A counter appears with its first request, so
     /// a gap means that there were no calls.
     fn over(self, caller: &Stream) -> Requests {
-        let (own, callers) = (&self.requests.rate, &caller.requests.rate);
+        let (edge, callers) = (&self.requests.rate, &caller.requests.rate);
         let zero_at = |index: usize| callers.values.get(index)?.map(|_| 0.0);
         let rate = Series {
-            values: own.values.iter().enumerate().map(|(index, value)| value.or_else(|| zero_at(index))).collect(),
+            values: edge.values.iter().enumerate().map(|(index, value)| value.or_else(|| zero_at(index))).collect(),
             mean: self.total() / self.coverage.max(caller.coverage),
-            peak: own.peak,
-            at_peak: own.at_peak.or(callers.at_peak.map(|_| 0.0)),
+            peak: edge.peak,
+            at_peak: edge.at_peak.or(callers.at_peak.map(|_| 0.0)),
         };
         Requests { rate, ..self.requests }
     }
@@ -187,7 +187,7 @@ fn value_at_peak(calls: &[Call]) -> Option<f64> {
     calls.iter().filter_map(|call| call.stream.requests.rate.at_peak).reduce(|a, b| a + b)
 }
 
-/// The requests of a service that are none of these calls.
+/// Returns the requests of a service that these calls do not account for.
 fn unexplained(service: &Stream, calls: &[Call]) -> Option<Requests> {
     let fraction = 1.0 - calls.iter().map(|call| call.stream.total()).sum::<f64>() / service.total();
     if fraction.is_nan() || fraction < ENTRY_FRACTION_MIN {

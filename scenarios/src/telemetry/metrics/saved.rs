@@ -1,6 +1,6 @@
 //! Parses `prometheus.json`, which `ekssim snapshot --prometheus` writes. `docs/prometheus.md` describes its fields.
 //!
-//! An invalid value is refused on its node, so that the import reports it with its line and path.
+//! An invalid value is marked on its node, so that the import reports it with its line and path.
 
 use super::{Name, Series, Window};
 use crate::yaml::Node;
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 const VERSION: u64 = 1;
 /// The year 10000, in seconds since 1970.
 const SECONDS_MAX: u64 = 253_402_300_800;
-/// Far beyond any measurement, and small enough that sums stay finite.
+/// The maximum value: far beyond any measurement, and small enough that sums stay finite.
 const VALUE_MAX: f64 = 1e18;
 
 const SOURCES: &[&str] = &[
@@ -56,7 +56,7 @@ pub(super) struct Saved {
 
 pub(super) type Rows = BTreeMap<Key, Row>;
 
-/// What a row is about.
+/// The subject of a row.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
     pub name: Name,
@@ -85,7 +85,7 @@ impl Row {
 }
 
 impl Saved {
-    /// `None` if the object was refused.
+    /// Reads a snapshot. Returns `None` if it is invalid.
     pub fn read(object: &Node) -> Option<Saved> {
         let version = required(object, "version")?;
         if version.checked_count()? != VERSION {

@@ -1,4 +1,4 @@
-//! The readers of metrics, through the parsers of `-f`.
+//! Tests the metrics readers through the parsers of `-f`.
 
 use super::*;
 use crate::import::objects_of;
@@ -9,7 +9,7 @@ use std::path::Path;
 
 const MIB: f64 = 1_048_576.0;
 
-/// Each text is a file.
+/// Reads each text as a separate file.
 fn read(texts: &[&str]) -> Metrics {
     let mut reader = Reader::default();
     for (file, text) in (1..).zip(texts) {
@@ -21,7 +21,7 @@ fn read(texts: &[&str]) -> Metrics {
     reader.finish().expect("metrics").1
 }
 
-/// `shop/web`, or `web` without a namespace.
+/// Parses `shop/web`, or `web` without a namespace.
 fn name(text: &str) -> Name {
     let (namespace, name) = text.split_once('/').map_or((None, text), |(namespace, name)| (Some(namespace), name));
     Name { namespace: namespace.map(str::to_owned), name: name.to_owned() }
@@ -209,7 +209,7 @@ proptest! {
     }
 
     #[test]
-    fn damaged_top_gives_finite_figures_or_a_line(edits in prop::collection::vec((any::<prop::sample::Index>(), "[ \n0-9a-zé%-]{0,3}"), 1..6)) {
+    fn damaged_top_gives_finite_values_or_an_error_line(edits in prop::collection::vec((any::<prop::sample::Index>(), "[ \n0-9a-zé%-]{0,3}"), 1..6)) {
         let text = damaged("NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nshop web-0 app 5m 7Mi\nshop web-1 app 6m 8Mi\n", &edits);
         match read_top(Path::new("top"), &text) {
             Ok(_) if is_top(&text) => prop_assert!(!cores(&read(&[&text])).concat().contains("NaN")),
@@ -224,7 +224,7 @@ proptest! {
         calls in prop::collection::btree_map((0..5usize, 0..5usize), 0u32..50, 1..8),
     ) {
         let inbound = |to: usize| calls.iter().filter(|((_, end), _)| *end == to).map(|(_, rate)| rate).sum::<u32>();
-        let services: Vec<_> = (0..).zip(&rates).map(|(to, own)| row(&format!("s{to}"), f64::from(own + inbound(to)))).collect();
+        let services: Vec<_> = (0..).zip(&rates).map(|(to, external)| row(&format!("s{to}"), f64::from(external + inbound(to)))).collect();
         let edges: Vec<_> = calls.iter().map(|((from, to), rate)| row(&format!("s{from}>s{to}"), f64::from(*rate))).collect();
         prop_assume!(calls.values().any(|rate| *rate > 0));
         let metrics = read(&[&snapshot(&[("istio", "requests", json!(services)), ("istio-edges", "requests", json!(edges))])]);

@@ -12,7 +12,7 @@ use std::path::Path;
 const NODES: &str = "found the output of kubectl top nodes, which does not say what uses the CPU; run: kubectl top pods \
      -A --containers";
 
-/// The columns that come before the CPU.
+/// The optional columns before the CPU column.
 #[derive(Clone, Copy, PartialEq)]
 struct Columns {
     namespace: bool,
@@ -25,7 +25,7 @@ impl Columns {
     }
 }
 
-/// The lines that are neither empty nor remarks, with their numbers and cells.
+/// Returns the line number and cells of each line that is neither empty nor a message.
 fn rows(text: &str) -> impl Iterator<Item = (usize, Vec<&str>)> {
     let is_remark = |line: &str| ["#", "$ ", "Warning:", "________"].iter().any(|start| line.starts_with(start));
     let end = if text.contains('\n') { '\n' } else { '\r' };
@@ -52,7 +52,7 @@ pub(crate) fn is_top(start: &str) -> bool {
     })
 }
 
-/// The same, unless it lists nodes.
+/// Whether a text starts like the output of `kubectl top pods`.
 pub(crate) fn is_top_of_pods(start: &str) -> bool {
     is_top(start) && rows(start).next().is_some_and(|(_, cells)| !is_of_nodes(&cells))
 }
@@ -117,7 +117,7 @@ fn guess_columns(first: &[&str], text: &str) -> Columns {
     }
 }
 
-/// The pod, container and use of a row, or the invalid column and its problem.
+/// Parses the pod, container and usage of a row. The error has the invalid column and a message.
 fn row<'t>(cells: &[&'t str], columns: Columns) -> Result<(Name, &'t str, Use), (&'static str, String)> {
     let names = columns.count();
     // --show-swap adds a column.

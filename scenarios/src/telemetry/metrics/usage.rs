@@ -9,7 +9,7 @@ const STATE_METRICS: &str = "kube-state-metrics";
 const API_SERVER: &str = "api-server";
 
 impl Usage {
-    /// A workload of which nothing is known yet.
+    /// Creates a usage without any measurements.
     pub(super) fn new(source: Source) -> Usage {
         Usage {
             source,
@@ -52,7 +52,8 @@ pub(super) fn workloads(saved: &Saved) -> BTreeMap<Name, Usage> {
     workloads
 }
 
-/// Makes the containers add up to the workload. Their means count the time without pods as zero, and its mean does not.
+/// Scales the container means to add up to the workload's. They count time without pods as zero, and the workload's
+/// mean does not.
 fn scale_containers(usage: &mut Usage) {
     let sum: f64 = usage.container_cpu_cores.values().sum();
     if let Some(cpu) = usage.cpu_cores.as_ref().filter(|_| sum > 0.0) {

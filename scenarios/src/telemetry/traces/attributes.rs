@@ -117,7 +117,7 @@ pub(super) fn read_resource(json: &mut Json<'_>, reporter: &mut Reporter) -> Res
 pub(super) struct SpanBuilder {
     pub span: Span,
     http_status: Option<u16>,
-    /// Whether it has the path of an HTTP request.
+    /// Whether the span has an HTTP request path.
     is_http: bool,
     peer_service: Option<Host>,
     /// The peer's host from the attribute that is meant for it, or from Envoy's cluster.
@@ -128,7 +128,7 @@ pub(super) struct SpanBuilder {
     sampler: Option<fn(f64) -> f64>,
     sampler_parameter: Option<f64>,
     is_envoy: bool,
-    /// Whether an Envoy span is for traffic to its own pod, if its cluster says it.
+    /// Whether an Envoy span is inbound, if its cluster name says so.
     is_inbound: Option<bool>,
     /// The workload that Istio's tags name.
     mesh: Reporter,
@@ -198,7 +198,7 @@ impl SpanBuilder {
         }
     }
 
-    /// Takes Istio's `sidecar~IP~POD.NAMESPACE~DOMAIN`, in which gateways have `router` and waypoints `waypoint`.
+    /// Parses Istio's `sidecar~IP~POD.NAMESPACE~DOMAIN`, in which gateways have `router` and waypoints `waypoint`.
     fn set_envoy_node(&mut self, node: &str) {
         let mut parts = node.split('~');
         self.span.proxy = match parts.next() {
@@ -212,7 +212,7 @@ impl SpanBuilder {
         }
     }
 
-    /// Takes Istio's `DIRECTION|PORT|SUBSET|HOST`.
+    /// Parses Istio's `DIRECTION|PORT|SUBSET|HOST`.
     fn set_envoy_cluster(&mut self, cluster: &str) {
         if cluster.starts_with("outbound|") {
             self.is_inbound = Some(false);

@@ -9,7 +9,7 @@ use std::path::Path;
 
 const TRACES: &str = "traces in OTLP JSON or Jaeger JSON";
 
-/// What a file holds in addition to its spans.
+/// The parts of a file that were skipped.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Skipped {
     /// The last line, if it is incomplete. The lines before it have been read.
@@ -22,7 +22,7 @@ impl Spans {
     /// Adds the spans of a file, which is in UTF-8.
     ///
     /// # Errors
-    /// The first invalid value, or that the file has no span.
+    /// Fails on the first invalid value, or if the file has no span.
     pub fn read(&mut self, path: &Path, reader: &mut dyn Read) -> std::result::Result<Skipped, InputError> {
         let mut json = Json::new(reader);
         let mut file = File { first_span: self.list.len(), spans: self, skipped: Skipped::default() };

@@ -1,5 +1,5 @@
-//! What the complete traces say about the incomplete ones: where a call without a server span went, and whether a span without
-//! its parent is a request.
+//! Uses complete traces to repair incomplete ones: to find the callee of a call without a server span, and to decide
+//! whether a span without its parent is a request.
 
 use super::ServiceId;
 use super::outline::{Exit, Origin, Outline};
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// parent is missing. Assumed: collectors lose fewer spans than that.
 const OUTSIDE_ONE_IN: usize = 10;
 
-/// What a caller knows of its callee: its own service, and a peer's name or else the name of the client span.
+/// A callee as its caller identifies it: the caller's service, and the peer name or else the client span's name.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Target {
     Peer(ServiceId, u32),
@@ -28,7 +28,7 @@ impl Target {
 /// Observations from all traces.
 #[derive(Default)]
 pub(super) struct Evidence {
-    /// The service that answered each target, or `None` if several did.
+    /// The service that served each target, or `None` if several did.
     callees: BTreeMap<Target, Option<ServiceId>>,
     /// The number of visits with a traced caller, by service.
     called: BTreeMap<ServiceId, usize>,
@@ -56,7 +56,7 @@ impl Evidence {
         }
     }
 
-    /// The only service that has answered calls like this one.
+    /// Returns the only service that has served calls like this one.
     pub fn callee_of(&self, outline: &Outline<'_>, caller: ServiceId, exit: &Exit) -> Option<ServiceId> {
         *self.callees.get(&Target::of(outline, caller, exit)?)?
     }

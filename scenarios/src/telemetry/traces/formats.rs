@@ -13,7 +13,7 @@ const LOOSE_SPANS: &str = "expected traces in OTLP JSON or Jaeger JSON, found sp
 const PROTOBUF: &str = "expected traces in OTLP JSON or Jaeger JSON, found OTLP protobuf; set format: json in the \
     collector's file exporter, or request application/json";
 
-/// What the start of a file says about it.
+/// The format of a file, as detected from its start.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Format {
     Traces,

@@ -11,12 +11,12 @@ use std::io::{ErrorKind, Read};
 const TEXT_MAX: usize = 1024;
 /// Longer keys are cut to this many bytes, which no known key has.
 const KEY_MAX: usize = 40;
-/// The deepest nesting of a skipped value.
+/// The maximum nesting depth of a skipped value.
 const DEPTH_MAX: usize = 128;
 
 pub(super) type Result<T> = std::result::Result<T, Box<Error>>;
 
-/// Why reading stopped.
+/// A parse error.
 #[derive(Debug, PartialEq)]
 pub(super) enum Error {
     /// The stream ends inside a value.

@@ -15,12 +15,12 @@ pub(super) struct Reporter {
     pub workload: Option<String>,
     pub pod: Option<String>,
     pub host: Option<String>,
-    /// One in this many of its traces is kept.
+    /// The sampling rate: one in this many traces is kept.
     pub sample_rate: Option<u32>,
 }
 
 impl Reporter {
-    /// The name and namespace of its service. Istio's proxies report as `NAME.NAMESPACE`.
+    /// Returns the service's name and namespace. Istio's proxies report as `NAME.NAMESPACE`.
     pub fn identity(&self, is_proxy: bool) -> (String, Option<String>) {
         if self.service.is_empty() || self.service.starts_with("unknown_service") {
             let name = self.workload.as_deref().or(self.instance().and_then(owner_of_pod)).unwrap_or("unknown_service");
@@ -35,12 +35,12 @@ impl Reporter {
         }
     }
 
-    /// The name of its pod, which is also a container's default host name.
+    /// Returns the pod name, which is also a container's default host name.
     pub fn instance(&self) -> Option<&str> {
         self.pod.as_deref().or(self.host.as_deref())
     }
 
-    /// Possible names of its workload, from the most to the least reliable source.
+    /// Returns possible workload names, from the most to the least reliable source.
     pub fn workload_hints(&self) -> [Option<&str>; 3] {
         let without_namespace = self.service.split_once('.').filter(|(_, rest)| !rest.contains('.'));
         [self.workload.as_deref(), self.instance().and_then(owner_of_pod), without_namespace.map(|(name, _)| name)]

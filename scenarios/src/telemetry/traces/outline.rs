@@ -1,4 +1,4 @@
-//! Finds the spans of one trace at which a request enters a service or leaves it. All other spans are looked through.
+//! Finds the spans of one trace at which a request enters or leaves a service. All other spans are skipped.
 
 use super::ServiceId;
 use super::services::Services;
@@ -43,11 +43,11 @@ pub(super) struct Exit {
 /// An entry without a traced caller.
 pub(super) struct Origin {
     pub entry: usize,
-    /// The top span above it, which is its own unless a gateway or a client comes first.
+    /// The topmost ancestor span, which is the entry's own span unless a gateway or a client comes first.
     pub top: usize,
 }
 
-/// What is known above a span.
+/// The state inherited from a span's ancestors.
 #[derive(Clone, Copy, Default)]
 struct Context {
     entry: Option<usize>,
@@ -81,7 +81,7 @@ impl<'a> Outline<'a> {
         outline
     }
 
-    /// Takes one span, and returns the context of its children.
+    /// Processes one span, and returns the context of its children.
     fn take(&mut self, step: &Step<'_>, mut context: Context) -> Context {
         let span = &self.spans[step.index];
         let service = step.services.of(span);
@@ -159,7 +159,7 @@ impl Step<'_> {
         match (span.kind, span.proxy) {
             // The application's own server span is the better measurement, and the sidecar is then part of the call.
             (Kind::Server, Some(Proxy::Sidecar)) if self.has_application_server() => Kind::Client,
-            // A framework's span around the server spans of a process is no request itself.
+            // A framework's span around the server spans of a process is not a request itself.
             (Kind::Internal, None) if context.entry.is_none() => {
                 let is_own_entry = |child: &Span| child.kind.is_incoming() && self.services.of(child) == service;
                 if children.any(is_own_entry) { Kind::Client } else { Kind::Internal }

@@ -98,7 +98,7 @@ impl Builder<'_> {
         is_complete
     }
 
-    /// The visit of an entry, as yet without calls.
+    /// Creates the visit of an entry, without its calls.
     fn visit_of(&self, entry: usize) -> Visit {
         let Entry { span, service, .. } = self.outline.entries[entry];
         let Span { operation, duration_nanos, failed, .. } = self.outline.spans[span];
@@ -133,12 +133,12 @@ impl Builder<'_> {
         let is_message = |callee: usize| span.kind == Kind::Producer || span_of(callee).kind == Kind::Consumer;
         let responders = exit.callees.iter().filter(|callee| !is_message(**callee)).count();
         for &entry in &exit.callees {
-            let (callee, own) = (Callee::Entry(entry), period_of(span_of(entry)));
+            let (callee, server_period) = (Callee::Entry(entry), period_of(span_of(entry)));
             let is_awaited = is_awaited && !is_message(entry) && !span_of(entry).follows_parent;
             if exit.span.is_some() && responders == 1 && !is_message(entry) {
                 calls.push(Outgoing { callee, period, has_client_span: true, is_awaited, failed: span.failed });
             } else {
-                let period = own.moved_into(period);
+                let period = server_period.moved_into(period);
                 calls.push(Outgoing { callee, period, has_client_span: false, is_awaited, failed: false });
             }
         }

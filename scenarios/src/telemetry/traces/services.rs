@@ -26,14 +26,14 @@ impl Services {
         }
         let used = (0..reporters.len()).filter(|reporter| has_spans[*reporter]);
         let groups = group(used.map(|reporter| (reporter, reporters[reporter].identity(is_proxy[reporter]))).collect());
-        let (mut list, mut of_reporter) = (Vec::new(), vec![0; reporters.len()]);
+        let (mut list, mut reporter_services) = (Vec::new(), vec![0; reporters.len()]);
         let mut traced: BTreeMap<String, Vec<ServiceId>> = BTreeMap::new();
         for (id, ((name, namespace), members)) in groups.into_iter().enumerate() {
-            members.iter().for_each(|member| of_reporter[*member] = id);
+            members.iter().for_each(|member| reporter_services[*member] = id);
             traced.entry(name.to_ascii_lowercase()).or_default().push(id);
             list.push(traced_service(name, namespace, members.iter().map(|member| &reporters[*member])));
         }
-        Services { list, reporters, peers, of_reporter, traced, untraced: BTreeMap::new() }
+        Services { list, reporters, peers, of_reporter: reporter_services, traced, untraced: BTreeMap::new() }
     }
 
     /// The service that reported a span.
@@ -51,7 +51,7 @@ impl Services {
         self.list[service].kind == ServiceKind::Traced
     }
 
-    /// The service that a peer's name stands for, as `caller` would resolve it.
+    /// Resolves a peer's name to a service, as `caller` would.
     pub fn of_peer(&mut self, peer: u32, caller: ServiceId) -> ServiceId {
         let mut peer = self.peers[peer as usize].clone();
         if peer.namespace.is_none() && !peer.name.contains('.') {

@@ -5,14 +5,14 @@ use super::json::{Error, Result};
 use super::names::{Peer, Reporter};
 use std::collections::BTreeMap;
 
-/// The most spans of all files together. An import needs about 200 MB of memory for each million.
+/// The maximum total number of spans. An import needs about 200 MB of memory per million.
 const SPANS_MAX: usize = 4_000_000;
-/// The most different processes, and the most different peers.
+/// The maximum number of distinct processes, and of distinct peers.
 const NAMES_MAX: usize = 100_000;
 /// The longest plausible span: 30 days. Clock steps and unsigned underflow in a tracer give longer ones.
 const DURATION_NANOS_MAX: u64 = 30 * 86_400 * 1_000_000_000;
 
-/// A span without its texts.
+/// A span, with its strings hashed or interned.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Span {
     pub trace: u128,
@@ -22,7 +22,7 @@ pub(super) struct Span {
     pub start_nanos: u64,
     pub duration_nanos: u64,
     pub sampling: Option<f64>,
-    /// A hash of its name.
+    /// A hash of the span name.
     pub operation: u32,
     /// An index into [`Spans::reporters`]. It is `None` only until the span's resource has been read.
     pub reporter: Option<u32>,
@@ -32,18 +32,18 @@ pub(super) struct Span {
     pub proxy: Option<Proxy>,
     pub failed: bool,
     pub is_probe: bool,
-    /// Whether its parent does not wait for it: OpenTracing's `FOLLOWS_FROM`.
+    /// Whether the parent does not wait for this span: OpenTracing's `FOLLOWS_FROM`.
     pub follows_parent: bool,
     pub is_unfinished: bool,
 }
 
 impl Span {
-    /// Whether it starts its trace. Some tracers make a root span its own parent.
+    /// Whether the span starts its trace. Some tracers make a root span its own parent.
     pub fn is_root(&self) -> bool {
         self.parent == 0 || self.parent == self.id
     }
 
-    /// Sets the duration. `None` stands for a missing or negative one.
+    /// Sets the duration. `None` means that it is missing or negative.
     pub fn set_duration(&mut self, nanos: Option<u64>) {
         let nanos = nanos.filter(|nanos| *nanos <= DURATION_NANOS_MAX);
         self.duration_nanos = nanos.unwrap_or(0);

@@ -8,9 +8,10 @@ use super::spans::{Span, Spans};
 use super::{Request, Service, Traces, Visit, tree};
 use sim_kernel::SimDuration;
 
-/// A pause between two requests separates recordings if it is longer than this, and than [`GAP_RATIO`] median pauses.
+/// An interval between two requests separates recordings if it exceeds this, and [`GAP_RATIO`] times the median
+/// interval.
 const GAP_NANOS: u64 = 60_000_000_000;
-/// With Poisson arrivals, one pause in 2^100 is that long.
+/// With Poisson arrivals, one interval in 2^100 is that long.
 const GAP_RATIO: u64 = 100;
 
 impl Spans {
@@ -60,15 +61,15 @@ fn visited_services(services: Vec<Service>, visits: &mut [Visit]) -> Vec<Service
     kept.into_iter().map(|(service, _)| service).collect()
 }
 
-/// The period of sorted requests, and the number of gaps that it excludes. Each request counts with one mean pause, so that
-/// 60 requests a second apart give a minute.
+/// Returns the duration that sorted requests cover, and the number of excluded gaps. Each request adds one mean
+/// interval, so that 60 requests a second apart give a minute.
 fn window_of(requests: &[Request]) -> (SimDuration, usize) {
-    let mut pauses: Vec<u64> =
+    let mut intervals: Vec<u64> =
         requests.windows(2).map(|pair| pair[1].start_unix_nanos - pair[0].start_unix_nanos).collect();
-    pauses.sort_unstable();
-    let Some(median) = pauses.get(pauses.len().saturating_sub(1) / 2) else { return (SimDuration::ZERO, 0) };
+    intervals.sort_unstable();
+    let Some(median) = intervals.get(intervals.len().saturating_sub(1) / 2) else { return (SimDuration::ZERO, 0) };
     let longest = median.saturating_mul(GAP_RATIO).max(GAP_NANOS);
-    let kept = &pauses[..pauses.partition_point(|pause| *pause <= longest)];
+    let kept = &intervals[..intervals.partition_point(|pause| *pause <= longest)];
     let nanos = u128::from(kept.iter().sum::<u64>()) * requests.len() as u128 / kept.len() as u128;
-    (SimDuration::from_nanos(nanos.try_into().unwrap_or(u64::MAX)), pauses.len() - kept.len())
+    (SimDuration::from_nanos(nanos.try_into().unwrap_or(u64::MAX)), intervals.len() - kept.len())
 }

@@ -8,7 +8,7 @@ pub(super) struct Tree {
     pub tops: Vec<usize>,
     /// Pairs of a parent and a child, sorted.
     links: Vec<(usize, usize)>,
-    /// Where the children of each span start in `links`, and finally its length.
+    /// The start of each span's children in `links`, followed by the length of `links`.
     starts: Vec<usize>,
 }
 

@@ -3,17 +3,18 @@
 use super::json::{Json, Result};
 use base64::prelude::{BASE64_STANDARD, Engine};
 
-/// Reads a trace id. Zero stands for none.
+/// Reads a trace ID, which is 0 if absent.
 pub(super) fn trace_id(json: &mut Json<'_>) -> Result<u128> {
     json.parsed("an id of 16 bytes in hexadecimal or base64", id)
 }
 
-/// Reads a span id. Zero stands for none.
+/// Reads a span ID, which is 0 if absent.
 pub(super) fn span_id(json: &mut Json<'_>) -> Result<u64> {
     json.parsed("an id of 8 bytes in hexadecimal or base64", |text| id(text)?.try_into().ok())
 }
 
-/// OTLP specifies hexadecimal, from which Jaeger drops leading zeros. Protobuf's generic JSON mapping, as in Tempo, gives base64.
+/// Parses an ID. OTLP specifies hexadecimal, from which Jaeger drops leading zeros. Protobuf's generic JSON mapping, as
+/// in Tempo, uses base64.
 fn id(text: &str) -> Option<u128> {
     if text.is_empty() {
         return Some(0);

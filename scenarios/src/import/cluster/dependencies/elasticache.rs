@@ -7,7 +7,7 @@ use crate::diagnostics::{Diagnostics, Remark};
 use sim_eks::objects::DependencyKind;
 use std::collections::BTreeMap;
 
-/// The resources by their names.
+/// The ElastiCache resources, by name.
 #[derive(Debug, Default)]
 pub(super) struct ElastiCache {
     groups: BTreeMap<String, Vec<Candidate>>,
@@ -30,33 +30,33 @@ const NODES_MAX: u64 = 500;
 impl ElastiCache {
     pub fn take_replication_group(&mut self, item: Object<'_>) -> Option<()> {
         let name = text(item, &["ReplicationGroupId"])?;
-        let mut whole = Candidate::new(item.line(), &name, DependencyKind::Elasticache);
-        whole.hosts = hosts(item, &[&["ConfigurationEndpoint", "Address"]]);
-        whole.needs_caller = is_retired(item.text(&["Status"]));
+        let mut base = Candidate::new(item.line(), &name, DependencyKind::Elasticache);
+        base.hosts = hosts(item, &[&["ConfigurationEndpoint", "Address"]]);
+        base.needs_caller = is_retired(item.text(&["Status"]));
         let fails_over = item.text(&["AutomaticFailover"]) == Some("enabled");
         let shards: Vec<Object<'_>> = item.items(&["NodeGroups"]).collect();
         let mut all = Vec::new();
         for (number, shard) in (1..).zip(&shards) {
             let id = text(*shard, &["NodeGroupId"]).unwrap_or_else(|| format!("{number:04}"));
             let name = if shards.len() > 1 { format!("{name}-{id}") } else { name.clone() };
-            all.extend(read_shard(*shard, Candidate { name, ..whole.clone() }, fails_over));
+            all.extend(read_shard(*shard, Candidate { name, ..base.clone() }, fails_over));
         }
-        all.extend(shards.is_empty().then_some(whole));
+        all.extend(shards.is_empty().then_some(base));
         self.groups.insert(name, all);
         Some(())
     }
 
     pub fn take_cache_cluster(&mut self, item: Object<'_>) -> Option<()> {
         let name = text(item, &["CacheClusterId"])?;
-        let mut whole = Candidate::new(item.line(), &name, DependencyKind::Elasticache);
-        whole.zone = zone(item, "PreferredAvailabilityZone");
-        whole.hosts = hosts(item, &[&["ConfigurationEndpoint", "Address"]]);
-        whole.needs_caller = is_retired(item.text(&["CacheClusterStatus"]));
+        let mut base = Candidate::new(item.line(), &name, DependencyKind::Elasticache);
+        base.zone = zone(item, "PreferredAvailabilityZone");
+        base.hosts = hosts(item, &[&["ConfigurationEndpoint", "Address"]]);
+        base.needs_caller = is_retired(item.text(&["CacheClusterStatus"]));
         // The nodes are listed only with --show-cache-node-info.
         let listed: Vec<Object<'_>> = item.items(&["CacheNodes"]).collect();
         let count = (item.count(&["NumCacheNodes"]).unwrap_or(1).clamp(1, NODES_MAX) as usize).max(listed.len());
         let node = |index: usize| {
-            let mut node = whole.clone();
+            let mut node = base.clone();
             if count > 1 {
                 node.name = format!("{name}-{:04}", index + 1);
             }
@@ -75,7 +75,7 @@ impl ElastiCache {
         Some(())
     }
 
-    /// No zone fault reaches a serverless cache, so it matters only to its callers.
+    /// Imports a serverless cache. Zone faults do not affect it, so it is only kept if a workload calls it.
     pub fn take_serverless_cache(&mut self, item: Object<'_>) -> Option<()> {
         let name = text(item, &["ServerlessCacheName"])?;
         let hosts = hosts(item, &[&["Endpoint", "Address"], &["ReaderEndpoint", "Address"]]);
@@ -103,8 +103,8 @@ impl ElastiCache {
                 group.iter_mut().for_each(|shard| shard.vpc = vpc.clone().or(shard.vpc.take()));
                 continue;
             }
-            let whole = Candidate { vpc, ..Candidate::new(nodes[0].line, &name, DependencyKind::Elasticache) };
-            let group = undescribed.entry(name).or_insert(whole);
+            let base = Candidate { vpc, ..Candidate::new(nodes[0].line, &name, DependencyKind::Elasticache) };
+            let group = undescribed.entry(name).or_insert(base);
             group.zones = distinct(group.zones.iter().cloned().map(Some).chain([nodes[0].zone.clone()]));
             group.hosts.append(&mut nodes[0].hosts);
         }
@@ -121,7 +121,8 @@ impl ElastiCache {
     }
 }
 
-/// A shard, and its nodes with endpoints of their own. In cluster mode the output does not say which node is the primary.
+/// Returns candidates for a shard and for each of its nodes. In cluster mode, the response does not identify the
+/// primary.
 fn read_shard(item: Object<'_>, mut shard: Candidate, fails_over: bool) -> Vec<Candidate> {
     shard.hosts.extend(hosts(item, &[&["PrimaryEndpoint", "Address"], &["ReaderEndpoint", "Address"]]));
     let (mut nodes, mut zones, mut primary) = (Vec::new(), Vec::new(), None);
@@ -129,10 +130,12 @@ fn read_shard(item: Object<'_>, mut shard: Candidate, fails_over: bool) -> Vec<C
         if member.text(&["CurrentRole"]) == Some("primary") {
             primary = Some(zones.len());
         }
-        let own_zone = zone(member, "PreferredAvailabilityZone");
-        let own_hosts = hosts(member, &[&["ReadEndpoint", "Address"]]);
-        nodes.extend(text(member, &["CacheClusterId"]).map(|name| shard.of_node(&name, own_zone.clone(), own_hosts)));
-        zones.push(own_zone);
+        let member_zone = zone(member, "PreferredAvailabilityZone");
+        let member_hosts = hosts(member, &[&["ReadEndpoint", "Address"]]);
+        nodes.extend(
+            text(member, &["CacheClusterId"]).map(|name| shard.of_node(&name, member_zone.clone(), member_hosts)),
+        );
+        zones.push(member_zone);
     }
     shard.zones = distinct(zones.clone());
     match primary {

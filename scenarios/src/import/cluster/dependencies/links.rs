@@ -8,7 +8,7 @@ use crate::scenario::tree::{Item, Line};
 use sim_eks::objects::DependencyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The domains of the endpoints, each with the commands that describe them.
+/// The endpoint domains, each with the commands that describe its resources.
 const SERVICES: [(&str, &str); 2] = [
     (".rds.amazonaws.com", "aws rds describe-db-instances and describe-db-clusters"),
     (
@@ -16,9 +16,9 @@ const SERVICES: [(&str, &str); 2] = [
         "aws elasticache describe-replication-groups, describe-cache-clusters --show-cache-node-info or describe-serverless-caches",
     ),
 ];
-/// Names in a message.
+/// The maximum number of names in a message.
 const NAMED: usize = 3;
-/// The most standbys that a scenario allows.
+/// The maximum number of standbys in a scenario.
 const STANDBYS_MAX: usize = 15;
 
 /// A host name outside the cluster in the configuration of a workload.
@@ -26,7 +26,7 @@ const STANDBYS_MAX: usize = 15;
 pub(crate) struct ExternalHost {
     /// The name by which calls refer to the workload, if it can serve requests.
     pub caller: Option<String>,
-    /// In lower case. It may be any word of the configuration, so it is printed only if it has the domain of an endpoint.
+    /// The lowercase host name. It may be a secret, so it is printed only if it has an AWS endpoint domain.
     pub host: String,
     pub line: Line,
 }
@@ -46,7 +46,7 @@ impl Candidates {
         Candidates { all, vpc }
     }
 
-    /// The lists `dependencies` and `calls`. `scenario` has the workloads, whose names are taken.
+    /// Returns the `dependencies` and `calls` tables. Their names do not collide with the workloads in `scenario`.
     pub fn tables(self, hosts: &[ExternalHost], scenario: &Item, diagnostics: &mut Diagnostics) -> Table {
         let mut by_host: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, candidate) in self.all.iter().enumerate() {
@@ -85,7 +85,7 @@ impl Candidates {
         lists
     }
 
-    /// The candidates that become dependencies, each with a name that nothing else has.
+    /// Selects the candidates that become dependencies, and gives each a unique name.
     fn names(
         &self,
         called: &BTreeSet<usize>,
@@ -121,7 +121,7 @@ fn table(candidate: &Candidate, name: &str) -> Table {
     }
     let count = kind.fixed_standbys().unwrap_or(candidate.standbys.len().min(STANDBYS_MAX));
     let may_share_zone = kind.fixed_standbys().is_none();
-    let known = candidate.standbys.iter().flatten().filter(|own| may_share_zone || Some(*own) != zone.as_ref());
+    let known = candidate.standbys.iter().flatten().filter(|standby| may_share_zone || Some(*standby) != zone.as_ref());
     let known: Vec<String> = known.take(count).cloned().collect();
     let are_all_known = known.len() == count;
     table.texts("standby_zones", *line, known);
@@ -134,17 +134,17 @@ fn table(candidate: &Candidate, name: &str) -> Table {
     table
 }
 
-/// One call for each caller and dependency. Of the shards behind one host name, a request calls one.
+/// Returns one call for each caller and dependency. A request calls only one of the shards behind a host name.
 fn calls(
     hosts: &[ExternalHost],
     by_host: &BTreeMap<&str, Vec<usize>>,
     names: &BTreeMap<usize, String>,
     scenario: &Item,
 ) -> Vec<Table> {
-    let (mut tables, mut made, mut taken) = (Vec::new(), BTreeSet::new(), names_in(scenario, &["calls"]));
+    let (mut tables, mut linked, mut taken) = (Vec::new(), BTreeSet::new(), names_in(scenario, &["calls"]));
     for ExternalHost { caller, host, line } in hosts {
         let (Some(caller), Some(shards)) = (caller, by_host.get(host.as_str())) else { continue };
-        for shard in shards.iter().filter(|shard| made.insert((caller, **shard))) {
+        for shard in shards.iter().filter(|shard| linked.insert((caller, **shard))) {
             let (mut table, to) = (Table::new(*line), &names[shard]);
             let short = caller.rsplit('/').next().unwrap_or(caller);
             table.text("name", *line, unique(&format!("{short}-{to}"), "", &mut taken));
@@ -159,7 +159,7 @@ fn calls(
     tables
 }
 
-/// One warning for each AWS service. `described` counts the dependencies that the files describe, by service.
+/// Warns of endpoints that the input does not describe. `described` counts the known dependencies of each service.
 fn warn_of_unknown_hosts<'h>(
     hosts: impl Iterator<Item = &'h ExternalHost>,
     described: [usize; 2],
@@ -207,14 +207,14 @@ fn names_in(scenario: &Item, lists: &[&str]) -> BTreeSet<String> {
     tables.filter_map(|table| table.text("name")).map(str::to_owned).collect()
 }
 
-/// The name itself if it is free, else with the suffix, else with a number too.
+/// Reserves a unique name: `name` if it is free, otherwise with the suffix, otherwise with a number too.
 fn unique(name: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
     let numbered = (2..).map(|number| format!("{name}{suffix}-{number}"));
     let mut names = [name.to_owned(), format!("{name}{suffix}")].into_iter().chain(numbered);
     names.find(|name| taken.insert(name.clone())).expect("there are more numbers than names")
 }
 
-/// `a, b, c and 2 more`.
+/// Lists the first names and counts the rest: `a, b, c and 2 more`.
 fn some_of<'n>(names: impl Iterator<Item = &'n str>) -> String {
     crate::problem::some_of(&names.collect::<Vec<_>>(), NAMED)
 }

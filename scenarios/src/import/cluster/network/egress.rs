@@ -1,4 +1,4 @@
-//! Where each subnet's default route leads, and the NAT gateways of the scenario that stand for it.
+//! Resolves each subnet's default route, and derives the scenario's NAT gateways from the routes.
 
 use super::resources::{NatGateway, Resources};
 use super::{Network, joined, warn};
@@ -15,7 +15,7 @@ pub(super) enum Egress {
     Internet,
     /// To a NAT gateway, a transit gateway or an appliance, by its id.
     Through(String),
-    /// There is none, or its target was deleted or has no route itself.
+    /// No route, or its target was deleted or has no default route itself.
     Nowhere,
     /// The subnet is private, and no file has its route table.
     Unknown,
@@ -30,8 +30,8 @@ pub(super) fn of_subnets(resources: &Resources) -> BTreeMap<String, Egress> {
     };
     let egress = |id: &String| {
         let Some((_, table)) = resources.route_table_of(id) else {
-            let holds = |nat: &NatGateway| nat.subnet.as_ref() == Some(id) && !nat.addresses.is_empty();
-            let is_public = resources.subnets[id].maps_public_ip || resources.nat_gateways.values().any(holds);
+            let is_in_subnet = |nat: &NatGateway| nat.subnet.as_ref() == Some(id) && !nat.addresses.is_empty();
+            let is_public = resources.subnets[id].maps_public_ip || resources.nat_gateways.values().any(is_in_subnet);
             return if is_public { Egress::Internet } else { Egress::Unknown };
         };
         match &table.default_target {
@@ -49,7 +49,7 @@ pub(super) fn of_subnets(resources: &Resources) -> BTreeMap<String, Egress> {
 /// The NAT gateways of the scenario.
 #[derive(Debug, Default)]
 pub(super) struct Gateways {
-    /// By name.
+    /// The gateways, by name.
     listed: BTreeMap<String, Gateway>,
     /// The value of `nat_gateway` for each private subnet whose route is known, by the subnet's id.
     pub of_subnets: BTreeMap<String, String>,
@@ -68,7 +68,7 @@ struct Gateway {
 }
 
 impl Gateways {
-    /// The gateways of `subnets`. Guesses are reported if they concern a subnet that nodes use, one of `used`.
+    /// Derives the gateways of `subnets`. Assumptions are reported only for the subnets in `used`, which have nodes.
     pub fn of(
         network: &Network,
         subnets: &[&String],
@@ -105,7 +105,7 @@ impl Gateways {
         gateways
     }
 
-    /// Makes the best of gateways whose subnets or routes no file has.
+    /// Adds the gateways whose subnets or routes are not in the input, with a warning about the assumption.
     fn add_unrouted(&mut self, resources: &Resources, has_subnets: bool, zones: usize, diagnostics: &mut Diagnostics) {
         let line = resources.line.unwrap_or_default();
         let targets = resources.route_tables.values().filter_map(|table| table.default_target.as_ref());
@@ -144,7 +144,7 @@ impl Gateways {
         warn(diagnostics, line, "NAT gateways", text);
     }
 
-    /// Whether the files say which gateways there are.
+    /// Whether the input determines the gateways.
     pub fn is_known(&self) -> bool {
         self.is_routed || self.mode.is_some() || !self.listed.is_empty()
     }
@@ -181,11 +181,11 @@ fn warn_of_closed_subnets(network: &Network, used: &BTreeSet<&String>, diagnosti
     if endpoints.any(|endpoint| endpoint.is_usable && endpoint.service == "ecr.dkr") {
         return;
     }
-    let closed: Vec<&String> = used.iter().copied().filter(|id| network.egress[*id] == Egress::Nowhere).collect();
-    if let Some(first) = closed.first() {
+    let isolated: Vec<&String> = used.iter().copied().filter(|id| network.egress[*id] == Egress::Nowhere).collect();
+    if let Some(first) = isolated.first() {
         let line = network.resources.subnets[*first].line;
         let text =
-            format!("the nodes in {} have no working default route and no VPC endpoint for ECR", joined(&closed));
+            format!("the nodes in {} have no working default route and no VPC endpoint for ECR", joined(&isolated));
         warn(diagnostics, line, "subnets", text);
     }
 }
@@ -197,7 +197,7 @@ fn zonal(resources: &Resources, nat: &NatGateway) -> Option<Gateway> {
     Some(Gateway { line: nat.line, zone, address, is_regional: false })
 }
 
-/// The name and the gateway that stand for the target of a subnet's default route, and what was guessed about it.
+/// Returns the gateway that models the target of a subnet's default route, with its name and any assumption made.
 fn gateway(network: &Network, target: &str, subnet: &str) -> (String, Gateway, Option<String>) {
     let resources = &network.resources;
     let (zone, line) = (&resources.subnets[subnet].zone, resources.subnets[subnet].line);
@@ -206,7 +206,7 @@ fn gateway(network: &Network, target: &str, subnet: &str) -> (String, Gateway, O
         return (target.to_owned(), gateway, None);
     }
     let addresses = nat.map_or(&[][..], |nat| &nat.addresses);
-    let address = addresses.iter().find(|(own, _)| own.as_ref() == Some(zone)).or(addresses.first());
+    let address = addresses.iter().find(|(address_zone, _)| address_zone.as_ref() == Some(zone)).or(addresses.first());
     let is_regional = nat.is_some_and(|nat| nat.is_regional);
     let mut gateway = Gateway { line, zone: zone.clone(), address: address.map(|(_, it)| it.clone()), is_regional };
     let is_in_one_zone = ["nat-", "i-", "eni-", "vpce-"].iter().any(|prefix| target.starts_with(prefix));

@@ -9,7 +9,8 @@ use crate::scenario::tree::{Item, Node};
 use sim_eks::plan::AwsService;
 use std::collections::BTreeSet;
 
-/// Writes `vpc_endpoints`, also if there are none: that overrides an eksctl file. `used` are the subnets of the nodes.
+/// Writes `vpc_endpoints`. An empty list is written too, because it overrides an eksctl file. `used` has the node
+/// subnets.
 pub(super) fn write(
     resources: &Resources,
     used: &BTreeSet<&String>,
@@ -20,7 +21,7 @@ pub(super) fn write(
     let line = endpoints.values().map(|endpoint| endpoint.line).min().unwrap_or(network.line());
     let (mut services, mut in_one_zone) = (Vec::new(), Vec::new());
     for service in AwsService::ALL.map(AwsService::name).into_iter().chain(OTHER_ENDPOINTS) {
-        let own: Vec<&Endpoint> = endpoints.values().filter(|it| it.service == service && it.is_usable).collect();
+        let usable: Vec<&Endpoint> = endpoints.values().filter(|it| it.service == service && it.is_usable).collect();
         // A gateway endpoint serves only the subnets whose route tables it is in.
         let serves =
             |endpoint: &&Endpoint, subnet: &str| match (&endpoint.route_tables, resources.route_table_of(subnet)) {
@@ -31,11 +32,13 @@ pub(super) fn write(
             let target = resources.route_table_of(subnet).and_then(|(_, table)| table.default_target.as_ref());
             target.is_some_and(|target| target.starts_with("igw-"))
         };
-        if own.is_empty() || !used.iter().all(|id| is_public(id) || own.iter().any(|endpoint| serves(endpoint, id))) {
+        if usable.is_empty()
+            || !used.iter().all(|id| is_public(id) || usable.iter().any(|endpoint| serves(endpoint, id)))
+        {
             continue;
         }
         services.push(Item { line, node: Node::Text(service.to_owned()) });
-        if own.iter().all(|endpoint| endpoint.route_tables.is_none() && endpoint.subnets.len() == 1) {
+        if usable.iter().all(|endpoint| endpoint.route_tables.is_none() && endpoint.subnets.len() == 1) {
             in_one_zone.push(service);
         }
     }

@@ -1,4 +1,4 @@
-//! Who uses the subnets: nodes with their pods, node groups, NodePools and Fargate profiles.
+//! The users of subnets: nodes with their pods, node groups, NodePools and Fargate profiles.
 
 use super::super::Object;
 use super::super::answers::Answers;
@@ -10,7 +10,7 @@ use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// What launches nodes into subnets, by its name.
+/// A named source of nodes that launches them into subnets.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum User {
     NodeGroup(String),
@@ -19,7 +19,7 @@ pub(super) enum User {
 }
 
 impl User {
-    /// The key under which a subnet or a security group lists it, and its name.
+    /// Returns the key under which a subnet or a security group lists this user, and the user's name.
     pub fn listing(&self) -> (&'static str, &str) {
         match self {
             User::NodeGroup(name) => ("node_groups", name),
@@ -31,11 +31,11 @@ impl User {
 
 #[derive(Debug, Default)]
 pub(super) struct Hosts {
-    /// Where the first node is.
+    /// The line of the first node.
     pub line: Option<Line>,
-    /// By name.
+    /// The nodes, by name.
     pub nodes: BTreeMap<String, Host>,
-    /// The number of pods that have an address of their own, by the name of their node.
+    /// The number of pods with their own IP address, by node name.
     pods: BTreeMap<String, u32>,
     /// The name of each NodePool's node class.
     classes_of_pools: BTreeMap<String, String>,
@@ -44,7 +44,7 @@ pub(super) struct Hosts {
     profiles: BTreeMap<String, Vec<String>>,
 }
 
-/// A node.
+/// The network identity of a node.
 #[derive(Debug)]
 pub(super) struct Host {
     pub user: Option<User>,
@@ -103,23 +103,18 @@ impl Hosts {
         self.nodes.values().any(|node| !node.is_public)
     }
 
-    pub fn users(&self, answers: &Answers) -> BTreeSet<User> {
+    pub fn users(&self, eks: &Answers) -> BTreeSet<User> {
         (self.nodes.values().filter_map(|node| node.user.clone()))
-            .chain(answers.groups.keys().cloned().map(User::NodeGroup))
+            .chain(eks.groups.keys().cloned().map(User::NodeGroup))
             .chain(self.classes_of_pools.keys().cloned().map(User::NodePool))
             .chain(self.profiles.keys().cloned().map(User::FargateProfile))
             .collect()
     }
 
     /// The ids of the subnets that a user is configured with.
-    pub fn declared_subnets<'r>(
-        &self,
-        user: &User,
-        answers: &Answers,
-        resources: &'r Resources,
-    ) -> BTreeSet<&'r String> {
+    pub fn declared_subnets<'r>(&self, user: &User, eks: &Answers, resources: &'r Resources) -> BTreeSet<&'r String> {
         let is_declared = |id: &String, subnet: &Subnet| match user {
-            User::NodeGroup(name) => answers.groups.get(name).is_some_and(|group| group.subnets.contains(id)),
+            User::NodeGroup(name) => eks.groups.get(name).is_some_and(|group| group.subnets.contains(id)),
             User::NodePool(name) => self.class_of(name).is_some_and(|class| class.selects(id, subnet)),
             User::FargateProfile(name) => self.profiles.get(name).is_some_and(|subnets| subnets.contains(id)),
         };
@@ -127,10 +122,10 @@ impl Hosts {
     }
 
     /// The ids of the subnets that a user is configured with, or that its nodes are in.
-    pub fn subnets_of<'r>(&self, user: &User, answers: &Answers, resources: &'r Resources) -> BTreeSet<&'r String> {
+    pub fn subnets_of<'r>(&self, user: &User, eks: &Answers, resources: &'r Resources) -> BTreeSet<&'r String> {
         let nodes: Vec<&Host> = self.nodes.values().filter(|node| node.user.as_ref() == Some(user)).collect();
         let observed = resources.subnets.iter().filter(|(_, subnet)| nodes.iter().any(|node| node.is_in(subnet)));
-        observed.map(|(id, _)| id).chain(self.declared_subnets(user, answers, resources)).collect()
+        observed.map(|(id, _)| id).chain(self.declared_subnets(user, eks, resources)).collect()
     }
 
     /// The security groups that Karpenter has resolved for a NodePool.
@@ -142,7 +137,7 @@ impl Hosts {
         self.classes.get(self.classes_of_pools.get(pool)?)
     }
 
-    /// The addresses that the simulation gives a node and its pods.
+    /// Returns the number of IP addresses that the simulation assigns to a node and its pods.
     pub fn addresses_of(&self, node: &str, parameters: &Parameters) -> u64 {
         let pods = self.pods.get(node).copied().unwrap_or(0);
         self.nodes[node].instance_type.map_or(1, |instance_type| addresses(instance_type, pods, parameters))
@@ -176,8 +171,8 @@ impl Host {
     }
 
     pub fn is_in(&self, subnet: &Subnet) -> bool {
-        let holds = self.address.zip(subnet.cidr).is_some_and(|(address, cidr)| cidr.contains(&address));
-        holds && self.zone.as_ref().is_none_or(|zone| *zone == subnet.zone)
+        let is_in_range = self.address.zip(subnet.cidr).is_some_and(|(address, cidr)| cidr.contains(&address));
+        is_in_range && self.zone.as_ref().is_none_or(|zone| *zone == subnet.zone)
     }
 }
 

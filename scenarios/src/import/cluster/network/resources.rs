@@ -11,10 +11,10 @@ use ipnet::Ipv4Net;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// The resources of all VPCs so far, by their ids.
+/// The imported resources of all VPCs, by ID.
 #[derive(Debug, Default)]
 pub(super) struct Resources {
-    /// Where the first one is.
+    /// The line of the first response.
     pub line: Option<Line>,
     /// The address ranges of each VPC, the primary one first.
     vpcs: BTreeMap<String, Vec<Ipv4Net>>,
@@ -75,12 +75,12 @@ pub(super) struct Endpoint {
     pub subnets: Vec<String>,
 }
 
-/// The key of each list.
+/// The top-level keys of the supported responses.
 const KINDS: [&str; 7] =
     ["Vpcs", "Subnets", "RouteTables", "NatGateways", "VpcEndpoints", "SecurityGroups", "InternetGateways"];
 
 impl Resources {
-    /// Takes a list. Returns false for any other object.
+    /// Imports an `aws ec2` response. Returns false for any other object.
     pub fn take(&mut self, output: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let Some(kind) = KINDS.into_iter().find(|kind| output.get(&[kind]).is_some()) else { return false };
         if output.text(&["NextToken"]).is_some() {
@@ -117,7 +117,7 @@ impl Resources {
             "NatGateways" => _ = self.nat_gateways.insert(id("NatGatewayId")?, NatGateway::read(item)),
             "VpcEndpoints" => _ = self.endpoints.as_mut()?.insert(id("VpcEndpointId")?, Endpoint::read(item)),
             "SecurityGroups" => _ = self.security_groups.insert(id("GroupId")?, SecurityGroup::read(item)),
-            // The routes say everything about an internet gateway.
+            // Internet gateways are identified from the routes.
             _ => {}
         }
         Some(())
@@ -135,27 +135,27 @@ impl Resources {
 
     /// Drops the resources of other VPCs.
     pub fn keep_vpc(&mut self, id: &str) {
-        let is_own = |vpc: &Option<String>| vpc.as_deref().is_none_or(|vpc| vpc == id);
+        let is_in_vpc = |vpc: &Option<String>| vpc.as_deref().is_none_or(|vpc| vpc == id);
         self.vpcs.retain(|vpc, _| vpc == id);
-        self.subnets.retain(|_, it| is_own(&it.vpc));
-        self.route_tables.retain(|_, it| is_own(&it.vpc));
-        self.nat_gateways.retain(|_, it| is_own(&it.vpc));
-        self.endpoints.iter_mut().for_each(|endpoints| endpoints.retain(|_, it| is_own(&it.vpc)));
-        self.security_groups.retain(|_, it| is_own(&it.vpc));
+        self.subnets.retain(|_, it| is_in_vpc(&it.vpc));
+        self.route_tables.retain(|_, it| is_in_vpc(&it.vpc));
+        self.nat_gateways.retain(|_, it| is_in_vpc(&it.vpc));
+        self.endpoints.iter_mut().for_each(|endpoints| endpoints.retain(|_, it| is_in_vpc(&it.vpc)));
+        self.security_groups.retain(|_, it| is_in_vpc(&it.vpc));
     }
 
     /// The first range of the VPC that holds one of these subnets. A scenario allows /16 to /24.
     pub fn range_of(&self, subnets: &[&String]) -> Option<Ipv4Net> {
-        let holds_one =
+        let contains_subnet =
             |range: &&Ipv4Net| subnets.iter().filter_map(|id| self.subnets[*id].cidr).any(|it| range.contains(&it));
-        let range = self.vpcs.values().flatten().find(holds_one)?;
+        let range = self.vpcs.values().flatten().find(contains_subnet)?;
         Ipv4Net::new(range.network(), range.prefix_len().min(24)).ok().map(|range| range.trunc())
     }
 
     /// The route table of a subnet, with its id: the associated one, or else the main route table.
     pub fn route_table_of(&self, subnet: &str) -> Option<(&String, &RouteTable)> {
-        let own = self.route_tables.iter().find(|(_, table)| table.subnets.iter().any(|id| id == subnet));
-        own.or_else(|| self.route_tables.iter().find(|(_, table)| table.is_main))
+        let associated = self.route_tables.iter().find(|(_, table)| table.subnets.iter().any(|id| id == subnet));
+        associated.or_else(|| self.route_tables.iter().find(|(_, table)| table.is_main))
     }
 }
 
@@ -181,7 +181,7 @@ impl Subnet {
         })
     }
 
-    /// Its free addresses; all that AWS does not reserve if they were not counted.
+    /// Returns the number of free IP addresses. Without a count, all but the five that AWS reserves are free.
     pub fn free(&self) -> u64 {
         let size = self.cidr.map_or(0, |cidr| (1 << (32 - cidr.prefix_len())) - 5);
         self.available.map_or(size, |available| available.min(size))
@@ -190,7 +190,8 @@ impl Subnet {
 
 impl RouteTable {
     fn read(item: Object<'_>) -> RouteTable {
-        /// An address of AWS. The most specific route to it is the route to the internet, also where that is split in two.
+        /// A public AWS address. The most specific route to it is the internet route, even if that is split into two /1
+        /// routes.
         const PUBLIC: Ipv4Addr = Ipv4Addr::new(52, 0, 0, 1);
         const TARGETS: [&str; 8] = [
             "NatGatewayId",
@@ -261,7 +262,7 @@ pub(super) fn owned(item: Object<'_>, key: &str) -> Option<String> {
     item.text(&[key]).filter(|text| !text.is_empty()).map(str::to_owned)
 }
 
-/// The `CidrBlock` of a VPC or a subnet. An invalid one is refused.
+/// Parses the `CidrBlock` of a VPC or a subnet, and marks an invalid one.
 fn range(item: Object<'_>) -> Option<Ipv4Net> {
     let block = item.get(&["CidrBlock"])?;
     let cidr = block.text(&[])?.parse::<Ipv4Net>().ok().filter(|cidr| (16..=28).contains(&cidr.prefix_len()));

@@ -77,7 +77,8 @@ impl Rule {
         if let Peer::Group(id) = &self.peer { Some(id) } else { None }
     }
 
-    /// As a scenario writes it: `443 from 10.0.0.0/8`. A prefix list allows every destination and no source.
+    /// Formats the rule in scenario syntax: `443 from 10.0.0.0/8`. A prefix list allows every destination and no
+    /// source.
     fn text(&self, word: &str) -> Option<String> {
         let ports = match self.ports {
             ALL_PORTS => "all".to_owned(),
@@ -95,10 +96,10 @@ impl Rule {
 }
 
 /// The tables of `network.security_groups`.
-pub(super) fn tables(network: &Network, answers: &Answers, diagnostics: &mut Diagnostics) -> Vec<Table> {
+pub(super) fn tables(network: &Network, eks: &Answers, diagnostics: &mut Diagnostics) -> Vec<Table> {
     let groups = &network.resources.security_groups;
     let Some(line) = groups.values().map(|group| group.line).min() else { return Vec::new() };
-    let cluster = answers.cluster.as_ref();
+    let cluster = eks.cluster.as_ref();
     let primary = cluster.and_then(|cluster| cluster.security_group.as_ref()).filter(|id| groups.contains_key(*id));
     let (Some(cluster), Some(primary)) = (cluster, primary) else {
         let text = "the EKS defaults were assumed, because no output of aws eks describe-cluster identifies the cluster \
@@ -107,11 +108,11 @@ pub(super) fn tables(network: &Network, answers: &Answers, diagnostics: &mut Dia
         return Vec::new();
     };
     let additional: Vec<&String> = cluster.additional_security_groups.iter().filter(|id| *id != primary).collect();
-    let attached = attachments(network, answers, primary, &additional, diagnostics);
-    let mut wanted: Vec<&String> =
+    let attached = attachments(network, eks, primary, &additional, diagnostics);
+    let mut referenced: Vec<&String> =
         [primary].into_iter().chain(additional.iter().copied()).chain(attached.keys().copied()).collect();
     let (mut tables, mut seen) = (Vec::new(), BTreeSet::new());
-    while let Some(id) = wanted.iter().copied().find(|id| !seen.contains(id)) {
+    while let Some(id) = referenced.iter().copied().find(|id| !seen.contains(id)) {
         seen.insert(id);
         let group = groups.get(id);
         let line = group.map_or(line, |group| group.line);
@@ -129,7 +130,7 @@ pub(super) fn tables(network: &Network, answers: &Answers, diagnostics: &mut Dia
         }
         if let Some(group) = group {
             write_rules(group, &mut table, diagnostics);
-            wanted.extend(group.rules().filter_map(Rule::group));
+            referenced.extend(group.rules().filter_map(Rule::group));
         }
         tables.push(table);
     }
@@ -156,30 +157,31 @@ fn write_rules(group: &SecurityGroup, table: &mut Table, diagnostics: &mut Diagn
 
 /// The node groups and NodePools that have each security group.
 ///
-/// A managed node group without a launch template has the cluster security group (EKS user guide, sec-group-reqs). Other
-/// nodes whose groups no file names do reach the API server, so they get every group that the control plane admits.
+/// A managed node group without a launch template has the cluster security group (EKS user guide, sec-group-reqs).
+/// Other nodes with unknown groups evidently reach the API server, so they get every group that the control plane
+/// admits.
 fn attachments<'n>(
     network: &'n Network,
-    answers: &'n Answers,
+    eks: &'n Answers,
     primary: &'n String,
     additional: &[&'n String],
     diagnostics: &mut Diagnostics,
 ) -> BTreeMap<&'n String, Vec<User>> {
     let groups = &network.resources.security_groups;
-    let of_control_plane = additional.iter().copied().chain([primary]).filter_map(|id| groups.get(id));
+    let control_plane_groups = additional.iter().copied().chain([primary]).filter_map(|id| groups.get(id));
     let to_api =
-        of_control_plane.flat_map(|group| &group.inbound).filter(|it| (it.ports.0..=it.ports.1).contains(&443));
+        control_plane_groups.flat_map(|group| &group.inbound).filter(|it| (it.ports.0..=it.ports.1).contains(&443));
     let admitted: BTreeSet<&String> = to_api.filter_map(Rule::group).chain([primary]).collect();
     let mut attached: BTreeMap<&String, Vec<User>> = BTreeMap::new();
     let mut guessed = Vec::new();
-    for user in network.hosts.users(answers) {
-        let own: Vec<&String> = match &user {
+    for user in network.hosts.users(eks) {
+        let user_groups: Vec<&String> = match &user {
             User::FargateProfile(_) => continue,
-            User::NodeGroup(name) if answers.groups.get(name).is_some_and(|it| !it.has_launch_template) => {
+            User::NodeGroup(name) if eks.groups.get(name).is_some_and(|it| !it.has_launch_template) => {
                 vec![primary]
             }
-            User::NodeGroup(name) if answers.groups.get(name).is_some_and(|it| !it.security_groups.is_empty()) => {
-                answers.groups[name].security_groups.iter().collect()
+            User::NodeGroup(name) if eks.groups.get(name).is_some_and(|it| !it.security_groups.is_empty()) => {
+                eks.groups[name].security_groups.iter().collect()
             }
             User::NodePool(name) if !network.hosts.security_groups_of(name).is_empty() => {
                 network.hosts.security_groups_of(name).iter().collect()
@@ -189,7 +191,7 @@ fn attachments<'n>(
                 admitted.iter().copied().collect()
             }
         };
-        own.into_iter().for_each(|id| attached.entry(id).or_default().push(user.clone()));
+        user_groups.into_iter().for_each(|id| attached.entry(id).or_default().push(user.clone()));
     }
     if !guessed.is_empty() {
         let text = format!(

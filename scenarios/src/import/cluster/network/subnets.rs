@@ -1,7 +1,7 @@
-//! Which subnets of the VPC the scenario lists, and who uses each.
+//! Selects the subnets that the scenario lists, and assigns them to node groups, NodePools and Fargate profiles.
 //!
-//! The simulation has one subnet per zone for each node group. Of several, it gets the one with the most free addresses,
-//! as Karpenter chooses.
+//! The simulation has one subnet per zone for each node group. Among several, the one with the most free addresses is
+//! chosen, as in Karpenter.
 
 use super::super::answers::Answers;
 use super::egress::{Egress, Gateways};
@@ -16,9 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The subnets of the scenario, by their ids.
 #[derive(Debug, Default)]
 pub(super) struct Layout<'n> {
-    /// In the order of the scenario. The first private and the first public one of a zone serve nodes that none lists.
+    /// The IDs in scenario order. A zone's first private and first public subnet are the defaults for unassigned nodes.
     pub ids: Vec<&'n String>,
-    /// Those that nodes use or probably use.
+    /// The subnets that nodes use or probably use.
     pub used: BTreeSet<&'n String>,
     /// The subnet of each user in each zone.
     places: BTreeMap<(User, &'n String), &'n String>,
@@ -28,7 +28,7 @@ impl<'n> Layout<'n> {
     /// Chooses among the subnets in `zones`, or in all zones.
     pub fn of(
         network: &'n Network,
-        answers: &Answers,
+        eks: &Answers,
         zones: Option<&BTreeSet<String>>,
         diagnostics: &mut Diagnostics,
     ) -> Layout<'n> {
@@ -38,44 +38,44 @@ impl<'n> Layout<'n> {
             subnet.cidr.is_some() && zones.is_none_or(|zones| zones.contains(&subnet.zone))
         };
         let mut layout = Layout::default();
-        let mut crowded = BTreeSet::new();
-        for user in network.hosts.users(answers) {
-            for id in network.hosts.subnets_of(&user, answers, resources).into_iter().filter(is_relevant) {
+        let mut with_multiple = BTreeSet::new();
+        for user in network.hosts.users(eks) {
+            for id in network.hosts.subnets_of(&user, eks, resources).into_iter().filter(is_relevant) {
                 let chosen = layout.places.entry((user.clone(), &resources.subnets[id].zone)).or_insert(id);
                 if *chosen != id {
-                    crowded.insert((network.egress[*chosen] != network.egress[id], user.listing().1.to_owned()));
+                    with_multiple.insert((network.egress[*chosen] != network.egress[id], user.listing().1.to_owned()));
                 }
                 if resources.subnets[id].free() > resources.subnets[*chosen].free() {
                     *chosen = id;
                 }
             }
         }
-        report_crowded(&crowded, network, diagnostics);
+        report_crowded(&with_multiple, network, diagnostics);
         layout.used = layout.places.values().copied().collect();
-        let mut firsts: BTreeMap<(bool, &String), &String> = BTreeMap::new();
+        let mut defaults: BTreeMap<(bool, &String), &String> = BTreeMap::new();
         let relevant = || resources.subnets.keys().filter(is_relevant);
         let ranks: BTreeMap<&String, _> = relevant().map(|id| (id, layout.rank(network, id))).collect();
         for id in relevant() {
             let is_private = network.egress[id] != Egress::Internet;
-            let first = firsts.entry((is_private, &resources.subnets[id].zone)).or_insert(id);
+            let first = defaults.entry((is_private, &resources.subnets[id].zone)).or_insert(id);
             if ranks[id] > ranks[*first] {
                 *first = id;
             }
         }
-        layout.complete_pools(network, answers, &firsts);
+        layout.complete_pools(network, eks, &defaults);
         let has_users = !layout.used.is_empty();
         let is_used = |id: &&String| !has_users || network.hosts.has_node_in(&resources.subnets[*id]);
-        layout.used.extend(firsts.values().copied().filter(is_used));
-        layout.ids = firsts.into_values().collect();
-        let of_control_plane =
-            |id: &String| answers.cluster.as_ref().is_some_and(|cluster| cluster.subnets.contains(id));
-        let others =
-            relevant().filter(|id| (layout.used.contains(id) || of_control_plane(id)) && !layout.ids.contains(id));
+        layout.used.extend(defaults.values().copied().filter(is_used));
+        layout.ids = defaults.into_values().collect();
+        let is_control_plane_subnet =
+            |id: &String| eks.cluster.as_ref().is_some_and(|cluster| cluster.subnets.contains(id));
+        let others = relevant()
+            .filter(|id| (layout.used.contains(id) || is_control_plane_subnet(id)) && !layout.ids.contains(id));
         layout.ids.extend(others.collect::<Vec<_>>());
         layout
     }
 
-    /// How likely it is that nodes of unknown origin use a subnet; greater is more likely.
+    /// Ranks a subnet by the evidence that nodes of unknown origin use it. Greater is more likely.
     fn rank(&self, network: &Network, id: &String) -> ([bool; 5], u64) {
         let subnet = &network.resources.subnets[id];
         let evidence = [
@@ -93,15 +93,15 @@ impl<'n> Layout<'n> {
     fn complete_pools(
         &mut self,
         network: &Network,
-        answers: &Answers,
-        firsts: &BTreeMap<(bool, &'n String), &'n String>,
+        eks: &Answers,
+        defaults: &BTreeMap<(bool, &'n String), &'n String>,
     ) {
         let pools = self.places.iter().filter(|((user, _), _)| matches!(user, User::NodePool(_)));
         let pools: BTreeMap<User, bool> =
             pools.map(|((user, _), id)| (user.clone(), network.egress[*id] != Egress::Internet)).collect();
         for (pool, is_private) in pools {
-            if network.hosts.declared_subnets(&pool, answers, &network.resources).is_empty() {
-                for ((_, zone), id) in firsts.iter().filter(|((private, _), _)| *private == is_private) {
+            if network.hosts.declared_subnets(&pool, eks, &network.resources).is_empty() {
+                for ((_, zone), id) in defaults.iter().filter(|((private, _), _)| *private == is_private) {
                     let id = *self.places.entry((pool.clone(), *zone)).or_insert(*id);
                     self.used.insert(id);
                 }
@@ -113,13 +113,13 @@ impl<'n> Layout<'n> {
     pub fn tables(
         &self,
         network: &Network,
-        answers: &Answers,
+        eks: &Answers,
         gateways: &Gateways,
         parameters: &Parameters,
         diagnostics: &mut Diagnostics,
     ) -> Vec<Table> {
         self.report_left_out(network, parameters, diagnostics);
-        let node_addresses = self.node_addresses(network, answers, parameters);
+        let node_addresses = self.node_addresses(network, eks, parameters);
         let mut taken: BTreeMap<String, u32> = BTreeMap::new();
         let mut tables = Vec::new();
         for id in &self.ids {
@@ -142,10 +142,10 @@ impl<'n> Layout<'n> {
                     table.count("node_addresses", line, *addresses);
                 }
             }
-            if answers.cluster.as_ref().is_some_and(|cluster| cluster.subnets.contains(id)) {
+            if eks.cluster.as_ref().is_some_and(|cluster| cluster.subnets.contains(id)) {
                 table.flag("control_plane", line, true);
             }
-            for ((user, _), _) in self.places.iter().filter(|(_, place)| *place == id) {
+            for ((user, _), _) in self.places.iter().filter(|(_, assigned)| *assigned == id) {
                 let (key, name) = user.listing();
                 table.add_text(key, line, name);
             }
@@ -154,30 +154,32 @@ impl<'n> Layout<'n> {
         tables
     }
 
-    /// The addresses of each subnet that the simulation hands out again when it starts. Nodes whose pods no file has
-    /// count as empty, which underestimates the free addresses.
+    /// Returns the number of addresses in each subnet that the simulation reassigns to nodes at its start. Nodes whose
+    /// pods are not in the input count as empty, which underestimates the free addresses.
     fn node_addresses(
         &self,
         network: &'n Network,
-        answers: &Answers,
+        eks: &Answers,
         parameters: &Parameters,
     ) -> BTreeMap<&'n String, u64> {
         let mut addresses: BTreeMap<&String, u64> = BTreeMap::new();
         for (name, node) in &network.hosts.nodes {
-            let place = node.user.clone().zip(node.zone.as_ref()).and_then(|place| self.places.get(&place).copied());
-            let own = || self.ids.iter().copied().find(|id| node.is_in(&network.resources.subnets[*id]));
-            if let Some(id) = place.or_else(own) {
+            let assigned =
+                node.user.clone().zip(node.zone.as_ref()).and_then(|assigned| self.places.get(&assigned).copied());
+            let subnets = || self.ids.iter().copied().find(|id| node.is_in(&network.resources.subnets[*id]));
+            if let Some(id) = assigned.or_else(subnets) {
                 *addresses.entry(id).or_default() += network.hosts.addresses_of(name, parameters);
             }
         }
-        for (name, group) in &answers.groups {
+        for (name, group) in &eks.groups {
             let user = User::NodeGroup(name.clone());
             let has_nodes = network.hosts.nodes.values().any(|node| node.user.as_ref() == Some(&user));
             let instance_type = group.instance_types.iter().find_map(|name| catalogue::instance_type(name));
             let Some(instance_type) = instance_type.filter(|_| !has_nodes) else { continue };
-            let own: Vec<&String> = self.places.iter().filter(|((of, _), _)| *of == user).map(|(_, id)| *id).collect();
-            for id in &own {
-                let nodes = group.sizes[1].min(100_000) / own.len() as u64;
+            let subnets: Vec<&String> =
+                self.places.iter().filter(|((other, _), _)| *other == user).map(|(_, id)| *id).collect();
+            for id in &subnets {
+                let nodes = group.sizes[1].min(100_000) / subnets.len() as u64;
                 *addresses.entry(id).or_default() += nodes * hosts::addresses(instance_type, 0, parameters);
             }
         }
@@ -199,17 +201,17 @@ impl<'n> Layout<'n> {
 }
 
 /// Reports the users that have several subnets in one zone, each with whether the routes of those differ.
-fn report_crowded(crowded: &BTreeSet<(bool, String)>, network: &Network, diagnostics: &mut Diagnostics) {
-    if crowded.is_empty() {
+fn report_crowded(with_multiple: &BTreeSet<(bool, String)>, network: &Network, diagnostics: &mut Diagnostics) {
+    if with_multiple.is_empty() {
         return;
     }
-    let names: BTreeSet<&String> = crowded.iter().map(|(_, name)| name).collect();
+    let names: BTreeSet<&String> = with_multiple.iter().map(|(_, name)| name).collect();
     let text = format!(
         "{}: when a zone has several subnets, only the one with the most free IP addresses is used",
         joined(names)
     );
     let line = network.resources.line.unwrap_or_default();
-    match crowded.iter().any(|(routes_differ, _)| *routes_differ) {
+    match with_multiple.iter().any(|(routes_differ, _)| *routes_differ) {
         true => warn(diagnostics, line, "subnets", format!("{text}, although their default routes differ")),
         false => assume(diagnostics, line, "subnets", text),
     }

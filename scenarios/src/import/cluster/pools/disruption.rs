@@ -1,9 +1,9 @@
-//! When a NodePool removes nodes, and how many at a time.
+//! Imports a NodePool's consolidation policy, expiry and disruption budgets.
 
 use super::Object;
 use crate::scenario::table::Table;
 
-/// Longer than any run: what Karpenter calls `Never`.
+/// The duration for Karpenter's `Never`, which is longer than any run.
 const NEVER: &str = "87600h";
 
 /// Reads `disruption`, `expireAfter` and `terminationGracePeriod` from a pool's `spec`.
@@ -18,10 +18,10 @@ pub(super) fn read(spec: Object<'_>, table: &mut Table) {
         };
         table.text("consolidation", line, policy);
     }
-    let of_old_version = || spec.text(&["disruption", "expireAfter"]);
+    let v1beta1_expiry = || spec.text(&["disruption", "expireAfter"]);
     for (key, text) in [
         ("consolidate_after", spec.text(&["disruption", "consolidateAfter"])),
-        ("expire_after", spec.text(&["template", "spec", "expireAfter"]).or_else(of_old_version)),
+        ("expire_after", spec.text(&["template", "spec", "expireAfter"]).or_else(v1beta1_expiry)),
         ("termination_grace_period", spec.text(&["template", "spec", "terminationGracePeriod"])),
     ] {
         if let Some(text) = text {
@@ -31,15 +31,15 @@ pub(super) fn read(spec: Object<'_>, table: &mut Table) {
     let budgets: Vec<Object<'_>> = spec.items(&["disruption", "budgets"]).collect();
     match budgets.iter().map(|budget| plain_percentage(*budget)).collect::<Option<Vec<u64>>>() {
         Some(percentages) => {
-            if let Some(least) = percentages.into_iter().min() {
-                table.count("disruption_percent", line, least.min(100));
+            if let Some(lowest) = percentages.into_iter().min() {
+                table.count("disruption_percent", line, lowest.min(100));
             }
         }
         None => _ = table.tables("budgets", line, budgets.into_iter().map(budget_table)),
     }
 }
 
-/// The percentage of a budget that `disruption_percent` can stand for.
+/// Returns a budget's percentage, if the shorthand `disruption_percent` can express the budget.
 fn plain_percentage(budget: Object<'_>) -> Option<u64> {
     if budget.get(&["schedule"]).is_some() || budget.items(&["reasons"]).next().is_some() {
         return None;

@@ -9,7 +9,7 @@ use crate::scenario::tree::Line;
 /// Kubelet settings that change a node's allocatable resources.
 const RESERVATIONS: [&str; 4] = ["podsPerCore", "kubeReserved", "systemReserved", "evictionHard"];
 
-/// What a node class says of the nodes of its pools.
+/// The node settings of a node class.
 #[derive(Debug)]
 pub(super) struct NodeClass {
     line: Line,
@@ -39,7 +39,7 @@ impl NodeClass {
         }
     }
 
-    /// Adds its keys to the table of a pool that refers to it.
+    /// Writes the settings to the table of a pool that refers to this class.
     pub fn write(&self, pool: &mut Table) {
         for (key, count) in [("max_pods", self.max_pods), ("volume_gib", self.volume_gib)] {
             if let Some(count) = count {

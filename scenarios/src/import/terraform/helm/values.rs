@@ -5,9 +5,9 @@ use crate::yaml::{self, Node, documents_of_part};
 use serde_json::{Map, Value};
 use std::path::Path;
 
-/// The most list items and levels in the name of a `set` block.
+/// The maximum list index and nesting depth in the name of a `set` block.
 const PATH_MAX: usize = 64;
-/// The words that a setting of an autoscaler can have.
+/// The known values of autoscaler settings, which are safe to print.
 const WORDS: [&str; 12] = [
     "true",
     "false",
@@ -63,7 +63,7 @@ impl Values {
     }
 }
 
-/// A setting as text that messages may show: a number, a duration or a known word.
+/// Formats a setting for messages, if it is a number, a duration or a known word.
 pub(super) fn shown(value: &Value) -> String {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let is_number = text.len() <= 12 && text.chars().all(|letter| letter.is_ascii_digit() || "-.hms".contains(letter));

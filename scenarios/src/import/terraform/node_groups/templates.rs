@@ -10,12 +10,12 @@ const OF_POLICY: &str = "mixed_instances_policy.launch_template.launch_template_
 
 pub(super) struct Template<'i> {
     entry: Option<&'i Entry>,
-    /// Whether the group refers to a template that no file has.
+    /// Whether the group refers to a template that is not in the input.
     pub is_missing: bool,
 }
 
 impl<'i> Template<'i> {
-    /// Finds it by id, by name, or else as the only one in the group's module instance.
+    /// Finds a group's template by ID, by name, or else as the only one in the group's module instance.
     pub fn of(inventory: &'i Inventory, group: &Entry) -> Template<'i> {
         let paths = [
             "launch_template.id".to_owned(),
@@ -31,13 +31,13 @@ impl<'i> Template<'i> {
         let by_id = given.iter().find_map(|id| inventory.by_id(TEMPLATES, id));
         let by_name = || inventory.all(TEMPLATES).find(|it| it.text("name").is_some_and(|name| given.contains(&name)));
         let by_module = || {
-            let beside =
+            let siblings =
                 inventory.all(TEMPLATES).filter(|it| it.line.file == group.line.file && it.module == group.module);
-            let mut beside: Vec<&Entry> = beside.collect();
-            if beside.len() > 1 {
-                beside.retain(|template| template.index == group.index);
+            let mut siblings: Vec<&Entry> = siblings.collect();
+            if siblings.len() > 1 {
+                siblings.retain(|template| template.index == group.index);
             }
-            beside.first().copied().filter(|_| beside.len() == 1)
+            siblings.first().copied().filter(|_| siblings.len() == 1)
         };
         let entry = match given.is_empty() {
             true => is_expected.then(by_module).flatten(),
@@ -80,10 +80,10 @@ impl<'i> Template<'i> {
     /// The size of the root volume, or of Bottlerocket's data volume.
     pub fn disk_gib(&self) -> Option<u64> {
         let entry = self.entry?;
-        let is_of_system = |device: &&Value| {
+        let is_system_volume = |device: &&Value| {
             text_at(device, "device_name").is_some_and(|name| ["/dev/xvda", "/dev/xvdb", "/dev/sda1"].contains(&name))
         };
-        let devices = entry.items("block_device_mappings").iter().filter(is_of_system);
+        let devices = entry.items("block_device_mappings").iter().filter(is_system_volume);
         let sizes = devices.filter_map(|device| value_at(device, "ebs.volume_size")?.as_u64());
         sizes.chain(entry.count("root_block_device.volume_size")).max().filter(|gib| *gib > 0)
     }
@@ -94,7 +94,7 @@ impl<'i> Template<'i> {
         ids.map(str::to_owned).collect()
     }
 
-    /// Whether it sets security groups, even unknown ones. EKS then does not add the cluster security group.
+    /// Whether the template sets security groups, even unknown ones. EKS then does not add the cluster security group.
     pub fn has_security_groups(&self) -> bool {
         let is_unknown = self.entry.is_some_and(|entry| SECURITY_GROUPS.iter().any(|path| entry.is_unknown(path)));
         is_unknown || !self.security_groups().is_empty()

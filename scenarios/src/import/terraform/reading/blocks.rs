@@ -9,20 +9,20 @@ use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Seq
 use serde_json::{Map, Value};
 use std::fmt;
 
-/// The key under which the digest of the skipped attributes is among the others. No attribute has such a name.
+/// The pseudo-attribute that holds the digest of the skipped attributes. No real attribute has such a name.
 const UNREAD: &str = " unread";
 
 /// The keys of an item that are read, with only the allowed attributes below them.
 pub(super) struct Block(Map<String, Value>);
 
-/// The address and the problem.
+/// A resource address and an error message.
 type Failure = (String, String);
 
 /// The instances of a resource.
 #[derive(Default)]
 pub(super) struct Instances {
     pub resources: Vec<Resource>,
-    /// The addresses and digests of those that are not simulated.
+    /// The addresses and digests of the instances that are not simulated.
     pub unsimulated: Vec<(String, u64)>,
 }
 
@@ -34,7 +34,7 @@ pub(super) struct Change {
     pub action: Option<Action>,
     /// `after_unknown`, if it marks anything.
     pub unknown: Option<Value>,
-    /// The resource as it was, if it changes or is forgotten.
+    /// The resource before the change, if it changes or is forgotten.
     pub before: Instances,
 }
 
@@ -47,7 +47,7 @@ impl Block {
         mode_of(&self.0)
     }
 
-    /// Its instances, if its type is read.
+    /// Returns the block's instances, if its type is read.
     pub fn into_instances(mut self) -> Result<Instances, Failure> {
         let allowed = allowed_of(self.mode(), self.text("type")).filter(|_| !is_deposed(&self.0));
         let Some(allowed) = allowed else { return Ok(Instances::default()) };
@@ -129,7 +129,7 @@ fn mode_of(block: &Map<String, Value>) -> Mode {
     if block.get("mode").is_some_and(|mode| mode == "data") { Mode::Data } else { Mode::Managed }
 }
 
-/// Whether it is an old object that waits to be destroyed after its replacement.
+/// Whether a block is a deposed object, which waits to be destroyed after its replacement.
 fn is_deposed(block: &Map<String, Value>) -> bool {
     ["deposed", "deposed_key"]
         .iter()
@@ -222,7 +222,7 @@ impl<'de> Visitor<'de> for Filter {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
         let (mut kept, mut unread) = (Map::new(), 0_u64);
         while let Some(key) = map.next_key::<String>()? {
-            let of_block = || match kept.get("type").and_then(Value::as_str) {
+            let allowed_for_type = || match kept.get("type").and_then(Value::as_str) {
                 Some(type_name) if kept.contains_key("mode") => allowed_of(mode_of(&kept), type_name),
                 _ => Some(allowed::of_any_type()),
             };
@@ -233,8 +233,8 @@ impl<'de> Visitor<'de> for Filter {
                     | "deposed_key",
                 )
                 | (Filter::Instance(_), "index_key" | "deposed" | "actions") => (true, None),
-                (Filter::Block, "values") => (false, of_block().map(Filter::Attributes)),
-                (Filter::Block, "instances" | "change") => (false, of_block().map(Filter::Instance)),
+                (Filter::Block, "values") => (false, allowed_for_type().map(Filter::Attributes)),
+                (Filter::Block, "instances" | "change") => (false, allowed_for_type().map(Filter::Instance)),
                 (Filter::Instance(allowed), "attributes" | "before" | "after_unknown") => {
                     (false, Some(Filter::Attributes(allowed)))
                 }

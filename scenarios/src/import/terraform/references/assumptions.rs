@@ -1,4 +1,4 @@
-//! Tells the user what a choice among candidates assumes.
+//! Describes the assumption behind a choice among candidates.
 
 use super::super::resources::Resource;
 use super::attributes::{Kind, Link, Place, Shape};
@@ -8,7 +8,7 @@ use super::listed;
 use super::search::Search;
 use std::collections::BTreeSet;
 
-/// Whether a doubt could change the result of a simulation.
+/// Whether an uncertainty could change the result of a simulation.
 pub(super) fn matters(resource: &Resource, link: &Link, place: &Place, doubt: Doubt) -> bool {
     let destination =
         ["destination_cidr_block", "cidr_block"].iter().find_map(|it| place.sibling(resource, it).as_str());
@@ -72,7 +72,7 @@ pub(super) fn text(
     Some(format!("{subject} unknown until apply, so {assumed} assumed. {reason}"))
 }
 
-/// What the items of a shared map or block are to the user.
+/// Returns the noun for the items of a shared map or block, for messages.
 fn siblings(resource: &Resource) -> &'static str {
     match resource.type_name.as_str() {
         "aws_eks_node_group" | "aws_autoscaling_group" | "aws_launch_template" => "node groups",

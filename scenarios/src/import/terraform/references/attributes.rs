@@ -3,7 +3,7 @@
 use super::super::resources::Resource;
 use serde_json::Value;
 
-/// What an attribute refers to.
+/// The kind of resource that an attribute refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Vpc,
@@ -66,7 +66,7 @@ impl Kind {
         attribute.trim_end_matches('s').ends_with(ending)
     }
 
-    /// Whether a constant or the value of a variable is an AWS id of this kind. No other text is ever taken from them.
+    /// Whether a constant or the value of a variable is an AWS ID of this kind. No other text is ever copied from them.
     pub fn is_id(self, text: &str) -> bool {
         let prefix = match self {
             Kind::Subnet => "subnet-",
@@ -79,12 +79,12 @@ impl Kind {
     }
 }
 
-/// How many resources an attribute refers to.
+/// The cardinality of a reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
-    /// One, which other instances may refer to as well.
+    /// One resource, which other instances may refer to as well.
     One,
-    /// One that differs from instance to instance, as the subnet of a route table association does.
+    /// A different resource for each instance, like the subnet of a route table association.
     Distinct,
     List,
 }
@@ -93,7 +93,7 @@ pub(super) enum Shape {
 #[derive(Debug)]
 pub(super) struct Link {
     pub types: &'static [&'static str],
-    /// A dotted path. A nested block stands for each of its items.
+    /// A dotted path, which covers every item of a nested block.
     pub path: &'static str,
     pub kind: Kind,
     pub shape: Shape,
@@ -131,7 +131,8 @@ const ENDPOINT_ASSOCIATIONS: &[&str] =
 const CACHES: &[&str] = &["aws_elasticache_replication_group", "aws_elasticache_cluster"];
 const MIXED_TEMPLATE: &str = "mixed_instances_policy.launch_template.launch_template_specification.launch_template_id";
 
-/// In the order in which they are resolved. An attribute can be copied from an earlier one, as in `aws_subnet.a.vpc_id`.
+/// All referring attributes, in the order of resolution. An attribute can be copied from an earlier one, as in
+/// `aws_subnet.a.vpc_id`.
 pub(super) const LINKS: &[Link] = {
     use Kind::*;
     use Shape::*;
@@ -188,7 +189,7 @@ pub(super) struct Place {
     pub name: &'static str,
 }
 
-/// What the configuration says about a value.
+/// The definition of a value in the configuration.
 pub(super) enum Source<'c> {
     Expression(&'c Value),
     /// The attribute is not set. It is unknown only because the provider computes it.

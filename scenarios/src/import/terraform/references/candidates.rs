@@ -16,12 +16,12 @@ pub(super) struct Candidate {
     pub is_new: bool,
 }
 
-/// Why candidates may differ from the real value, from the mildest to the most serious.
+/// The reason why candidates may differ from the real value, from least to most serious.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Doubt {
     #[default]
     None,
-    /// They are a whole list, of which a function may select a part.
+    /// The candidates are a whole list, of which a function may select a part.
     WholeList,
     /// A node group of the eks module may also have the cluster security group.
     PrimaryGroup,
@@ -55,7 +55,7 @@ impl<'c> Candidates<'c> {
         Candidates { hidden: Some(name), ..Candidates::default() }
     }
 
-    /// Adds a doubt, unless there are no candidates to doubt.
+    /// Adds an uncertainty, unless there are no candidates.
     pub fn doubting(self, doubt: Doubt) -> Candidates<'c> {
         if self.list.is_empty() { self } else { Candidates { doubt: self.doubt.max(doubt), ..self } }
     }
@@ -83,7 +83,7 @@ impl<'c> Candidates<'c> {
         Candidates { doubt, hidden: self.hidden, ..Candidates::of(vec![self.list[position as usize].clone()]) }
     }
 
-    /// The candidate from the instance with a `for_each` key, or at the position that the key spells.
+    /// The candidate from the instance with a `for_each` key, or at that position if the key is a number.
     pub fn with_key(&self, key: &str) -> Option<Candidates<'c>> {
         let index = Some(Index::Key(key.to_owned()));
         let position = self.list.binary_search_by(|it| it.key.cmp(&index)).ok();

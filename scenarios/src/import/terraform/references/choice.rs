@@ -13,7 +13,7 @@ const NO_CONFIGURATION: &str = "the plan has no configuration for this resource,
 const TOO_MANY: &str =
     "the plan has too many references to follow, so some ids remain unknown. Import the state after apply";
 
-/// Words that tell the subnets and route tables of a VPC apart, in the names of locals and of resources.
+/// Words that distinguish the subnets and route tables of a VPC, in the names of locals and of resources.
 const ROLES: [&str; 5] = ["private", "public", "intra", "database", "elasticache"];
 
 pub(super) enum Outcome {
@@ -68,7 +68,7 @@ pub(super) fn choose(search: &mut Search<'_, '_>, position: usize, link: &Link, 
     resolved(search, (resource, link, place), found, (ordinal, scope.instances))
 }
 
-/// The value that the candidates give to the instance with an ordinal, of a number of instances.
+/// Selects the value for instance number `ordinal` of `instances`.
 fn resolved<'c>(
     search: &Search<'_, 'c>,
     (resource, link, place): (&Resource, &Link, &Place),
@@ -89,16 +89,16 @@ fn resolved<'c>(
     let assumption = assumptions::matters(resource, link, place, found.doubt)
         .then(|| assumptions::text(search, resource, link, &found))
         .flatten();
-    let of_literals = may_lack_literals.then(|| {
+    let literal_warning = may_lack_literals.then(|| {
         format!("{} has new resources, so the plan omits any literal IDs in it, and none were assumed", link.path)
     });
     Outcome::Resolved {
         value,
-        assumption: assumption.into_iter().chain(of_literals).reduce(|a, b| format!("{a}. Also, {b}")),
+        assumption: assumption.into_iter().chain(literal_warning).reduce(|a, b| format!("{a}. Also, {b}")),
     }
 }
 
-/// Whether a candidate is in a VPC that exists already. Only then can a list have literal ids beside it.
+/// Whether a candidate is in a VPC that already exists. Only then can a list also have literal IDs.
 fn is_in_existing_vpc(search: &Search<'_, '_>, candidate: &Candidate) -> bool {
     let vpc = candidate.resource.and_then(|position| search.resources[position].text("vpc_id"));
     vpc.is_some_and(|id| !search.ids.is_placeholder(id))
@@ -130,7 +130,7 @@ fn complete<'c>(
 ) -> Candidates<'c> {
     let Some(name) = found.hidden else { return found };
     if found.has_new {
-        // Beside a single candidate, the local is usually a condition.
+        // If there is a single candidate, the local is usually a condition.
         return if link.shape == Shape::List { found.doubting(Doubt::Guessed) } else { found };
     }
     let Some((module, all)) = search.nearest_created(scope.module) else { return found };
@@ -160,7 +160,8 @@ fn with_role(search: &Search<'_, '_>, all: &[Candidate], role: &str) -> Vec<Cand
     if matching.is_empty() { all.to_vec() } else { matching }
 }
 
-/// The first candidate that the plan creates. All instances then share it, which for routes is the case of a single NAT gateway.
+/// Selects the first candidate that the plan creates. All instances then share it, which for routes means a single NAT
+/// gateway.
 fn one(found: Candidates<'_>) -> (Value, Candidates<'_>) {
     let position = found.list.iter().position(|it| it.is_new).unwrap_or_default();
     let is_ambiguous = found.list.iter().any(|it| it.is_new && it.id != found.list[position].id);

@@ -1,4 +1,5 @@
-//! What the terraform-aws-modules eks (20 and 21) and vpc (5 and 6) modules do in the locals and dynamic blocks that a plan omits.
+//! The known contents of the locals and dynamic blocks, which a plan omits, in terraform-aws-modules eks (20 and 21)
+//! and vpc (5 and 6).
 
 use super::super::resources::{Index, Resource};
 use super::attributes::{Kind, Link};
@@ -72,7 +73,7 @@ impl Family {
         }
     }
 
-    /// The reference that another one stands for. The eks module passes the cluster's name through a `time_sleep`.
+    /// Resolves an indirect reference. The eks module passes the cluster name through a `time_sleep`.
     pub fn alias(self, reference: &str) -> &str {
         if self == Family::Eks && reference.starts_with("time_sleep.this") { "aws_eks_cluster.this" } else { reference }
     }

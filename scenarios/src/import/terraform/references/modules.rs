@@ -23,7 +23,7 @@ pub(super) struct Definition<'c> {
 #[derive(Debug)]
 pub(super) struct Module<'c> {
     pub parent: Option<ModuleId>,
-    /// The name of its call.
+    /// The name of the module call.
     pub name: String,
     pub index: Option<Index>,
     pub definition: Rc<Definition<'c>>,
@@ -41,7 +41,7 @@ pub(super) struct Modules<'c> {
     pub configuration: &'c Value,
     /// The values of the root module's variables.
     pub variables: &'c Value,
-    /// By the names of the calls that lead to each.
+    /// The definitions, by path of call names.
     definitions: BTreeMap<Vec<String>, Rc<Definition<'c>>>,
 }
 
@@ -64,8 +64,9 @@ impl<'c> Module<'c> {
 impl<'c> Modules<'c> {
     pub fn new(resources: &[Resource], configuration: &'c Value, variables: &'c Value) -> Modules<'c> {
         let root = Module::new(None, "", None, Definition::new(&Value::Null, &configuration["root_module"]));
-        let (of_resources, definitions) = Default::default();
-        let mut modules = Modules { list: vec![root], of_resources, configuration, variables, definitions };
+        let (resource_modules, definitions) = Default::default();
+        let mut modules =
+            Modules { list: vec![root], of_resources: resource_modules, configuration, variables, definitions };
         for (position, resource) in resources.iter().enumerate() {
             let module = resource.module.iter().fold(0, |parent, step| modules.child(parent, &step.name, &step.index));
             let block = (resource.mode, resource.type_name.clone(), resource.name.clone());

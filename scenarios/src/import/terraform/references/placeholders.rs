@@ -71,8 +71,8 @@ impl Ids {
         self.owners.get(id).copied()
     }
 
-    /// `aws_default_route_table` and `aws_default_security_group` manage an object that their VPC already has. They take its id
-    /// as soon as `resolved` has told which VPC that is.
+    /// Assigns the IDs of `aws_default_route_table` and `aws_default_security_group`, which manage an existing object
+    /// of their VPC. That is possible once the link `resolved` has identified the VPC.
     pub fn adopt_defaults(&mut self, resources: &mut [Resource], resolved: &Link) {
         let (type_name, attribute) = match resolved.path {
             "vpc_id" => ("aws_default_security_group", "default_security_group_id"),
@@ -96,7 +96,7 @@ impl Ids {
         }
     }
 
-    /// EKS derives the VPC of a cluster from its subnets.
+    /// Sets each cluster's VPC from its subnets, as EKS does.
     pub fn fill_cluster_vpcs(&self, resources: &mut [Resource]) {
         for index in 0..resources.len() {
             let cluster = &resources[index];

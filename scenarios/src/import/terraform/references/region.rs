@@ -1,4 +1,5 @@
-//! The region of a planned cluster, which before version 6 of the AWS provider only the provider's configuration has.
+//! Finds the Region of a planned cluster. Before version 6 of the AWS provider, it is only in the provider
+//! configuration.
 
 use super::super::resources::Resource;
 use super::modules::Modules;

@@ -12,10 +12,10 @@ use super::syntax::{self, Step};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// How many variables and outputs a chain of references may pass. Three nested wrappers need about ten.
+/// The maximum number of variables and outputs in a chain of references. Three nested wrappers need about ten.
 const MAX_DEPTH: usize = 48;
 
-/// Where an expression is evaluated.
+/// The context in which an expression is evaluated.
 #[derive(Clone, Copy)]
 pub(super) struct Scope<'s, 'c> {
     pub module: ModuleId,
@@ -23,12 +23,12 @@ pub(super) struct Scope<'s, 'c> {
     pub block: &'c Value,
     /// The index of the block's instance.
     pub index: Option<&'s Index>,
-    /// How many instances the block has.
+    /// The number of instances of the block.
     pub instances: usize,
 }
 
 impl Scope<'_, '_> {
-    /// Outside any block, as in an output.
+    /// Creates a scope outside any block, as for an output.
     pub fn of(module: ModuleId) -> Self {
         Scope { module, block: &Value::Null, index: None, instances: 1 }
     }
@@ -105,12 +105,13 @@ impl<'a, 'c> Search<'a, 'c> {
         if self.family(scope.module).takes_first(self.kind) {
             return first_set(parts, scope.instances);
         }
-        // An object has one list of references for all its fields. A reference that ends in the field's name is taken to be its.
-        let is_namesake = |reference: &str| field.is_some() && reference.rsplit('.').next() == field;
-        if parts.iter().any(|(reference, _)| is_namesake(reference)) {
-            parts.retain(|(reference, _)| is_namesake(reference));
+        // An object has one list of references for all its fields. A reference that ends in the field's name is assumed
+        // to belong to it.
+        let matches_field = |reference: &str| field.is_some() && reference.rsplit('.').next() == field;
+        if parts.iter().any(|(reference, _)| matches_field(reference)) {
+            parts.retain(|(reference, _)| matches_field(reference));
         }
-        // Several lists beside a reference to something else may be the branches of a condition.
+        // Several lists together with an unrelated reference may be the branches of a condition.
         let has_condition = self.family(scope.module) == Family::Other
             && parts.len() < references.iter().filter(|it| !matches!(**it, "count.index" | "each.key")).count();
         let is_mixed =
@@ -156,8 +157,8 @@ impl<'a, 'c> Search<'a, 'c> {
         }
         let found = self.expression(Scope::of(scope.module), collection, field.filter(|field| *field != "id"));
         let family = self.family(scope.module);
-        if let Some(own) = found.with_key(key).filter(|_| family == Family::Other) {
-            return own;
+        if let Some(keyed) = found.with_key(key).filter(|_| family == Family::Other) {
+            return keyed;
         }
         // In the eks module each node group may have the value or not. Elsewhere a single source serves every item.
         let is_shared = scope.instances > 1 && (found.is_merged || family == Family::Eks);
@@ -175,7 +176,7 @@ impl<'a, 'c> Search<'a, 'c> {
         if self.is_exhausted() || self.depth >= MAX_DEPTH {
             return Candidates::default();
         }
-        // A cycle finds this empty result.
+        // A cyclic reference finds this empty result and stops.
         self.results.insert(key, Candidates::default());
         self.depth += 1;
         let steps = syntax::parse(self.family(module).alias(reference)).unwrap_or_default();
@@ -207,20 +208,20 @@ impl<'a, 'c> Search<'a, 'c> {
     }
 
     fn variable(&mut self, module: ModuleId, name: &'c str, field: Option<&'c str>) -> Candidates<'c> {
-        let own = &self.modules.list[module];
-        let Some(parent) = own.parent else {
+        let instance = &self.modules.list[module];
+        let Some(parent) = instance.parent else {
             let variables = self.modules.variables;
             return self.constant(&variables[name]["value"], field);
         };
-        let (call, index, outer) = (own.definition.call, own.index.clone(), &self.modules.list[parent]);
+        let (call, index, outer) = (instance.definition.call, instance.index.clone(), &self.modules.list[parent]);
         if let (Family::Eks, PRIMARY_GROUP, Some(Index::Key(key))) = (outer.definition.family, name, &index) {
-            match conventions::attaches_primary_group(&outer.definition.call["expressions"], &own.name, key) {
+            match conventions::attaches_primary_group(&outer.definition.call["expressions"], &instance.name, key) {
                 Some(true) => return self.reference(parent, conventions::PRIMARY_GROUP_SOURCE, None),
                 Some(false) => return Candidates::default(),
                 None => return Candidates { doubt: Doubt::PrimaryGroup, ..Candidates::default() },
             }
         }
-        let instances = outer.children.get(&own.name).map_or(1, BTreeMap::len);
+        let instances = outer.children.get(&instance.name).map_or(1, BTreeMap::len);
         let scope = Scope { module: parent, block: call, index: index.as_ref(), instances };
         self.expression(scope, &call["expressions"][name], field)
     }
@@ -268,13 +269,13 @@ fn first_set<'c>(parts: Vec<(&str, Candidates<'c>)>, instances: usize) -> Candid
     let is_cause = |(reference, found): &&(&str, Candidates<'c>)| {
         found.has_new || (found.hidden.is_some() && is_variable(reference))
     };
-    let own = parts.iter().find(|(reference, found)| is_item(reference) && !found.list.is_empty());
+    let per_item = parts.iter().find(|(reference, found)| is_item(reference) && !found.list.is_empty());
     let common = parts.iter().filter(|(reference, _)| !is_item(reference)).find(is_cause);
-    match (own, common) {
-        (Some((_, own)), Some((_, common))) if instances > 1 && own.has_new => {
+    match (per_item, common) {
+        (Some((_, per_item)), Some((_, common))) if instances > 1 && per_item.has_new => {
             common.clone().doubting(Doubt::SharedMap)
         }
-        (Some((_, own)), _) if own.has_new => own.clone(),
+        (Some((_, per_item)), _) if per_item.has_new => per_item.clone(),
         (_, Some((_, common))) => common.clone(),
         _ => Candidates::union(&parts.into_iter().map(|(_, found)| found).collect::<Vec<_>>()),
     }

@@ -20,14 +20,14 @@ impl<'t> Step<'t> {
 pub(super) fn references(expression: &Value) -> Vec<&str> {
     let listed = expression["references"].as_array().into_iter().flatten().filter_map(Value::as_str);
     let mut previous = "";
-    let mut own = Vec::new();
+    let mut kept = Vec::new();
     for reference in listed {
         if !previous.strip_prefix(reference).is_some_and(|rest| rest.starts_with(['.', '['])) {
-            own.push(reference);
+            kept.push(reference);
         }
         previous = reference;
     }
-    own
+    kept
 }
 
 /// The parts of a reference, or `None` if it is malformed.

@@ -24,12 +24,14 @@ fn keys_may_contain_dots_brackets_and_quotes() {
     }
 }
 
-/// The JSON pointers of all values below one.
-fn pointers(value: &Value, own: &str, all: &mut Vec<String>) {
-    all.push(own.to_owned());
+/// Collects the JSON pointers of all descendants of a value.
+fn pointers(value: &Value, prefix: &str, all: &mut Vec<String>) {
+    all.push(prefix.to_owned());
     match value {
-        Value::Object(map) => map.iter().for_each(|(key, it)| pointers(it, &format!("{own}/{key}"), all)),
-        Value::Array(items) => items.iter().enumerate().for_each(|(at, it)| pointers(it, &format!("{own}/{at}"), all)),
+        Value::Object(map) => map.iter().for_each(|(key, it)| pointers(it, &format!("{prefix}/{key}"), all)),
+        Value::Array(items) => {
+            items.iter().enumerate().for_each(|(at, it)| pointers(it, &format!("{prefix}/{at}"), all))
+        }
         _ => {}
     }
 }
@@ -48,9 +50,9 @@ fn a_damaged_configuration_never_panics_or_changes_a_known_value() {
         json!("module.eks[\"é"),
         json!("module.eks"),
     ];
-    for (turn, place) in places.iter().enumerate().step_by(2) {
+    for (round, place) in places.iter().enumerate().step_by(2) {
         let mut root: RootModule = intact.clone();
-        *root.configuration.pointer_mut(place).unwrap() = damage[turn % damage.len()].clone();
+        *root.configuration.pointer_mut(place).unwrap() = damage[round % damage.len()].clone();
         resolve(&mut root, "new-");
         let keeps = |(before, after): (&Resource, &Resource)| {
             before.attributes.iter().all(|(key, value)| !value.is_string() || after.attributes[key] == *value)

@@ -1,6 +1,6 @@
-//! The texts that configure a pod's containers: variables, command lines and mounted ConfigMaps.
+//! The configuration of a pod's containers: environment variables, command lines and mounted ConfigMaps.
 //!
-//! They may hold secrets. So no error quotes a value, and nothing but host names leaves this module.
+//! The values may be secrets, so no error quotes them, and only host names leave this module.
 
 use super::super::part::Part;
 use super::scan::{Host, UNKNOWN, hosts};
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// Longer values are not searched: they are dashboards and certificates rather than settings.
 const TEXT_MAX: usize = 64 * 1024;
-/// Longer values are not put in the place of `$(VARIABLE)`, so that nested references cannot grow without bound.
+/// Longer values are not substituted for `$(VARIABLE)`, so that nested references cannot grow without bound.
 const REFERENCE_MAX: usize = 1024;
 
 /// The data of a ConfigMap, with the line of each key.
@@ -22,7 +22,7 @@ pub(super) type ConfigMaps = BTreeMap<String, Data>;
 #[derive(Debug, Default)]
 pub(in super::super) struct Configuration {
     containers: Vec<Container>,
-    /// The ConfigMaps that a container mounts, each with the keys that it takes; none for all.
+    /// The mounted ConfigMaps, each with its selected keys. An empty list selects all keys.
     mounted: Vec<(String, Vec<String>)>,
 }
 
@@ -61,7 +61,7 @@ pub(super) fn data(config_map: Part<'_>) -> Data {
 }
 
 impl Configuration {
-    /// Reads a pod's spec. Init containers take no part in requests.
+    /// Reads a pod spec. Init containers are skipped, because they serve no requests.
     pub fn read(spec: Part<'_>) -> Configuration {
         let is_mounted = |volume: &Part<'_>| {
             let mut mounts = spec.items("containers").flat_map(|container| list(container, "volumeMounts"));
@@ -78,7 +78,7 @@ impl Configuration {
         }
     }
 
-    /// Every host that it names, with the line that does.
+    /// Returns every host in the configuration, with its line.
     pub(super) fn hosts(&self, namespace: &str, config_maps: &ConfigMaps) -> Vec<(Host, Line)> {
         let mut found = Vec::new();
         let mut search = |key: &str, text: &str, line| found.extend(hosts(key, text).into_iter().map(|it| (it, line)));
@@ -96,7 +96,7 @@ impl Configuration {
         found
     }
 
-    /// Where `envFrom` first names a ConfigMap that is not among these.
+    /// Returns the line of the first `envFrom` ConfigMap that is not in `config_maps`.
     pub(super) fn missing(&self, config_maps: &ConfigMaps) -> Option<Line> {
         let mut all = self.containers.iter().flat_map(|container| &container.from);
         all.find(|(name, ..)| !config_maps.contains_key(name)).map(|(.., line)| *line)

@@ -13,21 +13,21 @@ const AWS_DOMAINS: [&str; 2] = [".rds.amazonaws.com", ".cache.amazonaws.com"];
 pub struct AddressFinder(AddressBook);
 
 impl AddressFinder {
-    /// Remembers a Service or a ConfigMap, and ignores any other object.
+    /// Records a Service or a ConfigMap, and ignores any other object.
     pub fn note(&mut self, object: &Json) {
         if let Some(kind @ ("Service" | "ConfigMap")) = object["kind"].as_str() {
             self.0.note(kind, Part::new(1, &node_of(object)));
         }
     }
 
-    /// The addresses in a pod's spec that name a known Service, or an endpoint of RDS or ElastiCache. Each is a URL with
-    /// nothing but that name, such as `tcp://db.shop`, and means the same to an import as the original.
+    /// Returns the addresses in a pod spec that refer to a known Service, or to an RDS or ElastiCache endpoint. Each is
+    /// reduced to a URL such as `tcp://db.shop`, which imports like the original.
     pub fn addresses(&self, namespace: &str, pod_spec: &Json) -> Vec<String> {
         let configuration = Configuration::read(Part::new(1, &node_of(pod_spec)));
         self.0.addresses(namespace, &configuration).iter().filter_map(url).collect()
     }
 
-    /// Whether a ConfigMap has been noted.
+    /// Whether a ConfigMap has been recorded.
     pub fn has_config_map(&self, namespace: &str, name: &str) -> bool {
         self.0.config_maps_of(namespace).contains_key(name)
     }

@@ -1,14 +1,14 @@
 //! Finds the host names in a text: a variable's value, a command line or a configuration file.
 
-/// Stands for a `$(VARIABLE)` whose value is unknown. It can be a port, but no part of a host name.
+/// The placeholder for a `$(VARIABLE)` with an unknown value. It is valid as a port, but not in a host name.
 pub(super) const UNKNOWN: &str = "$";
 
-/// The ends of the keys whose values are addresses even without a scheme or a port. A plural `s` may follow.
+/// Suffixes of keys whose values are addresses even without a scheme or a port. A plural `s` may follow.
 const ADDRESS_KEYS: [&str; 12] = [
     "host", "hostname", "addr", "address", "addresse", "endpoint", "url", "uri", "server", "broker", "backend",
     "upstream",
 ];
-/// Parts of the keys whose values list clients, or hosts to treat specially.
+/// Substrings of keys whose values list clients or exceptions rather than backends.
 const OTHER_KEYS: [&str; 4] = ["allowed", "cors", "origin", "no_proxy"];
 /// The name resolvers of gRPC, after which the host follows a third slash (grpc/grpc, doc/naming.md).
 const GRPC_SCHEMES: [&str; 4] = ["dns", "xds", "kubernetes", "passthrough"];
@@ -21,7 +21,8 @@ pub(super) struct Host {
     pub is_dns_target: bool,
 }
 
-/// The hosts in the value of `key`: those with a scheme or a port, full names, and bare ones after a key such as `DB_HOST`.
+/// Finds the hosts in the value of `key`: URLs, `host:port`, fully qualified names, and bare names after a key such as
+/// `DB_HOST`.
 pub(super) fn hosts(key: &str, text: &str) -> Vec<Host> {
     let mut found = Vec::new();
     let is_separator = |letter: char| letter.is_whitespace() || "\"'`;=()[]{}<>|&\\".contains(letter);
@@ -46,7 +47,7 @@ fn host(word: &str, is_address: bool) -> Option<Host> {
         None => (None, word),
     };
     let authority = rest.split(['/', '?']).next()?;
-    // A password may hold a slash, which leaves something that is no port after the user's name.
+    // A password may contain a slash. The first attempt then fails, so retry after the last `@`.
     let (name, port) = name_and_port(authority.rsplit('@').next()?)
         .or_else(|| name_and_port(rest.rsplit_once('@')?.1.split(['/', '?']).next()?))?;
     let name = name.trim_end_matches('.').to_ascii_lowercase();

@@ -12,7 +12,7 @@ use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Sets the keys of all workloads' constraints.
+/// Writes the constraints of all workloads to their tables.
 pub(in super::super) fn write(owners: &mut Owners, namespaces: &Namespaces, diagnostics: &mut Diagnostics) {
     let mut summaries = Summaries::default();
     let index = Index::of(owners);
@@ -31,7 +31,7 @@ pub(in super::super) fn write(owners: &mut Owners, namespaces: &Namespaces, diag
 struct Candidate {
     key: Key,
     labels: Labels,
-    /// How the shorthand names it: with its namespace if the name is not unique.
+    /// The name in shorthand syntax, qualified with the namespace if it is not unique.
     reference: String,
 }
 
@@ -49,9 +49,9 @@ impl Index {
             *uses.entry(owners.name(key)).or_default() += 1;
         }
         let mut index = Index { candidates: Vec::new(), by_label: BTreeMap::new(), namespaces: BTreeSet::new() };
-        for (place, (key, workload)) in owners.workloads.iter().enumerate() {
+        for (position, (key, workload)) in owners.workloads.iter().enumerate() {
             for (label, value) in &workload.pod.labels {
-                index.by_label.entry((label.clone(), value.clone())).or_default().push(place);
+                index.by_label.entry((label.clone(), value.clone())).or_default().push(position);
             }
             let name = owners.name(key);
             let reference =
@@ -62,7 +62,7 @@ impl Index {
         index
     }
 
-    /// The first two workloads that a selector matches in some namespaces, or in all.
+    /// Returns at most two workloads that a selector matches in `namespaces`. `None` means all namespaces.
     fn matches(&self, selector: &Selector, namespaces: Option<&[String]>) -> Vec<&Candidate> {
         let is_match = |candidate: &&Candidate| {
             namespaces.is_none_or(|names| names.contains(&candidate.key.namespace))
@@ -71,8 +71,8 @@ impl Index {
         let Some((label, value)) = selector.exact() else {
             return self.candidates.iter().filter(is_match).take(2).collect();
         };
-        let places = self.by_label.get(&(label.to_owned(), value.to_owned())).into_iter().flatten();
-        places.map(|place| &self.candidates[*place]).filter(is_match).take(2).collect()
+        let positions = self.by_label.get(&(label.to_owned(), value.to_owned())).into_iter().flatten();
+        positions.map(|position| &self.candidates[*position]).filter(is_match).take(2).collect()
     }
 }
 
@@ -188,8 +188,8 @@ impl Writer<'_> {
         }
         let mut table = Table::new(line);
         table.text("topology_key", line, &spread.scope.topology_key).count("max_skew", line, spread.max_skew);
-        if let Some(least) = spread.min_domains {
-            table.count("min_domains", line, least);
+        if let Some(min_domains) = spread.min_domains {
+            table.count("min_domains", line, min_domains);
         }
         for (key, word, is_set) in [
             ("when_unsatisfiable", "ScheduleAnyway", spread.schedule_anyway),
@@ -204,7 +204,7 @@ impl Writer<'_> {
         Some(table)
     }
 
-    /// Sets the shorthand of a constraint on the workload's own pods, if there is one.
+    /// Writes a constraint on the workload's own pods as shorthand. Returns false if no shorthand is equivalent.
     fn write_spread_shorthand(&mut self, spread: &Spread) -> bool {
         let has_options = spread.schedule_anyway
             || spread.min_domains.is_some()

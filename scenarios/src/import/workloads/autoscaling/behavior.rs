@@ -5,7 +5,8 @@ use crate::scenario::table::Table;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
-/// The keys `hpa_scale_up` and `hpa_scale_down`. An empty `behavior` gives one too, as it selects another algorithm.
+/// Returns the `hpa_scale_up` and `hpa_scale_down` tables. An empty `behavior` also yields one, because it selects a
+/// different algorithm.
 pub(super) fn keys(behavior: Option<Part<'_>>) -> Vec<(&'static str, Table)> {
     let Some(behavior) = behavior else { return Vec::new() };
     let directions = [("hpa_scale_up", "scaleUp"), ("hpa_scale_down", "scaleDown")].into_iter();
@@ -40,15 +41,15 @@ fn policy(policy: Part<'_>) -> Option<Table> {
     Some(table)
 }
 
-fn seconds(part: Part<'_>, field: &str, least: u64, most: u64) -> Option<String> {
-    within(part, field, least, most).map(|seconds| show_duration(SimDuration::from_secs(seconds)))
+fn seconds(part: Part<'_>, field: &str, min: u64, max: u64) -> Option<String> {
+    within(part, field, min, max).map(|seconds| show_duration(SimDuration::from_secs(seconds)))
 }
 
-/// An integer, which is refused outside its range.
-pub(in crate::import::workloads) fn within(part: Part<'_>, path: &str, least: u64, most: u64) -> Option<u64> {
+/// Reads an integer, and marks it as invalid if it is outside `min..=max`.
+pub(in crate::import::workloads) fn within(part: Part<'_>, path: &str, min: u64, max: u64) -> Option<u64> {
     let count = part.count(path)?;
-    if !(least..=most).contains(&count) {
-        part.at(path)?.refuse(&format!("an integer from {least} to {most}"));
+    if !(min..=max).contains(&count) {
+        part.at(path)?.refuse(&format!("an integer from {min} to {max}"));
         return None;
     }
     Some(count)

@@ -7,7 +7,7 @@ use super::{REPLICAS_MAX, Scaler, behavior, within};
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::Remarks;
 
-/// The default of `maxReplicaCount`. That of `minReplicaCount` is 0.
+/// The default of `maxReplicaCount`. The default of `minReplicaCount` is 0.
 const DEFAULT_MAX_REPLICAS: u64 = 100;
 
 pub(super) fn read(namespace: &str, object: Part<'_>, remarks: Remarks) -> Scaler {

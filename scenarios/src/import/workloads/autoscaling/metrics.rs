@@ -13,7 +13,7 @@ const DEFAULT_CPU_PERCENT: u64 = 80;
 #[derive(Clone, Debug)]
 pub(super) enum Metric {
     Resource(ResourceMetric),
-    /// One that is not simulated: its type, such as `External`, and its name.
+    /// A metric that is not simulated, with its type, such as `External`, and its name.
     Other(&'static str, String),
 }
 
@@ -24,17 +24,17 @@ pub(super) struct ResourceMetric {
     pub amount: Amount,
 }
 
-/// What each pod uses, or should use.
+/// A current or target usage per pod.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Amount {
-    /// A percentage of its request.
+    /// A percentage of the request.
     Percent(u64),
     /// Millicores or MiB.
     Value(u64),
 }
 
 impl Amount {
-    /// A quantity, given in thousandths.
+    /// Converts a quantity in thousandths to millicores or MiB.
     pub fn of_quantity(resource: MetricResource, thousandths: u128) -> Amount {
         let value = if resource == MetricResource::Cpu { thousandths } else { thousandths.div_ceil(1000 << 20) };
         Amount::Value(u64::try_from(value).unwrap_or(u64::MAX))
@@ -50,7 +50,7 @@ impl Metric {
         })
     }
 
-    /// Its entry in `hpa_metrics`.
+    /// Returns the metric's `hpa_metrics` table.
     pub fn table(&self, line: Line) -> Table {
         let mut table = Table::new(line);
         let ResourceMetric { resource, container, amount } = match self {
@@ -80,10 +80,11 @@ pub(super) fn resource_named(name: &str) -> Option<MetricResource> {
     [MetricResource::Cpu, MetricResource::Memory].into_iter().find(|resource| resource.name() == name)
 }
 
-/// The metrics with their targets.
+/// Reads the metrics of the spec, with their targets.
 pub(super) fn targets(object: Part<'_>) -> Vec<Metric> {
-    let of_v1 = object.count("spec.targetCPUUtilizationPercentage").map(Metric::cpu);
-    let mut metrics: Vec<Metric> = of_v1.into_iter().chain(object.items("spec.metrics").filter_map(target)).collect();
+    let v1_metric = object.count("spec.targetCPUUtilizationPercentage").map(Metric::cpu);
+    let mut metrics: Vec<Metric> =
+        v1_metric.into_iter().chain(object.items("spec.metrics").filter_map(target)).collect();
     // autoscaling/v1 keeps all other metrics in an annotation.
     if object.at("metadata.annotations").and_then(|all| all.get("autoscaling.alpha.kubernetes.io/metrics")).is_some() {
         metrics.push(Metric::Other("External", "autoscaling.alpha.kubernetes.io/metrics".to_owned()));
@@ -99,7 +100,7 @@ fn target(metric: Part<'_>) -> Option<Metric> {
     if let Some(kind) = kind.filter(|kind| !kind.ends_with("Resource")) {
         let source = metric.get(&kind.to_lowercase());
         let name = source.and_then(|source| source.text("metric.name").or_else(|| source.text("metricName")));
-        metric.skip(); // the scenario warns of the whole metric
+        metric.skip(); // the scenario warns about the whole metric
         return Some(Metric::Other(kind, name.filter(|name| !name.trim().is_empty()).unwrap_or(kind).to_owned()));
     }
     let source = metric.get("resource").or_else(|| metric.get("containerResource"));
@@ -119,15 +120,16 @@ fn target(metric: Part<'_>) -> Option<Metric> {
 /// The resource metrics of the status, with their current values.
 pub(super) fn current(object: Part<'_>) -> Vec<ResourceMetric> {
     let listed = object.items("status.currentMetrics").filter_map(|metric| resource_metric(metric, "current"));
-    let of_v1 = object.count("status.currentCPUUtilizationPercentage").map(|percent| ResourceMetric {
+    let v1_metric = object.count("status.currentCPUUtilizationPercentage").map(|percent| ResourceMetric {
         resource: MetricResource::Cpu,
         container: None,
         amount: Amount::Percent(percent),
     });
-    listed.chain(of_v1).collect()
+    listed.chain(v1_metric).collect()
 }
 
-/// `side` is `target` or `current`. `v2beta1` has the fields a level higher, such as `targetAverageUtilization`.
+/// Reads a resource metric. `side` is `target` or `current`. `v2beta1` has flat fields such as
+/// `targetAverageUtilization`.
 fn resource_metric(metric: Part<'_>, side: &str) -> Option<ResourceMetric> {
     let source = metric.get("resource").or_else(|| metric.get("containerResource"))?;
     let resource = resource_named(source.text("name")?)?;
@@ -136,7 +138,7 @@ fn resource_metric(metric: Part<'_>, side: &str) -> Option<ResourceMetric> {
         let nested = values.and_then(|values| values.get(&format!("average{name}")));
         nested.or_else(|| source.get(&format!("{side}Average{name}")))
     };
-    // As upstream's `computeStatusForResourceMetricGeneric`: the field that is set decides, whatever the type says.
+    // As in upstream's `computeStatusForResourceMetricGeneric`, the field that is set decides, regardless of `type`.
     values.and_then(|values| values.one_of("type", &["Utilization", "AverageValue", "Value"]));
     let value = field("Value").and_then(|value| value.quantity("")).map(|value| Amount::of_quantity(resource, value));
     let percent = field("Utilization").and_then(|percent| percent.count("")).map(Amount::Percent);

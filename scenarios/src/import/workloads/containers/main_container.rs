@@ -4,7 +4,7 @@ use super::super::part::Part;
 use super::{Container, Containers, Role};
 use std::cmp::Reverse;
 
-/// Names that mark the application, also behind a reverse proxy that the Service targets.
+/// Names that identify the application container, even if the Service targets a reverse proxy in front of it.
 const APPLICATION_NAMES: [&str; 3] = ["app", "application", "main"];
 
 /// Parts of the names of proxies, log shippers, exporters and agents.
@@ -65,7 +65,7 @@ impl Containers {
             .collect();
         let rank = |container: &&Container| {
             let name = container.name.as_str();
-            // A workload such as `oauth2-proxy` is the program that is a sidecar elsewhere.
+            // In a workload such as `oauth2-proxy`, the sidecar-like container is the application.
             let is_sidecar = !workload.ends_with(name) && name.split('-').any(|word| SIDECAR_WORDS.contains(&word));
             let is_target = container.ports.iter().any(|port| numbers.contains(&port.number));
             (

@@ -8,7 +8,7 @@ use super::{Container, Containers, PROBE_FAILURES, PROBE_PERIOD_S, PROBE_TIMEOUT
 use crate::scenario::table::Table;
 use std::collections::BTreeSet;
 
-/// The resources that a container's table has, with the keys of their limits.
+/// The resources of a container table, each with the key of its limit.
 const LIMITS: [(&str, &str); 2] = [("cpu", "cpu_limit"), ("memory", "memory_limit")];
 
 /// The bounds of a probe's keys in a scenario.
@@ -38,7 +38,7 @@ impl Containers {
         let Some(main) = self.main() else {
             return remarks.warn(line, "the pod template has no containers, so the pods request no resources");
         };
-        // The traffic model has the probes that compete with requests.
+        // HTTP and gRPC probes compete with requests, so the traffic model needs them.
         for (key, probe) in [("readiness_probe", &main.readiness), ("liveness_probe", &main.liveness)] {
             if let Some(probe) = probe.as_ref().filter(|probe| probe.is_request) {
                 table.table(key, probe.timing());
@@ -61,10 +61,10 @@ impl Containers {
             && main.liveness.as_ref().is_none_or(|probe| probe.is_request && probe.initial_delay == 0)
     }
 
-    /// A container's limit. The pod's own limit binds the main container if that has none.
+    /// Returns a container's limit. The pod-level limit applies to a main container without one.
     fn limit(&self, container: &Container, resource: &str) -> Option<u128> {
-        let of_pod = self.of_pod.limits.get(resource).filter(|_| container.name == self.main);
-        let limit = container.resources.limits.get(resource).or(of_pod).copied();
+        let pod_limit = self.of_pod.limits.get(resource).filter(|_| container.name == self.main);
+        let limit = container.resources.limits.get(resource).or(pod_limit).copied();
         limit.filter(|limit| *limit > 0 && *limit >= container.request(resource))
     }
 
@@ -138,7 +138,8 @@ impl Containers {
 }
 
 impl Probe {
-    /// Its period, timeout and failure threshold. The timeout is always written, so that the table is not empty.
+    /// Returns a table with the probe's period, timeout and failure threshold. The timeout is always written, so it is
+    /// never empty.
     fn timing(&self) -> Table {
         let line = self.origin.0;
         let mut table = Table::new(line);

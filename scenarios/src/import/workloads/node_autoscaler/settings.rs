@@ -43,7 +43,7 @@ const SWITCHES: [(&str, &str); 4] = [
     ("balance-similar-node-groups", "balance_similar_node_groups"),
 ];
 
-/// Flags that change nothing in a simulation. Auto-discovery is taken to find every group that can grow.
+/// Flags that do not affect a simulation. Auto-discovery is assumed to find every group that can grow.
 const HARMLESS: [&str; 18] = [
     "v",
     "vmodule",
@@ -123,7 +123,7 @@ pub(super) fn of_cluster_autoscaler(flags: &[Setting], table: &mut Table, scenar
     let mut ignored: Vec<&Setting> = Vec::new();
     for (index, flag) in flags.iter().enumerate() {
         let (name, value, line) = (flag.name.as_str(), flag.text(), flag.line);
-        // Of a repeated flag the last one counts, but `--nodes` is a list.
+        // The last occurrence of a flag wins, except for `--nodes`, which is a list.
         if HARMLESS.contains(&name) || name != "nodes" && flags[index + 1..].iter().any(|later| later.name == name) {
             continue;
         }
@@ -132,8 +132,8 @@ pub(super) fn of_cluster_autoscaler(flags: &[Setting], table: &mut Table, scenar
             (_, Some(parameter), _) => {
                 set_parameter(scenario, &format!("cluster_autoscaler.{parameter}"), &parameter_value(name, value), line)
             }
-            (_, _, Some(key)) => flag.truth().map(|truth| table.flag(key, line, truth)).is_some(),
-            ("max-nodes-total", ..) => value.parse().map(|most| table.count("max_nodes_total", line, most)).is_ok(),
+            (_, _, Some(key)) => flag.truth().map(|enabled| table.flag(key, line, enabled)).is_some(),
+            ("max-nodes-total", ..) => value.parse().map(|max| table.count("max_nodes_total", line, max)).is_ok(),
             ("expendable-pods-priority-cutoff", ..) => {
                 value.parse::<i32>().map(|_| table.text("expendable_pods_priority_cutoff", line, value)).is_ok()
             }
@@ -193,12 +193,12 @@ pub(super) fn of_karpenter(settings: &[Setting], table: &mut Table, scenario: &m
             "PREFERENCE_POLICY" => value == "Respect",
             "MIN_VALUES_POLICY" => value == "Strict",
             "DISABLE_LEADER_ELECTION" => value == "false",
-            // The rest is about logs, ports, credentials and client limits.
+            // The other settings concern logs, ports, credentials and client limits.
             _ => true,
         };
         ignored.extend((!is_applied).then_some(setting));
     }
-    // Karpenter does not start without any setting, so an empty list was removed from the file and says nothing.
+    // Karpenter needs some settings to start, so an empty list was stripped from the file and proves nothing.
     if !settings.is_empty() && !has_queue {
         table.flag("interruption_queue", table.line(), false);
     }

@@ -18,7 +18,7 @@ const LOCAL: [&str; 4] = ["no-provisioner", "local", "lvm", "hostpath"];
 pub(in super::super) struct Claim {
     pub origin: Origin,
     pub bytes: u64,
-    /// `None` asks for the default class, and an empty name for a volume without a class.
+    /// The StorageClass. `None` selects the default class, and an empty name selects no class.
     pub class: Option<String>,
     /// Whether its access modes let several nodes mount it.
     pub is_shared: bool,
@@ -51,7 +51,7 @@ struct Volume {
     class: String,
     labels: Labels,
     zone: Option<String>,
-    /// `None` if neither its driver nor its node affinity tells.
+    /// Whether the volume is zonal; `None` if neither its driver nor its node affinity determines that.
     is_zonal: Option<bool>,
     /// Whether it is a disk of one node.
     is_local: bool,
@@ -64,7 +64,7 @@ struct Class {
     zones: Vec<String>,
 }
 
-/// The storage objects of the files.
+/// The imported storage objects.
 #[derive(Debug, Default)]
 pub(in super::super) struct Storage {
     claims: BTreeMap<(String, String), Claim>,
@@ -75,26 +75,26 @@ pub(in super::super) struct Storage {
     default_classes: BTreeSet<String>,
 }
 
-/// Whether the volumes of a driver or class are zonal, if its name tells.
+/// Guesses from the name of a driver or class whether its volumes are zonal.
 fn is_zonal_name(name: &str) -> Option<bool> {
-    let has = |wanted: &str| name.split(|c: char| !c.is_ascii_alphanumeric()).any(|word| word.starts_with(wanted));
+    let has = |prefix: &str| name.split(|c: char| !c.is_ascii_alphanumeric()).any(|word| word.starts_with(prefix));
     if has("ebs") { Some(true) } else { REGIONAL.iter().any(|word| has(word)).then_some(false) }
 }
 
 /// The values of the expressions on a zone label.
 fn zones<'a>(expressions: impl Iterator<Item = Part<'a>>) -> Vec<String> {
-    let of_zones = expressions.filter(|each| each.text("key").is_some_and(|key| key.ends_with("/zone")));
-    let listed = of_zones.filter(|each| each.text("operator").is_none_or(|operator| operator == "In"));
+    let zone_expressions = expressions.filter(|each| each.text("key").is_some_and(|key| key.ends_with("/zone")));
+    let listed = zone_expressions.filter(|each| each.text("operator").is_none_or(|operator| operator == "In"));
     listed.flat_map(|each| each.items("values")).filter_map(|zone| zone.text("")).map(str::to_owned).collect()
 }
 
 impl Storage {
-    /// Takes a PersistentVolumeClaim.
+    /// Imports a PersistentVolumeClaim.
     pub fn take_claim(&mut self, namespace: &str, name: &str, object: Part<'_>) {
         self.claims.insert((namespace.to_owned(), name.to_owned()), Claim::read(object));
     }
 
-    /// Takes a PersistentVolume.
+    /// Imports a PersistentVolume.
     pub fn take_volume(&mut self, name: &str, object: Part<'_>) {
         let terms = object.items("spec.nodeAffinity.required.nodeSelectorTerms");
         let zones = zones(terms.flat_map(|term| term.items("matchExpressions")));
@@ -118,7 +118,7 @@ impl Storage {
         self.volumes.insert(name.to_owned(), Volume { class, labels, zone, is_zonal, is_local });
     }
 
-    /// Takes a StorageClass.
+    /// Imports a StorageClass.
     pub fn take_class(&mut self, name: &str, object: Part<'_>) {
         if annotation(object, "storageclass.kubernetes.io/is-default-class") == Some("true") {
             self.default_classes.insert(name.to_owned());
@@ -197,7 +197,7 @@ impl Storage {
         true
     }
 
-    /// Whether an unbound claim could get existing volumes, and none of them is zonal.
+    /// Whether an unbound claim matches existing volumes, none of which is zonal.
     fn matches_only_file_systems(&self, claim: &Claim) -> bool {
         let Some(class) = claim.class.as_ref().filter(|_| claim.volume_name.is_none()) else { return false };
         let is_selected =

@@ -1,8 +1,8 @@
-//! Fields of pods, and what a scenario says of them.
+//! Tests how pod spec fields map to scenario keys.
 
 use super::{Imported, import};
 
-/// A Deployment whose pods have these fields beside a container that requests 100m and 64Mi.
+/// Imports a Deployment with these pod fields, and by default a container that requests 100m and 64Mi.
 fn with(fields: &str) -> Imported {
     let container = "containers: [{name: a, image: \"x.dkr.ecr.eu-west-1.amazonaws.com/a:1\", resources: {requests: {cpu: 100m, memory: 64Mi}}}]";
     let container = if fields.contains("containers:") { "" } else { container };
@@ -11,21 +11,21 @@ fn with(fields: &str) -> Imported {
     import(&[&format!("{head}{lines}")])
 }
 
-/// Checks what is said beside the requests, and that a scenario can say it.
+/// Checks the keys other than the requests and the diagnostics of each case, and that the result loads.
 fn check(cases: &[(&str, &str, &str)]) {
-    for (fields, said, diagnostics) in cases {
+    for (fields, expected, diagnostics) in cases {
         let imported = with(fields);
-        let lines = imported.said();
+        let lines = imported.settings();
         let lines: Vec<&str> = lines.lines().filter(|line| !line.starts_with("namespace")).collect();
         let lines = lines.join("\n").replace("cpu = \"100m\"\nmemory = \"64Mi\"", "");
-        assert_eq!(lines.trim(), *said, "{fields}");
-        assert_eq!(imported.diagnostics(), *diagnostics, "{fields}");
+        assert_eq!(lines.trim(), *expected, "{fields}");
+        assert_eq!(imported.messages(), *diagnostics, "{fields}");
         imported.plan();
     }
 }
 
 #[test]
-fn requests_are_those_that_the_scheduler_adds_up() {
+fn pod_requests_are_summed_as_in_the_scheduler() {
     let container = |resources: &str| format!("{{name: a, image: \"a:1\", resources: {{{resources}}}}}");
     let one = container("requests: {cpu: 100m, memory: 64Mi}");
     for (fields, cpu, memory) in [
@@ -34,7 +34,7 @@ fn requests_are_those_that_the_scheduler_adds_up() {
         (format!("containers: [{}]", container("requests: {cpu: \"1\", memory: 256M}")), "1", "256M"),
         (format!("containers: [{}]", container("requests: {cpu: 1e0, memory: 1e9}")), "1", "1G"),
         (format!("containers: [{}]", container("requests: {cpu: 1, memory: 134217729}")), "1", "134217729"),
-        // Its own limits are below what it requests for its init container.
+        // The container's limits are below the init container's request.
         (
             format!(
                 "containers: [{}]\ninitContainers: [{}]",
@@ -44,7 +44,7 @@ fn requests_are_those_that_the_scheduler_adds_up() {
             "1",
             "1Gi",
         ),
-        // An init container that wants more than all others, and a sidecar that goes on beside them.
+        // An init container with the largest request, then a native sidecar that adds to the other containers.
         (
             format!("containers: [{one}]\ninitContainers: [{}]", container("requests: {cpu: 1, memory: 1Mi}")),
             "1",
@@ -59,36 +59,36 @@ fn requests_are_those_that_the_scheduler_adds_up() {
         (format!("containers: [{one}]\nresources: {{requests: {{cpu: 1}}}}"), "1", "64Mi"),
     ] {
         let imported = with(&fields);
-        let said = format!("cpu = \"{cpu}\"\nmemory = \"{memory}\"\n");
-        assert!(imported.toml.contains(&said), "{fields}: {}", imported.toml);
+        let expected = format!("cpu = \"{cpu}\"\nmemory = \"{memory}\"\n");
+        assert!(imported.toml.contains(&expected), "{fields}: {}", imported.toml);
         imported.plan();
     }
 }
 
 #[test]
-fn amounts_that_are_hardly_meant_are_told() {
+fn tiny_and_missing_requests_are_reported() {
     let with_requests = |requests: &str| {
         format!(
             "containers: [{{name: a, image: \"x.dkr.ecr.eu-west-1.amazonaws.com/a:1\", resources: {{requests: {{{requests}}}}}}}]"
         )
     };
     let about = "Deployment shop/web";
-    for (requests, diagnostics) in [
+    for (requests, message) in [
         ("cpu: 1, memory: 100m", "memory: 100m is less than 1Mi; did you mean 100Mi"),
         ("cpu: 1, memory: 512", "memory: 512 is less than 1Mi; did you mean 512Mi"),
         ("cpu: 1", "a container has no request for memory, so the scheduler counts 0"),
         ("", "a container has no request for CPU and memory, so the scheduler counts 0"),
     ] {
         let imported = with(&with_requests(requests));
-        let expected = format!("{about}: {diagnostics}");
-        let said = imported.diagnostics();
-        assert!(said.ends_with(&expected) && said.lines().count() <= 2, "{requests}: {said}");
+        let expected = format!("{about}: {message}");
+        let messages = imported.messages();
+        assert!(messages.ends_with(&expected) && messages.lines().count() <= 2, "{requests}: {messages}");
         imported.plan();
     }
 }
 
 #[test]
-fn pods_start_and_end_as_their_fields_say() {
+fn probes_and_pre_stop_hooks_are_imported() {
     let container = |fields: &str| {
         let requests = "resources: {requests: {cpu: 100m, memory: 64Mi}}";
         format!("containers: [{{name: a, image: \"x.dkr.ecr.eu-west-1.amazonaws.com/a:1\", {requests}, {fields}}}]")
@@ -140,8 +140,8 @@ containers = [{ "name" = "a", "cpu" = "100m", "memory" = "64Mi", "startup_probe"
 }
 
 #[test]
-fn images_come_from_where_their_names_say() {
-    for (image, said) in [
+fn registry_and_pull_policy_follow_the_image_name() {
+    for (image, expected) in [
         ("602401143452.dkr.ecr.eu-west-1.amazonaws.com/eks/coredns:v1.11", ""),
         ("nginx", "registry = \"public\"\nimage_pull_policy = \"Always\""),
         ("bitnami/redis:latest", "registry = \"public\"\nimage_pull_policy = \"Always\""),
@@ -153,21 +153,21 @@ fn images_come_from_where_their_names_say() {
         let fields =
             format!("containers: [{{name: a, image: \"{image}\", resources: {{requests: {{cpu: 1, memory: 1Gi}}}}}}]");
         let imported = with(&fields);
-        let lines = imported.said();
+        let lines = imported.settings();
         let kept: Vec<&str> = lines.lines().filter(|line| line.contains("registry") || line.contains("pull")).collect();
-        assert_eq!(kept.join("\n"), said, "{image}");
+        assert_eq!(kept.join("\n"), expected, "{image}");
         imported.plan();
     }
-    // All images of a pod come to its node, one after another.
+    // The node pulls all images of a pod, one after another.
     let sidecars = "initContainers: [{name: i, image: busybox:1}, {name: s, image: quay.io/s:1, restartPolicy: Always}]\ncontainers: [{name: a, image: nginx:1}, {name: b, image: envoy:1}]";
     let imported = with(sidecars);
-    let said = "init_containers = [\"1s busybox:1\", \"0s quay.io/s:1 internet\", \"0s envoy:1\"]";
-    assert!(imported.toml.contains(said), "{}", imported.toml);
+    let expected = "init_containers = [\"1s busybox:1\", \"0s quay.io/s:1 internet\", \"0s envoy:1\"]";
+    assert!(imported.toml.contains(expected), "{}", imported.toml);
     imported.plan();
 }
 
 #[test]
-fn pods_run_where_their_fields_say() {
+fn scheduling_constraints_are_imported() {
     let required = "affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: ";
     let zones = "[{matchExpressions: [{key: zone, operator: In, values: [a, b]}]}";
     check(&[

@@ -1,16 +1,16 @@
-//! Objects that belong together.
+//! Tests how related objects are linked.
 
 use super::{Imported, import};
 
 const REQUESTS: &str = "containers: [{name: a, image: \"x.dkr.ecr.eu-west-1.amazonaws.com/a:1\", resources: {requests: {cpu: 500m, memory: 64Mi}}}]";
 
-/// A workload of a kind with two replicas.
+/// Returns the manifest of a workload with two replicas.
 fn workload(kind: &str, name: &str, more: &str) -> String {
     let template = format!("template: {{metadata: {{labels: {{app: {name}}}}}, spec: {{{REQUESTS}}}}}");
     format!("---\nkind: {kind}\nmetadata: {{name: {name}}}\nspec: {{replicas: 2, {more}{template}}}\n")
 }
 
-/// A pod of an owner.
+/// Returns the manifest of a pod, with an owner reference unless `owner` is empty.
 fn pod(name: &str, owner: &str, more: &str) -> String {
     let owners =
         if owner.is_empty() { String::new() } else { format!(", ownerReferences: [{{controller: true, {owner}}}]") };
@@ -18,15 +18,15 @@ fn pod(name: &str, owner: &str, more: &str) -> String {
     format!("---\nkind: Pod\nmetadata: {{name: {name}, {labels}{owners}}}\nspec: {{{REQUESTS}}}\n{more}\n")
 }
 
-/// The kinds, names and numbers of all workloads: `deployments web 2`.
+/// Lists each workload's kind, name and size: `deployments web 2`.
 fn listed(imported: &Imported) -> Vec<String> {
     let tables = imported.toml.split("[[").skip(1).map(|table| {
-        let said = |key: &str| {
+        let value_of = |key: &str| {
             let value = table.lines().find_map(|line| line.strip_prefix(&format!("{key} = ")));
             value.map(|value| format!(" {}", value.trim_matches('"'))).unwrap_or_default()
         };
         let list = table.split(']').next().unwrap_or_default();
-        format!("{list}{}{}{}{}", said("kind"), said("name"), said("replicas"), said("completions"))
+        format!("{list}{}{}{}{}", value_of("kind"), value_of("name"), value_of("replicas"), value_of("completions"))
     });
     tables.collect()
 }
@@ -69,7 +69,7 @@ fn each_workload_counts_once() {
 }
 
 #[test]
-fn pods_of_daemon_sets_have_what_their_controller_adds() {
+fn daemon_set_pods_drop_controller_added_rules() {
     let added = "tolerations: [{key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute}, {key: gpu, operator: Exists}], affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchFields: [{key: metadata.name, operator: In, values: [ip-10-0-0-1]}]}]}}}, containers";
     let pod = pod("agent-x", "kind: DaemonSet, name: agent", "").replace("containers", added);
     let imported = import(&[&pod]);
@@ -78,26 +78,26 @@ fn pods_of_daemon_sets_have_what_their_controller_adds() {
         "{}",
         imported.toml
     );
-    assert_eq!(imported.diagnostics(), "");
+    assert_eq!(imported.messages(), "");
     imported.plan();
 }
 
 #[test]
-fn of_two_objects_of_one_name_the_last_one_counts() {
+fn last_definition_of_a_workload_wins() {
     let (first, last) = (workload("Deployment", "web", ""), workload("Deployment", "web", "").replace(": 2", ": 5"));
     let imported = import(&[&first, &last]);
     assert_eq!(listed(&imported), ["deployments web 5"]);
-    let diagnostics = "Deployment web: defined twice; the last definition is used, as with kubectl apply";
-    assert!(imported.diagnostics().ends_with(diagnostics), "{}", imported.diagnostics());
-    assert_eq!(import(&[&first, &first]).diagnostics(), "");
+    let warning = "Deployment web: defined twice; the last definition is used, as with kubectl apply";
+    assert!(imported.messages().ends_with(warning), "{}", imported.messages());
+    assert_eq!(import(&[&first, &first]).messages(), "");
 }
 
 #[test]
-fn what_every_cluster_has_is_there_once() {
+fn built_in_add_ons_are_not_duplicated() {
     let system = |text: String| text.replace("metadata: {name", "metadata: {namespace: kube-system, name");
     let text = system(workload("DaemonSet", "aws-node", "") + &workload("DaemonSet", "kube-proxy", ""));
     assert_eq!(import(&[&text]).toml, "");
-    assert_eq!(import(&[&workload("DaemonSet", "agent", "")]).diagnostics(), "");
+    assert_eq!(import(&[&workload("DaemonSet", "agent", "")]).messages(), "");
     let coredns = import(&[&system(workload("Deployment", "coredns", "")).replace("replicas: 2", "replicas: 4")]);
     assert!(coredns.toml.contains("pdb_max_unavailable"), "{}", coredns.toml);
     assert_eq!(coredns.plan().deployments.iter().map(|deployment| deployment.replicas).collect::<Vec<_>>(), [4]);
@@ -106,8 +106,8 @@ fn what_every_cluster_has_is_there_once() {
         "amazonaws.com/autoscaling/cluster-autoscaler:v1\", command: [./cluster-autoscaler, --expander=most-pods]",
     );
     let imported = import(&[&autoscaler]);
-    let said = "[autoscaler]\nkind = \"cluster-autoscaler\"\nreplicas = 2\ncpu = \"500m\"\nmemory = \"64Mi\"\nexpander = \"most-pods\"\nlabels = { \"app\" = \"ca-aws-cluster-autoscaler\" }\n";
-    assert_eq!(imported.toml, said);
+    let expected = "[autoscaler]\nkind = \"cluster-autoscaler\"\nreplicas = 2\ncpu = \"500m\"\nmemory = \"64Mi\"\nexpander = \"most-pods\"\nlabels = { \"app\" = \"ca-aws-cluster-autoscaler\" }\n";
+    assert_eq!(imported.toml, expected);
     assert_eq!(imported.plan().autoscaler.map(|autoscaler| autoscaler.name()), Some("Cluster Autoscaler"));
 }
 
@@ -125,7 +125,7 @@ fn autoscalers_and_budgets_find_their_workloads() {
     let now = "currentReplicas: 2, currentMetrics: [{type: Resource, resource: {name: cpu, current: {averageValue: 400m, averageUtilization: 80}}}]";
     let assumed =
         "8: HorizontalPodAutoscaler h: the CPU usage of the pods is unknown, so it is assumed to be at the target";
-    for (more, said, diagnostics) in [
+    for (more, expected, diagnostics) in [
         (hpa("web", cpu, now), "load = \"800m\"\nhpa_max = 9\nhpa_target = \"50%\"", ""),
         (hpa("web", cpu, ""), "load = \"500m\"\nhpa_max = 9\nhpa_target = \"50%\"", assumed),
         (
@@ -156,17 +156,17 @@ fn autoscalers_and_budgets_find_their_workloads() {
         ),
     ] {
         let imported = import(&[&(workload("Deployment", "web", "") + &more)]);
-        let lines = imported.said();
+        let lines = imported.settings();
         let lines: Vec<&str> =
             lines.lines().filter(|line| ["load", "hpa", "pdb"].iter().any(|key| line.starts_with(key))).collect();
-        assert_eq!((lines.join("\n").as_str(), imported.diagnostics().as_str()), (said, diagnostics), "{more}");
+        assert_eq!((lines.join("\n").as_str(), imported.messages().as_str()), (expected, diagnostics), "{more}");
         imported.plan();
     }
 }
 
 #[test]
-fn updates_go_as_the_strategy_says() {
-    for (kind, spec, said, diagnostics) in [
+fn update_strategies_are_imported() {
+    for (kind, spec, expected, diagnostics) in [
         ("Deployment", "strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 25%, maxUnavailable: 25%}}", "", ""),
         (
             "Deployment",
@@ -185,7 +185,7 @@ fn updates_go_as_the_strategy_says() {
             .lines()
             .filter(|line| ["max_", "min_", "pod_", "strategy"].iter().any(|key| line.starts_with(key)))
             .collect();
-        assert_eq!((lines.join("\n").as_str(), imported.diagnostics().as_str()), (said, diagnostics), "{spec}");
+        assert_eq!((lines.join("\n").as_str(), imported.messages().as_str()), (expected, diagnostics), "{spec}");
         imported.plan();
     }
 }
@@ -200,20 +200,20 @@ fn affinities_name_the_workloads_that_they_select() {
     };
     let cache = workload("Deployment", "cache", "");
     let elsewhere = cache.replace("metadata: {name", "metadata: {namespace: shop, name");
-    for (affinity, said) in [
+    for (affinity, expected) in [
         (affinity("podAffinity", "cache", ""), "pod_affinity = [\"default/cache zone\"]"),
         (affinity("podAntiAffinity", "web", ""), "pod_anti_affinity = [\"web zone\"]"),
         (affinity("podAntiAffinity", "cache", ", namespaces: [shop]"), "pod_anti_affinity = [\"shop/cache zone\"]"),
     ] {
         let web = workload("Deployment", "web", "").replace("containers", &affinity);
         let imported = import(&[&(web + &cache + &elsewhere)]);
-        assert!(imported.toml.contains(said), "{}", imported.toml);
+        assert!(imported.toml.contains(expected), "{}", imported.toml);
         assert_eq!(imported.plan().deployments[0].control.placing.pod_terms.len(), 1);
     }
 }
 
 #[test]
-fn jobs_do_what_is_left_of_them() {
+fn jobs_run_only_their_remaining_completions() {
     let job = |kind: &str, spec: &str, status: &str| {
         let template = format!("template: {{spec: {{{REQUESTS}}}}}");
         format!(
@@ -225,7 +225,7 @@ fn jobs_do_what_is_left_of_them() {
     let ended = job("Job", "TEMPLATE", ended)
         .replace("{name: backup}", "{name: backup-1, ownerReferences: [{kind: CronJob, name: backup}]}");
     let cron = job("CronJob", "schedule: \"*/20 * * * *\", jobTemplate: {spec: {TEMPLATE}}", "");
-    for (text, said, jobs) in [
+    for (text, expected, jobs) in [
         (job("Job", "completions: 5, parallelism: 3, TEMPLATE", "succeeded: 1"), "completions = 4\nparallelism = 3", 1),
         (job("Job", "TEMPLATE", "conditions: [{type: Complete, status: \"True\"}]"), "", 0),
         (job("Job", "suspend: true, TEMPLATE", ""), "", 0),
@@ -237,7 +237,7 @@ fn jobs_do_what_is_left_of_them() {
         let keys = ["completions", "parallelism", "run_time", "schedule"];
         let lines: Vec<&str> =
             imported.toml.lines().filter(|line| keys.iter().any(|key| line.starts_with(key))).collect();
-        assert_eq!(lines.join("\n"), said, "{text}");
+        assert_eq!(lines.join("\n"), expected, "{text}");
         assert_eq!(
             imported.plan().deployments.iter().filter(|each| each.control.job.is_some()).count(),
             jobs,

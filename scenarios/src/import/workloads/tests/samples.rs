@@ -1,4 +1,4 @@
-//! Files that others have published, and what `jq` finds in them.
+//! Tests with published manifests, against totals computed with `jq`.
 
 use super::import;
 use crate::quantity::{parse, parse_cpu};
@@ -6,24 +6,24 @@ use crate::quantity::{parse, parse_cpu};
 const BOUTIQUE: &str = include_str!("../../../../tests/data/manifests/online-boutique.yaml");
 const KARPENTER: &str = include_str!("../../../../tests/data/manifests/karpenter-workloads.yaml");
 
-/// Replicas, thousandths of a core and bytes of all Deployments.
+/// Returns the total replicas, millicores and bytes of all Deployments.
 fn totals(toml: &str) -> (u64, u64, u128) {
     let mut totals = (0, 0, 0);
     for deployment in toml.split("[[deployments]]").skip(1) {
-        let said = |key: &str| {
+        let value_of = |key: &str| {
             let line = deployment.lines().find_map(|line| line.strip_prefix(&format!("{key} = ")));
             line.expect("every Deployment says it").trim_matches('"')
         };
-        let replicas: u64 = said("replicas").parse().expect("a number");
+        let replicas: u64 = value_of("replicas").parse().expect("a number");
         totals.0 += replicas;
-        totals.1 += replicas * parse_cpu(said("cpu")).expect("an amount");
-        totals.2 += u128::from(replicas) * parse(said("memory")).expect("an amount").0 / 1_000;
+        totals.1 += replicas * parse_cpu(value_of("cpu")).expect("an amount");
+        totals.2 += u128::from(replicas) * parse(value_of("memory")).expect("an amount").0 / 1_000;
     }
     totals
 }
 
 #[test]
-fn totals_are_those_of_the_files() {
+fn totals_match_the_manifests() {
     for (texts, expected) in [
         (&[BOUTIQUE][..], (12, 1_570, 1_368 << 20)),
         (&[KARPENTER], (21, 21_000, 21 * 256_000_000)),
@@ -31,13 +31,13 @@ fn totals_are_those_of_the_files() {
     ] {
         let imported = import(texts);
         assert_eq!(totals(&imported.toml), expected, "{}", imported.toml);
-        let wanted: u32 = imported.plan().deployments.iter().map(|deployment| deployment.replicas).sum();
-        assert_eq!(u64::from(wanted), expected.0 + 2, "with those of CoreDNS");
+        let desired: u32 = imported.plan().deployments.iter().map(|deployment| deployment.replicas).sum();
+        assert_eq!(u64::from(desired), expected.0 + 2, "with those of CoreDNS");
     }
 }
 
 #[test]
-fn a_shop_reads_as_a_person_would_write_it() {
+fn online_boutique_imports_as_concise_toml() {
     let imported = import(&[BOUTIQUE]);
     let first = imported.toml.split("\n[[").next().unwrap_or_default();
     let expected = r#"[[deployments]]
@@ -57,13 +57,13 @@ cpu_limit = "300m"
 readiness_probe = { "period" = "15s", "timeout" = "1s" }"#;
     assert_eq!(first, expected);
     assert_eq!(
-        imported.diagnostics(),
+        imported.messages(),
         "198: Deployment loadgenerator: the run time of the init containers is unknown, so 1s each is assumed"
     );
 }
 
 #[test]
-fn what_the_examples_of_karpenter_ask_for_is_kept() {
+fn karpenter_examples_keep_their_constraints() {
     let imported = import(&[KARPENTER]);
     let kept = ["pdb_min_available", "spread_zones", "host_skew", "node_selector", "registry"];
     let lines: Vec<&str> = imported.toml.lines().filter(|line| kept.iter().any(|key| line.starts_with(key))).collect();
@@ -81,5 +81,5 @@ fn what_the_examples_of_karpenter_ask_for_is_kept() {
         internet,
     ];
     assert_eq!(lines, expected);
-    assert_eq!(imported.diagnostics(), "");
+    assert_eq!(imported.messages(), "");
 }

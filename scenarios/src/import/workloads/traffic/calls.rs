@@ -1,13 +1,13 @@
-//! No manifest says who calls whom. A workload that is configured with the address of a Service is guessed to call it.
+//! Infers calls between workloads: a workload that is configured with the address of a Service is assumed to call it.
 //!
-//! Which of these guesses a request makes depends on where it enters, and is decided in `scenario/traffic/calls/guesses.rs`.
+//! The calls that a request makes depend on its entry point, and are selected in `scenario/traffic/calls/guesses.rs`.
 
 use super::super::addresses::Address;
 use super::super::writing::Neighbourhood;
 use super::{Class, Diagnostics, Key, Name, Remarks, Served, TABLES_MAX, Table, Traffic, Workload, reference, unique};
 use std::collections::BTreeSet;
 
-/// A workload that knows more HTTP backends than this is taken for a router, which sends each request to one of them.
+/// A workload with more HTTP backends than this is assumed to be a router, which sends each request to one of them.
 const BACKENDS_MAX: usize = 5;
 
 /// An address of a Service with workloads.
@@ -23,7 +23,7 @@ impl Backend<'_> {
     }
 }
 
-/// The guessed calls, in the order of the names of their callers and Services. A proxy has its routes instead.
+/// Returns the inferred calls, sorted by caller and Service. Proxies have routes instead.
 pub(super) fn tables(
     traffic: &Traffic,
     served: &Served<'_>,
@@ -32,27 +32,27 @@ pub(super) fn tables(
     diagnostics: &mut Diagnostics,
 ) -> Vec<Table> {
     let callers = workloads.iter().enumerate().filter_map(|(index, (_, workload))| {
-        let home = all.home(index).filter(|_| !proxies.contains(&index))?;
-        Some((home.name.as_str(), backends(index, workload, traffic, served)))
+        let selectable = all.home(index).filter(|_| !proxies.contains(&index))?;
+        Some((selectable.name.as_str(), backends(index, workload, traffic, served)))
     });
     let mut callers: Vec<(&str, Vec<Backend<'_>>)> = callers.filter(|(_, backends)| !backends.is_empty()).collect();
     callers.sort_by_key(|(name, _)| *name);
-    // Half of the list is left to calls that are not guessed.
-    let room = TABLES_MAX / 2;
-    let is_crowded = callers.iter().map(|(_, backends)| backends.len()).sum::<usize>() > room;
-    let most = if is_crowded { (room / callers.len()).max(1) } else { room };
+    // Half of the list is reserved for explicit calls.
+    let capacity = TABLES_MAX / 2;
+    let is_over_capacity = callers.iter().map(|(_, backends)| backends.len()).sum::<usize>() > capacity;
+    let limit = if is_over_capacity { (capacity / callers.len()).max(1) } else { capacity };
     let (mut tables, mut taken) = (Vec::new(), BTreeSet::new());
     for (from, backends) in callers {
-        if let Some(first) = backends.get(most) {
+        if let Some(first) = backends.get(limit) {
             diagnostics.leave_out_as(
                 Class::Traffic,
-                format!("inferred calls beyond the first {most} of a workload"),
+                format!("inferred calls beyond the first {limit} of a workload"),
                 first.address.line,
             );
         }
         let is_router = backends.iter().filter(|backend| backend.is_http()).count() > BACKENDS_MAX;
-        let own = backends.iter().take(most);
-        tables.extend(own.map(|backend| table(from, backend, is_router && backend.is_http(), &mut taken)));
+        let kept = backends.iter().take(limit);
+        tables.extend(kept.map(|backend| table(from, backend, is_router && backend.is_http(), &mut taken)));
     }
     if let Some(first) = tables.first() {
         let mut remarks = Remarks::new("calls");
@@ -67,7 +67,8 @@ pub(super) fn tables(
     tables
 }
 
-/// The Services that a workload knows, except those that select itself or only workloads that another one does.
+/// Returns the Services in a workload's configuration, except those that select the workload itself or add no new
+/// workload.
 fn backends<'a>(index: usize, workload: &'a Workload, traffic: &Traffic, served: &Served<'_>) -> Vec<Backend<'a>> {
     let known = workload.pod.links.addresses.iter().filter_map(|address| {
         let service = address.service.as_ref().filter(|service| served.contains_key(service))?;
@@ -77,7 +78,7 @@ fn backends<'a>(index: usize, workload: &'a Workload, traffic: &Traffic, served:
     backends.sort_by_key(|backend| (!backend.address.is_dns_target, backend.service));
     let mut called = BTreeSet::new();
     backends.retain(|backend| {
-        let selected: BTreeSet<usize> = served[backend.service].iter().map(|home| home.index).collect();
+        let selected: BTreeSet<usize> = served[backend.service].iter().map(|selectable| selectable.index).collect();
         let is_new = !selected.contains(&index) && !selected.is_subset(&called);
         called.extend(selected.into_iter().filter(|_| is_new));
         is_new
@@ -92,7 +93,8 @@ fn table(from: &str, backend: &Backend<'_>, is_alternative: bool, taken: &mut BT
     table.text("from", line, from).text("to", line, reference(backend.service));
     table.text("connections", line, if backend.is_grpc { "multiplexed" } else { "pooled" });
     if backend.address.is_dns_target && backend.address.is_headless {
-        // The policy is in the client's code. This pair is how round robin is set up on Kubernetes.
+        // The policy is in the client's code, but a `dns:///` target with a headless Service is the usual setup for
+        // round robin.
         table.text("balancing", line, "round-robin");
     }
     if is_alternative {

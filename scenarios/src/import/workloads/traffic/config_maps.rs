@@ -1,4 +1,5 @@
-//! The settings of ingress-nginx and Istio in ConfigMaps. Which ConfigMaps those are is known only once all objects are.
+//! Stores ConfigMap values for ingress-nginx and Istio. The relevant ConfigMaps are only known after all objects are
+//! read.
 
 use super::{Line, Name, Part};
 use std::collections::BTreeMap;
@@ -9,7 +10,7 @@ const VALUE_BYTES_MAX: usize = 256;
 /// The values of one ConfigMap by their keys.
 pub(super) type Data = BTreeMap<String, (String, Line)>;
 
-/// The ConfigMaps of the files.
+/// The imported ConfigMaps.
 #[derive(Debug, Default)]
 pub(super) struct ConfigMaps(BTreeMap<Name, Data>);
 

@@ -1,7 +1,7 @@
-//! How requests enter the cluster: through which load balancer, and through which proxy in pods.
+//! Imports the entry points of requests: load balancers, and proxies that run in pods.
 //!
-//! Which controller serves an object depends on other objects. So all of them are read first. Then each Service, Ingress and
-//! route is handed to the module of its controller, which adds to the [`Paths`].
+//! The controller that serves an object depends on other objects, so all are read first. Each Service, Ingress and
+//! route is then passed to the module of its controller, which adds to the [`Paths`].
 
 mod aws;
 mod gateway_api;
@@ -48,7 +48,7 @@ const KINDS: [(&str, &[&str]); 14] = [
     ("DestinationRule", ISTIO),
 ];
 
-/// The objects that describe entries.
+/// The objects that describe load balancers, ingresses and gateways.
 #[derive(Debug, Default)]
 pub(in crate::import::workloads) struct Entries {
     aws: aws::Objects,
@@ -58,7 +58,7 @@ pub(in crate::import::workloads) struct Entries {
 }
 
 impl Entries {
-    /// Reads any object that concerns an entry. Returns whether no other part of the importer needs it.
+    /// Imports an object that describes an entry point. Returns true if no other importer needs it.
     pub(super) fn take(&mut self, kind: &str, name: &Name, object: Part<'_>) -> bool {
         if !is_of(&KINDS, kind, object) {
             return false;
@@ -84,20 +84,20 @@ impl Entries {
         self.aws.take_webhooks(object);
     }
 
-    /// Notes whether an eksctl file enables EKS Auto Mode. The file's own reader reports what is wrong with it.
+    /// Records whether an eksctl file enables EKS Auto Mode. The eksctl reader reports any errors in the file.
     pub fn take_eksctl(&mut self, text: &str) {
         let roots = documents_of_part(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default();
         let enables = |root: &Node| root.peek("autoModeConfig").and_then(|config| config.peek("enabled")?.truth());
         self.aws.is_auto_mode |= roots.iter().any(|root| enables(root) == Some(true));
     }
 
-    /// Notes whether the nodes, NodePools or the cluster's description have shown EKS Auto Mode.
+    /// Records whether the imported cluster uses EKS Auto Mode.
     pub fn take_cluster(&mut self, scenario: &Table) {
         let autoscaler = scenario.child("autoscaler").and_then(|table| table.text("kind"));
         self.aws.is_auto_mode |= autoscaler == Some("auto-mode");
     }
 
-    /// The objects that a controller would create and that no file has, each with the file of its origin.
+    /// Returns the objects that a controller would create and the input lacks, each with the file of its source object.
     pub fn generated_objects(&self, owners: &Owners, diagnostics: &mut Diagnostics) -> Vec<(u32, Node)> {
         istio::generated_objects(&self.gateway_api, owners, diagnostics)
     }
@@ -125,7 +125,7 @@ struct Controllers<'a> {
     istio: istio::Mesh<'a>,
 }
 
-/// The Services and workloads to which entries lead.
+/// The Services and workloads that entry points can route to.
 #[derive(Clone, Copy)]
 pub(super) struct Cluster<'a> {
     pub traffic: &'a Traffic,
@@ -134,7 +134,7 @@ pub(super) struct Cluster<'a> {
     pub homes: &'a Neighbourhood,
 }
 
-/// A workload, seen as one that may run a proxy or a controller.
+/// A workload that may run a proxy or a controller.
 #[derive(Clone, Copy)]
 struct Host<'a> {
     index: usize,
@@ -150,7 +150,7 @@ impl<'a> Cluster<'a> {
         Host { index, key, workload, home: self.homes.home(index) }
     }
 
-    /// All workloads but Jobs.
+    /// Returns all workloads except Jobs.
     fn hosts(&self) -> impl Iterator<Item = Host<'a>> + use<'a> {
         let cluster = *self;
         (0..self.workloads.len()).map(move |index| cluster.host(index)).filter(|host| host.key.kind.list() != "jobs")
@@ -183,13 +183,13 @@ impl<'a> Host<'a> {
         self.workload.pod.table.line()
     }
 
-    /// Its namespace and its name in the scenario.
+    /// Returns the workload's namespace and its name in the scenario.
     fn name(self) -> Name {
-        let name = self.home.and_then(|home| home.name.rsplit('/').next()).unwrap_or(&self.key.name);
+        let name = self.home.and_then(|selectable| selectable.name.rsplit('/').next()).unwrap_or(&self.key.name);
         (self.key.namespace.clone(), name.to_owned())
     }
 
-    /// Of several that could serve a route, the one with the most replicas; a DaemonSet only if there is nothing else.
+    /// Selects the workload with the most replicas. A DaemonSet is chosen only if there is no other.
     fn largest(hosts: impl Iterator<Item = Host<'a>>) -> Option<Host<'a>> {
         hosts.min_by_key(|host| (host.home.is_none(), std::cmp::Reverse(host.workload.replicas.unwrap_or(1)), host.key))
     }

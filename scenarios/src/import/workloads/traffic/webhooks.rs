@@ -1,4 +1,4 @@
-//! Mutating and ValidatingWebhookConfigurations, as far as they intercept writes that a run makes.
+//! Imports the mutating and validating webhooks that intercept simulated API writes.
 //!
 //! Rules match as in upstream's staging/src/k8s.io/apiserver/pkg/admission/plugin/webhook/predicates/rules.
 
@@ -8,7 +8,7 @@ use super::super::owners::{Key, Owners};
 use super::super::selectors::{Labels, Selector};
 use super::{BTreeSet, Diagnostics, Line, Name, Part, Remarks, Table, Traffic, is_name, unique};
 
-/// The most webhooks that a scenario takes.
+/// The maximum number of webhooks in a scenario.
 const WEBHOOKS_MAX: usize = 100;
 
 /// A write: its operation, API group, resource with any subresource, and whether that is in a namespace.
@@ -35,10 +35,10 @@ const OTHER_WRITES: [Write; 11] = [
 #[derive(Debug)]
 pub(super) struct Webhook {
     line: Line,
-    /// Its configuration, for remarks.
+    /// The display name of the webhook configuration.
     about: String,
     name: String,
-    /// Its Service and that one's port; `None` if it has a URL.
+    /// The Service and its port; `None` if the webhook has a URL.
     service: Option<(Name, u64)>,
     timeout_seconds: u64,
     fails_closed: bool,
@@ -54,7 +54,7 @@ pub(super) struct Webhook {
 pub(super) fn read(kind: &str, name: &str, object: Part<'_>) -> Vec<Webhook> {
     // The defaults changed with v1.
     let is_beta = object.text("apiVersion").is_some_and(|version| version.ends_with("v1beta1"));
-    let (usual_policy, usual_timeout) = if is_beta { ("Ignore", 30) } else { ("Fail", 10) };
+    let (default_policy, default_timeout) = if is_beta { ("Ignore", 30) } else { ("Fail", 10) };
     let mut webhooks = Vec::new();
     for webhook in object.items("webhooks") {
         let intercepts = |write: &Write| webhook.items("rules").any(|rule| rule_matches(rule, *write));
@@ -64,15 +64,15 @@ pub(super) fn read(kind: &str, name: &str, object: Part<'_>) -> Vec<Webhook> {
             about: format!("{kind} {name}"),
             name: webhook.text("name").filter(|name| is_name(name)).unwrap_or("webhook").to_owned(),
             service: webhook.at("clientConfig.service").and_then(service),
-            timeout_seconds: within(webhook, "timeoutSeconds", 1, 30).unwrap_or(usual_timeout),
-            fails_closed: webhook.one_of("failurePolicy", &["Fail", "Ignore"]).unwrap_or(usual_policy) == "Fail",
+            timeout_seconds: within(webhook, "timeoutSeconds", 1, 30).unwrap_or(default_timeout),
+            fails_closed: webhook.one_of("failurePolicy", &["Fail", "Ignore"]).unwrap_or(default_policy) == "Fail",
             intercepts_pod_creation: intercepts(&POD_CREATION),
             other_writes: OTHER_WRITES.into_iter().filter(intercepts).map(|(_, _, resource, _)| resource).collect(),
             namespace_selector: selector("namespaceSelector"),
             object_selector: selector("objectSelector"),
             has_conditions: webhook.items("matchConditions").next().is_some(),
         };
-        webhook.skip(); // the rest says how to call it, and not whether
+        webhook.skip(); // the other fields only configure how the webhook is called
         if read.intercepts_pod_creation || !read.other_writes.is_empty() {
             webhooks.push(read);
         }
@@ -87,12 +87,12 @@ fn service(service: Part<'_>) -> Option<(Name, u64)> {
 
 fn rule_matches(rule: Part<'_>, (operation, group, resource, is_namespaced): Write) -> bool {
     let listed = |field: &str| rule.items(field).filter_map(|item| item.text(""));
-    let covers = |pattern: &str, wanted: &str| pattern == "*" || pattern == wanted;
-    let has = |field: &str, wanted: &str| listed(field).any(|pattern| covers(pattern, wanted));
+    let covers = |pattern: &str, value: &str| pattern == "*" || pattern == value;
+    let has = |field: &str, value: &str| listed(field).any(|pattern| covers(pattern, value));
     let (name, subresource) = resource.split_once('/').unwrap_or((resource, ""));
     let has_resource = listed("resources").any(|pattern| {
-        let (of_name, of_subresource) = pattern.split_once('/').unwrap_or((pattern, ""));
-        covers(of_name, name) && covers(of_subresource, subresource)
+        let (name_pattern, subresource_pattern) = pattern.split_once('/').unwrap_or((pattern, ""));
+        covers(name_pattern, name) && covers(subresource_pattern, subresource)
     });
     let scope = rule.one_of("scope", &["*", "Namespaced", "Cluster"]).unwrap_or("*");
     let in_scope = covers(scope, if is_namespaced { "Namespaced" } else { "Cluster" });
@@ -160,10 +160,10 @@ impl Traffic {
         Some(table)
     }
 
-    /// Of the namespaces that a run can have pods in, those that a selector matches.
+    /// Returns the namespaces that can have simulated pods and that match a selector.
     fn namespaces_matching<'a>(&'a self, selector: &Selector, owners: &'a Owners) -> Vec<&'a str> {
-        let of_workloads = owners.workloads.keys().map(|key| key.namespace.as_str());
-        let all: BTreeSet<&str> = of_workloads.chain(["default", "kube-system"]).collect();
+        let workload_namespaces = owners.workloads.keys().map(|key| key.namespace.as_str());
+        let all: BTreeSet<&str> = workload_namespaces.chain(["default", "kube-system"]).collect();
         let matches = |name: &&str| {
             let mut labels = self.namespaces.get(*name).cloned().unwrap_or_default();
             labels.insert(Namespaces::NAME_LABEL.to_owned(), (*name).to_owned());
@@ -205,11 +205,13 @@ impl Traffic {
         table.count("port", line, target.filter(|target| (1..=65_535).contains(target)).unwrap_or(*port));
     }
 
-    /// A namespace's labels decide whether a webhook intercepts its pods, and manifests often leave the Namespace out.
+    /// Notes the Namespaces that are not in the input, because their labels decide whether a webhook intercepts their
+    /// pods.
     fn note_unknown_namespaces(&self, owners: &Owners, diagnostics: &mut Diagnostics) {
         let mut webhooks = self.webhooks.values().flatten();
-        let decides = |webhook: &&Webhook| webhook.fails_closed && webhook.namespace_selector != Selector::default();
-        let Some(webhook) = webhooks.find(decides) else { return };
+        let depends_on_labels =
+            |webhook: &&Webhook| webhook.fails_closed && webhook.namespace_selector != Selector::default();
+        let Some(webhook) = webhooks.find(depends_on_labels) else { return };
         let used: BTreeSet<&str> = owners.workloads.keys().map(|key| key.namespace.as_str()).collect();
         let unknown: Vec<&str> = used.into_iter().filter(|name| !self.namespaces.contains_key(*name)).collect();
         if let Some(first) = unknown.first() {

@@ -9,17 +9,18 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 const REPLAY: Purpose = Purpose::new("fit/throttling");
-/// A replay gives the node that is nearest to its limit this many visits and lasts this long, up to the most visits in all.
+/// A replay lasts until the node nearest to its limit has `VISITS` visits, and at least `SECONDS_MIN`, up to
+/// `VISITS_MAX` in total.
 const VISITS: f64 = 40_000.0;
 const SECONDS_MIN: f64 = 3.0;
 const VISITS_MAX: f64 = 200_000.0;
 
-/// The visits with one distribution of own time.
+/// The replayed visits of one self time distribution.
 #[derive(Clone, Default)]
 pub(super) struct Replayed {
     pub visits: usize,
     pub waited_seconds: f64,
-    /// The own time and the wait of each visit that was throttled, in seconds.
+    /// The self time and the wait of each throttled visit, in seconds.
     pub throttled: Vec<(f64, f64)>,
 }
 
@@ -37,14 +38,14 @@ struct Frame {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
     Arrival(NodeId),
-    /// The own work of a frame, or one of its calls, has ended.
+    /// A frame's own work, or one of its calls, has finished.
     Done(usize),
 }
 
 pub(super) struct Replay<'g> {
     graph: &'g Graph,
     limits: &'g [Option<Limit>],
-    /// By node and distribution of own time: the CPU time of a request in seconds, if the node has a limit.
+    /// The CPU time of a request in seconds, by node and self time distribution. Empty for a node without a limit.
     cpu: Vec<Vec<Law>>,
     quotas: BTreeMap<(NodeId, u64), CpuQuota>,
     frames: Vec<Frame>,
@@ -63,7 +64,7 @@ impl<'g> Replay<'g> {
         Replay { graph, limits, cpu, quotas, frames, events, draw: RunKey::new(0, 0).draw(REPLAY, 0, 0), replayed }
     }
 
-    /// The visits by node and distribution of own time.
+    /// Runs the replay, and returns the visits by node and self time distribution.
     pub fn run(mut self) -> Vec<Vec<Replayed>> {
         let rate: f64 = self.graph.nodes.iter().map(|node| node.rate).sum();
         let limited = self.graph.nodes.iter().zip(self.limits).filter_map(|(node, limit)| {
@@ -71,7 +72,8 @@ impl<'g> Replay<'g> {
             Some((node.rate * node.cpu?.seconds_per_request / (limit.milli * limit.pods) as f64, node.rate))
         });
         let busiest = limited.max_by(|one, other| one.0.total_cmp(&other.0));
-        let visits = busiest.map_or(0.0, |(_, own)| rate * (VISITS / own).max(SECONDS_MIN)).min(VISITS_MAX) as usize;
+        let visits =
+            busiest.map_or(0.0, |(_, node_rate)| rate * (VISITS / node_rate).max(SECONDS_MIN)).min(VISITS_MAX) as usize;
         for node in (0..self.graph.nodes.len()).filter(|node| self.graph.nodes[*node].entry_rate > 0.0) {
             self.schedule_arrival(SimTime::ZERO, node);
         }
@@ -87,7 +89,8 @@ impl<'g> Replay<'g> {
         self.replayed
     }
 
-    /// At a very low rate, gaps are cut to what lets every quota recover.
+    /// Schedules a node's next arrival. At a very low rate, gaps are capped at the time that every quota needs to
+    /// recover.
     fn schedule_arrival(&mut self, now: SimTime, node: NodeId) {
         let gap = (self.draw.exponential() / self.graph.nodes[node].entry_rate).min(3600.0);
         self.events.push(Reverse((now + SimDuration::from_secs_f64(gap), Event::Arrival(node))));
@@ -139,10 +142,12 @@ impl<'g> Replay<'g> {
     }
 }
 
-/// The CPU time for each of a node's distributions of own time. As in the simulation, its mean is proportional to that time's.
+/// Returns the CPU time for each of a node's self time distributions. As in the simulation, their means are
+/// proportional.
 fn cpu_times(node: &Node) -> Option<Vec<Law>> {
-    let (cpu, usual) = (node.cpu.filter(|cpu| cpu.seconds_per_request > 1e-9)?, node.time()?.mean());
+    let (cpu, node_mean) = (node.cpu.filter(|cpu| cpu.seconds_per_request > 1e-9)?, node.time()?.mean());
     let variance = cpu.variation * cpu.variation;
-    let of = |mean: f64| Law::gamma(variance.recip(), (variance * cpu.seconds_per_request * mean / usual).min(1e6));
-    Some(node.times.iter().map(|time| of(time.mean())).collect())
+    let cpu_time =
+        |mean: f64| Law::gamma(variance.recip(), (variance * cpu.seconds_per_request * mean / node_mean).min(1e6));
+    Some(node.times.iter().map(|time| cpu_time(time.mean())).collect())
 }

@@ -123,7 +123,7 @@ fn errors_name_line_and_field_and_quote_nothing() {
 }
 
 #[test]
-fn spans_beyond_the_limit_are_refused() {
+fn spans_beyond_the_limit_are_rejected() {
     let text = Fixture::parse(CALL).otlp();
     let mut spans = Spans { limit: 4, ..Spans::default() };
     assert!(spans.read(Path::new("a"), &mut text.as_bytes()).is_ok() && !spans.is_full());
@@ -132,7 +132,7 @@ fn spans_beyond_the_limit_are_refused() {
 }
 
 #[test]
-fn other_files_are_not_taken_for_traces() {
+fn other_files_are_not_detected_as_traces() {
     for text in [
         r#"{"apiVersion":"v1","kind":"X","spans":[]}"#,
         r#"{"data":{"spans":"a","resourceSpans":"b"},"kind":"ConfigMap"}"#,

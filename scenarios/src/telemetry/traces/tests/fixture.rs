@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-/// In August 2022, where an `f64` cannot hold nanoseconds.
+/// A time in August 2022, at which an `f64` cannot hold nanoseconds.
 const EPOCH_MICROS: u64 = 1_661_273_967_994_167;
 const KINDS: [&str; 6] = ["-", "internal", "server", "client", "producer", "consumer"];
 
@@ -73,8 +73,8 @@ impl Fixture {
 }
 
 impl Span {
-    fn tags(&self, of_resource: bool) -> impl Iterator<Item = (&str, &str)> {
-        let tags = self.tags.iter().filter(move |(key, _)| key.starts_with('@') == of_resource);
+    fn tags(&self, is_resource: bool) -> impl Iterator<Item = (&str, &str)> {
+        let tags = self.tags.iter().filter(move |(key, _)| key.starts_with('@') == is_resource);
         tags.map(|(key, value)| (key.trim_start_matches('@'), value.as_str()))
     }
 

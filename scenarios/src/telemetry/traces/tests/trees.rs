@@ -1,4 +1,4 @@
-//! From spans to requests, visits and calls.
+//! Tests the conversion of spans into requests, visits and calls.
 
 use super::*;
 
@@ -89,7 +89,7 @@ fn client_spans_without_a_server_become_calls_to_their_peers() {
 }
 
 #[test]
-fn call_with_a_lost_server_span_goes_where_its_like_went() {
+fn call_without_server_span_gets_the_callee_of_similar_calls() {
     let outline = "
         web server 0 10
           web client 1 5 name=GetCart
@@ -169,7 +169,7 @@ fn retries_are_calls_of_their_own() {
 }
 
 #[test]
-fn load_generator_with_only_client_spans_is_looked_through() {
+fn load_generator_with_only_client_spans_is_skipped() {
     let traces =
         traces_of("locust client 0 12\n web server 1 10\ncron internal 50 9\n cron client 51 5\n  web server 52 3");
     assert_eq!(shown(&traces), ["web 10/10", "cron 9/4 [0:5 web 3/3]"]);
@@ -210,8 +210,8 @@ fn orphans_are_requests_only_at_services_that_take_outside_requests() {
     let whole: String =
         (0..20).map(|n| format!("web server {n} 9 parent=999\n web client {n} 5\n  cart server {n} 3\n")).collect();
     let cut = "cart server 30 3 parent=999\nweb client 31 5 parent=999\n cart server 32 3\n";
-    let holed = "web server 40 9 trace=500\ncart server 41 3 trace=500 parent=999";
-    let traces = traces_of(&format!("{whole}{cut}{holed}"));
+    let with_missing_parent = "web server 40 9 trace=500\ncart server 41 3 trace=500 parent=999";
+    let traces = traces_of(&format!("{whole}{cut}{with_missing_parent}"));
     assert!(shown(&traces).iter().all(|request| request.starts_with("web 9/")));
     assert_eq!((traces.requests.len(), traces.counts.detached_spans), (21, 4));
     assert_eq!(traces.requests.iter().position(|request| !request.is_complete), Some(20));

@@ -1,4 +1,4 @@
-//! Where a chain of references ends: at resources, data sources or constants.
+//! The ends of reference chains: resources, data sources and constants.
 
 use super::{Candidate, Candidates, Doubt, ModuleId, Search, Step, select, split_index, strings};
 use crate::import::terraform::resources::{Mode, value_at};
@@ -17,12 +17,12 @@ impl<'c> Search<'_, 'c> {
         let (index, rest) = split_index(rest);
         let path: Vec<&str> =
             if rest.is_empty() { Vec::from_iter(field) } else { rest.iter().filter_map(Step::name).collect() };
-        let is_of_kind = self.kind.types().contains(&type_name);
+        let is_target_kind = self.kind.types().contains(&type_name);
         let path = match path.last() {
-            Some(last) if is_of_kind && ["id", "ids", "name", self.kind.identifier()].contains(last) => None,
-            Some(last) if self.kind.is_held_by(last) && !(is_of_kind && rest.is_empty()) => Some(path.join(".")),
+            Some(last) if is_target_kind && ["id", "ids", "name", self.kind.identifier()].contains(last) => None,
+            Some(last) if self.kind.is_held_by(last) && !(is_target_kind && rest.is_empty()) => Some(path.join(".")),
             // A field that is left over belongs to an object around the reference.
-            _ if is_of_kind && rest.is_empty() => None,
+            _ if is_target_kind && rest.is_empty() => None,
             _ => return Candidates::default(),
         };
         let block = (mode, type_name.to_owned(), name.to_owned());
@@ -44,10 +44,10 @@ impl<'c> Search<'_, 'c> {
     /// The ids in an attribute of a resource, or its own id.
     fn ids_in(&self, position: usize, path: Option<&str>) -> Vec<Candidate> {
         let resource = &self.resources[position];
-        let own = resource.get("ids").or(resource.get(self.kind.identifier()));
+        let identifier = resource.get("ids").or(resource.get(self.kind.identifier()));
         let is_new = path.is_none() && self.ids.is_created(position);
         let candidate = |id: &str| Candidate { key: resource.index.clone(), ..self.candidate(id, is_new) };
-        path.map_or(own, |path| resource.get(path)).into_iter().flat_map(strings).map(candidate).collect()
+        path.map_or(identifier, |path| resource.get(path)).into_iter().flat_map(strings).map(candidate).collect()
     }
 
     fn candidate(&self, id: &str, is_new: bool) -> Candidate {
@@ -72,8 +72,8 @@ impl<'c> Search<'_, 'c> {
         if self.created.is_none() {
             let mut created: BTreeMap<ModuleId, Vec<Candidate>> = BTreeMap::new();
             let blocks = self.modules.list.iter().flat_map(|module| &module.instances);
-            let of_kind = blocks.filter(|((_, type_name, _), _)| self.kind.types().contains(&type_name.as_str()));
-            for position in of_kind.flat_map(|(_, positions)| positions).filter(|it| self.ids.is_created(**it)) {
+            let matching = blocks.filter(|((_, type_name, _), _)| self.kind.types().contains(&type_name.as_str()));
+            for position in matching.flat_map(|(_, positions)| positions).filter(|it| self.ids.is_created(**it)) {
                 for module in self.modules.ancestry(self.modules.of_resources[*position]) {
                     created.entry(module).or_default().extend(self.ids_in(*position, None));
                 }

@@ -6,7 +6,7 @@ use crate::import::terraform::resources::{Finding, Index, Resource};
 use crate::import::terraform::root_of;
 use serde_json::{Map, Value, json};
 
-/// Stands for a value that is unknown until apply.
+/// The marker for a value that is unknown until apply.
 pub const UNKNOWN: &str = "(known after apply)";
 
 /// An expression with references, which are separated by spaces. Each is followed by its prefixes, as Terraform writes them.

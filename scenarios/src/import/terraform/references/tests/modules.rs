@@ -50,7 +50,7 @@ fn vpc_module() -> Value {
 
 fn eks_module(version: u32) -> Value {
     let pick = |in_20, in_21| if version == 20 { in_20 } else { in_21 };
-    let own_group = pick("local.cluster_security_group_id", "local.security_group_id");
+    let security_group = pick("local.cluster_security_group_id", "local.security_group_id");
     let rule = |name: &str, source: &str, additional: &str| {
         let expressions = json!({
             "security_group_id": refs(&format!("aws_security_group.{name}[0].id")),
@@ -77,7 +77,7 @@ fn eks_module(version: u32) -> Value {
         "vpc_security_group_ids": refs("local.node_security_group_id each.value.vpc_security_group_ids"),
         "cluster_primary_security_group_id": refs("each.value.attach aws_eks_cluster.this[0].vpc_config[0].cluster_security_group_id"),
     });
-    let vpc_config = json!({ "subnet_ids": refs("var.control_plane_subnet_ids var.subnet_ids"), "security_group_ids": refs(own_group) });
+    let vpc_config = json!({ "subnet_ids": refs("var.control_plane_subnet_ids var.subnet_ids"), "security_group_ids": refs(security_group) });
     json!({
         "variables": { "eks_managed_node_groups": {} },
         "resources": [
@@ -85,13 +85,13 @@ fn eks_module(version: u32) -> Value {
             block("aws_security_group.cluster", json!({ "vpc_id": refs("var.vpc_id") })),
             block("aws_security_group.node", json!({ "vpc_id": refs("var.vpc_id") })),
             rule("cluster", "local.node_security_group_id", "var.security_group_additional_rules"),
-            rule("node", own_group, "var.node_security_group_additional_rules"),
+            rule("node", security_group, "var.node_security_group_additional_rules"),
         ],
         "module_calls": { "eks_managed_node_group": with_for_each(call(group, arguments), "var.create var.eks_managed_node_groups") },
     })
 }
 
-/// A root module that calls both. `arguments` are added to the usual ones of the eks module.
+/// A root module that calls the vpc and eks modules. `arguments` are added to the eks module's usual ones.
 fn root(version: u32, arguments: &Value) -> Plan {
     let mut all = json!({ "vpc_id": refs("module.vpc.vpc_id"), "subnet_ids": refs("module.vpc.private_subnets") });
     all.as_object_mut().unwrap().extend(arguments.as_object().unwrap().clone());
@@ -290,10 +290,10 @@ fn a_wrapper_passes_subnets_in_an_object_or_as_a_whole_module() {
         modules.iter().for_each(|module| add_cluster(&mut plan, module, &["general"]));
         let resolved = plan.resolve();
         for module in modules {
-            let own = |address: &str| address.replace("module.eks.", &format!("{module}."));
-            assert_eq!(resolved.ids(&own(GENERAL), "subnet_ids"), PRIVATE, "{network}");
+            let in_module = |address: &str| address.replace("module.eks.", &format!("{module}."));
+            assert_eq!(resolved.ids(&in_module(GENERAL), "subnet_ids"), PRIVATE, "{network}");
             assert_eq!(
-                resolved.ids(&own(TEMPLATE), "vpc_security_group_ids"),
+                resolved.ids(&in_module(TEMPLATE), "vpc_security_group_ids"),
                 format!("{module}.aws_security_group.node[0]")
             );
         }
@@ -354,7 +354,7 @@ fn a_running_cluster_changes_its_number_of_nat_gateways() {
 }
 
 #[test]
-fn a_plan_without_configuration_says_what_is_unknown() {
+fn plan_without_configuration_reports_unknown_references() {
     let mut plan = first_plan(21, 3, &json!({}), &["general"]);
     plan.root = Value::Null;
     let resolved = plan.resolve();

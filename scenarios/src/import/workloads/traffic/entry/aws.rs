@@ -23,7 +23,7 @@ use crate::scenario::tree::Line;
 pub(super) use annotations::ALB;
 use std::collections::BTreeMap;
 
-/// Who manages a load balancer.
+/// The controller that manages a load balancer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
     /// The AWS Load Balancer Controller.
@@ -37,11 +37,11 @@ pub(super) enum Owner {
 pub(super) struct Objects {
     pub is_auto_mode: bool,
     services: BTreeMap<Name, services::Service>,
-    /// By name; the two API groups have a kind each.
+    /// The IngressClassParams of both API groups, by name.
     class_parameters: BTreeMap<String, Settings>,
     bindings: BTreeMap<Name, bindings::Binding>,
     gateway_configurations: gateways::Configurations,
-    /// Whether the controller's MutatingWebhookConfiguration is in the files.
+    /// Whether the controller's MutatingWebhookConfiguration is in the input.
     has_webhooks: bool,
     /// The namespace selector and the object selector of its webhook for Services.
     service_webhook: Option<(Selector, Selector)>,
@@ -78,14 +78,14 @@ pub(super) fn finalizers(object: Part<'_>) -> Vec<String> {
     object.items("metadata.finalizers").filter_map(|item| item.text("")).map(str::to_owned).collect()
 }
 
-/// The controllers of load balancers that the cluster has.
+/// The cluster's load balancer controllers.
 pub(super) struct Controllers<'a> {
     objects: &'a Objects,
     cluster: &'a Cluster<'a>,
     /// The workload of the AWS Load Balancer Controller.
     host: Option<Host<'a>>,
     is_auto_mode: bool,
-    /// Its `--default-target-type`.
+    /// Whether the controller's `--default-target-type` is `ip`.
     defaults_to_ip: bool,
 }
 
@@ -93,7 +93,7 @@ pub(super) struct Controllers<'a> {
 struct TargetGroup<'t> {
     owner: Owner,
     origin: Origin,
-    /// The object that asks for it.
+    /// The display name of the object that defines the target group.
     about: &'t str,
     line: Line,
     name: String,
@@ -131,12 +131,12 @@ impl<'a> Controllers<'a> {
         self.host?.program().settings.get(name).map(|(value, _)| value.as_str())
     }
 
-    /// The controller that serves an object which does not say which.
+    /// Returns the controller that serves objects without a class.
     pub fn likely_owner(&self) -> Owner {
         if self.is_auto_mode && self.host.is_none() { Owner::AutoMode } else { Owner::Controller }
     }
 
-    /// Whether a target group has ip targets. `declared` is what its settings say.
+    /// Whether a target group has ip targets. `declared` is the target type in its settings.
     fn has_ip_targets(&self, owner: Owner, origin: Origin, service: &Name, declared: Option<&str>) -> bool {
         let default = owner == Owner::AutoMode || self.defaults_to_ip;
         let declared = declared.map_or(default, |word| word == "ip");
@@ -154,7 +154,7 @@ impl<'a> Controllers<'a> {
         } else if object.is_local {
             keys.text("external_traffic_policy", line, "Local");
         }
-        // `ResolveNodePortEndpoints` in pkg/backend/endpoint_resolver.go refuses such a Service.
+        // `ResolveNodePortEndpoints` in pkg/backend/endpoint_resolver.go rejects such a Service.
         if !has_ip_targets && !object.has_node_ports {
             let text = "instance targets need node ports, which a ClusterIP Service lacks, so the real load balancer would \
                  have no targets. The Service is simulated as type NodePort. Set the target type to ip";
@@ -168,7 +168,7 @@ impl<'a> Controllers<'a> {
         let group = if owner == Owner::AutoMode { "eks.amazonaws.com" } else { "elbv2.k8s.aws" };
         let label = self.cluster.namespace_label(&service.0, &format!("{group}/pod-readiness-gate-inject"));
         let has_gate = |index: usize| self.cluster.workloads[index].1.pod.links.has_gate;
-        label == Some("enabled") || self.cluster.behind(service).iter().any(|home| has_gate(home.index))
+        label == Some("enabled") || self.cluster.behind(service).iter().any(|backend| has_gate(backend.index))
     }
 }
 

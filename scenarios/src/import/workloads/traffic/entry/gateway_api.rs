@@ -115,8 +115,8 @@ impl Objects {
         }
         let controller = self.controller(gateway);
         if let Some(kind) = ["alb", "nlb"].into_iter().find(|kind| controller == format!("gateway.k8s.aws/{kind}")) {
-            let of_class = self.classes.get(&gateway.class).and_then(|class| class.parameters.as_ref());
-            return controllers.aws.add_gateway_route(kind, of_class, gateway, route, paths);
+            let class_parameters = self.classes.get(&gateway.class).and_then(|class| class.parameters.as_ref());
+            return controllers.aws.add_gateway_route(kind, class_parameters, gateway, route, paths);
         }
         let host = Host::largest(cluster.hosts().filter(|host| gateway.runs_in(*host, cluster)));
         let proxy: Option<Proxy<'_>> = match host {
@@ -166,19 +166,19 @@ impl Gateway {
         about("Gateway", &self.name.0, &self.name.1)
     }
 
-    /// Whether pods with these labels were created for it.
+    /// Whether pods with these labels were created for this Gateway.
     pub fn owns(&self, namespace: &str, labels: &Labels) -> bool {
         let has = |label: &str, value: &String| labels.get(label) == Some(value);
-        let (own_namespace, name) = &self.name;
-        namespace == own_namespace && (has(GATEWAY_LABEL, name) || has("istio.io/gateway-name", name))
+        let (gateway_namespace, name) = &self.name;
+        namespace == gateway_namespace && (has(GATEWAY_LABEL, name) || has("istio.io/gateway-name", name))
             || has("gateway.envoyproxy.io/owning-gateway-name", name)
-                && has("gateway.envoyproxy.io/owning-gateway-namespace", own_namespace)
+                && has("gateway.envoyproxy.io/owning-gateway-namespace", gateway_namespace)
     }
 
     fn runs_in(&self, host: Host<'_>, cluster: &Cluster<'_>) -> bool {
         let service = self.address.as_ref().map(|address| super::istio::service_of(address, &self.name.0));
         self.owns(&host.key.namespace, &host.workload.pod.labels)
-            || service.flatten().is_some_and(|it| cluster.behind(&it).iter().any(|home| home.index == host.index))
+            || service.flatten().is_some_and(|it| cluster.behind(&it).iter().any(|backend| backend.index == host.index))
     }
 }
 

@@ -20,7 +20,7 @@ pub(super) struct Objects {
 #[derive(Debug)]
 pub(super) struct IngressClass {
     pub controller: String,
-    /// The name of its IngressClassParams.
+    /// The name of the class's IngressClassParams.
     pub parameters: Option<(String, Line)>,
     is_default: bool,
 }
@@ -29,7 +29,7 @@ pub(super) struct IngressClass {
 pub(super) struct Ingress {
     pub name: Name,
     pub line: Line,
-    /// All of them, by their whole names.
+    /// All annotations, by full name.
     pub annotations: Settings,
     class_name: Option<String>,
     /// Finalizers show which controller has reconciled it.
@@ -80,10 +80,11 @@ impl Objects {
     }
 
     pub fn add_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut Paths) {
-        let mut of_nginx: Vec<Vec<&Ingress>> = vec![Vec::new(); controllers.nginx.len()];
+        let mut nginx_ingresses: Vec<Vec<&Ingress>> = vec![Vec::new(); controllers.nginx.len()];
         for ingress in self.ingresses.values() {
             let class = self.class_of(ingress);
-            let mut nginx = controllers.nginx.iter().zip(&mut of_nginx).filter(|(it, _)| it.serves(ingress, class));
+            let mut nginx =
+                controllers.nginx.iter().zip(&mut nginx_ingresses).filter(|(it, _)| it.serves(ingress, class));
             let owner = controllers.aws.owner_of_ingress(ingress, class);
             if let Some((_, served)) = nginx.next() {
                 served.push(ingress);
@@ -97,12 +98,13 @@ impl Objects {
                 self.add_other(controllers, cluster, ingress, class, paths);
             }
         }
-        for (controller, ingresses) in controllers.nginx.iter().zip(of_nginx) {
+        for (controller, ingresses) in controllers.nginx.iter().zip(nginx_ingresses) {
             controller.add_ingresses(&ingresses, cluster, paths);
         }
     }
 
-    /// Without its IngressClass in the files, the name of a class and the annotations still point to an ALB.
+    /// Guesses from the class name and the annotations whether an Ingress uses an ALB, if its IngressClass is not in
+    /// the input.
     fn guess_alb(
         &self,
         controllers: &Controllers<'_>,
@@ -132,11 +134,11 @@ impl Objects {
     ) {
         let name = class.name.or(class.annotated);
         let object = class.object.or_else(|| self.classes.get(name?));
-        let clue = object.map(|class| class.controller.as_str()).or(name).unwrap_or_default();
-        let proxy: Option<Proxy<'_>> = if clue.starts_with("istio") {
+        let controller = object.map(|class| class.controller.as_str()).or(name).unwrap_or_default();
+        let proxy: Option<Proxy<'_>> = if controller.starts_with("istio") {
             controllers.istio.ingress_gateway(&mut paths.notes)
         } else {
-            other_proxies::find(clue, cluster, &mut paths.notes)
+            other_proxies::find(controller, cluster, &mut paths.notes)
         };
         let entry = name.map_or("an Ingress without a class".to_owned(), |name| format!("Ingress class {name}"));
         for path in &ingress.paths {
@@ -187,7 +189,7 @@ impl Ingress {
     pub fn action_targets(&self, path: &IngressPath) -> Option<Vec<Name>> {
         let (text, line) = with_prefix(&self.annotations, aws::ALB).remove(&format!("actions.{}", path.service.1))?;
         let Some(document) = embedded_document(&text, line) else { return Some(Vec::new()) };
-        // Go decodes the keys of JSON in any case, and the first version of the controller capitalised them.
+        // Go decodes JSON keys case-insensitively, and the first version of the controller capitalized them.
         fn field<'a>(part: Part<'a>, name: &str) -> Option<Part<'a>> {
             part.entries().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
         }

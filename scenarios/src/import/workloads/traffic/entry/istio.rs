@@ -36,7 +36,7 @@ impl<'a> Mesh<'a> {
         Mesh { objects, cluster, control_planes: ControlPlanes::find(cluster, notes) }
     }
 
-    /// A workload as a gateway.
+    /// Returns a workload as an Istio gateway proxy.
     pub fn gateway<'h>(&self, host: Host<'h>, notes: &mut Notes) -> Proxy<'h> {
         let mut keys = self.control_planes.proxy_keys(host, notes);
         keys.text("preset", host.line(), "istio-gateway");
@@ -93,9 +93,9 @@ impl<'a> Mesh<'a> {
     fn backends(&self, rule: &HttpRule, notes: &mut Notes) -> Vec<Backend> {
         let mut backends = Vec::new();
         for destination in rule.destinations.iter().filter(|destination| destination.weight > 0) {
-            let whole = Backend::new(destination.service.clone(), destination.weight);
+            let service_backend = Backend::new(destination.service.clone(), destination.weight);
             let Some(members) = self.subset(destination, rule, notes) else {
-                backends.push(whole);
+                backends.push(service_backend);
                 continue;
             };
             // A subset over several workloads spreads its requests over their pods.
@@ -103,8 +103,8 @@ impl<'a> Mesh<'a> {
             let total = members.iter().map(replicas).fold(0, u64::saturating_add);
             backends.extend(members.iter().map(|host| Backend {
                 workload: Some(host.name()),
-                weight: (whole.weight.saturating_mul(replicas(host)) / total).max(1),
-                ..whole.clone()
+                weight: (service_backend.weight.saturating_mul(replicas(host)) / total).max(1),
+                ..service_backend.clone()
             }));
         }
         backends
@@ -117,7 +117,7 @@ impl<'a> Mesh<'a> {
         let selector = labels.map(|labels| Selector::of_labels(labels.clone()));
         let is_member = |host: &Host<'_>| selector.as_ref().is_some_and(|it| it.selects(&host.workload.pod.labels));
         let members: Vec<Host<'a>> =
-            behind.iter().map(|home| self.cluster.host(home.index)).filter(is_member).collect();
+            behind.iter().map(|backend| self.cluster.host(backend.index)).filter(is_member).collect();
         if members.is_empty() && !behind.is_empty() {
             let text = format!(
                 "no DestinationRule selects any pods for the subset {name} of {}, so Istio would return 503; the \
@@ -130,7 +130,7 @@ impl<'a> Mesh<'a> {
     }
 
     /// Follows `PushContext.destinationRule`: the Service's namespace, then the root namespace; in each, the most specific host.
-    /// A rule elsewhere holds for the callers in its namespace, and is taken for all.
+    /// A rule in another namespace only applies to callers there, but is applied to all.
     fn destination_rule(&self, service: &Name) -> Option<&'a DestinationRule> {
         let matching = self.objects.destination_rules.iter().filter(|(_, rule)| rule.host.matches(service));
         let best = matching.max_by_key(|((namespace, _), rule)| {
@@ -190,9 +190,9 @@ impl<'a> Mesh<'a> {
         let mut keys: Keys = self.control_planes.destination_keys(rule.map(|rule| &rule.policy));
         let mut line = rule.map_or(object.line, |rule| rule.line);
         let mut backends = Vec::new();
-        let of_mesh =
+        let mesh_service =
             self.objects.virtual_services.values().find(|it| it.mesh_hosts.iter().any(|host| host.matches(service)));
-        if let Some((virtual_service, first)) = of_mesh.and_then(|it| Some((it, it.rules.first()?))) {
+        if let Some((virtual_service, first)) = mesh_service.and_then(|it| Some((it, it.rules.first()?))) {
             line = first.line;
             keys.extend(&first.policy);
             backends = self.backends(first, &mut paths.notes);

@@ -16,10 +16,10 @@ use std::collections::BTreeMap;
 /// The default of `--controller-class`.
 pub(super) const CONTROLLER: &str = "k8s.io/ingress-nginx";
 
-/// The controller takes any 32-bit integer.
+/// The controller accepts any 32-bit integer.
 const NUMBER_MAX: u64 = i32::MAX as u64;
 
-/// How the names of settings begin that change what clients see, and that the model lacks.
+/// Prefixes of settings that affect clients but are not modeled.
 const NOT_MODELLED: [&str; 11] = [
     "affinity",
     "auth-url",
@@ -34,7 +34,7 @@ const NOT_MODELLED: [&str; 11] = [
     "watch-namespace-selector",
 ];
 
-/// One installation.
+/// One ingress-nginx installation.
 pub(super) struct Controller<'a> {
     proxy: Proxy<'a>,
     flags: &'a Settings,
@@ -76,22 +76,23 @@ impl<'a> Controller<'a> {
         self.flags.get(name).map(|(value, _)| value.as_str()).filter(|value| !value.is_empty())
     }
 
-    /// Follows `k8sStore.GetIngressClass`. An IngressClass that is in no file is taken to be named as `--ingress-class` says.
+    /// Follows `k8sStore.GetIngressClass`. An IngressClass that is not in the input is matched by name against
+    /// `--ingress-class`.
     pub fn serves(&self, ingress: &Ingress, class: ClassOf<'_>) -> bool {
         let host = self.proxy.host;
         if self.flag("watch-namespace").is_some_and(|name| own_namespace(name, host) != ingress.name.0) {
             return false;
         }
-        let own_class = self.flag("ingress-class").unwrap_or("nginx");
+        let watched_class = self.flag("ingress-class").unwrap_or("nginx");
         match (class.name, class.object, class.annotated) {
             (Some(name), Some(object), _) => {
                 object.controller == self.flag("controller-class").unwrap_or(CONTROLLER)
-                    || self.matches_class_name && name == own_class
+                    || self.matches_class_name && name == watched_class
             }
-            (Some(name), None, _) | (None, _, Some(name)) => name == own_class,
-            // Before 1.0, a controller of the default class took these too.
+            (Some(name), None, _) | (None, _, Some(name)) => name == watched_class,
+            // Before 1.0, a controller of the default class also served Ingresses without a class.
             (None, _, None) => {
-                self.watches_classless || own_class == "nginx" && host.program().version.is_some_and(|it| it.0 == 0)
+                self.watches_classless || watched_class == "nginx" && host.program().version.is_some_and(|it| it.0 == 0)
             }
         }
     }
@@ -135,8 +136,8 @@ impl<'a> Controller<'a> {
         let was_off = self.defaults.get("proxy-next-upstream").is_some_and(|(value, _)| value == "off");
         match (was_off, keys.line_of("retry_on"), keys.line_of("retries")) {
             (true, Some(line), None) => {
-                let tries = self.defaults.get("proxy-next-upstream-tries").and_then(|(value, _)| value.parse().ok());
-                keys.count("retries", line, retries(tries.unwrap_or(3)));
+                let attempts = self.defaults.get("proxy-next-upstream-tries").and_then(|(value, _)| value.parse().ok());
+                keys.count("retries", line, retries(attempts.unwrap_or(3)));
             }
             (true, None, Some(line)) => keys.count("retries", line, 0),
             _ => {}
@@ -149,7 +150,7 @@ fn location(path: &IngressPath) -> (&str, &str) {
     (&path.host, &path.path)
 }
 
-/// The chart writes a controller's own namespace as `$(POD_NAMESPACE)`.
+/// Resolves `$(POD_NAMESPACE)`, which the chart writes for the controller's own namespace.
 fn own_namespace<'n>(name: &'n str, host: Host<'n>) -> &'n str {
     if name.starts_with("$(") { &host.key.namespace } else { name }
 }
@@ -171,9 +172,9 @@ fn config_map(host: Host<'_>, cluster: &Cluster<'_>, notes: &mut Notes) -> (Sett
     (data.cloned().unwrap_or_default(), title)
 }
 
-/// nginx counts the first attempt too, and takes 0 for no limit.
-fn retries(tries: u64) -> u64 {
-    tries.checked_sub(1).unwrap_or(RETRIES_MAX).min(RETRIES_MAX)
+/// Converts nginx's number of attempts, where 0 means unlimited, to a number of retries.
+fn retries(attempts: u64) -> u64 {
+    attempts.checked_sub(1).unwrap_or(RETRIES_MAX).min(RETRIES_MAX)
 }
 
 /// The settings that both the ConfigMap and an annotation can give.
@@ -184,8 +185,8 @@ fn policy(reader: &mut Reader<'_>) -> Keys {
             keys.time(key, line, timeout.min(HOUR));
         }
     }
-    if let Some((tries, line)) = reader.number("proxy-next-upstream-tries", 0..=NUMBER_MAX) {
-        keys.count("retries", line, retries(tries));
+    if let Some((attempts, line)) = reader.number("proxy-next-upstream-tries", 0..=NUMBER_MAX) {
+        keys.count("retries", line, retries(attempts));
     }
     let allowed = "error, timeout, invalid_header, non_idempotent, off or a status such as http_500";
     if let Some((conditions, line)) = reader.parsed("proxy-next-upstream", allowed, retry_conditions) {

@@ -1,4 +1,4 @@
-//! Collects notes about entries, so that each is reported once however many routes it concerns.
+//! Collects notes about entry points, so that each is reported once even if it concerns many routes.
 
 use crate::diagnostics::{Class, Diagnostics, Unread};
 use crate::import::workloads::summaries::Summaries;
@@ -13,7 +13,7 @@ pub(super) struct Notes {
 }
 
 impl Notes {
-    /// Reports an object that does not do what its author wants.
+    /// Reports a likely misconfiguration.
     pub fn warn(&mut self, about: &str, line: Line, text: &str) {
         self.summaries.warn(line, about, text);
     }

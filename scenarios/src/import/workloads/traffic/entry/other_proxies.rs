@@ -8,9 +8,9 @@ use crate::import::workloads::start::without_tag;
 
 struct Known {
     title: &'static str,
-    /// A part of its controller's name, and usually of its class.
+    /// A substring of the controller name, and usually of the class name.
     word: &'static str,
-    /// How the names of its images end.
+    /// Suffixes of the image names.
     images: &'static [&'static str],
 }
 
@@ -25,24 +25,24 @@ const KNOWN: [Known; 7] = [
     Known { title: "F5 NGINX", word: "nginx", images: &["nginx-ingress", "nginx-plus-ingress"] },
 ];
 
-/// Whether the name of a class is that of a proxy in pods.
+/// Whether a class name is that of an in-cluster proxy.
 pub(super) fn names_a_proxy(class: &str) -> bool {
     class.contains("istio") || KNOWN.iter().any(|known| class.contains(known.word))
 }
 
-/// The proxy that the name of a controller or of a class points to.
-pub(super) fn find<'a>(clue: &str, cluster: &Cluster<'a>, notes: &mut Notes) -> Option<Proxy<'a>> {
-    let known = KNOWN.iter().find(|known| clue.contains(known.word) && clue != super::nginx::CONTROLLER)?;
-    let runs_it = |host: &Host<'_>| {
+/// Finds the proxy for a controller name or a class name.
+pub(super) fn find<'a>(controller: &str, cluster: &Cluster<'a>, notes: &mut Notes) -> Option<Proxy<'a>> {
+    let known = KNOWN.iter().find(|known| controller.contains(known.word) && controller != super::nginx::CONTROLLER)?;
+    let runs_proxy = |host: &Host<'_>| {
         let images = || host.workload.pod.containers.running().map(|container| without_tag(&container.image));
         let is_named = |image: &str, name: &str| image == name || image.ends_with(&format!("/{name}"));
         images().any(|image| known.images.iter().any(|name| is_named(image, name)))
             && (known.word != "contour" || images().any(|image| is_named(image, "contour")))
     };
-    Some(generic(Host::largest(cluster.hosts().filter(runs_it))?, known.title, notes))
+    Some(generic(Host::largest(cluster.hosts().filter(runs_proxy))?, known.title, notes))
 }
 
-/// A workload as the generic proxy.
+/// Returns a workload as a generic proxy.
 pub(super) fn generic<'a>(host: Host<'a>, title: &'a str, notes: &mut Notes) -> Proxy<'a> {
     if host.home.is_some() {
         let text = format!(

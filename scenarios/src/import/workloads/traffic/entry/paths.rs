@@ -11,10 +11,10 @@ use crate::scenario::tree::Line;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The largest weight that a scenario takes.
+/// The maximum weight in a scenario.
 const WEIGHT_MAX: u64 = 1_000_000;
 
-/// What a load balancer was made for. Traffic to a Service with several takes the first in this order.
+/// The kind of object for which a load balancer was created. A Service with several uses the first in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Origin {
     Binding,
@@ -33,11 +33,11 @@ pub(super) struct Balancer {
     pub keys: Keys,
 }
 
-/// Where a route sends some of its requests.
+/// A weighted destination of a route.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Backend {
     pub service: Name,
-    /// One of the Service's workloads, if only that one is meant.
+    /// The target workload, if the route selects only one of the Service's workloads.
     pub workload: Option<Name>,
     pub weight: u64,
 }
@@ -50,7 +50,7 @@ impl Backend {
 
 /// A rule of an Ingress, an HTTPRoute or a VirtualService.
 pub(super) struct Rule {
-    /// What it is called if it has several Services.
+    /// The route name to use if the rule has several Services.
     pub name: Name,
     pub line: Line,
     pub backends: Vec<Backend>,
@@ -60,12 +60,12 @@ pub(super) struct Rule {
 /// A workload that forwards requests.
 pub(super) struct Proxy<'a> {
     pub host: Host<'a>,
-    /// Its program, for notes.
+    /// The product name, for notes.
     pub title: &'a str,
     pub keys: Keys,
 }
 
-/// Identifies a route. Of those with the same name, the first in this order keeps it and so gets the traffic.
+/// Identifies a route. Among routes with the same name, the first in this order keeps the name and gets the traffic.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct RouteKey {
     name: Name,
@@ -75,7 +75,7 @@ struct RouteKey {
     proxy: Name,
 }
 
-/// All entries so far.
+/// The load balancers, proxies and routes collected so far.
 #[derive(Default)]
 pub(super) struct Paths {
     pub notes: Notes,
@@ -90,7 +90,7 @@ pub(super) struct Paths {
 }
 
 impl Paths {
-    /// Whether a Service has a workload in the files. If not, that is reported.
+    /// Whether a Service has a workload in the input. Adds a note if not.
     pub fn is_served(&mut self, cluster: &Cluster<'_>, service: &Name, line: Line) -> bool {
         let is_served = !cluster.behind(service).is_empty();
         if !is_served {
@@ -111,7 +111,9 @@ impl Paths {
 
     /// Adds a rule of a proxy: a route for each Service, and one that divides requests if it has several backends.
     pub fn add_rule(&mut self, cluster: &Cluster<'_>, proxy: &Proxy<'_>, mut rule: Rule) {
-        let is_itself = |service: &Name| cluster.behind(service).iter().any(|home| home.index == proxy.host.index);
+        let is_itself = |service: &Name| {
+            cluster.behind(service).iter().any(|backend_workload| backend_workload.index == proxy.host.index)
+        };
         rule.backends.retain(|backend| backend.weight > 0 && !is_itself(&backend.service));
         if proxy.host.home.is_none() {
             let entry = format!("{} in the {}", proxy.title, proxy.host.key.about());

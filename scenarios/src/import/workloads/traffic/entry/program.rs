@@ -4,7 +4,7 @@ use super::settings::Settings;
 use crate::import::workloads::part::Part;
 use crate::import::workloads::start::without_tag;
 
-/// A program that matters to how requests enter.
+/// A controller or proxy that affects how requests enter the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Software {
     LoadBalancerController,
@@ -12,13 +12,13 @@ pub(super) enum Software {
     Istiod,
 }
 
-/// What a pod runs, as far as entries need it.
+/// The controller or proxy that a pod runs, if any, with its settings.
 #[derive(Debug, Default)]
 pub(in crate::import::workloads) struct EntryProgram {
     pub(super) software: Option<Software>,
     /// The major and minor version in the tag of its image.
     pub(super) version: Option<(u32, u32)>,
-    /// Its flags without their dashes; for istiod, its environment.
+    /// The flags without their dashes; for istiod, the environment.
     pub(super) settings: Settings,
     /// The pod's annotations that configure Istio's proxy.
     pub(super) istio_annotations: Settings,
@@ -77,7 +77,7 @@ fn first_text(list: &crate::yaml::Node) -> Option<&str> {
     }
 }
 
-/// `(2, 13)` for `controller:v2.13.0@sha256:...`.
+/// Parses the major and minor version of an image: `(2, 13)` for `controller:v2.13.0@sha256:...`.
 fn version(image: &str) -> Option<(u32, u32)> {
     let tag = image[without_tag(image).len()..].strip_prefix(':')?;
     let mut numbers = tag.trim_start_matches('v').split(['.', '-', '@']);

@@ -12,9 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-/// The longest timeout or delay that a proxy's keys take.
+/// The maximum timeout or delay of a proxy.
 pub(super) const HOUR: SimDuration = SimDuration::from_secs(3_600);
-/// The most retries that a scenario takes.
+/// The maximum number of retries in a scenario.
 pub(super) const RETRIES_MAX: u64 = 100;
 
 /// Values by their names.
@@ -42,7 +42,7 @@ pub(super) fn embedded_document(text: &str, line: Line) -> Option<yaml::Node> {
     Some(root)
 }
 
-/// Reads a duration field such as `1.5s`, and refuses anything else.
+/// Reads a duration field such as `1.5s`, and marks any other value as invalid.
 pub(super) fn duration(part: Part<'_>, path: &str) -> Option<(SimDuration, Line)> {
     let field = part.at(path)?;
     let text = field.text("")?;
@@ -78,7 +78,7 @@ impl Keys {
         self.0.insert(key, (table.line(), Item::from(table).node));
     }
 
-    /// Sets a key to a duration field, if that is given. The value is moved into the range that the key takes.
+    /// Copies a duration field to a key, if it is set, and clamps it to `range`.
     pub fn copy_time(&mut self, key: &'static str, part: Part<'_>, path: &str, range: RangeInclusive<SimDuration>) {
         if let Some((time, line)) = duration(part, path) {
             self.time(key, line, time.clamp(*range.start(), *range.end()));
@@ -105,7 +105,7 @@ impl Keys {
         self.0.is_empty()
     }
 
-    /// Lays other keys over these.
+    /// Overrides these keys with `others`.
     pub fn extend(&mut self, others: &Keys) {
         self.0.extend(others.0.clone());
     }
@@ -119,10 +119,10 @@ impl Keys {
     }
 }
 
-/// Parses settings. A value that the controller would refuse gets a warning, and the default holds.
+/// Parses settings. A value that the controller would reject causes a warning, and the default applies.
 pub(super) struct Reader<'r> {
     pub settings: &'r Settings,
-    /// The object that has them.
+    /// The display name of the object that has the settings.
     pub about: &'r str,
     pub notes: &'r mut Notes,
 }
@@ -148,7 +148,7 @@ impl<'r> Reader<'r> {
         })
     }
 
-    /// A Boolean as Go's `strconv.ParseBool` takes it.
+    /// Parses a boolean as Go's `strconv.ParseBool` does.
     pub fn flag(&mut self, name: &str) -> Option<(bool, Line)> {
         self.parsed(name, "true or false", |value| match value.to_ascii_lowercase().as_str() {
             "true" | "t" | "1" => Some(true),

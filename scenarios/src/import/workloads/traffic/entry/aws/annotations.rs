@@ -25,7 +25,7 @@ pub(super) const SERVICE_CHECKS: [&str; 4] =
 /// The default of a deregistration delay and of connection draining, where these cut connections.
 const DRAINING: SimDuration = SimDuration::from_secs(300);
 
-/// How the names of settings begin that change what clients see, and that the model lacks.
+/// Prefixes of settings that affect clients but are not modeled.
 const NOT_MODELLED: [&str; 8] = [
     "stickiness.enabled",
     "load_balancing.algorithm.anomaly_mitigation",
@@ -37,7 +37,7 @@ const NOT_MODELLED: [&str; 8] = [
     "subnets",
 ];
 
-/// Adds each pair of the annotations that are lists of attributes as a setting of its own.
+/// Expands annotations that hold attribute lists into one setting per attribute.
 pub(super) fn with_attributes(mut settings: Settings) -> Settings {
     let lists = settings.iter().filter(|(name, _)| name.contains("attributes"));
     let pairs = lists.flat_map(|(_, (list, line))| {
@@ -49,7 +49,7 @@ pub(super) fn with_attributes(mut settings: Settings) -> Settings {
     settings
 }
 
-/// The attributes in a custom resource's list of `key` and `value`. Those for logs name buckets, and stay unread.
+/// Reads a custom resource's list of `key` and `value`. Log attributes are left unread, because they name buckets.
 pub(super) fn listed_attributes(part: Part<'_>, path: &str) -> Settings {
     let attribute = |item: Part<'_>| {
         let key = item.text("key").filter(|key| !key.contains("logs."))?;
@@ -58,7 +58,8 @@ pub(super) fn listed_attributes(part: Part<'_>, path: &str) -> Settings {
     part.items(path).filter_map(attribute).collect()
 }
 
-/// The keys of a load balancer of the scenario's type `kind`, but for its targets. `checks` names the health check's settings.
+/// Returns the keys of a load balancer of type `kind`, except for its targets. `checks` names the health check
+/// settings.
 pub(super) fn keys(kind: &str, checks: [&str; 4], line: Line, reader: &mut Reader<'_>) -> Keys {
     let mut keys = Keys::default();
     time(reader, checks[0], "check_interval", 1..=300, &mut keys);
@@ -103,7 +104,7 @@ fn connection_keys(kind: &str, reader: &mut Reader<'_>, keys: &mut Keys) {
     if let Some((word, line)) = reader.word("healthcheck-protocol", &["TCP", "SSL", "HTTP", "HTTPS"]) {
         keys.text("check_protocol", line, if word.starts_with("HTTP") { "HTTP" } else { "TCP" });
     }
-    let [cuts, delay, idle] = match kind {
+    let [terminates, delay, idle] = match kind {
         "nlb" | "nlb-in-tree" => [
             "deregistration_delay.connection_termination.enabled",
             "deregistration_delay.timeout_seconds",
@@ -111,7 +112,7 @@ fn connection_keys(kind: &str, reader: &mut Reader<'_>, keys: &mut Keys) {
         ],
         _ => ["connection-draining-enabled", "connection-draining-timeout", "connection-idle-timeout"],
     };
-    if let Some((true, line)) = reader.flag(cuts) {
+    if let Some((true, line)) = reader.flag(terminates) {
         let (delay, line) = reader.seconds(delay, 0..=3_600).unwrap_or((DRAINING, line));
         keys.time("deregistration_delay", line, delay);
     }

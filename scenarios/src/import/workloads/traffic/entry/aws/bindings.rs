@@ -1,4 +1,4 @@
-//! TargetGroupBindings: those of users, whose load balancer is managed elsewhere, and those that a controller has created.
+//! TargetGroupBindings, whether created by a controller or by the user for an externally managed load balancer.
 
 use super::super::paths::{Origin, Paths};
 use super::super::settings::Keys;
@@ -29,21 +29,20 @@ impl Binding {
         // The controllers label what they create, as in `StackLabels` of pkg/deploy/tracking/provider.go.
         let labels = object.texts("metadata.labels");
         let stack = labels.keys().find(|key| key.contains("aws") && key.contains("/stack")).map_or("", String::as_str);
-        let (origin, of_origin) = match stack.split('.').next() {
+        let (origin, origin_kind) = match stack.split('.').next() {
             Some("service") => (Origin::Service, Some("nlb")),
             Some("ingress") => (Origin::Ingress, Some("alb")),
             Some("gateway") => (Origin::Gateway, Some(if stack.contains("nlb") { "nlb" } else { "alb" })),
             _ => (Origin::Binding, None),
         };
         let protocol = object.text("spec.targetGroupProtocol").filter(|protocol| !protocol.is_empty());
-        let is_of_auto_mode =
-            object.text("apiVersion").is_some_and(|version| version.starts_with("eks.amazonaws.com/"));
+        let is_auto_mode = object.text("apiVersion").is_some_and(|version| version.starts_with("eks.amazonaws.com/"));
         Some(Binding {
             line: object.line(),
-            owner: if is_of_auto_mode { Owner::AutoMode } else { Owner::Controller },
+            owner: if is_auto_mode { Owner::AutoMode } else { Owner::Controller },
             service: (name.0.clone(), service.to_owned()),
             has_ip_targets: object.one_of("spec.targetType", &["ip", "instance"]).map(|word| word == "ip"),
-            kind: protocol.map(|protocol| if protocol.starts_with("HTTP") { "alb" } else { "nlb" }).or(of_origin),
+            kind: protocol.map(|protocol| if protocol.starts_with("HTTP") { "alb" } else { "nlb" }).or(origin_kind),
             origin,
         })
     }
@@ -59,7 +58,7 @@ impl Controllers<'_> {
         types.all(|other| other == first).then_some(first)?
     }
 
-    /// Adds the target groups that no Service, Ingress or Gateway of the files accounts for.
+    /// Adds the target groups that no imported Service, Ingress or Gateway accounts for.
     pub fn add_bindings(&self, paths: &mut Paths) {
         let origin_of = |origin| if origin == Origin::InternalService { Origin::Service } else { origin };
         let mut known: BTreeSet<(Origin, Name)> =

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const CHECK_FIELDS: [&str; 4] =
     ["healthCheckInterval", "healthCheckTimeout", "healthyThresholdCount", "unhealthyThresholdCount"];
 
-/// Their defaults, and those for instance targets with a Local policy. Source: `newTargetGroupBuilder`.
+/// The health check defaults, and those for instance targets with a Local policy. Source: `newTargetGroupBuilder`.
 const CHECK_DEFAULTS: [u32; 4] = [15, 5, 3, 3];
 const LOCAL_CHECK_DEFAULTS: [u32; 4] = [10, 6, 2, 2];
 
@@ -40,7 +40,7 @@ struct LoadBalancerConfiguration {
 #[derive(Debug)]
 struct TargetGroupConfiguration {
     default: Properties,
-    /// By the kind, namespace and name of a route; the last two may be empty.
+    /// The overrides by route kind, namespace and name. The last two may be empty.
     of_routes: BTreeMap<[String; 3], Properties>,
 }
 
@@ -70,22 +70,22 @@ impl Configurations {
         if let Some(service) = target.and_then(|target| target.text("name")) {
             self.of_services.insert(in_namespace(service), name.clone());
         }
-        let of_route = |item: Part<'_>| {
+        let read_route = |item: Part<'_>| {
             let route = item.get("routeIdentifier")?;
             let identifier = ["kind", "namespace", "name"].map(|key| route.text(key).unwrap_or_default().to_owned());
             Some((identifier, Properties::read(item.get("targetGroupProps")?)))
         };
         let configuration = TargetGroupConfiguration {
             default: object.at("spec.defaultConfiguration").map(Properties::read).unwrap_or_default(),
-            of_routes: object.items("spec.routeConfigurations").filter_map(of_route).collect(),
+            of_routes: object.items("spec.routeConfigurations").filter_map(read_route).collect(),
         };
         self.target_groups.insert(name, configuration);
     }
 
-    /// What a Gateway and its class say about all their target groups. Follows `Merge` in lb_config_merger.go.
+    /// Merges the target group settings of a Gateway and its class. Follows `Merge` in lb_config_merger.go.
     fn of_gateway(&self, references: [Option<&(Name, Line)>; 2], route: &Route, notes: &mut Notes) -> Properties {
         let mut layers = references.map(|it| look_up(&self.load_balancers, "LoadBalancerConfiguration", it?, notes));
-        if !layers[0].is_some_and(|of_class| of_class.prefers_gateway) {
+        if !layers[0].is_some_and(|class| class.prefers_gateway) {
             layers.reverse();
         }
         let mut merged = Properties::default();
@@ -124,8 +124,8 @@ impl TargetGroupConfiguration {
     fn apply(&self, route: &Route, merged: &mut Properties) {
         let (kind, (namespace, name)) = (route.kind.as_str(), &route.name);
         let identifiers = [[kind, namespace, name], [kind, namespace, ""], [kind, "", ""]];
-        let of_route = identifiers.into_iter().find_map(|it| self.of_routes.get(&it.map(str::to_owned)));
-        for layer in [&self.default].into_iter().chain(of_route) {
+        let route_properties = identifiers.into_iter().find_map(|it| self.of_routes.get(&it.map(str::to_owned)));
+        for layer in [&self.default].into_iter().chain(route_properties) {
             merged.settings.extend(layer.settings.clone());
             merged.health_check = layer.health_check.clone().or(merged.health_check.take());
         }
@@ -151,11 +151,11 @@ impl Properties {
 }
 
 impl Controllers<'_> {
-    /// Adds a target group for each Service of a route. `of_class` names the GatewayClass's LoadBalancerConfiguration.
+    /// Adds a target group for each Service of a route. `class_parameters` names the GatewayClass's LoadBalancerConfiguration.
     pub fn add_gateway_route(
         &self,
         kind: &str,
-        of_class: Option<&(Name, Line)>,
+        class_parameters: Option<&(Name, Line)>,
         gateway: &Gateway,
         route: &Route,
         paths: &mut Paths,
@@ -164,15 +164,16 @@ impl Controllers<'_> {
         if !is_supported(kind, route, &mut paths.notes) {
             return;
         }
-        let of_gateway = configurations.of_gateway([of_class, gateway.parameters.as_ref()], route, &mut paths.notes);
+        let gateway_properties =
+            configurations.of_gateway([class_parameters, gateway.parameters.as_ref()], route, &mut paths.notes);
         let services: BTreeSet<&Name> = route.rules.iter().flat_map(|(all, _)| all).map(|it| &it.service).collect();
         for &service in &services {
             if !paths.is_served(self.cluster, service, line) {
                 continue;
             }
-            let mut merged = of_gateway.clone();
-            if let Some(own) = configurations.of_services.get(service) {
-                configurations.target_groups[own].apply(route, &mut merged);
+            let mut merged = gateway_properties.clone();
+            if let Some(configuration) = configurations.of_services.get(service) {
+                configurations.target_groups[configuration].apply(route, &mut merged);
             }
             let declared = merged.settings.get("target-type").map(|(word, _)| word.as_str());
             let has_ip_targets = self.has_ip_targets(Owner::Controller, Origin::Gateway, service, declared);
@@ -194,7 +195,7 @@ impl Controllers<'_> {
     }
 }
 
-/// Reports what a load balancer ignores of a route. Returns whether it takes the route at all.
+/// Warns of route features that the load balancer ignores. Returns whether it accepts the route at all.
 fn is_supported(kind: &str, route: &Route, notes: &mut Notes) -> bool {
     if matches!(route.kind.as_str(), "HTTPRoute" | "GRPCRoute") != (kind == "alb") {
         let text = format!(

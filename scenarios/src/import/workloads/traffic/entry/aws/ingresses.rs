@@ -35,15 +35,15 @@ impl Controllers<'_> {
         if is_finalized_by("ingress.k8s.aws/") {
             return Some(Owner::Controller);
         }
-        let own_class = self.flag("ingress-class").unwrap_or("alb");
-        let is_own = |name: &str| name == if own_class.is_empty() { "alb" } else { own_class };
+        let watched_class = self.flag("ingress-class").unwrap_or("alb");
+        let is_watched = |name: &str| name == if watched_class.is_empty() { "alb" } else { watched_class };
         match (class.annotated, class.object.map(|class| class.controller.as_str())) {
-            (Some(name), _) if is_own(name) && self.likely_owner() == Owner::Controller => Some(Owner::Controller),
+            (Some(name), _) if is_watched(name) && self.likely_owner() == Owner::Controller => Some(Owner::Controller),
             (_, Some(AUTO_MODE)) => Some(Owner::AutoMode),
             (_, Some(CONTROLLER)) => Some(Owner::Controller),
-            (None, None) if class.name.is_none() => own_class.is_empty().then_some(Owner::Controller),
+            (None, None) if class.name.is_none() => watched_class.is_empty().then_some(Owner::Controller),
             // The chart creates a class of this name.
-            (None, None) if self.host.is_some() && class.name.is_some_and(is_own) => Some(Owner::Controller),
+            (None, None) if self.host.is_some() && class.name.is_some_and(is_watched) => Some(Owner::Controller),
             _ => None,
         }
     }
@@ -87,7 +87,7 @@ impl Controllers<'_> {
         }
     }
 
-    /// The settings of a class's IngressClassParams, which win over all annotations.
+    /// Returns the settings of a class's IngressClassParams, which override all annotations.
     fn overrides(&self, class: ClassOf<'_>, paths: &mut Paths) -> Settings {
         let Some((name, line)) = class.object.and_then(|class| class.parameters.as_ref()) else {
             return Settings::new();

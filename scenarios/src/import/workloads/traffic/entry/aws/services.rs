@@ -19,7 +19,7 @@ const AUTO_MODE_CLASS: &str = "eks.amazonaws.com/nlb";
 /// The first version of the controller whose chart has the webhook for Services. Source: its docs/deploy/installation.md.
 const FIRST_WITH_WEBHOOK: (u32, u32) = (2, 5);
 
-/// What load balancers need to know of a Service.
+/// The fields of a Service that affect its load balancer.
 #[derive(Debug)]
 pub(super) struct Service {
     line: Line,
@@ -27,14 +27,14 @@ pub(super) struct Service {
     pub has_node_ports: bool,
     /// Whether its `externalTrafficPolicy` is `Local`.
     pub is_local: bool,
-    /// Whether all its ports are declared to carry something else than HTTP.
+    /// Whether all ports are declared as non-HTTP.
     pub is_plain_tcp: bool,
     class: Option<String>,
     labels: Labels,
     settings: Settings,
-    /// Its annotations for an ALB, which win over those of the Ingress.
+    /// The Service's ALB annotations, which override those of the Ingress.
     pub for_alb: Settings,
-    /// What a dump shows of it; `None` for a manifest.
+    /// The live state from a dump; `None` for a manifest.
     observed: Option<Observed>,
 }
 
@@ -135,7 +135,7 @@ impl Controllers<'_> {
         }
     }
 
-    /// The controller of a Service, or else its class, which no controller of AWS serves.
+    /// Returns the controller of a Service, or as the error its class if no AWS controller serves that.
     fn owner_of_service<'s>(&self, name: &Name, service: &'s Service, notes: &mut Notes) -> Result<Owner, &'s str> {
         if let Some(owner) = service.observed.as_ref().and_then(Observed::owner) {
             return Ok(owner);
@@ -148,14 +148,14 @@ impl Controllers<'_> {
             Some(class) => return Err(class),
             None => {}
         }
-        // The cloud controller manager leaves these alone.
+        // The cloud controller manager ignores these types.
         if matches!(service.setting("type"), Some("external" | "nlb-ip")) {
             return Ok(self.likely_owner());
         }
         // A class is set only when a Service is created, so a stored one without a class has kept its old controller.
         if let Some(observed) = &service.observed {
-            let is_of_controller = observed.hostname.as_ref().is_some_and(|name| name.starts_with("k8s-"));
-            return Ok(if is_of_controller { self.likely_owner() } else { Owner::InTree });
+            let is_named_by_controller = observed.hostname.as_ref().is_some_and(|name| name.starts_with("k8s-"));
+            return Ok(if is_named_by_controller { self.likely_owner() } else { Owner::InTree });
         }
         let (owner, title) = if self.is_claimed_by_webhook(name, service) {
             (Owner::Controller, "the AWS Load Balancer Controller")
@@ -174,10 +174,10 @@ impl Controllers<'_> {
         if self.has_gate("EnableServiceController=false") {
             return false;
         }
-        if let Some((of_namespace, of_object)) = &self.objects.service_webhook {
+        if let Some((namespace_selector, object_selector)) = &self.objects.service_webhook {
             let mut labels = self.cluster.traffic.namespaces.get(&name.0).cloned().unwrap_or_default();
             labels.insert(Namespaces::NAME_LABEL.to_owned(), name.0.clone());
-            return of_namespace.selects(&labels) && of_object.selects(&service.labels);
+            return namespace_selector.selects(&labels) && object_selector.selects(&service.labels);
         }
         let is_recent = |version: Option<(u32, u32)>| version.is_none_or(|version| version >= FIRST_WITH_WEBHOOK);
         !self.objects.has_webhooks && self.host.is_some_and(|host| is_recent(host.program().version))

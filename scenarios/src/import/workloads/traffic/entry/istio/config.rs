@@ -22,7 +22,7 @@ const FIRST_NATIVE: (u32, u32) = (1, 27);
 
 /// One revision of Istio.
 struct ControlPlane<'a> {
-    /// `None` if istiod is in no file.
+    /// The istiod workload, if it is in the input.
     istiod: Option<Host<'a>>,
     config: MeshConfig,
 }
@@ -36,7 +36,7 @@ struct MeshConfig {
     root_namespace: Option<String>,
 }
 
-/// All revisions, the default one first. There is always one.
+/// All revisions, with the default first. Never empty.
 pub(super) struct ControlPlanes<'a> {
     all: Vec<ControlPlane<'a>>,
     cluster: &'a Cluster<'a>,
@@ -54,14 +54,14 @@ impl<'a> ControlPlanes<'a> {
     }
 
     fn of(&self, host: Host<'_>) -> &ControlPlane<'a> {
-        let wanted = self.cluster.namespace_label(&host.key.namespace, REVISION).or(host.label(REVISION));
-        self.all.iter().find(|plane| plane.istiod.map(revision) == wanted).unwrap_or(&self.all[0])
+        let requested = self.cluster.namespace_label(&host.key.namespace, REVISION).or(host.label(REVISION));
+        self.all.iter().find(|plane| plane.istiod.map(revision) == requested).unwrap_or(&self.all[0])
     }
 
     pub fn is_root(&self, namespace: &str) -> bool {
         let plane = &self.all[0];
-        let of_istiod = plane.istiod.map(|istiod| istiod.key.namespace.as_str());
-        namespace == plane.config.root_namespace.as_deref().or(of_istiod).unwrap_or(ROOT_NAMESPACE)
+        let istiod_namespace = plane.istiod.map(|istiod| istiod.key.namespace.as_str());
+        namespace == plane.config.root_namespace.as_deref().or(istiod_namespace).unwrap_or(ROOT_NAMESPACE)
     }
 
     /// The keys of a workload's gateway or sidecar.
@@ -155,7 +155,7 @@ fn shutdown(config: Part<'_>) -> Keys {
     keys
 }
 
-/// Reads the YAML in a string. What is wrong with it gets a warning, and the defaults hold.
+/// Parses YAML that is embedded in a string. Invalid values cause a warning and keep their defaults.
 fn read_embedded<T>(text: &str, line: Line, title: &str, notes: &mut Notes, read: fn(Part<'_>) -> T) -> Option<T> {
     let Some(document) = embedded_document(text, line) else {
         notes.warn(title, line, "invalid YAML, so the defaults are used");

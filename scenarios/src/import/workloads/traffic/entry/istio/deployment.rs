@@ -10,7 +10,7 @@ use crate::import::workloads::owners::Owners;
 use crate::yaml::Node;
 use serde_json::{Map, Value, json};
 
-/// The objects for the Gateways whose pods are in no file, each with the file of its Gateway.
+/// Generates the objects for Gateways whose pods are not in the input, each with the file of its Gateway.
 pub(in super::super) fn generated_objects(
     objects: &Objects,
     owners: &Owners,
@@ -40,8 +40,8 @@ fn manifests(gateway: &Gateway) -> [Value; 2] {
     let setting = |key: &str| gateway.annotations.get(key).map(|(value, _)| value.clone());
     let annotations: Map<String, Value> =
         gateway.annotations.iter().map(|(key, (value, _))| (key.clone(), value.as_str().into())).collect();
-    let own_name = setting("gateway.istio.io/name-override").unwrap_or_else(|| format!("{name}-{}", gateway.class));
-    let metadata = json!({"name": own_name, "namespace": namespace, "annotations": annotations});
+    let object_name = setting("gateway.istio.io/name-override").unwrap_or_else(|| format!("{name}-{}", gateway.class));
+    let metadata = json!({"name": object_name, "namespace": namespace, "annotations": annotations});
     let container = json!({
         "name": "istio-proxy",
         "image": "auto",

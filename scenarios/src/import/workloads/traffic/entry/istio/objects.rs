@@ -21,9 +21,9 @@ pub(in super::super) struct Objects {
 pub(super) struct VirtualService {
     pub name: Name,
     pub gateways: Vec<Name>,
-    /// Its hosts, if it applies to sidecars.
+    /// The hosts, if the VirtualService applies to sidecars.
     pub mesh_hosts: Vec<HostPattern>,
-    /// The least specific first, since most requests are assumed to follow that one.
+    /// The rules, least specific first, because most requests are assumed to follow that one.
     pub rules: Vec<HttpRule>,
 }
 
@@ -137,14 +137,14 @@ impl VirtualService {
 }
 
 /// Follows `resolveGatewayName`: `name`, `namespace/name`, or the older `name.namespace.svc.cluster.local`.
-fn gateway_name(reference: &str, own_namespace: &str) -> Name {
+fn gateway_name(reference: &str, default_namespace: &str) -> Name {
     let mut labels = reference.split('.');
     let (namespace, name) = match reference.split_once('/') {
-        Some((".", name)) => (own_namespace, name),
+        Some((".", name)) => (default_namespace, name),
         Some(both) => both,
         None => {
             let name = labels.next().unwrap_or(reference);
-            (labels.next().unwrap_or(own_namespace), name)
+            (labels.next().unwrap_or(default_namespace), name)
         }
     };
     (namespace.to_owned(), name.to_owned())
@@ -152,14 +152,14 @@ fn gateway_name(reference: &str, own_namespace: &str) -> Name {
 
 impl HttpRule {
     fn read(rule: Part<'_>, namespace: &str) -> HttpRule {
-        let is_alone = rule.items("route").count() == 1;
+        let is_only_route = rule.items("route").count() == 1;
         let destination = |route: Part<'_>| {
             let (host, weight) = (route.text("destination.host")?, route.count("weight"));
             let subset = route.text("destination.subset").filter(|name| !name.is_empty()).map(str::to_owned);
             // A host outside the cluster is kept, to be reported as a backend without a workload.
             let service = service_of(host, namespace).unwrap_or_else(|| (namespace.to_owned(), host.to_owned()));
             // The only destination gets everything, whatever its weight.
-            Some(Destination { service, subset, weight: if is_alone { 100 } else { weight.unwrap_or(0) } })
+            Some(Destination { service, subset, weight: if is_only_route { 100 } else { weight.unwrap_or(0) } })
         };
         let destinations = rule.items("route").filter_map(destination).collect();
         HttpRule { line: rule.line(), destinations, policy: request_policy(rule) }

@@ -5,7 +5,7 @@ use crate::import::workloads::part::Part;
 use sim_kernel::SimDuration;
 use std::ops::RangeInclusive;
 
-/// The ranges of keys that must be positive, and of those that take 0s for none.
+/// The valid ranges of positive durations, and of those for which 0s means none.
 pub(super) const POSITIVE: RangeInclusive<SimDuration> = SimDuration::from_millis(1)..=HOUR;
 pub(super) const OPTIONAL: RangeInclusive<SimDuration> = SimDuration::ZERO..=HOUR;
 
@@ -33,7 +33,7 @@ pub(super) fn retry_policy(retries: Part<'_>) -> Keys {
     keys
 }
 
-/// What one of Envoy's conditions retries. Source: envoyproxy/envoy, `RetryStateImpl::wouldRetryFromReset`.
+/// Maps an Envoy retry condition to `retry_on` values. Source: envoyproxy/envoy, `RetryStateImpl::wouldRetryFromReset`.
 fn retry_conditions(condition: &str) -> &'static [&'static str] {
     match condition {
         "5xx" => &["connect-failure", "reset", "timeout", "5xx"],
@@ -75,7 +75,7 @@ impl TrafficPolicy {
                 // For Envoy, 0 means that idle connections are never closed.
                 keys.time("keep_alive", line, if time == SimDuration::ZERO { day } else { time.min(day) });
             }
-            // Any larger limit is reached so rarely that connections are as good as kept.
+            // A larger limit is reached so rarely that connections are effectively kept alive.
             if http.count("maxRequestsPerConnection") == Some(1) {
                 keys.time("keep_alive", http.line(), SimDuration::ZERO);
             }
