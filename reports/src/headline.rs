@@ -60,7 +60,8 @@ impl Report {
             vec![Sentence::answer(Some(first.outcome), line + &zones::scope(self, first, " in every zone"))];
         sentences.extend(why::unhealthy_baseline(self, Some(&first.objective)));
         let further = dependencies::sentences(self, why::main_subject(self, &first.objective).as_ref());
-        let (mut worse, outages): (Vec<_>, Vec<_>) = further.into_iter().partition(|it| it.outcome.is_some());
+        let (mut worse, outages): (Vec<_>, Vec<_>) =
+            further.into_iter().partition(|sentence| sentence.outcome.is_some());
         let (in_other_zones, similar_zones): (Vec<_>, Vec<_>) =
             zones::sentences(self, &verdict).into_iter().partition(|sentence| sentence.outcome.is_some());
         worse.extend(in_other_zones);

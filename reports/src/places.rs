@@ -43,11 +43,11 @@ pub fn cells(client: &PlacedClient) -> [String; 8] {
     .map(|cell| harmless(&cell))
 }
 
-fn way(way: &WayRecord) -> String {
-    match (way.open, way.round_trip_s) {
-        (true, Some(time)) => format!("{}, {}", way.text, show(Unit::Seconds, time)),
-        (true, None) => way.text.clone(),
-        (false, _) => format!("blocked: {}. To fix it, {}", way.text, way.opened_by),
+fn way(path: &WayRecord) -> String {
+    match (path.open, path.round_trip_s) {
+        (true, Some(time)) => format!("{}, {}", path.text, show(Unit::Seconds, time)),
+        (true, None) => path.text.clone(),
+        (false, _) => format!("blocked: {}. To fix it, {}", path.text, path.opened_by),
     }
 }
 
@@ -63,42 +63,42 @@ pub fn are_telling(plan: &Plan, record: &Record) -> bool {
 /// Returns a sentence for each blocked path. Sources that were blocked at the same times for the same reason share one.
 pub fn closed_ways(plan: &Plan, record: &Record) -> Vec<String> {
     let mut groups: Vec<(&ClosedWay, Vec<&ClosedWay>)> = Vec::new();
-    for way in &record.closed_ways {
+    for path in &record.closed_ways {
         let is_same_outage = |known: &&mut (&ClosedWay, Vec<&ClosedWay>)| {
-            let nodes = known.0.nodes.is_some() == way.nodes.is_some();
-            let zones_failed = is_in_failed_zone(plan, known.0) && is_in_failed_zone(plan, way);
-            nodes && known.0.closed == way.closed && (zones_failed || known.0.why == way.why)
+            let nodes = known.0.nodes.is_some() == path.nodes.is_some();
+            let zones_failed = is_in_failed_zone(plan, known.0) && is_in_failed_zone(plan, path);
+            nodes && known.0.closed == path.closed && (zones_failed || known.0.why == path.why)
         };
         match groups.iter_mut().find(is_same_outage) {
-            Some((_, others)) => others.push(way),
-            None => groups.push((way, vec![way])),
+            Some((_, others)) => others.push(path),
+            None => groups.push((path, vec![path])),
         }
     }
-    groups.into_iter().map(|(way, all)| harmless(&sentence(plan, way, &all))).collect()
+    groups.into_iter().map(|(path, all)| harmless(&sentence(plan, path, &all))).collect()
 }
 
 /// Returns whether a path starts at nodes in a zone that fails.
-fn is_in_failed_zone(plan: &Plan, way: &ClosedWay) -> bool {
-    way.nodes.as_ref().is_some_and(|nodes| lost_zones(plan).any(|lost| lost == nodes.zone))
+fn is_in_failed_zone(plan: &Plan, path: &ClosedWay) -> bool {
+    path.nodes.as_ref().is_some_and(|nodes| lost_zones(plan).any(|lost| lost == nodes.zone))
 }
 
 fn zone_name<'a>(plan: &'a Plan, nodes: &NodesAt) -> &'a str {
     plan.cluster.zones.get(nodes.zone.index()).map_or("?", |zone| zone.name.as_str())
 }
 
-fn sentence(plan: &Plan, way: &ClosedWay, all: &[&ClosedWay]) -> String {
+fn sentence(plan: &Plan, path: &ClosedWay, all: &[&ClosedWay]) -> String {
     let source = match all {
-        [_] => way.from.clone(),
-        several if way.nodes.is_some() => nodes(plan, several),
-        several => several.iter().map(|way| way.from.as_str()).collect::<Vec<_>>().join(", "),
+        [_] => path.from.clone(),
+        several if path.nodes.is_some() => nodes(plan, several),
+        several => several.iter().map(|path| path.from.as_str()).collect::<Vec<_>>().join(", "),
     };
-    let why = if all.iter().all(|other| other.why == way.why) { way.why.as_str() } else { "their zones have failed" };
+    let why = if all.iter().all(|other| other.why == path.why) { path.why.as_str() } else { "their zones have failed" };
     let span = |(from, to): &(SimTime, Option<SimTime>)| match to {
         Some(to) => format!("from {} to {}", clock(*from), clock(*to)),
         None => format!("from {} to the end", clock(*from)),
     };
-    let spans: Vec<String> = way.closed.iter().take(4).map(span).collect();
-    let more = match way.closed.len().saturating_sub(4) {
+    let spans: Vec<String> = path.closed.iter().take(4).map(span).collect();
+    let more = match path.closed.len().saturating_sub(4) {
         0 => String::new(),
         more => format!(" and {}", counted(more as u64, "more time")),
     };
@@ -108,7 +108,7 @@ fn sentence(plan: &Plan, way: &ClosedWay, all: &[&ClosedWay]) -> String {
 fn nodes(plan: &Plan, several: &[&ClosedWay]) -> String {
     let mut groups: Vec<&str> = Vec::new();
     let mut zones: Vec<&str> = Vec::new();
-    for nodes in several.iter().filter_map(|way| way.nodes.as_ref()) {
+    for nodes in several.iter().filter_map(|path| path.nodes.as_ref()) {
         if !groups.contains(&nodes.group.as_str()) {
             groups.push(&nodes.group);
         }

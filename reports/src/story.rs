@@ -101,13 +101,13 @@ pub fn clock(time: SimTime) -> String {
 
 /// Formats an event's time relative to the first fault or change, or to the start if there is none: `+51.2s`, or
 /// `+5m55s to +6m45s` for a repeated event.
-pub fn since_the_first_step(plan: &Plan, objects: &Objects, fact: &Fact) -> String {
+pub fn since_the_first_step(plan: &Plan, objects: &Objects, event: &Fact) -> String {
     let zero = objects.first_step(plan).unwrap_or(SimTime::ZERO);
     let since = |time: SimTime| match time.as_nanos() >= zero.as_nanos() {
         true => format!("+{}", span(time.saturating_since(zero).as_secs_f64())),
         false => format!("-{}", span(zero.saturating_since(time).as_secs_f64())),
     };
-    let (first, last) = (since(fact.first), since(fact.last));
+    let (first, last) = (since(event.first), since(event.last));
     if first == last { first } else { format!("{first} to {last}") }
 }
 
@@ -264,17 +264,18 @@ pub fn turning_points_with(timeline: &[Fact], details: Option<&Details>, decidin
     let mut ranked = recurring_as_one(timeline, details);
     let merged_id = |id: &u32| {
         let key = likeness(&timeline[position(timeline, *id)?], details);
-        let first_repeat = || timeline.iter().find(|fact| likeness(fact, details) == key);
-        ranked.iter().find(|fact| fact.id == *id).or_else(first_repeat).map(|fact| fact.id)
+        let first_repeat = || timeline.iter().find(|event| likeness(event, details) == key);
+        ranked.iter().find(|event| event.id == *id).or_else(first_repeat).map(|event| event.id)
     };
     let deciding: Vec<u32> = deciding.iter().filter_map(merged_id).collect();
-    ranked.retain(|fact| fact.weight >= Weight::Step);
+    ranked.retain(|event| event.weight >= Weight::Step);
     let consequences = consequences(timeline);
-    let rank = |fact: &Fact| (fact.weight, position(timeline, fact.id).map_or(0, |at| consequences[at]), fact.count);
+    let rank =
+        |event: &Fact| (event.weight, position(timeline, event.id).map_or(0, |at| consequences[at]), event.count);
     ranked.sort_by(|a, b| rank(b).cmp(&rank(a)).then(a.id.cmp(&b.id)));
-    ranked.sort_by_key(|fact| deciding.iter().position(|id| *id == fact.id).unwrap_or(usize::MAX));
+    ranked.sort_by_key(|event| deciding.iter().position(|id| *id == event.id).unwrap_or(usize::MAX));
     ranked.truncate(limit);
-    ranked.sort_by_key(|fact| (fact.first, fact.id));
+    ranked.sort_by_key(|event| (event.first, event.id));
     ranked
 }
 
@@ -305,21 +306,21 @@ const COUNTING_BY_OBJECT: [EventKind; 7] = [
 type Likeness<'e> = (&'e str, [Option<&'e str>; 3], Option<&'e str>, bool);
 
 /// Returns an event's repeat key. Events without a cause are steps of the plan, so their texts always count.
-fn likeness<'e>(fact: &'e Fact, details: Option<&'e Details>) -> Likeness<'e> {
-    let event_details = details.and_then(|details| details.of(fact));
+fn likeness<'e>(event: &'e Fact, details: Option<&'e Details>) -> Likeness<'e> {
+    let event_details = details.and_then(|details| details.of(event));
     let objects = event_details.map_or([None; 3], |event_details| {
         [event_details.workload.as_deref(), event_details.node_group.as_deref(), event_details.zone.as_deref()]
     });
-    let has_count = fact.is_any(&COUNTING) || event_details.is_some() && fact.is_any(&COUNTING_BY_OBJECT);
-    let text = if has_count && fact.cause.is_some() { None } else { Some(fact.text.as_str()) };
-    (fact.kind.as_str(), objects, text, event_details.is_some_and(|event_details| event_details.is_scale_in))
+    let has_count = event.is_any(&COUNTING) || event_details.is_some() && event.is_any(&COUNTING_BY_OBJECT);
+    let text = if has_count && event.cause.is_some() { None } else { Some(event.text.as_str()) };
+    (event.kind.as_str(), objects, text, event_details.is_some_and(|event_details| event_details.is_scale_in))
 }
 
 /// Returns the events, with repeats merged into the first if they overlap in time or number more than [`TOLD_APART`].
 fn recurring_as_one(timeline: &[Fact], details: Option<&Details>) -> Vec<Fact> {
     let mut repeats: BTreeMap<Likeness<'_>, Vec<&Fact>> = BTreeMap::new();
-    for fact in timeline {
-        repeats.entry(likeness(fact, details)).or_default().push(fact);
+    for event in timeline {
+        repeats.entry(likeness(event, details)).or_default().push(event);
     }
     let mut events: Vec<Fact> = Vec::new();
     for same in repeats.into_values() {
@@ -328,27 +329,27 @@ fn recurring_as_one(timeline: &[Fact], details: Option<&Details>) -> Vec<Fact> {
             continue;
         }
         let mut merged = same[0].clone();
-        merged.count = same.iter().map(|fact| fact.count).sum();
-        merged.last = same.iter().map(|fact| fact.last).fold(merged.last, Ord::max);
-        if same.iter().any(|fact| fact.text != merged.text) {
+        merged.count = same.iter().map(|event| event.count).sum();
+        merged.last = same.iter().map(|event| event.last).fold(merged.last, Ord::max);
+        if same.iter().any(|event| event.text != merged.text) {
             merged.text.push_str(" (and similar)");
         }
         events.push(merged);
     }
-    events.sort_by_key(|fact| fact.id);
+    events.sort_by_key(|event| event.id);
     events
 }
 
 /// Returns the index of the event with `id`. Ids increase along a timeline.
 fn position(timeline: &[Fact], id: u32) -> Option<usize> {
-    timeline.binary_search_by_key(&id, |fact| fact.id).ok()
+    timeline.binary_search_by_key(&id, |event| event.id).ok()
 }
 
 /// Returns the number of direct and indirect consequences of each event, in timeline order.
 fn consequences(timeline: &[Fact]) -> Vec<u64> {
     let mut counts = vec![0u64; timeline.len()];
-    for (at, fact) in timeline.iter().enumerate().rev() {
-        let cause = fact.cause.and_then(|id| position(&timeline[..at], id));
+    for (at, event) in timeline.iter().enumerate().rev() {
+        let cause = event.cause.and_then(|id| position(&timeline[..at], id));
         if let Some(cause) = cause {
             counts[cause] += counts[at] + 1;
         }
@@ -357,9 +358,9 @@ fn consequences(timeline: &[Fact]) -> Vec<u64> {
 }
 
 /// Returns the nearest cause in an event's causal chain for which `shown` is true.
-pub fn shown_cause<'a>(timeline: &'a [Fact], fact: &Fact, shown: impl Fn(&Fact) -> bool) -> Option<&'a Fact> {
-    let mut at = fact.cause;
-    let mut below = fact.id;
+pub fn shown_cause<'a>(timeline: &'a [Fact], event: &Fact, shown: impl Fn(&Fact) -> bool) -> Option<&'a Fact> {
+    let mut at = event.cause;
+    let mut below = event.id;
     while let Some(id) = at.filter(|&id| id < below) {
         let cause = &timeline[position(timeline, id)?];
         if shown(cause) {
@@ -433,7 +434,7 @@ pub fn result_warnings(document: &Document) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn fact(id: u32, cause: Option<u32>, text: &str) -> Fact {
+    fn event(id: u32, cause: Option<u32>, text: &str) -> Fact {
         let at = SimTime::from_nanos(u64::from(id));
         Fact {
             id,
@@ -449,14 +450,14 @@ mod tests {
 
     #[test]
     fn repeats_with_different_counts_are_merged_into_the_first() {
-        let with_kind = |kind: EventKind, fact: Fact| Fact { kind: kind.name().to_owned(), ..fact };
-        let scan = |id, pods| with_kind(EventKind::AutoscalerScan, fact(id, Some(0), &format!("finds {pods} pods")));
-        let often = [fact(0, None, "3 pods are wanted"), scan(1, 220), scan(2, 1189), scan(3, 178)];
-        let actual = turning_points(&often, 9);
+        let with_kind = |kind: EventKind, event: Fact| Fact { kind: kind.name().to_owned(), ..event };
+        let scan = |id, pods| with_kind(EventKind::AutoscalerScan, event(id, Some(0), &format!("finds {pods} pods")));
+        let frequent = [event(0, None, "3 pods are wanted"), scan(1, 220), scan(2, 1189), scan(3, 178)];
+        let actual = turning_points(&frequent, 9);
         assert_eq!(actual.len(), 2);
         assert_eq!((actual[1].text.as_str(), actual[1].count), ("finds 220 pods (and similar)", 6));
-        let scaled = |id| with_kind(EventKind::GroupScaled, fact(id, Some(0), &format!("group-{id} is scaled")));
-        let groups = [fact(0, None, "3 pods are wanted"), scaled(1), scaled(2), scaled(3)];
+        let scaled = |id| with_kind(EventKind::GroupScaled, event(id, Some(0), &format!("group-{id} is scaled")));
+        let groups = [event(0, None, "3 pods are wanted"), scaled(1), scaled(2), scaled(3)];
         assert_eq!(turning_points(&groups, 9).len(), 4, "events with unknown objects stay apart");
     }
 
@@ -471,15 +472,15 @@ mod tests {
 
     #[test]
     fn frequent_or_overlapping_repeats_are_merged() {
-        let again = |id| fact(id, Some(0), "all pods serve again");
+        let again = |id| event(id, Some(0), "all pods serve again");
         let actual = |timeline: &[Fact]| -> Vec<(u32, u64, u64)> {
-            turning_points(timeline, 9).iter().map(|fact| (fact.id, fact.count, fact.last.as_nanos())).collect()
+            turning_points(timeline, 9).iter().map(|event| (event.id, event.count, event.last.as_nanos())).collect()
         };
-        let twice = [fact(0, None, "power is lost"), again(1), again(2)];
+        let twice = [event(0, None, "power is lost"), again(1), again(2)];
         assert_eq!(actual(&twice), [(0, 2, 0), (1, 2, 1), (2, 2, 2)], "once after the loss, once after the return");
         let (long, within) = (Fact { last: SimTime::from_nanos(9), ..again(1) }, again(2));
         assert_eq!(actual(&[twice[0].clone(), long, within]), [(0, 2, 0), (1, 4, 9)], "both in the same minutes");
-        let often = [&twice[..], &[again(3), again(7)]].concat();
-        assert_eq!(actual(&often), [(0, 2, 0), (1, 8, 7)]);
+        let frequent = [&twice[..], &[again(3), again(7)]].concat();
+        assert_eq!(actual(&frequent), [(0, 2, 0), (1, 8, 7)]);
     }
 }

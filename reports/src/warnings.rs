@@ -194,7 +194,7 @@ impl Report {
         warnings.extend(RunWarning::of(&self.plan, &self.findings, &self.detailed_records()));
         let has_variant = |name: &String| self.variants.iter().any(|variant| variant.name == *name);
         let variant_warnings =
-            self.variant_warnings.iter().filter(|it| it.configuration.as_ref().is_some_and(has_variant));
+            self.variant_warnings.iter().filter(|warning| warning.configuration.as_ref().is_some_and(has_variant));
         warnings.extend(variant_warnings.cloned());
         warnings
     }
@@ -260,7 +260,7 @@ impl Answer {
         let is_new = |sentence: &&Sentence| self.sentences.iter().all(|existing| existing.told() != sentence.told());
         let new: Vec<Sentence> = other.warning_sentences().filter(is_new).cloned().collect();
         self.sentences.extend(new);
-        let new: Vec<Value> = other.listed().iter().filter(|it| !self.listed().contains(it)).cloned().collect();
+        let new: Vec<Value> = other.listed().iter().filter(|entry| !self.listed().contains(entry)).cloned().collect();
         self.list(new.into_iter());
     }
 
@@ -280,7 +280,12 @@ impl Answer {
         let is_shown = |text: &str| self.sentences.iter().any(|sentence| sentence.text.contains(text));
         let further = self.all_warnings().filter(move |[_, _, text]| !is_shown(text));
         further.map(|parts| {
-            [Label::Warning.name()].into_iter().chain(parts).filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": ")
+            [Label::Warning.name()]
+                .into_iter()
+                .chain(parts)
+                .filter(|part| !part.is_empty())
+                .collect::<Vec<_>>()
+                .join(": ")
         })
     }
 

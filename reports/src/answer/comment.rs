@@ -70,7 +70,8 @@ fn table(sheet: Sheet<'_>, max_items: usize) -> String {
     if rows.is_empty() {
         return String::new();
     }
-    let has_text = |column: &usize| rows.iter().any(|row| row.cells.get(*column).is_some_and(|it| !it.text.is_empty()));
+    let has_text =
+        |column: &usize| rows.iter().any(|row| row.cells.get(*column).is_some_and(|entry| !entry.text.is_empty()));
     let columns: Vec<usize> = (0..sheet.columns.len()).filter(has_text).collect();
     let line = |name: &str, cell: &dyn Fn(usize) -> String| {
         let cells = std::iter::once(name.to_owned()).chain(columns.iter().map(|column| cell(*column)));
@@ -100,7 +101,8 @@ fn left_out(count: usize) -> String {
 fn text(text: &str, columns: usize) -> String {
     let word = |(at, word): (usize, &str)| {
         let name = word.trim_end_matches([',', ';', ':', '.']);
-        let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-[]\"/".contains(it));
+        let is_plain =
+            name.chars().all(|character| character.is_ascii_alphanumeric() || "._-[]\"/".contains(character));
         match is_plain && name.contains(['_', '[']) {
             true => format!("`{name}`{}", &word[name.len()..]),
             // Only the first word can begin a list.

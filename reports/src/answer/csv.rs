@@ -31,7 +31,7 @@ impl Answer {
             self.rows.iter().take(1).flat_map(|row| &row.settings).map(|(path, _)| &**path).collect();
         let mut file = ::csv::Writer::from_writer(Vec::new());
         let header = [&["table", "row"], &paths[..], &["column"], &OF_A_CELL].concat();
-        file.write_record(header.into_iter().map(text)).expect("memory takes every line");
+        file.write_record(header.into_iter().map(text)).expect("writing to memory cannot fail");
         for (sheet, row) in self.sheets().flat_map(|sheet| sheet.rows.iter().map(move |row| (sheet, row))) {
             for (column, cell) in sheet.columns.iter().zip(&row.cells) {
                 let values = (0..paths.len()).map(|at| row.settings.get(at).map_or("", |(_, value)| value));
@@ -44,7 +44,7 @@ impl Answer {
             let fields = fields(&Row::default(), &Cell::words(message));
             file.write_record(place.map(text).chain(fields)).expect("every line has the same fields");
         }
-        String::from_utf8(file.into_inner().expect("memory takes every line")).expect("all fields are UTF-8")
+        String::from_utf8(file.into_inner().expect("writing to memory cannot fail")).expect("all fields are UTF-8")
     }
 
     /// Returns the warnings and caveats, each as its subject, its source location and its text.

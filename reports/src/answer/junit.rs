@@ -43,7 +43,7 @@ impl Answer {
                 .iter()
                 .map(Sentence::told)
                 .chain(self.further_warnings())
-                .map(|it| harmless(&it))
+                .map(|line| harmless(&line))
                 .collect(),
             cases,
         };

@@ -7,7 +7,7 @@ static REGULAR: LazyLock<Face<'static>> = LazyLock::new(|| parse(include_bytes!(
 static BOLD: LazyLock<Face<'static>> = LazyLock::new(|| parse(include_bytes!("../../font/DejaVuSans-Bold-subset.ttf")));
 
 fn parse(bytes: &'static [u8]) -> Face<'static> {
-    Face::parse(bytes, 0).expect("the font inside the program is whole")
+    Face::parse(bytes, 0).expect("the embedded font is valid")
 }
 
 /// Returns the bold or regular font face.

@@ -38,7 +38,7 @@ pub fn png(figure: &Figure) -> Result<Vec<u8>, PngError> {
     let count = figure.charts.len();
     let tops: Vec<u32> = std::iter::once(0).chain((1..count).map(|chart| top_of_chart(figure, chart))).collect();
     painted(figure_size(figure), &tops, |strip, canvas| {
-        draw_charts(figure, strip..count.min(strip + 1), canvas).expect("pixels in memory take every shape");
+        draw_charts(figure, strip..count.min(strip + 1), canvas).expect("drawing in memory cannot fail");
     })
 }
 
@@ -54,7 +54,7 @@ impl super::Diagram {
 
 /// Renders an image as a PNG file.
 pub(crate) fn picture_png(picture: &impl super::Picture) -> Result<Vec<u8>, PngError> {
-    painted(picture.size(), &[0], |_, canvas| picture.draw(canvas).expect("pixels in memory take every shape"))
+    painted(picture.size(), &[0], |_, canvas| picture.draw(canvas).expect("drawing in memory cannot fail"))
 }
 
 /// Draws and encodes an opaque image in horizontal strips, which start at the rows `tops`.

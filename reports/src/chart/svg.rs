@@ -17,7 +17,7 @@ use std::fmt::Write;
 pub fn svg(figure: &Figure) -> String {
     let mut drawn = String::new();
     let (width, height) = figure_size(figure);
-    draw_figure(figure, SVGBackend::with_string(&mut drawn, (width, height))).expect("a string takes every shape");
+    draw_figure(figure, SVGBackend::with_string(&mut drawn, (width, height))).expect("writing to a String cannot fail");
     standalone(drawn, &figure.title, (width, height))
 }
 
@@ -36,7 +36,7 @@ impl Diagram {
 /// Renders an image as a standalone SVG file.
 pub(crate) fn picture_svg(picture: &impl Picture) -> String {
     let mut drawn = String::new();
-    picture.draw(SVGBackend::with_string(&mut drawn, picture.size())).expect("a string takes every shape");
+    picture.draw(SVGBackend::with_string(&mut drawn, picture.size())).expect("writing to a String cannot fail");
     standalone(drawn, picture.title(), picture.size())
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn inline_gantt(chart: &Gantt, has_cursor: bool) -> String {
 
 fn inline_element(picture: &impl Picture, description: &str, attributes: &str, overlay: &str) -> String {
     let (mut shapes, size) = (String::new(), picture.size());
-    picture.draw(Page { out: &mut shapes, size }).expect("a string takes every shape");
+    picture.draw(Page { out: &mut shapes, size }).expect("writing to a String cannot fail");
     let (width, height, description) = (size.0 / SCALE, size.1 / SCALE, xml(description));
     format!(
         "<svg class=\"chart\" viewBox=\"0 0 {width} {height}\" role=\"img\" aria-label=\"{description}\"{attributes}>\n\
@@ -91,7 +91,7 @@ fn standalone(mut drawn: String, title: &str, (width, height): (u32, u32)) -> St
 pub fn inline_svg(chart: &Chart, [width, height]: [u32; 2], id: usize) -> String {
     let mut shapes = String::new();
     let area = Page { out: &mut shapes, size: (width * SCALE, height * SCALE) }.into_drawing_area();
-    let (x, y) = draw_chart(chart, &area, margins(chart)).expect("a string takes every shape");
+    let (x, y) = draw_chart(chart, &area, margins(chart)).expect("writing to a String cannot fail");
     drop(area);
     let [x0, x1, y0, y1] = [x.start, x.end, y.start, y.end].map(number);
     let description = xml(&describe(chart));
@@ -112,7 +112,7 @@ type Drawn = Result<(), DrawingErrorKind<Infallible>>;
 
 impl Page<'_> {
     fn write(&mut self, element: std::fmt::Arguments<'_>) -> Drawn {
-        writeln!(self.out, "{element}").expect("a string takes every text");
+        writeln!(self.out, "{element}").expect("writing to a String cannot fail");
         Ok(())
     }
 }

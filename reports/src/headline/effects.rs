@@ -122,9 +122,10 @@ fn outcome(report: &Report) -> Option<Sentence> {
 /// Returns the metrics that show the effects of a plan's steps. Those that kept their best value come last.
 pub(crate) fn touched(report: &Report) -> Vec<&Estimate> {
     let found = measures(&report.plan).into_iter().filter_map(|name| story::measure(&report.findings.total, &name));
-    let mut found: Vec<&Estimate> =
-        found.filter(|of| of.mean.is_some_and(|mean| mean != 0.0 || !QUIET.contains(&of.name.as_str()))).collect();
-    found.sort_by_key(|of| of.mean == Some(if of.better == Better::Up { 1.0 } else { 0.0 }));
+    let mut found: Vec<&Estimate> = found
+        .filter(|estimate| estimate.mean.is_some_and(|mean| mean != 0.0 || !QUIET.contains(&estimate.name.as_str())))
+        .collect();
+    found.sort_by_key(|estimate| estimate.mean == Some(if estimate.better == Better::Up { 1.0 } else { 0.0 }));
     found
 }
 

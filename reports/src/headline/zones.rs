@@ -37,8 +37,8 @@ pub(crate) fn scope(report: &Report, first: &Judgement, if_met: &str) -> String 
 }
 
 /// Describes the zone with the largest loss, if it is notably larger than the loss that the sentence reports.
-fn larger_loss(here: &Judgement, others: &[Tried]) -> Option<String> {
-    let (objective, base_estimate) = (&here.objective, here.estimate.as_ref()?);
+fn larger_loss(in_this_zone: &Judgement, others: &[Tried]) -> Option<String> {
+    let (objective, base_estimate) = (&in_this_zone.objective, in_this_zone.estimate.as_ref()?);
     let loss = |value: f64| loss_of(objective, base_estimate.unit, value);
     let with_loss = |other| {
         let estimate = &Tried::figure(other, &objective.measure)?.estimate;
@@ -72,20 +72,21 @@ fn source_of<'r>(report: &'r Report, judgement: &Judgement) -> Option<&'r Tried>
     let case_estimates =
         report.findings.cases.iter().flat_map(|case| &case.measures).filter(|found| found.name == estimate.name);
     let own_range = case_estimates.filter_map(|found| found.range).reduce(|a, b| [a[0].min(b[0]), a[1].max(b[1])]);
-    let has_estimate = |other: &&Tried| other.figure(&estimate.name).is_some_and(|there| there.estimate == *estimate);
+    let has_estimate =
+        |other: &&Tried| other.figure(&estimate.name).is_some_and(|in_other_zone| in_other_zone.estimate == *estimate);
     report.follow_up.other_zones.iter().find(has_estimate).filter(|_| own_range != estimate.range)
 }
 
 /// Returns whether another zone's mean is on the same side of the threshold, and within the noise of this zone's mean.
-fn is_alike(here: &Judgement, other: &Tried) -> bool {
-    let there = other.figure(&here.objective.measure).map(|there| &there.estimate);
-    let (Some(base_estimate), Some(there)) = (&here.estimate, there) else { return false };
-    let (Some(first), Some(second)) = (base_estimate.mean, there.mean) else { return false };
-    let loss = |value: f64| loss_of(&here.objective, base_estimate.unit, value).abs();
-    let noise = base_estimate.half_width.unwrap_or(0.0) + there.half_width.unwrap_or(0.0);
+fn is_alike(in_this_zone: &Judgement, other: &Tried) -> bool {
+    let in_other_zone = other.figure(&in_this_zone.objective.measure).map(|in_other_zone| &in_other_zone.estimate);
+    let (Some(base_estimate), Some(in_other_zone)) = (&in_this_zone.estimate, in_other_zone) else { return false };
+    let (Some(first), Some(second)) = (base_estimate.mean, in_other_zone.mean) else { return false };
+    let loss = |value: f64| loss_of(&in_this_zone.objective, base_estimate.unit, value).abs();
+    let noise = base_estimate.half_width.unwrap_or(0.0) + in_other_zone.half_width.unwrap_or(0.0);
     let noise = noise.min(ALIKE * loss(first).max(loss(second)));
-    let is_near = (first - second).abs() <= noise.max(0.01 * (first - here.objective.threshold).abs());
-    is_near && here.objective.keeps(first) == here.objective.keeps(second)
+    let is_near = (first - second).abs() <= noise.max(0.01 * (first - in_this_zone.objective.threshold).abs());
+    is_near && in_this_zone.objective.keeps(first) == in_this_zone.objective.keeps(second)
 }
 
 /// Returns sentences that name the reported zone, give the other zones' values, and list objectives that are worse
@@ -107,11 +108,11 @@ pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence>
     let first = deciding.iter().copied().find(is_from_this_zone).or_else(|| base_judgements().find(is_from_this_zone));
     let mut text = format!("the results are for {zone}, and no other zone is clearly worse");
     if let Some(metric) = first.map(|first| &first.objective.measure) {
-        let there = |other: &Tried| {
+        let in_other_zone = |other: &Tried| {
             let estimate = &other.figure(metric)?.estimate;
             Some(format!("{} in {} ({})", figure(estimate), other.name, number_of_runs(other.runs)))
         };
-        let values: Vec<String> = report.follow_up.other_zones.iter().filter_map(there).collect();
+        let values: Vec<String> = report.follow_up.other_zones.iter().filter_map(in_other_zone).collect();
         if !values.is_empty() {
             text =
                 format!("the results are for {zone}. In the other zones, {}: {}", heading(metric), values.join(", "));
@@ -133,8 +134,8 @@ fn of_one_zone(document: &Document, verdict: &Verdict) -> Vec<Sentence> {
     for other in &document.follow_up.other_zones {
         match (worse(verdict, other, name(plan, zone)), other.figure(first)) {
             (Some(sentence), _) => sentences.push(sentence),
-            (None, Some(there)) => {
-                values.push(format!("{} in {}", figure(&there.estimate), other.name));
+            (None, Some(in_other_zone)) => {
+                values.push(format!("{} in {}", figure(&in_other_zone.estimate), other.name));
                 runs = runs.min(other.runs);
             }
             (None, None) => {}
@@ -156,32 +157,36 @@ fn of_one_zone(document: &Document, verdict: &Verdict) -> Vec<Sentence> {
 /// Returns a sentence if another zone misses an objective that the affected zone does not, or makes a met objective
 /// inconclusive.
 fn worse(verdict: &Verdict, other: &Tried, affected: &str) -> Option<Sentence> {
-    let worse_result = |here: &Judgement| {
-        let there = other.figure(&here.objective.measure).filter(|_| here.objective.variant.is_none())?;
+    let worse_result = |in_this_zone: &Judgement| {
+        let in_other_zone =
+            other.figure(&in_this_zone.objective.measure).filter(|_| in_this_zone.objective.variant.is_none())?;
         // A few runs are often inconclusive, so raise a doubt only if the mean is worse than every run in the affected
         // zone.
-        let ([low, high], mean) = (here.estimate.as_ref()?.range?, there.estimate.mean?);
-        let is_doubtful = !here.objective.keeps(mean) && !(low..=high).contains(&mean);
-        match (here.outcome, there.outcome) {
-            (Judged::Met | Judged::Open, Judged::Missed) => Some(there),
-            (Judged::Met, Judged::Open) if is_doubtful => Some(there),
+        let ([low, high], mean) = (in_this_zone.estimate.as_ref()?.range?, in_other_zone.estimate.mean?);
+        let is_doubtful = !in_this_zone.objective.keeps(mean) && !(low..=high).contains(&mean);
+        match (in_this_zone.outcome, in_other_zone.outcome) {
+            (Judged::Met | Judged::Open, Judged::Missed) => Some(in_other_zone),
+            (Judged::Met, Judged::Open) if is_doubtful => Some(in_other_zone),
             _ => None,
         }
     };
-    let there =
-        verdict.objectives.iter().filter_map(worse_result).min_by_key(|there| there.outcome != Judged::Missed)?;
+    let in_other_zone = verdict
+        .objectives
+        .iter()
+        .filter_map(worse_result)
+        .min_by_key(|in_other_zone| in_other_zone.outcome != Judged::Missed)?;
     let why = other
         .why
         .as_ref()
         .filter(|_| !verdict.missed)
         .map_or_else(String::new, |why| format!(". The cause is that {why}"));
-    let (word, runs) = (there.outcome.word().to_uppercase(), number_of_runs(other.runs));
+    let (word, runs) = (in_other_zone.outcome.word().to_uppercase(), number_of_runs(other.runs));
     let text = format!(
         "{word} if {} fails instead of {affected}: {} ({runs}){why}",
         other.name,
-        clause::exact(&there.estimate)
+        clause::exact(&in_other_zone.estimate)
     );
-    Some(Sentence { outcome: Some(there.outcome), ..Label::But.sentence(text) })
+    Some(Sentence { outcome: Some(in_other_zone.outcome), ..Label::But.sentence(text) })
 }
 
 /// Names a zone whose failure the plan suggests would be worse. Used when no other zone was simulated.

@@ -159,10 +159,10 @@ impl<'a> Sheet<'a> {
             let name = zone_name(self.plan, zone).to_owned();
             let name = if self.moment.dark.contains(&zone) { format!("{name}: down") } else { name };
             self.text("zone", x + 10.0, top + 31.0, width - 20.0, &name);
-            let here: Vec<bool> =
+            let zone_servers: Vec<bool> =
                 self.moment.servers.iter().filter(|(at, _)| *at == zone).map(|(_, is_up)| *is_up).collect();
-            for (n, is_up) in here.iter().enumerate() {
-                let share = (width - 20.0) / here.len() as f64;
+            for (n, is_up) in zone_servers.iter().enumerate() {
+                let share = (width - 20.0) / zone_servers.len() as f64;
                 let bounds =
                     self.boxed("server", x + 10.0 + n as f64 * share, top + 40.0, share - 4.0, "API server", *is_up);
                 if *is_up {
@@ -221,8 +221,8 @@ impl<'a> Sheet<'a> {
         for (n, interface) in self.moment.interfaces.iter().enumerate() {
             let (x, width) = self.column(interface.zone);
             let before = self.moment.interfaces[..n].iter().filter(|other| other.zone == interface.zone).count();
-            let here = self.moment.interfaces.iter().filter(|other| other.zone == interface.zone).count();
-            let share = (width - 44.0) / here as f64;
+            let in_zone = self.moment.interfaces.iter().filter(|other| other.zone == interface.zone).count();
+            let share = (width - 44.0) / in_zone as f64;
             let x = x + 22.0 + before as f64 * share;
             let text = format!("EKS ENI {}", interface.address);
             let bounds = self.boxed("interface", x, strip, share - 4.0, &text, interface.works);
@@ -295,8 +295,8 @@ impl<'a> Sheet<'a> {
         self.text("small", x + 6.0, top + 27.0, width - 12.0, &format!("{free} free IP addresses"));
         let mut y = top + 33.0;
         for (nat, gateway) in network.nat_gateways.iter().enumerate() {
-            let here = gateway.subnet.map_or(subnet.public && gateway.zone == subnet.zone, |at| at == index);
-            if here {
+            let is_in_subnet = gateway.subnet.map_or(subnet.public && gateway.zone == subnet.zone, |at| at == index);
+            if is_in_subnet {
                 let is_up = self.moment.nat_lives.get(nat).copied().unwrap_or(true);
                 let text = format!("NAT gateway {}", gateway.address);
                 let bounds = self.boxed("gateway", x + 6.0, y, width - 12.0, &text, is_up);
@@ -328,12 +328,12 @@ impl<'a> Sheet<'a> {
             };
             let at = self.boxed("nodes", x, y, width, &text, !is_zone_down);
             y += BOX + GAP;
-            let here = |path: &&Path| {
+            let is_from_subnet = |path: &&Path| {
                 let nodes = path.nodes.as_ref();
                 nodes.is_some_and(|nodes| nodes.zone == zone && groups.contains(&nodes.group.as_str()))
             };
             let to_api = |path: &&Path| matches!(path.flow, Flow::Endpoint | Flow::Service);
-            let paths: Vec<Path> = self.moment.paths.iter().filter(here).filter(to_api).cloned().collect();
+            let paths: Vec<Path> = self.moment.paths.iter().filter(is_from_subnet).filter(to_api).cloned().collect();
             let name = format!("nodes in {}", zone_name(plan, zone));
             self.sources.push(Source { name, at, zone: Some(zone), connected: false, ways: paths });
         }
@@ -410,9 +410,9 @@ impl<'a> Sheet<'a> {
     /// Returns the running API server in `zone` that is nearest to `x`, and the point on its bottom edge where a line
     /// ends.
     fn living_server(&self, zone: ZoneId, x: f64) -> Option<(f64, Spot)> {
-        let here = self.servers.iter().filter(|(at, _)| *at == zone);
+        let zone_servers = self.servers.iter().filter(|(at, _)| *at == zone);
         // With very many servers, a box is narrower than its margins, so `clamp` would panic.
-        let anchors = here.map(|(_, bounds)| (x.min(bounds.right - 8.0).max(bounds.left + 8.0), *bounds));
+        let anchors = zone_servers.map(|(_, bounds)| (x.min(bounds.right - 8.0).max(bounds.left + 8.0), *bounds));
         anchors.min_by(|(one, _), (other, _)| (one - x).abs().total_cmp(&(other - x).abs()))
     }
 
@@ -473,15 +473,15 @@ impl<'a> Sheet<'a> {
         if nat_zone == zone {
             self.line("public", &[(from.left, from.middle()), (lane, from.middle()), (lane, low), (bounds.left, low)]);
         } else {
-            let (there, across) = (self.column(nat_zone).0 + 6.0, self.buses[4]);
+            let (nat_lane, across) = (self.column(nat_zone).0 + 6.0, self.buses[4]);
             self.line(
                 "public",
                 &[
                     (from.left, from.middle()),
                     (lane, from.middle()),
                     (lane, across),
-                    (there, across),
-                    (there, low),
+                    (nat_lane, across),
+                    (nat_lane, low),
                     (bounds.left, low),
                 ],
             );

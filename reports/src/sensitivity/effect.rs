@@ -20,7 +20,7 @@ const ERROR: f64 = 0.05;
 pub struct Effect {
     /// The estimate; `None` if no run gave the metric a value.
     pub value: Option<f64>,
-    /// Its 95 % interval; `None` with a single run.
+    /// The 95 % confidence interval; `None` with a single run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<[f64; 2]>,
     /// Whether some run ended before the wait did, so that the value is a lower bound.

@@ -78,10 +78,10 @@ impl Sensitivity {
     fn holding(&self) -> Option<String> {
         let holding = self.with_conclusion(Conclusion::Holds);
         let runs = || holding.iter().flat_map(|entry| &entry.ends).map(|end| end.runs).filter(|runs| *runs > 0);
-        let each = reruns(runs().min()?, runs().max()?) + if runs().count() > 1 { " each" } else { "" };
+        let rerun_count = reruns(runs().min()?, runs().max()?) + if runs().count() > 1 { " each" } else { "" };
         let zone = self.zone.as_ref().map_or_else(String::new, |zone| format!(", with {zone} failing"));
         let verb = if self.verdict == Judged::Open { "stays OPEN" } else { "holds" };
-        let text = format!("the verdict {verb} for plausible values of {} ({each}{zone})", titles(&holding));
+        let text = format!("the verdict {verb} for plausible values of {} ({rerun_count}{zone})", titles(&holding));
         Some(self.largest_change(&holding).map_or(text.clone(), |change| format!("{text}. {change}")))
     }
 

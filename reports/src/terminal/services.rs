@@ -18,7 +18,8 @@ impl Screen {
             return;
         }
         let unlimited = Style { colour: false, width: usize::MAX };
-        let is_too_wide = text_table(&headings, &rows).lines(unlimited).iter().any(|it| width(it) > self.style.width);
+        let is_too_wide =
+            text_table(&headings, &rows).lines(unlimited).iter().any(|line| width(line) > self.style.width);
         // Names must stay whole, so causes that do not fit go below their rows.
         let mut causes = vec![String::new()];
         if is_too_wide && headings.pop_if(|(heading, _)| heading == blast_radius::CAUSE).is_some() {

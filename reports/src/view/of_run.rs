@@ -58,14 +58,15 @@ impl Report {
         });
         let deciding = self.deciding_assumption();
         sentences.extend(evidence.clone().map(|text| Label::Check.sentence(text)));
-        let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
+        let shows_single_replicas =
+            self.blast_radius.down.iter().any(|candidate| candidate.replicas == 1 && !candidate.is_brief());
         let mut notes = notes::of_sentences(&sentences, &self.measurement_warnings(), |label, text| match label {
             // The headline and the services table already show the effect of single replicas.
             Label::Warning if shows_single_replicas && warnings::lists_single_replicas(&self.plan, text) => {
                 Some(Importance::Context)
             }
             // A check that confirms the verdict is not a caveat.
-            Label::Check if [&deciding, &evidence].iter().all(|it| it.as_deref() != Some(text)) => {
+            Label::Check if [&deciding, &evidence].iter().all(|candidate| candidate.as_deref() != Some(text)) => {
                 Some(Importance::Main)
             }
             // The remaining `down` sentences are about variants, so they do not affect this verdict.
@@ -85,8 +86,8 @@ impl Report {
     /// Returns the text of the sentence that names an assumption on which the verdict depends.
     fn deciding_assumption(&self) -> Option<String> {
         let sensitivity = self.sensitivity.as_ref()?;
-        let decides =
-            [Conclusion::Decides, Conclusion::MayDecide].map(|it| !sensitivity.with_conclusion(it).is_empty());
+        let decides = [Conclusion::Decides, Conclusion::MayDecide]
+            .map(|conclusion| !sensitivity.with_conclusion(conclusion).is_empty());
         sensitivity.sentences().into_iter().next().filter(|_| decides.contains(&true)).map(|sentence| sentence.text)
     }
 }

@@ -271,7 +271,7 @@ mod tests {
     fn failed_write_leaves_only_the_earlier_output() {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let out = parent.path().join("out");
-        replace_directory(&out, record).expect("nothing stands in the way");
+        replace_directory(&out, record).expect("the output is written");
         let error = replace_directory(&out, |staging| {
             let path = staging.join("report.html");
             fs::write(&path, "half").expect("writable");
@@ -310,7 +310,7 @@ mod tests {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let out = parent.path().join("a/b/out");
         replace_directory(&out, |_| Ok(vec![])).expect("parents are made");
-        replace_directory(&out, |_| Ok(vec![])).expect("an empty directory is nobody's");
+        replace_directory(&out, |_| Ok(vec![])).expect("an empty directory can be replaced");
     }
 
     #[test]
@@ -318,13 +318,13 @@ mod tests {
         let parent = tempfile::tempdir().expect("a temporary directory");
         let out = parent.path().join("out");
         fs::create_dir_all(out.join(format!("{WITHIN}0"))).expect("writable");
-        within(&out, &out, record).expect("nothing stands in the way");
+        within(&out, &out, record).expect("the output is written");
         fs::write(out.join("run.log"), "took 1 s").expect("writable");
         fs::write(out.join("plots/b.png"), "b").expect("writable");
-        check_place(&out).expect("ours, and what a killed run of ours left");
+        check_place(&out).expect("earlier output and leftovers are accepted");
         within(&out, &out, record).expect("an earlier output");
         assert_eq!(names(&out.join("plots")), [PathBuf::from("a.png")]);
-        assert!(!out.join("run.log").exists(), "what the new output has not is gone");
+        assert!(!out.join("run.log").exists(), "stale files are removed");
         assert_eq!(names(parent.path()), [PathBuf::from("out")]);
     }
 
@@ -337,7 +337,7 @@ mod tests {
             fs::write(parent.path().join(name).join("record.json"), "half").expect("writable");
         }
         let _alive = hold(&parent.path().join(".out.writing-2")).expect("locks");
-        replace_directory(&parent.path().join("out"), record).expect("nothing stands in the way");
+        replace_directory(&parent.path().join("out"), record).expect("the output is written");
         let stay = [".other.writing-1", ".out.writing-2", ".out.writing-x", "out"].map(PathBuf::from);
         assert_eq!(names(parent.path()), stay);
     }
@@ -354,7 +354,7 @@ mod tests {
                         let [new, old] = ["new", "old"].map(|role| parent.join(format!("{role}-{run}")));
                         fs::create_dir(&new).expect("writable");
                         record(&new).expect("writable");
-                        exchange(&new, out, &old).expect("each has its turn");
+                        exchange(&new, out, &old).expect("the swap succeeds after retries");
                     }
                 });
             }

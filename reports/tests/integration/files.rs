@@ -85,7 +85,7 @@ fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
 fn write_creates_all_files_and_replaces_earlier_output() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("az-failure-1");
-    let written = write_all(&common::document(8), &out).expect("nothing stands in the way");
+    let written = write_all(&common::document(8), &out).expect("the output is written");
     assert!(written.iter().all(|path| path.is_file()));
     for name in ["record.json", "report.html", "summary.txt", "plots/api-latency.svg", "plots/case-3-nodes.png"] {
         assert!(written.contains(&out.join(name)), "{name}");
@@ -94,17 +94,17 @@ fn write_creates_all_files_and_replaces_earlier_output() {
     assert_eq!(first.len(), written.len());
     fs::write(out.join("run.log"), "took 1 s").expect("writable");
     write_all(&common::document(1), &out).expect("an earlier output");
-    assert!(!out.join("plots/case-3-nodes.png").exists(), "what the new run has not is gone");
+    assert!(!out.join("plots/case-3-nodes.png").exists(), "stale files are removed");
     write_all(&common::document(8), &out).expect("an earlier output");
     assert_eq!(contents(&out), first);
-    assert_eq!(fs::read_dir(parent.path()).expect("readable").count(), 1, "nothing lies beside it");
+    assert_eq!(fs::read_dir(parent.path()).expect("readable").count(), 1, "no staging directory remains");
 }
 
 #[test]
 fn foreign_file_prevents_replacing_the_output() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("out");
-    write_all(&common::document(1), &out).expect("nothing stands in the way");
+    write_all(&common::document(1), &out).expect("the output is written");
     for name in ["notes.md", "plots/mine.txt"] {
         fs::write(out.join(name), "mine").expect("writable");
         let error = write_all(&common::document(1), &out).expect_err("it would be lost");
@@ -129,7 +129,7 @@ fn run_log_is_written_last() {
     let out = parent.path().join("out");
     let log = || "took 1 s".to_owned();
     let written = reports::write_all(&common::document(1), &out, Writing { log: Some(&log), stop: None });
-    assert_eq!(written.expect("nothing stands in the way").last(), Some(&out.join("run.log")));
+    assert_eq!(written.expect("the output is written").last(), Some(&out.join("run.log")));
     assert_eq!(fs::read_to_string(out.join("run.log")).expect("written"), "took 1 s");
 }
 

@@ -34,7 +34,7 @@ fn built_in_scenario_timelines_match_snapshots() {
         let request = Request { scenario, cluster: None, sets: &[], still: false };
         let plan = Arc::new(load(&request).unwrap_or_else(|errors| panic!("{scenario}: {errors}")));
         let mut run = Run::start(&plan, 1, 0);
-        run.run_until(plan.end()).expect("time goes on");
+        run.run_until(plan.end()).expect("time advances");
         let record = run.finish();
         insta::assert_snapshot!(scenario, transcript(&record));
     }
@@ -52,7 +52,7 @@ fn transcript(record: &Record) -> String {
     for event in record.timeline.iter().filter(|event| event.weight >= Weight::Step) {
         let cause = event.cause.map_or_else(String::new, |cause| format!("<- {cause}"));
         writeln!(text, "{:>4} {cause:<7} {}  {}  [{}]", event.id, when(event), event.text, event.kind)
-            .expect("a String takes all");
+            .expect("writing to a String cannot fail");
     }
     text
 }

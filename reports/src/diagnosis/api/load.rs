@@ -40,7 +40,7 @@ pub(super) fn peak_demand(record: &DetailedRecord) -> Option<String> {
 /// Returns the cause behind a rejection or utilization metric, as a part with amount 1.
 pub(super) fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Part {
     let controller_resources = [Resource::Scheduler, Resource::SchedulerClient, Resource::ControllerClients];
-    let part = match controller_resources.into_iter().find(|of| metric.strip_prefix("limit.") == Some(of.name())) {
+    let part = match controller_resources.into_iter().find(|kind| metric.strip_prefix("limit.") == Some(kind.name())) {
         Some(resource) => {
             let text = format!("creating and deleting pods uses the {}", resource.words());
             Part::new(Stage::Queueing, Cause::ControllerRate, Subject::Cluster, 1.0, text)
