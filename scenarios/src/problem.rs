@@ -153,15 +153,6 @@ pub(crate) fn shortened(text: &str) -> String {
     }
 }
 
-/// Lists the first `shown` names and counts the rest: `a, b, c and 4 more`.
-pub(crate) fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
-    let first: Vec<&str> = names.iter().take(shown).map(AsRef::as_ref).collect();
-    match names.len() - first.len() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
-    }
-}
-
 /// Returns the first 80 characters of a name in lowercase. The limit bounds the cost of comparing two names.
 fn normalized(name: &str) -> String {
     name.chars().take(80).flat_map(char::to_lowercase).collect()

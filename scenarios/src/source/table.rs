@@ -15,6 +15,7 @@ pub(crate) use time::{Clock, TimeSurvey, elapsed_nanos, is_date, is_time_of_day}
 
 use crate::problem::{InputError, expected, quoted, shortened};
 use csv::{ReaderBuilder, StringRecord};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::NoteKind;
 use std::path::Path;
 
@@ -241,11 +242,7 @@ pub(crate) fn key(name: &str) -> String {
 
 /// Lists the first 12 names and counts the rest.
 pub(crate) fn listed(names: &[String]) -> String {
-    const SHOWN: usize = 12;
-    match names.len() > SHOWN {
-        true => format!("{} and {} more", names[..SHOWN].join(", "), names.len() - SHOWN),
-        false => names.join(", "),
-    }
+    short_list(names, 12, ListStyle::Commas)
 }
 
 fn is_digits(text: &str) -> bool {

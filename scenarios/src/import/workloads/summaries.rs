@@ -2,6 +2,7 @@
 
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
+use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeMap;
 
 /// The objects that each note is about, by whether it is a warning and by its text.
@@ -22,11 +23,8 @@ impl Summaries {
     /// Reports each note, at the first of its objects by name.
     pub fn report(self, diagnostics: &mut Diagnostics) {
         for ((is_warning, text), objects) in self.0 {
-            let Some((first, line)) = objects.first_key_value() else { continue };
-            let about = match objects.len() {
-                1 => first.clone(),
-                count => format!("{first} and {} more", count - 1),
-            };
+            let Some(line) = objects.values().next() else { continue };
+            let about = short_list(objects.keys(), 1, ListStyle::Commas);
             let list = if is_warning { &mut diagnostics.warnings } else { &mut diagnostics.assumed };
             list.push(Remark { line: *line, about, text });
         }

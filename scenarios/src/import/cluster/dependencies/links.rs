@@ -5,6 +5,7 @@ use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::told::UNTIL_LISTED;
 use crate::scenario::tree::{Item, Line};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::DependencyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -69,7 +70,7 @@ impl Candidates {
             let text = format!(
                 "no workload's configuration refers to an endpoint of {}. Their outages are reported, but fail no \
                  requests unless you add [[calls]]",
-                some_of(uncalled.map(|(_, name)| name.as_str()))
+                list_names(uncalled.map(|(_, name)| name.as_str()))
             );
             diagnostics.assumed.push(Remark { line: self.all[*first].line, about: "dependencies".to_owned(), text });
         }
@@ -104,7 +105,7 @@ impl Candidates {
             }
         }
         if let Some(first) = elsewhere.first() {
-            let names = some_of(elsewhere.iter().map(|candidate| candidate.name.as_str()));
+            let names = list_names(elsewhere.iter().map(|candidate| candidate.name.as_str()));
             let text = format!("ignored, because they are in another VPC and no workload refers to them: {names}");
             diagnostics.assumed.push(Remark { line: first.line, about: "dependencies".to_owned(), text });
         }
@@ -185,7 +186,7 @@ fn warn_of_unknown_hosts<'h>(
         let text = format!(
             "the input does not describe {}, and faults only affect hosts that it describes or that [[dependencies]] \
              lists; {advice}",
-            some_of(hosts.into_iter())
+            list_names(hosts.into_iter())
         );
         let needed = (described[service] + unknown[service].len()) as u64;
         diagnostics.lapses.insert(text.clone(), (UNTIL_LISTED[service], needed));
@@ -215,6 +216,6 @@ fn unique(name: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
 }
 
 /// Lists the first names and counts the rest: `a, b, c and 2 more`.
-fn some_of<'n>(names: impl Iterator<Item = &'n str>) -> String {
-    crate::problem::some_of(&names.collect::<Vec<_>>(), NAMED)
+fn list_names<'n>(names: impl Iterator<Item = &'n str>) -> String {
+    short_list(names, NAMED, ListStyle::Commas)
 }

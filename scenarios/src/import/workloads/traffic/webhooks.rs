@@ -7,6 +7,7 @@ use super::super::namespaces::Namespaces;
 use super::super::owners::{Key, Owners};
 use super::super::selectors::{Labels, Selector};
 use super::{BTreeSet, Diagnostics, Line, Name, Part, Remarks, Table, Traffic, is_name, unique};
+use sim_eks::internal::{ListStyle, short_list};
 
 /// The maximum number of webhooks in a scenario.
 const WEBHOOKS_MAX: usize = 100;
@@ -214,12 +215,12 @@ impl Traffic {
         let Some(webhook) = webhooks.find(depends_on_labels) else { return };
         let used: BTreeSet<&str> = owners.workloads.keys().map(|key| key.namespace.as_str()).collect();
         let unknown: Vec<&str> = used.into_iter().filter(|name| !self.namespaces.contains_key(*name)).collect();
-        if let Some(first) = unknown.first() {
-            let more = if unknown.len() > 1 { format!(" and {} more", unknown.len() - 1) } else { String::new() };
+        if !unknown.is_empty() {
+            let names = short_list(unknown, 1, ListStyle::Commas);
             let mut remarks = Remarks::new("webhooks");
             remarks.assume(
                 webhook.line,
-                format!("no labels are assumed for the Namespace {first}{more}, which the input does not include"),
+                format!("no labels are assumed for the Namespace {names}, which the input does not include"),
             );
             remarks.tell(diagnostics);
         }
