@@ -1,4 +1,4 @@
-//! A kubelet as a client: its connection, how its lease renewals go, and whether the API agrees on its node's status.
+//! The kubelet as an API client: its connection, lease renewal backoff and pending node status update.
 
 use crate::cause::Cause;
 use crate::engine::clients::informer::Informer;
@@ -6,38 +6,38 @@ use crate::engine::clients::outage::Outage;
 use crate::parameters::KubeletParameters;
 use sim_kernel::{SimDuration, SimTime};
 
-/// One kubelet. Its fields stay in this order: a heartbeat needs those of the first 64 bytes, which memory brings at once.
+/// The API client state of a kubelet. The field order keeps all that a heartbeat reads in the first cache line.
 #[derive(Clone, Debug)]
 #[repr(C, align(64))]
 pub struct Kubelet {
-    /// Its connection.
+    /// The index of the kubelet's connection.
     pub connection: u32,
-    /// Requests so far: the ordinal of their draws.
+    /// The number of requests sent, which is the ordinal of their random draws.
     pub requests: u32,
     generation: u32,
     running: bool,
-    /// Whether its next look at the status is set.
+    /// Whether the next node status check is scheduled.
     looks: bool,
-    /// Times in which it had nothing but failures.
+    /// The periods in which all requests failed.
     pub outage: Outage,
     failed_renewals: u64,
     backoff: SimDuration,
     differs: Option<Cause>,
-    /// What it has listed and watches.
+    /// The list and watch state.
     pub informer: Informer,
 }
 
-/// When a kubelet renews again after a failure.
+/// The timing of the next lease renewal after a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retry {
-    /// At once: its round of tries is not over.
+    /// Immediately, because retries remain.
     AtOnce,
-    /// After a pause that grows from round to round.
+    /// After an exponential backoff.
     After(SimDuration),
 }
 
 impl Kubelet {
-    /// A kubelet over `connection` that does not run yet.
+    /// Creates a stopped kubelet that uses `connection`.
     pub fn new(connection: u32) -> Self {
         Kubelet {
             connection,
@@ -53,22 +53,22 @@ impl Kubelet {
         }
     }
 
-    /// Which life it is in, for events.
+    /// Returns the process generation. Events of an earlier generation are stale.
     pub fn generation(&self) -> u32 {
         self.generation
     }
 
-    /// Whether it runs.
+    /// Returns whether the kubelet is running.
     pub fn is_running(&self) -> bool {
         self.running
     }
 
-    /// It runs from the beginning of the run on.
+    /// Marks the kubelet as running at time zero.
     pub fn runs_from_the_start(&mut self) {
         self.running = true;
     }
 
-    /// The process begins. Returns its new generation.
+    /// Starts the process and returns its new generation.
     pub fn starts(&mut self) -> u32 {
         self.running = true;
         self.renewed();
@@ -78,48 +78,48 @@ impl Kubelet {
         self.generation
     }
 
-    /// The process dies with its instance.
+    /// Stops the process, which invalidates its scheduled events.
     pub fn dies(&mut self, now: SimTime) {
         self.running = false;
         self.outage.ends(now);
         self.generation += 1;
     }
 
-    /// A renewal succeeded: the next failure begins a new round.
+    /// Resets the backoff after a successful lease renewal.
     pub fn renewed(&mut self) {
         self.failed_renewals = 0;
         self.backoff = SimDuration::ZERO;
     }
 
-    /// A renewal failed.
+    /// Records a failed lease renewal and returns when to retry.
     pub fn renewal_failed(&mut self, timing: &KubeletParameters) -> Retry {
         self.failed_renewals += 1;
         if self.failed_renewals < timing.lease_tries {
             return Retry::AtOnce;
         }
-        let pause = self.backoff.max(timing.lease_retry_backoff_base);
-        self.backoff = (pause * 2).min(timing.lease_retry_backoff_max);
-        Retry::After(pause)
+        let delay = self.backoff.max(timing.lease_retry_backoff_base);
+        self.backoff = (delay * 2).min(timing.lease_retry_backoff_max);
+        Retry::After(delay)
     }
 
-    /// The API has another opinion of its node's status. Returns whether the next look must be set: one is enough.
+    /// Marks the node status in the API as outdated. Returns whether the caller must schedule a status check.
     pub fn disagrees(&mut self, cause: Cause) -> bool {
         self.differs.get_or_insert(cause);
         self.running && !std::mem::replace(&mut self.looks, true)
     }
 
-    /// It looks at the status, in its round. Returns whether there is something to report.
+    /// Runs the periodic status check. Returns whether the status must be reported.
     pub fn looks(&mut self) -> bool {
         self.looks = false;
         self.differs.is_some()
     }
 
-    /// What brought the other opinion about.
+    /// Returns the cause of the outdated node status.
     pub fn disagreement(&self) -> Cause {
         self.differs.flatten()
     }
 
-    /// The API has what it reported.
+    /// Marks the node status in the API as up to date.
     pub fn agrees(&mut self) {
         self.differs = None;
     }
@@ -131,19 +131,19 @@ mod tests {
     use crate::parameters::Parameters;
 
     #[test]
-    fn five_tries_go_back_to_back_then_pauses_double_up_to_seven_seconds() {
+    fn lease_renewal_backs_off_after_five_attempts_up_to_seven_seconds() {
         let timing = Parameters::default().kubelet;
         let mut kubelet = Kubelet::new(0);
         let retries: Vec<Retry> = (0..12).map(|_| kubelet.renewal_failed(&timing)).collect();
         assert_eq!(retries[..4], [Retry::AtOnce; 4]);
-        let pauses = [200, 400, 800, 1600, 3200, 6400, 7000, 7000].map(|ms| Retry::After(SimDuration::from_millis(ms)));
-        assert_eq!(retries[4..], pauses);
+        let delays = [200, 400, 800, 1600, 3200, 6400, 7000, 7000].map(|ms| Retry::After(SimDuration::from_millis(ms)));
+        assert_eq!(retries[4..], delays);
         kubelet.renewed();
         assert_eq!(kubelet.renewal_failed(&timing), Retry::AtOnce);
     }
 
     #[test]
-    fn a_kubelet_sets_one_look_however_often_the_api_disagrees() {
+    fn outdated_status_schedules_only_one_check() {
         let mut kubelet = Kubelet::new(0);
         assert!(!kubelet.disagrees(None), "it does not run");
         kubelet.starts();

@@ -1,8 +1,8 @@
-//! The CPU of nodes: the one place where requests, `load`, stress and starting containers compete.
+//! The CPU model, in which requests, `load`, stress and starting containers compete for a node's cores.
 //!
-//! Amounts are millicores, and work is millicore-seconds. Only pods that can use CPU are kept, and only their nodes.
-//! Requests run in `sim-traffic`, within the shares that [`node::NodeCpu::plan`] gives them. All other work is a fluid,
-//! which gets its share of what the requests have left.
+//! Amounts are in millicores, and work is in millicore-seconds. Only pods that can use CPU are tracked, with their
+//! nodes. Requests run in `sim-traffic`, within the shares that [`node::NodeCpu::plan`] allocates. All other work is
+//! modelled as a fluid that shares the remaining CPU.
 
 pub(crate) mod instance;
 pub(crate) mod node;
@@ -20,18 +20,18 @@ use std::collections::BTreeMap;
 use tenant::Tenant;
 use usage::PodUsage;
 
-/// The CPU of all nodes on which something uses it.
+/// The CPU state of all nodes that have CPU usage.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Cpu {
-    /// By workload.
+    /// Indexed by workload.
     pub profiles: Vec<Profile>,
     /// Boxed, since a node leaves the map while its tenants change.
     pub nodes: BTreeMap<NodeId, Box<NodeCpu>>,
     pub samples: Samples,
-    /// The totals of the containers that have ended, by the entity of their pod.
+    /// The usage totals of terminated containers, by pod entity.
     pub ended: BTreeMap<u64, PodUsage>,
     pub syncs: Syncs,
-    /// Whether no pod and no `load` has changed since the loads were divided.
+    /// Whether the division of each `load` among pods is up to date.
     pub are_loads_spread: bool,
     /// Whether nothing has changed since the last scrape.
     pub are_samples_current: bool,
@@ -46,12 +46,12 @@ impl Cpu {
         self.nodes.values().flat_map(|node| &node.tenants)
     }
 
-    /// Brings the totals of all nodes up to the latest sync.
+    /// Brings the totals of all dormant nodes up to the latest sync.
     pub fn wake_all(&mut self) {
         self.nodes.values_mut().for_each(|node| node.wake(self.syncs, &self.profiles));
     }
 
-    /// Keeps the totals of a container that has ended.
+    /// Saves the totals of a terminated container.
     pub fn retire(&mut self, tenant: Tenant) {
         if tenant.usage.seconds > 0.0 {
             self.ended.entry(tenant.entity).and_modify(|sum| sum.add(&tenant.usage)).or_insert(tenant.usage);

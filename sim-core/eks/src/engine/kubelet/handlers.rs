@@ -1,4 +1,4 @@
-//! Event handlers.
+//! Event handlers for node heartbeats, the pod lifecycle, image pulls, probes, CPU and node-pressure eviction.
 
 pub(crate) mod aws_services;
 pub(crate) mod cpu;

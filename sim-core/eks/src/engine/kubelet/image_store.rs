@@ -1,62 +1,62 @@
-//! The images of a node on their way: the queue of its pulls, and what they share of its network and its disk.
+//! A node's image pulls: their queue, and how they share the node's network and disk.
 //!
 //! ```text
-//! asked for -> (its turn) -> registry asked -> download, unpacked layer by layer behind it -> last layer -> there
+//! queued -> registry request -> download and unpack in parallel -> unpack the last layer -> cached
 //! ```
 //!
-//! Pulls that run at once share the node's bandwidth and its disk equally; one image alone comes no faster than its
-//! connections do. Layers are unpacked while others still come, but for the last one. Pods that want an image that is on
-//! its way wait for the same pull. What a node has is kept with the node: this table has a row only for one that pulls.
+//! Concurrent pulls share the node's bandwidth and disk equally, and each is also limited by its own connections. All
+//! layers but the last are unpacked during the download. Pods that need the same image wait for the same pull. Cached
+//! images are stored with the node, so only nodes that pull have an entry here.
 
 use crate::ids::{ImageId, NodeId, PodId};
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 
-/// What pulls on a node keep to. Rates are in bytes a second.
+/// The limits on a node's pulls. Rates are in bytes per second.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct PullSettings {
-    /// Pulls that run at once; `None` for any number.
+    /// The maximum number of concurrent pulls, or `None` for no limit.
     pub parallel: Option<usize>,
-    /// What the network of a node brings for all pulls together.
+    /// The download rate of all pulls together.
     pub bandwidth: f64,
-    /// What it brings for one image.
+    /// The download rate of one image.
     pub image_rate: f64,
-    /// What its disk takes of unpacked layers.
+    /// The rate at which the disk writes unpacked layers.
     pub unpack_rate: f64,
-    /// Pulls that a kubelet begins in a second in the long run.
+    /// The sustained pulls per second (`registryPullQPS`).
     pub qps: f64,
-    /// Pulls that it begins at once.
+    /// The burst size of pulls (`registryBurst`).
     pub burst: u64,
 }
 
-/// An image as it is pulled: which, and which template's.
+/// An image and the revision of the pod template that uses it.
 pub type ImageKey = (ImageId, u32);
 
-/// What is to be moved for an image. In bytes.
+/// The size of a pull, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct PullSize {
-    /// To be downloaded.
+    /// The bytes to download.
     pub download: f64,
-    /// To be unpacked while others still come.
+    /// The bytes to unpack during the download.
     pub unpack: f64,
-    /// To be unpacked when everything is there.
+    /// The bytes to unpack after the download.
     pub last: f64,
 }
 
-/// A pod that waits for an image, and in which of its lives.
+/// A pod that waits for an image, with its container generation.
 pub type Waiter = (PodId, u32);
 
-/// How far a pull is.
+/// The phase of a pull.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Phase {
-    /// Others are before it.
+    /// Waiting for earlier pulls.
     Queued,
-    /// The registry is asked until then.
+    /// Waiting for the registry's response.
     Asks { until: SimTime },
-    /// So many bytes are still to be downloaded and unpacked.
+    /// Downloading and unpacking, with the remaining bytes.
     Moves { download: f64, unpack: f64 },
-    /// So many bytes of the last layer are still to be unpacked.
+    /// Unpacking the last layer, with the remaining bytes.
     Last { unpack: f64 },
 }
 
@@ -68,7 +68,7 @@ struct Pull {
     waiters: Vec<Waiter>,
 }
 
-/// Less than a byte is nothing.
+/// The remaining bytes below which a transfer is complete.
 const NOTHING: f64 = 0.5;
 
 /// The pulls of a node.
@@ -77,21 +77,21 @@ pub struct ImageStore {
     settings: PullSettings,
     pulls: Vec<Pull>,
     limit: TokenBucket,
-    /// Until when the node may use the registry's token that it has.
+    /// The expiry of the node's registry token.
     pub token_until: SimTime,
     changed: SimTime,
     generation: u32,
 }
 
 impl ImageStore {
-    /// A node that has pulled nothing for a while.
+    /// Creates a store with no pulls and a full rate limiter.
     pub fn new(settings: PullSettings) -> Self {
         let limit = TokenBucket::per_second(settings.qps, settings.burst);
         let (token_until, changed) = (SimTime::ZERO, SimTime::ZERO);
         ImageStore { settings, pulls: Vec::new(), limit, token_until, changed, generation: 0 }
     }
 
-    /// A pod wants an image: it waits for the pull that runs, or for one that is queued now.
+    /// Adds a waiter to the pull of `image`, and queues the pull if there is none.
     pub fn wants(&mut self, image: ImageKey, size: PullSize, waiter: Waiter) {
         match self.pulls.iter_mut().find(|pull| pull.image == image) {
             Some(pull) => pull.waiters.push(waiter),
@@ -99,33 +99,33 @@ impl ImageStore {
         }
     }
 
-    /// The pull whose turn has come, if there is one: its image, and who asked for it first.
+    /// Returns the image and first waiter of the next pull that may start, if any.
     pub fn next_turn(&self) -> Option<(ImageKey, Waiter)> {
         let running = self.pulls.iter().filter(|pull| pull.phase != Phase::Queued).count();
-        let is_full = self.settings.parallel.is_some_and(|most| running >= most);
+        let is_full = self.settings.parallel.is_some_and(|limit| running >= limit);
         let mut queued = self.pulls.iter().filter(|pull| pull.phase == Phase::Queued && !is_full);
         queued.next().map(|pull| (pull.image, pull.waiters[0]))
     }
 
-    /// Whether the kubelet may begin another pull now; if so, it has.
+    /// Takes a token from the kubelet's pull rate limiter. Returns whether one was available.
     pub fn may_begin(&mut self, now: SimTime) -> bool {
         self.limit.take(now).is_ok()
     }
 
-    /// The registry is asked for an image, and answers at `until`.
+    /// Starts the pull of `image`. The registry responds at `until`.
     pub fn begins(&mut self, now: SimTime, image: ImageKey, until: SimTime) {
         self.advance(now);
         let pull = self.pulls.iter_mut().find(|pull| pull.image == image).expect("its turn has come");
         pull.phase = Phase::Asks { until };
     }
 
-    /// A pull cannot begin: who waited for it.
+    /// Removes a pull that failed to start, and returns its waiters.
     pub fn fails(&mut self, image: ImageKey) -> Vec<Waiter> {
         let at = self.pulls.iter().position(|pull| pull.image == image).expect("its turn has come");
         self.pulls.remove(at).waiters
     }
 
-    /// Time has come to `now`: an image that is there, and who waited for it. To be asked until there is none.
+    /// Advances to `now`, and removes and returns one completed pull with its waiters. Call until it returns `None`.
     pub fn arrived(&mut self, now: SimTime) -> Option<(ImageKey, Vec<Waiter>)> {
         self.advance(now);
         let is_done = |pull: &Pull| matches!(pull.phase, Phase::Last { unpack } if unpack < NOTHING);
@@ -134,7 +134,7 @@ impl ImageStore {
         Some((pull.image, pull.waiters))
     }
 
-    /// When something happens next if nobody comes before, and the generation of this foresight.
+    /// Returns the time of the next phase change and a new generation, which invalidates earlier predictions.
     pub fn foresees(&mut self) -> Option<(SimTime, u32)> {
         self.generation = self.generation.wrapping_add(1);
         let (download, unpack) = self.rates();
@@ -151,14 +151,15 @@ impl ImageStore {
         Some((due.min()?, self.generation))
     }
 
-    /// Whether a foresight still holds.
+    /// Returns whether the prediction with this generation is still valid.
     pub fn is_current(&self, generation: u32) -> bool {
         self.generation == generation
     }
 
-    /// What each download and each unpacking gets now.
+    /// Returns the current download rate and unpack rate of each pull.
     fn rates(&self) -> (f64, f64) {
-        let count = |of: fn(&Phase) -> bool| self.pulls.iter().filter(|pull| of(&pull.phase)).count().max(1) as f64;
+        let count =
+            |matches: fn(&Phase) -> bool| self.pulls.iter().filter(|pull| matches(&pull.phase)).count().max(1) as f64;
         let downloads = count(|phase| matches!(phase, Phase::Moves { download, .. } if *download >= NOTHING));
         let unpackings = count(|phase| match phase {
             Phase::Moves { unpack, .. } | Phase::Last { unpack } => *unpack >= NOTHING,
@@ -168,18 +169,18 @@ impl ImageStore {
         (bandwidth.min(self.settings.image_rate), disk)
     }
 
-    /// What moves has moved on, and phases that are over have given way to the next.
+    /// Advances all transfers and phases to `now`.
     fn advance(&mut self, now: SimTime) {
         let (download, unpack) = self.rates();
-        let passed = now.saturating_since(self.changed).as_secs_f64();
+        let elapsed = now.saturating_since(self.changed).as_secs_f64();
         self.changed = now;
         for pull in &mut self.pulls {
             match &mut pull.phase {
                 Phase::Moves { download: bytes, unpack: layers } => {
-                    *bytes = (*bytes - download * passed).max(0.0);
-                    *layers = (*layers - unpack * passed).max(0.0);
+                    *bytes = (*bytes - download * elapsed).max(0.0);
+                    *layers = (*layers - unpack * elapsed).max(0.0);
                 }
-                Phase::Last { unpack: bytes } => *bytes = (*bytes - unpack * passed).max(0.0),
+                Phase::Last { unpack: bytes } => *bytes = (*bytes - unpack * elapsed).max(0.0),
                 Phase::Queued | Phase::Asks { .. } => {}
             }
             pull.goes_on(now);
@@ -198,19 +199,19 @@ impl Pull {
     }
 }
 
-/// How long so many bytes take, to the next nanosecond.
+/// Returns the transfer time of `bytes`, rounded up.
 fn after(bytes: f64, rate: f64) -> SimDuration {
     SimDuration::from_nanos((bytes / rate * 1e9).ceil() as u64 + 1)
 }
 
-/// How far the start of a pod is that needs more than a cached image.
+/// The start progress of a pod that needs a pull or has init containers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// Init containers that have done their work.
+    /// The number of completed init containers.
     pub inits: u32,
-    /// Pulls in a row that have failed.
+    /// The number of consecutive failed pulls.
     pub failures: u8,
-    /// When it began to wait for the image that it waits for.
+    /// The time since which the pod has waited for its current image.
     pub waits_since: Option<SimTime>,
 }
 
@@ -218,51 +219,51 @@ pub struct Progress {
 #[derive(Clone, Debug)]
 pub struct ImageStores {
     settings: PullSettings,
-    /// Pulls that a kubelet begins in a second and at once, where it has limits of its own.
+    /// Per-node overrides of the pull QPS and burst.
     limits: BTreeMap<NodeId, (f64, u64)>,
     nodes: BTreeMap<NodeId, ImageStore>,
     progress: BTreeMap<PodId, Progress>,
 }
 
 impl ImageStores {
-    /// No node pulls.
+    /// Creates the stores with no pulls.
     pub fn new(settings: PullSettings) -> Self {
         ImageStores { settings, limits: BTreeMap::new(), nodes: BTreeMap::new(), progress: BTreeMap::new() }
     }
 
-    /// The kubelet of a node has limits of its own: pulls that it begins in a second, and at once.
+    /// Overrides the pull QPS and burst of a node's kubelet.
     pub fn limit(&mut self, node: NodeId, qps: f64, burst: u64) {
         self.limits.insert(node, (qps, burst));
     }
 
-    /// What the pulls on a node keep to.
+    /// Returns the limits on a node's pulls.
     pub fn settings_of(&self, node: NodeId) -> PullSettings {
         let (qps, burst) = self.limits.get(&node).copied().unwrap_or((self.settings.qps, self.settings.burst));
         PullSettings { qps, burst, ..self.settings }
     }
 
-    /// The pulls of a node.
+    /// Returns a node's store, creating it if needed.
     pub fn of(&mut self, node: NodeId) -> &mut ImageStore {
         let settings = self.settings_of(node);
         self.nodes.entry(node).or_insert_with(|| ImageStore::new(settings))
     }
 
-    /// A node's instance stops: what was on its way is lost.
+    /// Discards the pulls of a node whose instance has stopped.
     pub fn stops(&mut self, node: NodeId) {
         self.nodes.remove(&node);
     }
 
-    /// How far the start of a pod is.
+    /// Returns a pod's start progress, creating it if needed.
     pub fn progress(&mut self, pod: PodId) -> &mut Progress {
         self.progress.entry(pod).or_default()
     }
 
-    /// How far the start of a pod is, if it needs more than a cached image.
+    /// Returns a copy of a pod's start progress, or the default if there is none.
     pub fn progress_of(&self, pod: PodId) -> Progress {
         self.progress.get(&pod).copied().unwrap_or_default()
     }
 
-    /// A pod has started, starts anew, or is no more. What it had got to.
+    /// Removes and returns a pod's start progress.
     pub fn forget(&mut self, pod: PodId) -> Option<Progress> {
         self.progress.remove(&pod)
     }
@@ -285,7 +286,7 @@ mod tests {
         }
     }
 
-    /// So many MiB that are three times as large unpacked, an eighth of them in the last layer.
+    /// Returns a pull of `mib` that triples when unpacked, with an eighth in the last layer.
     fn size(mib: f64) -> PullSize {
         let unpacked = 3.0 * mib * MIB;
         PullSize { download: mib * MIB, unpack: unpacked * 7.0 / 8.0, last: unpacked / 8.0 }
@@ -299,7 +300,7 @@ mod tests {
         SimTime::ZERO + SimDuration::from_nanos((seconds * 1e9) as u64)
     }
 
-    /// Lets a store run to its end: when each image is there, in seconds.
+    /// Runs all pulls, and returns each image with its completion time in seconds.
     fn run(store: &mut ImageStore) -> Vec<(u32, f64)> {
         let mut found = Vec::new();
         let mut now = SimTime::ZERO;
@@ -315,35 +316,36 @@ mod tests {
         }
     }
 
-    fn close(found: f64, wanted: f64) {
-        assert!((found - wanted).abs() < 1e-6, "{found} and not {wanted}");
+    fn close(found: f64, expected: f64) {
+        assert!((found - expected).abs() < 1e-6, "{found} and not {expected}");
     }
 
     #[test]
-    fn a_large_image_is_bound_by_the_disk_that_it_is_unpacked_to() {
+    fn large_image_pull_is_disk_bound() {
         let mut store = ImageStore::new(settings());
         store.wants(image(0), size(3072.0), (PodId(0), 0));
-        // 9 GiB through 125 MiB a second, while the download takes 31 s.
+        // Unpacking 9 GiB at 125 MiB/s dominates the download, which takes 31 s.
         close(run(&mut store)[0].1, 0.1 + 9216.0 / 125.0);
     }
 
     #[test]
-    fn a_slow_connection_leaves_the_last_layer_to_be_unpacked() {
+    fn slow_download_is_followed_by_unpacking_the_last_layer() {
         let mut store = ImageStore::new(PullSettings { image_rate: 10.0 * MIB, ..settings() });
         store.wants(image(0), size(80.0), (PodId(0), 0));
         close(run(&mut store)[0].1, 0.1 + 8.0 + 30.0 / 125.0);
     }
 
     #[test]
-    fn pulls_at_once_share_and_serial_ones_wait() {
+    fn parallel_pulls_share_bandwidth_and_serial_pulls_queue() {
         let bound_by_network = PullSettings { unpack_rate: 1e15, ..settings() };
         let mut store = ImageStore::new(bound_by_network);
         (0..4).for_each(|number| store.wants(image(number), size(100.0), (PodId(number), 0)));
-        run(&mut store).into_iter().for_each(|(_, there)| close(there, 0.1 + 2.0)); // 50 MiB a second each
+        run(&mut store).into_iter().for_each(|(_, completed)| close(completed, 0.1 + 2.0)); // 50 MiB a second each
         let mut store = ImageStore::new(PullSettings { parallel: Some(1), ..bound_by_network });
         (0..4).for_each(|number| store.wants(image(number), size(100.0), (PodId(number), 0)));
-        let there: Vec<u32> = run(&mut store).into_iter().map(|(_, there)| (there * 10.0).round() as u32).collect();
-        assert_eq!(there, [11, 22, 33, 44], "one after another, at the speed of one");
+        let completed: Vec<u32> =
+            run(&mut store).into_iter().map(|(_, completed)| (completed * 10.0).round() as u32).collect();
+        assert_eq!(completed, [11, 22, 33, 44], "one after another, at the speed of one");
     }
 
     #[test]
@@ -352,20 +354,20 @@ mod tests {
         (0..3).for_each(|number| store.wants(image(0), size(10.0), (PodId(number), 0)));
         store.begins(SimTime::ZERO, image(0), at(0.1));
         assert_eq!(store.next_turn(), None);
-        let there = (1..10).find_map(|minute| store.arrived(at(60.0 * f64::from(minute))));
-        let (_, waiters) = there.expect("it is there");
+        let completed = (1..10).find_map(|minute| store.arrived(at(60.0 * f64::from(minute))));
+        let (_, waiters) = completed.expect("it is there");
         assert_eq!(waiters.len(), 3);
     }
 
     #[test]
-    fn a_kubelet_begins_ten_pulls_at_once_and_five_a_second_more() {
+    fn pull_rate_limit_has_burst_ten_and_qps_five() {
         let mut store = ImageStore::new(settings());
         let begun = |store: &mut ImageStore, now| (0..100).filter(|_| store.may_begin(now)).count();
         assert_eq!([begun(&mut store, at(0.0)), begun(&mut store, at(1.0)), begun(&mut store, at(9.0))], [10, 5, 10]);
     }
 
     #[test]
-    fn a_kubelet_with_limits_of_its_own_begins_more_pulls_at_once() {
+    fn node_override_raises_the_pull_burst() {
         let mut stores = ImageStores::new(settings());
         stores.limit(NodeId(1), 25.0, 50);
         let mut begun = |node| (0..100).filter(|_| stores.of(NodeId(node)).may_begin(SimTime::ZERO)).count();
@@ -373,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_on_its_way_dies_with_the_node() {
+    fn pulls_are_discarded_when_the_node_stops() {
         let mut stores = ImageStores::new(settings());
         stores.of(NodeId(4)).wants(image(0), size(10.0), (PodId(0), 0));
         stores.progress(PodId(0)).failures = 2;

@@ -1,30 +1,30 @@
-//! The demand on a workload, as CPU that all its pods use together, and what is known of it: metrics are scraped from time
-//! to time.
+//! A workload's CPU demand, summed over its pods, and its value at the last metrics scrape.
 
 use crate::cause::Cause;
 use sim_kernel::{SimDuration, SimTime};
 
-/// The demand on a workload.
+/// The CPU demand of a workload over time.
 #[derive(Clone, Debug, Default)]
 pub struct Load {
-    /// Why it is what it is.
+    /// The cause of the current demand.
     pub story: Cause,
-    /// From when on it was what, in thousandths of a core.
+    /// The start time and millicores of each level of demand.
     steps: Vec<(SimTime, u64)>,
 }
 
 impl Load {
-    /// It is so many thousandths of a core from now on.
+    /// Sets the demand to `milli_cpu` from `now` on.
     pub fn changes(&mut self, now: SimTime, milli_cpu: u64) {
         self.steps.push((now, milli_cpu));
     }
 
-    /// What it is now.
+    /// Returns the current demand in millicores.
     pub(crate) fn current(&self) -> u64 {
         self.steps.last().map_or(0, |(_, milli_cpu)| *milli_cpu)
     }
 
-    /// What the last scrape saw; scrapes come each `period`, `phase` after its beginning. `None` where there was none.
+    /// Returns the demand at the last scrape, or `None` if none was set. Scrapes happen every `period`, at offset
+    /// `phase`.
     pub fn known(&self, now: SimTime, period: SimDuration, phase: SimDuration) -> Option<u64> {
         let last = last_scrape(now, period, phase);
         let seen = self.steps.iter().rev().find(|(at, _)| *at <= last);
@@ -32,7 +32,7 @@ impl Load {
     }
 }
 
-/// When metrics were last scraped.
+/// Returns the time of the last metrics scrape.
 pub fn last_scrape(now: SimTime, period: SimDuration, phase: SimDuration) -> SimTime {
     let scrapes = (now.as_nanos() + period.as_nanos() - phase.as_nanos()) / period.as_nanos();
     SimTime::from_nanos((scrapes * period.as_nanos() + phase.as_nanos()).saturating_sub(period.as_nanos()))
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_is_known_from_the_next_scrape_on() {
+    fn load_change_is_visible_from_the_next_scrape() {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let known =
             |load: &Load, seconds| load.known(at(seconds), SimDuration::from_secs(60), SimDuration::from_secs(20));

@@ -1,12 +1,12 @@
-//! The memory of nodes whose pods may use more than they request: when it runs out, and who has to go.
+//! Memory usage of pods that may exceed their requests, and the choice of eviction and OOM kill victims.
 //!
-//! Together the pods of a node have what is allocatable there, and beyond that as much as its kubelet wants to see free. Once
-//! they use more than is allocatable, the kubelet evicts one after another: first those that use more than they request, of
-//! these the one of the lowest priority, then the one that is furthest above its request; critical pods stay (`kubernetes/kubernetes
-//! pkg/kubelet/eviction`, and the documentation's page on node-pressure eviction). Once they use all there is, the kernel kills
-//! the container that is furthest above its request: so the scores make it that the kubelet gives them (`pkg/kubelet/qos`).
+//! A node's pods can use its allocatable memory plus the eviction threshold. Above the allocatable memory, the kubelet
+//! evicts pods one at a time. It ranks them by whether they exceed their request, then by lowest priority, then by
+//! usage above the request, and spares critical pods (upstream's `pkg/kubelet/eviction`, and the documentation on
+//! node-pressure eviction). When all memory is used, the kernel kills the container that is furthest above its request,
+//! which follows from the OOM scores that the kubelet sets (`pkg/kubelet/qos`).
 //!
-//! Left out: memory of the node's own programs, swap, page cache that the kernel takes back first, soft thresholds.
+//! Left out: system daemons' memory, swap, reclaimable page cache, soft thresholds.
 
 use crate::cause::Cause;
 use crate::ids::{NodeId, PodId, WorkloadId};
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 const NANOS: u128 = 1_000_000_000;
 
-/// What a container uses: so many bytes at a moment, and so many more each second, up to a most.
+/// A container's memory usage in bytes, which grows linearly up to a maximum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Usage {
     since: SimTime,
@@ -27,22 +27,22 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// So many bytes, always.
+    /// Returns a constant usage of `bytes`.
     pub fn steady(bytes: u64) -> Self {
         Usage { since: SimTime::ZERO, bytes, per_second: 0, most: bytes }
     }
 
-    /// From now on it grows by so many bytes each second, up to `most`.
+    /// Returns this usage, growing by `per_second` bytes from `now` on, up to `most`.
     pub fn grows(self, now: SimTime, per_second: u64, most: u64) -> Self {
         Usage { since: now, bytes: self.at(now), per_second, most }
     }
 
-    /// The same with so many bytes on top.
+    /// Returns this usage increased by `bytes`.
     pub fn plus(self, bytes: u64) -> Self {
         Usage { bytes: self.bytes.saturating_add(bytes), most: self.most.saturating_add(bytes), ..self }
     }
 
-    /// Bytes at a moment.
+    /// Returns the usage in bytes at `now`.
     pub fn at(&self, now: SimTime) -> u64 {
         let grown = u128::from(self.per_second) * u128::from(now.saturating_since(self.since).as_nanos()) / NANOS;
         let grown = u64::try_from(grown).unwrap_or(u64::MAX);
@@ -57,22 +57,22 @@ impl Usage {
 /// A pod whose containers run on a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Tenant {
-    /// Which.
+    /// The pod's ID.
     pub pod: PodId,
-    /// What it uses.
+    /// The memory usage.
     pub uses: Usage,
-    /// Bytes that it requests.
+    /// The memory request in bytes.
     pub requests: u64,
-    /// Bytes that it may use at most, if there is a limit.
+    /// The memory limit in bytes, if any.
     pub limit: Option<u64>,
-    /// Its priority.
+    /// The pod's priority.
     pub priority: i32,
-    /// Whether it is on its way out.
+    /// Whether the pod is terminating.
     pub is_leaving: bool,
 }
 
 impl Tenant {
-    /// Whether its kubelet never evicts it.
+    /// Returns whether the pod is critical, and so is never evicted.
     pub fn is_critical(&self) -> bool {
         self.priority >= SYSTEM_CLUSTER_CRITICAL
     }
@@ -86,12 +86,12 @@ impl Tenant {
     }
 }
 
-/// Bytes that pods use together.
+/// Returns the total usage of `tenants` in bytes.
 pub fn used(tenants: &[Tenant], now: SimTime) -> u64 {
     tenants.iter().fold(0, |sum: u64, tenant| sum.saturating_add(tenant.uses.at(now)))
 }
 
-/// When they will use so many bytes if all grow on as they do now: no later than in truth, as some may cease to grow.
+/// Returns when the total usage reaches `bytes` at the current growth rates. This is a lower bound, as growth may stop.
 pub fn reach(tenants: &[Tenant], now: SimTime, bytes: u64) -> Option<SimTime> {
     let pace: u128 = tenants.iter().map(|tenant| u128::from(tenant.uses.pace(now))).sum();
     let rounded_off = tenants.len() as u128; // a byte of each at most
@@ -100,13 +100,13 @@ pub fn reach(tenants: &[Tenant], now: SimTime, bytes: u64) -> Option<SimTime> {
     (nanos < u64::MAX / 2).then(|| now + SimDuration::from_nanos(nanos))
 }
 
-/// When the first of them will go beyond its limit, no later than in truth.
+/// Returns a lower bound on the time at which the first tenant exceeds its limit.
 pub fn reach_limit(tenants: &[Tenant], now: SimTime) -> Option<SimTime> {
-    let stay = tenants.iter().filter(|tenant| !tenant.is_leaving);
-    stay.filter_map(|tenant| reach(std::slice::from_ref(tenant), now, tenant.limit?.saturating_add(1))).min()
+    let candidates = tenants.iter().filter(|tenant| !tenant.is_leaving);
+    candidates.filter_map(|tenant| reach(std::slice::from_ref(tenant), now, tenant.limit?.saturating_add(1))).min()
 }
 
-/// The pod that the kubelet evicts next.
+/// Returns the pod that the kubelet evicts next.
 pub fn to_evict(tenants: &[Tenant], now: SimTime) -> Option<PodId> {
     let candidates = tenants.iter().filter(|tenant| !tenant.is_critical() && !tenant.is_leaving);
     let rank = |tenant: &&Tenant| {
@@ -116,62 +116,62 @@ pub fn to_evict(tenants: &[Tenant], now: SimTime) -> Option<PodId> {
     candidates.max_by_key(rank).map(|tenant| tenant.pod)
 }
 
-/// The pod whose container the kernel kills next: one beyond its own limit, or the worst one if the node has no memory left.
+/// Returns the next OOM kill victim: a pod over its limit or, if the node is full, the pod furthest above its request.
 pub fn to_kill(tenants: &[Tenant], now: SimTime, is_full: bool) -> Option<PodId> {
-    let stay = || tenants.iter().filter(|tenant| !tenant.is_leaving);
-    let beyond = stay().find(|tenant| tenant.is_beyond_limit(now));
-    let worst = || stay().max_by_key(|tenant| (tenant.above_request(now), Reverse(tenant.pod)));
+    let candidates = || tenants.iter().filter(|tenant| !tenant.is_leaving);
+    let beyond = candidates().find(|tenant| tenant.is_beyond_limit(now));
+    let worst = || candidates().max_by_key(|tenant| (tenant.above_request(now), Reverse(tenant.pod)));
     let found = beyond.or_else(|| worst().filter(|worst| is_full && worst.above_request(now) > 0));
     found.map(|tenant| tenant.pod)
 }
 
-/// How the containers of a workload grow.
+/// A memory leak in a workload's containers.
 #[derive(Clone, Copy, Debug)]
 pub struct Leak {
-    /// Bytes in a second.
+    /// The growth rate in bytes per second.
     pub per_second: u64,
-    /// Bytes beyond which they do not grow.
+    /// The maximum usage in bytes.
     pub most: u64,
-    /// The last template that has the leak.
+    /// The last pod template revision that has the leak.
     pub revision: u32,
-    /// The fact that tells of it.
+    /// The timeline event of the leak's start.
     pub story: Cause,
 }
 
-/// A node as its kubelet sees its memory, or its disk.
+/// The kubelet's eviction state for a node's memory or disk.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch {
-    /// Which alarm is the valid one.
+    /// The generation of the valid timer.
     turn: u32,
-    /// The life of its instance.
+    /// The generation of the node's instance.
     life: u32,
-    /// The kubelet's next look that can find something.
+    /// The time of the next eviction check that can have an effect.
     pub look: Option<SimTime>,
-    /// When it will look again after an eviction.
+    /// The end of the last evicted pod's cleanup, when the kubelet checks again.
     pub cleaned_up: Option<SimTime>,
-    /// When it last found too little memory free, while it says so.
+    /// The last time the threshold was exceeded, while the pressure condition is true.
     pub last_short: Option<SimTime>,
-    /// Whether the API says so.
+    /// The pressure condition stored in the API.
     is_told: bool,
-    /// The last fact of its story.
+    /// The timeline event of the last change of the condition.
     pub story: Cause,
 }
 
-/// What a container had to wait before its last start.
+/// The restart backoff of a container.
 #[derive(Clone, Copy, Debug)]
 struct Restart {
     at: SimTime,
     next_pause: SimDuration,
 }
 
-/// The memory of the nodes of a run. Nothing is kept of pods that use what they request.
+/// The memory state of all nodes. Pods that use exactly their request have no entry.
 #[derive(Clone, Debug, Default)]
 pub struct Memory {
-    /// Whether any workload may use other than it requests.
+    /// Whether any workload's usage may differ from its request.
     pub is_watched: bool,
-    /// Containers that the kernel has killed.
+    /// The number of OOM kills.
     pub killed: u64,
-    /// Pods that kubelets have evicted.
+    /// The number of evictions.
     pub evicted: u64,
     leaks: BTreeMap<WorkloadId, Leak>,
     uses: BTreeMap<PodId, (u32, Usage)>,
@@ -180,45 +180,45 @@ pub struct Memory {
 }
 
 impl Memory {
-    /// The containers of a workload grow from now on.
+    /// Starts a leak in a workload.
     pub fn leaks(&mut self, workload: WorkloadId, leak: Leak) {
         self.is_watched = true;
         self.leaks.insert(workload, leak);
     }
 
-    /// How the containers of a workload grow, if they do.
+    /// Returns a workload's leak, if any.
     pub fn leak_of(&self, workload: WorkloadId) -> Option<&Leak> {
         self.leaks.get(&workload)
     }
 
-    /// What the container of a pod uses, if that is not what it requests.
+    /// Returns a pod's usage, if it differs from its request.
     pub fn usage_of(&self, pod: PodId) -> Option<Usage> {
         self.uses.get(&pod).map(|(_, usage)| *usage)
     }
 
-    /// The container of a pod uses so much from now on.
+    /// Sets a pod's usage for the container generation `life`.
     pub fn uses(&mut self, pod: PodId, life: u32, usage: Usage) {
         self.uses.insert(pod, (life, usage));
     }
 
-    /// A container has ended, and another one begins.
+    /// Clears a pod's usage when its container is replaced.
     pub fn forgets_usage(&mut self, pod: PodId) {
         self.uses.remove(&pod);
     }
 
-    /// Whether it is known what the container of a pod uses in this life.
+    /// Returns whether a pod's usage is set for the container generation `life`.
     pub fn knows(&self, pod: PodId, life: u32) -> bool {
         self.uses.get(&pod).is_some_and(|(known, _)| *known == life)
     }
 
-    /// A pod is gone.
+    /// Removes all state of a deleted pod.
     pub fn forgets(&mut self, pod: PodId) {
         self.uses.remove(&pod);
         self.restarts.remove(&pod);
     }
 
-    /// The container of a pod was killed: how long the kubelet waits before it starts it again. The first start comes at
-    /// once, and so does one after twice the longest pause without a crash.
+    /// Records a container crash and returns the restart backoff. It is zero for the first restart, and after twice
+    /// `max` without a crash.
     pub fn pause(&mut self, now: SimTime, pod: PodId, base: SimDuration, max: SimDuration) -> SimDuration {
         let last = self.restarts.get(&pod).filter(|last| now.saturating_since(last.at) <= max * 2);
         let pause = last.map_or(SimDuration::ZERO, |last| last.next_pause);
@@ -227,7 +227,7 @@ impl Memory {
         pause
     }
 
-    /// A node in this life of its instance: a kubelet that starts anew knows nothing of before.
+    /// Returns a node's eviction state, which is reset when the instance generation `life` changes.
     pub fn node(&mut self, node: NodeId, life: u32) -> &mut Watch {
         let watch = self.nodes.entry(node).or_default();
         if watch.life != life {
@@ -238,26 +238,26 @@ impl Memory {
 }
 
 impl Watch {
-    /// The next alarm is set; those before are stale. Which one it is.
+    /// Sets the time of the next check and returns a new timer generation, which invalidates earlier timers.
     pub fn awaits(&mut self, look: Option<SimTime>) -> u32 {
         self.look = look;
         self.turn += 1;
         self.turn
     }
 
-    /// Whether an alarm is the valid one.
+    /// Returns whether the timer of this generation is still valid.
     pub fn rings(&self, turn: u32) -> bool {
         self.turn == turn
     }
 
-    /// The status of the node is in the API: whether it is short of memory, if that is new.
+    /// Marks the node status as stored in the API. Returns the pressure condition if it has changed.
     pub fn tells(&mut self) -> Option<bool> {
         let is_short = self.last_short.is_some();
         (std::mem::replace(&mut self.is_told, is_short) != is_short).then_some(is_short)
     }
 
-    /// The kubelet looks, and finds too little memory free, or enough. Whether the node is now short of memory, if that is new:
-    /// it remains so for a while after the last such look.
+    /// Records the result of an eviction check. Returns the pressure condition if it has changed. The condition stays
+    /// true for `transition` after the threshold was last exceeded.
     pub fn looks(&mut self, now: SimTime, is_short: bool, transition: SimDuration) -> Option<bool> {
         self.cleaned_up = None;
         let was = self.last_short;
@@ -284,7 +284,7 @@ mod tests {
         Tenant { pod: PodId(pod), uses: Usage::steady(uses), requests, limit: None, priority, is_leaving: false }
     }
 
-    /// The order in which pods are evicted.
+    /// Returns the pods in eviction order.
     fn evicted(mut tenants: Vec<Tenant>) -> Vec<u32> {
         let next = |tenants: &mut Vec<Tenant>| {
             let pod = to_evict(tenants, NOW)?;
@@ -297,7 +297,7 @@ mod tests {
     /// Kubernetes documentation, node-pressure eviction, "Pod selection for kubelet eviction": whether usage exceeds
     /// requests, then the priority, then usage relative to requests.
     #[test]
-    fn pods_go_by_request_then_priority_then_excess() {
+    fn eviction_ranks_by_request_then_priority_then_excess() {
         let tenants = vec![
             tenant(0, 900, 1_000, -5),
             tenant(1, 150, 100, 7),
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn critical_pods_and_those_that_leave_are_not_evicted() {
+    fn critical_and_terminating_pods_are_not_evicted() {
         let critical = tenant(0, 900, 100, SYSTEM_CLUSTER_CRITICAL);
         let mut tenants = vec![critical, tenant(1, 800, 100, 0), tenant(2, 10, 100, 0)];
         tenants[1].is_leaving = true;
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn the_kernel_kills_whoever_is_beyond_its_limit_then_the_one_furthest_above_its_request() {
+    fn oom_kill_picks_pod_over_limit_then_furthest_above_request() {
         let mut tenants = vec![tenant(0, 900, 850, 0), tenant(1, 300, 100, 9), tenant(2, 120, 100, 0)];
         assert_eq!(to_kill(&tenants, NOW, false), None);
         assert_eq!(to_kill(&tenants, NOW, true), Some(PodId(1)), "whatever its priority");
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn growth_is_foreseen_to_the_byte_and_ends_at_its_most() {
+    fn growth_prediction_is_exact_and_stops_at_the_maximum() {
         let mut tenants = vec![tenant(0, 100, 100, 0), tenant(1, 50, 100, 0)];
         assert_eq!(reach(&tenants, NOW, 151), None);
         tenants[0].uses = tenants[0].uses.grows(NOW, 3, 1_000);
@@ -339,25 +339,25 @@ mod tests {
         assert!(used(&tenants, later) >= 460 && used(&tenants, at(1_000_000)) == 1_060);
     }
 
-    /// 10 s, doubled up to 5 min; forgotten after 10 min.
+    /// The backoff starts at 10 s, doubles up to 5 min, and resets after 10 min.
     #[test]
-    fn pauses_before_restarts_double_from_the_second_on() {
+    fn restart_backoff_doubles_from_the_second_restart() {
         let (base, max) = (SimDuration::from_secs(10), SimDuration::from_secs(300));
         let mut memory = Memory::default();
         let mut now = NOW;
-        let pauses: Vec<u64> = (0..8)
+        let delays: Vec<u64> = (0..8)
             .map(|_| {
                 let pause = memory.pause(now, PodId(3), base, max);
                 now = now + pause + SimDuration::from_secs(5);
                 pause.as_nanos() / 1_000_000_000
             })
             .collect();
-        assert_eq!(pauses, [0, 10, 20, 40, 80, 160, 300, 300]);
+        assert_eq!(delays, [0, 10, 20, 40, 80, 160, 300, 300]);
         assert_eq!(memory.pause(now + SimDuration::from_secs(601), PodId(3), base, max), SimDuration::ZERO);
     }
 
     #[test]
-    fn a_node_is_short_of_memory_until_a_while_after_the_last_look_that_found_it_so() {
+    fn memory_pressure_lasts_for_the_transition_period() {
         let mut memory = Memory::default();
         let (node, transition) = (NodeId(1), SimDuration::from_secs(300));
         let looks = [(10, false), (20, true), (30, true), (320, false), (330, false), (340, false), (350, true)];

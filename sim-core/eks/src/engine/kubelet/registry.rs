@@ -1,44 +1,44 @@
-//! Image registries: Amazon ECR, whose API lets an account make so many calls in a second, and a public registry such as
-//! Docker Hub, which counts the pulls of each address. A pull that finds no token left is answered with 429.
+//! Rate limits of image registries. Amazon ECR limits API calls per account and second. A public registry such as
+//! Docker Hub limits pulls per IP address. A pull beyond a limit gets a 429 response.
 
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 
-/// What the registries let through.
+/// The rate limits of the registries.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RegistryLimits {
-    /// `GetAuthorizationToken` of ECR, a second.
+    /// ECR `GetAuthorizationToken` calls per second.
     pub tokens: f64,
-    /// `BatchGetImage` of ECR, a second: manifests.
+    /// ECR `BatchGetImage` (manifest) calls per second.
     pub manifests: f64,
-    /// `GetDownloadUrlForLayer` of ECR, a second.
+    /// ECR `GetDownloadUrlForLayer` calls per second.
     pub layers: f64,
-    /// Pulls from the public registry for each address; `None` without a limit.
+    /// Pulls from the public registry per IP address and `period`, or `None` for no limit.
     pub pulls: Option<u64>,
-    /// In so much time.
+    /// The period of the public registry's limit.
     pub period: SimDuration,
 }
 
 /// The address that a pull from the public registry comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Source {
-    /// That of a NAT gateway, which all nodes behind it share.
+    /// A NAT gateway's address, which all nodes behind it share.
     Nat(u8),
     /// A node's own public address.
     Node(u32),
 }
 
-/// What a pull asks ECR for.
+/// The ECR calls that a pull needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EcrCalls {
     /// Whether the node needs a new token.
     pub token: bool,
-    /// Layers that it downloads; none if it has the image and asks only whether it is the latest one.
+    /// The number of layers to download. Zero if the node only checks the digest of a cached image.
     pub layers: u64,
 }
 
-/// The registries.
+/// The rate limiters of ECR and the public registry.
 #[derive(Clone, Debug)]
 pub struct Registries {
     tokens: TokenBucket,
@@ -50,7 +50,7 @@ pub struct Registries {
 }
 
 impl Registries {
-    /// Registries that nobody has asked for a while. A rate is also what is let through at once.
+    /// Creates the rate limiters with full buckets. Each burst size equals the rate.
     pub fn new(limits: &RegistryLimits) -> Self {
         let bucket = |rate: f64| TokenBucket::per_second(rate, rate.ceil() as u64);
         Registries {
@@ -63,7 +63,7 @@ impl Registries {
         }
     }
 
-    /// The calls to ECR that a pull needs. Whether none of them is throttled; those after one that is are not made.
+    /// Makes a pull's ECR calls, stopping at the first that is throttled. Returns whether all were admitted.
     pub fn ask_ecr(&mut self, now: SimTime, calls: EcrCalls) -> bool {
         let has_token = !calls.token || self.tokens.take(now).is_ok();
         let admitted = has_token
@@ -73,7 +73,7 @@ impl Registries {
         admitted
     }
 
-    /// A pull from the public registry. Whether it is not throttled.
+    /// Counts a pull from the public registry. Returns whether it was admitted.
     pub fn ask_public(&mut self, now: SimTime, from: Source) -> bool {
         let Some((pulls, period)) = self.pulls else { return true };
         let bucket = self.addresses.entry(from).or_insert_with(|| TokenBucket::new(pulls, period, pulls));
@@ -82,7 +82,7 @@ impl Registries {
         admitted
     }
 
-    /// Pulls that were answered with 429.
+    /// Returns the number of pulls that got a 429 response.
     pub fn throttled(&self) -> u64 {
         self.throttled
     }
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn ecr_throttles_what_is_scarcest() {
+    fn ecr_throttles_at_the_tightest_limit() {
         let mut registries = Registries::new(&limits());
         let pulls =
             |registries: &mut Registries, calls| (0..5000).filter(|_| registries.ask_ecr(SimTime::ZERO, calls)).count();

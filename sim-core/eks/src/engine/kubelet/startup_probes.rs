@@ -1,11 +1,11 @@
-//! What startup and liveness probes do to a container that starts. Follows `doProbe` in upstream's
-//! pkg/kubelet/prober/worker.go: a probe runs once in each period from its initial delay on, and a startup probe holds off
+//! The effect of startup and liveness probes on a starting container. Follows `doProbe` in upstream's
+//! pkg/kubelet/prober/worker.go: a probe runs once per period after its initial delay, and a startup probe holds off
 //! the others until it has succeeded.
 
 use crate::objects::{Container, Probe};
 use sim_kernel::SimDuration;
 
-/// How a start ends. Times count from the start of the containers.
+/// The outcome of a container start. Times are relative to the start of the containers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StartOutcome {
     /// All startup probes have succeeded after this time.
@@ -14,8 +14,8 @@ pub(crate) enum StartOutcome {
     Killed(SimDuration, &'static str),
 }
 
-/// The outcome if the main container answers after `answers_after`, and the others at once. `phase`, from 0 to 1, is the
-/// part of a period that passes between the initial delay and the first probe.
+/// Returns the outcome if the main container responds after `answers_after` and the others immediately. `phase`, from 0
+/// to 1, is the fraction of a period between the initial delay and the first probe.
 pub(crate) fn start_outcome(containers: &[Container], answers_after: SimDuration, phase: f64) -> StartOutcome {
     let mut started = SimDuration::ZERO;
     for container in containers {

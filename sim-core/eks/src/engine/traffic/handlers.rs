@@ -1,5 +1,5 @@
-//! Where the cluster meets the requests of applications. No request is an event: `sim-traffic` keeps them as a stream, which
-//! catches up whenever the cluster tells it or asks it something.
+//! Connects the cluster to application traffic. Requests are not events: `sim-traffic` keeps them as a stream, which
+//! catches up whenever it is notified or queried.
 //!
 //! ```text
 //! pods, endpoints, nodes, zones, CoreDNS --states--> the stream --readings--> probes, gates, HPA, timeline
@@ -31,7 +31,7 @@ use sim_traffic::{Change, Traffic};
 const PHASE: Purpose = Purpose::new("traffic/sync-phase");
 
 impl World {
-    /// Traffic starts in its steady state: the pods that run are endpoints and healthy targets.
+    /// Starts the traffic in its steady state, with all running pods as endpoints and healthy targets.
     pub(crate) fn traffic_begins(&mut self, calendar: &mut Calendar) {
         if !self.model.has_traffic() {
             return;
@@ -60,7 +60,7 @@ impl World {
         self.observe_servers(now, true);
     }
 
-    /// Something is due between the cluster and its traffic.
+    /// Handles the periodic traffic sync, or a pod's SIGTERM.
     #[cold]
     pub(crate) fn traffic(&mut self, now: SimTime, step: TrafficStep, calendar: &mut Calendar) {
         match step {

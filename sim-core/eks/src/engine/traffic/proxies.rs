@@ -12,14 +12,14 @@ pub(crate) struct PodProxy {
     pub role: Role,
 }
 
-/// Where a proxy runs, which decides how it shuts down.
+/// The kind of container that runs a proxy, which determines how it shuts down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// It is the pod's server, and reacts to SIGTERM after this delay, by closing its port.
+    /// The pod's main server. It closes its port this long after SIGTERM.
     Gateway { shutdown_delay: SimDuration },
     /// An ordinary container, which gets SIGTERM as soon as the pod is deleted.
     ClassicSidecar { exits_after: SimDuration },
-    /// It runs for as long as the application does.
+    /// A native sidecar, which runs as long as the application.
     NativeSidecar,
 }
 

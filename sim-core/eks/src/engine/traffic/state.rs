@@ -1,5 +1,5 @@
-//! The cluster's side of its traffic: what the stream of requests has been told, and what kubelets and controllers
-//! remember about the pods that serve.
+//! The cluster's traffic state: the values last sent to the request stream, and the probes and readiness gates of
+//! server pods.
 
 use super::dns_lookups::LookUps;
 use super::proxies::PodProxy;
@@ -15,17 +15,17 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone)]
 pub(crate) struct Serving {
     pub stream: Traffic,
-    /// The pods that the stream knows.
+    /// The pods that were added to the stream.
     pub pods: BTreeMap<PodId, ServingPod>,
-    /// The starting pods, with the life of their containers, whose AWS credentials are on their way.
+    /// The starting pods, with their container generation, whose AWS credentials request is in flight.
     pub credentials: BTreeSet<(PodId, u32)>,
-    /// What the stream knows of each node.
+    /// The node states last sent to the stream.
     nodes: Vec<Option<sim_traffic::Node>>,
-    /// What it knows of zones, links, DNS and controllers, always in the same order.
+    /// The states of zones, links, DNS and controllers last sent to the stream, always in the same order.
     surroundings: Vec<Change>,
     /// By Deployment: its index among the plan's servers.
     servers: Vec<Option<usize>>,
-    /// By server: the servers whose pods answer its requests. That is itself, unless it is a shared Service.
+    /// By server: the servers whose pods serve its requests. Only a shared Service has backends other than itself.
     pub backends: Vec<Vec<usize>>,
     /// By server: the servers through which requests reach its pods.
     pub frontends: Vec<Vec<usize>>,
@@ -38,13 +38,13 @@ pub(crate) struct Serving {
     pub look_ups: LookUps,
     /// When a server or a target last changed.
     pub last_change: SimTime,
-    /// By server: why a pod of it last stopped serving.
+    /// By server: the cause of the last pod's exit.
     pub stories: Vec<Cause>,
     /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
     pub controller: Option<WorkloadId>,
 }
 
-/// A pod that the stream knows.
+/// A pod that was added to the stream.
 #[derive(Clone, Debug)]
 pub(crate) struct ServingPod {
     pub server: usize,
@@ -52,9 +52,9 @@ pub(crate) struct ServingPod {
     pub process: Process,
     pub endpoint: Endpoint,
     pub gate: Gate,
-    /// Whether it stays a target although it is not ready, for want of others.
+    /// Whether the pod stays a target while unready, because its Service has no ready endpoint.
     pub fails_open: bool,
-    /// Whether its proxy gets no updates of endpoints.
+    /// Whether the pod's proxy gets no endpoint updates.
     pub endpoints_frozen: bool,
     pub readiness: Prober,
     pub liveness: Prober,
@@ -63,11 +63,11 @@ pub(crate) struct ServingPod {
 /// A pod's readiness gate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Gate {
-    /// Its containers are not ready yet.
+    /// The containers are not ready yet.
     Closed,
-    /// The controller asks the load balancer at this time.
+    /// The controller polls the target's health at this time.
     Asked(SimTime),
-    /// It has opened, or the pod has none.
+    /// The gate has opened, or the pod has none.
     Open,
 }
 
@@ -79,7 +79,7 @@ pub(crate) struct Prober {
 }
 
 impl Serving {
-    /// A stream that has been told nothing yet. `members` are those of each shared Service.
+    /// Creates the state for an empty stream. `members` lists the members of each shared Service.
     pub fn new(plan: &Model, stream: Traffic, members: Vec<Vec<usize>>) -> Self {
         let (mut backends, mut frontends) = (members, vec![Vec::new(); plan.traffic.servers.len()]);
         for (server, backends) in backends.iter_mut().enumerate() {
@@ -119,7 +119,7 @@ impl Serving {
         self.servers.get(workload.index()).copied().flatten()
     }
 
-    /// Tells the stream what differs from the last such list.
+    /// Sends the stream the states that differ from the previous call.
     pub fn set_surroundings(&mut self, now: SimTime, states: Vec<Change>) {
         for (index, state) in states.iter().enumerate() {
             if self.surroundings.get(index) != Some(state) {
@@ -129,7 +129,7 @@ impl Serving {
         self.surroundings = states;
     }
 
-    /// Tells the stream of a node, if it has changed. Returns its state before.
+    /// Sends a node's state to the stream if it has changed. Returns the previous state.
     pub fn set_node(&mut self, now: SimTime, node: NodeId, state: sim_traffic::Node) -> Option<sim_traffic::Node> {
         if self.nodes.len() <= node.index() {
             self.nodes.resize(node.index() + 1, None);
@@ -141,27 +141,27 @@ impl Serving {
         before
     }
 
-    /// Tells the stream of a pod's server, if it has changed.
+    /// Sends a pod's process state to the stream if it has changed.
     pub fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
-        if let Some(known) = self.pods.get_mut(&pod).filter(|known| known.process != process) {
-            (known.process, self.last_change) = (process, now);
+        if let Some(entry) = self.pods.get_mut(&pod).filter(|entry| entry.process != process) {
+            (entry.process, self.last_change) = (process, now);
             self.stream.change(now, Change::Process(sim_traffic::PodId(pod.0), process));
             self.forget_if_over(pod);
         }
     }
 
-    /// Tells the stream of a pod's endpoint, if it has changed.
+    /// Sends a pod's endpoint state to the stream if it has changed.
     pub fn set_endpoint(&mut self, now: SimTime, pod: PodId, endpoint: Endpoint) {
-        if let Some(known) = self.pods.get_mut(&pod).filter(|known| known.endpoint != endpoint) {
-            known.endpoint = endpoint;
+        if let Some(entry) = self.pods.get_mut(&pod).filter(|entry| entry.endpoint != endpoint) {
+            entry.endpoint = endpoint;
             self.stream.change(now, Change::Endpoint(sim_traffic::PodId(pod.0), endpoint));
             self.forget_if_over(pod);
         }
     }
 
     fn forget_if_over(&mut self, pod: PodId) {
-        let known = &self.pods[&pod];
-        if (known.process, known.endpoint) == (Process::Gone, Endpoint::Absent) {
+        let entry = &self.pods[&pod];
+        if (entry.process, entry.endpoint) == (Process::Gone, Endpoint::Absent) {
             self.pods.remove(&pod);
         }
     }
@@ -185,12 +185,13 @@ impl ServingPod {
 }
 
 impl Prober {
-    /// A worker whose first probe comes after this share of a period.
+    /// Creates a worker whose first probe runs after the fraction `phase` of a period.
     pub fn starting(now: SimTime, probe: Option<Probe>, phase: f64) -> Self {
         Prober { due: probe.map_or(now, |probe| now + probe.period.scaled(phase)), failures: 0 }
     }
 
-    /// Probes if that is due; `wait` is how long the answer takes, if one comes. Returns whether the verdict has changed.
+    /// Runs the probe if it is due. `wait` gives the response time, or `None` for no response. Returns whether the
+    /// result changed.
     pub fn run(&mut self, now: SimTime, probe: Option<Probe>, wait: impl FnOnce() -> Option<SimDuration>) -> bool {
         let Some(rule) = probe.filter(|_| self.due <= now) else { return false };
         let before = self.fails(probe);
@@ -204,7 +205,7 @@ impl Prober {
         self.failures == 0
     }
 
-    /// All probes that are due by `now` pass.
+    /// Skips all probes that are due by `now`, treating them as successful.
     pub fn pass_until(&mut self, now: SimTime, probe: Option<Probe>) {
         if let Some(rule) = probe.filter(|_| self.due <= now) {
             let periods = (now - self.due).as_nanos().checked_div(rule.period.as_nanos()).unwrap_or(0);
@@ -223,13 +224,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_probe_fails_at_its_threshold_and_passes_with_one_answer() {
+    fn probe_fails_at_its_threshold_and_recovers_after_one_success() {
         let seconds = SimDuration::from_secs;
         let probe = Some(Probe { period: seconds(10), timeout: seconds(1), failures: 3 });
         let mut prober = Prober::starting(SimTime::ZERO, probe, 0.5);
         let wait = |at| Some(seconds(if at < 40 { 2 } else { 0 }));
-        let turns: Vec<u64> =
+        let changes: Vec<u64> =
             (0..60).filter(|at| prober.run(SimTime::ZERO + seconds(*at), probe, || wait(*at))).collect();
-        assert_eq!(turns, [25, 45]);
+        assert_eq!(changes, [25, 45]);
     }
 }

@@ -1,16 +1,16 @@
-//! The ceilings of an instance type besides its vCPUs: CPU credits and network bandwidth.
+//! Instance type limits other than vCPUs: CPU credits and network bandwidth.
 
 use crate::objects::SURPLUS_USD_PER_VCPU_HOUR;
 
 /// Millicore-seconds of a CPU credit, which is one vCPU for a minute.
 const CREDIT: f64 = 60_000.0;
-/// Assumed: the use in this many seconds at the start of a run stands for the use in the day before it.
+/// Assumed: the usage in the first 10 seconds of a run represents the usage of the previous day.
 const INITIAL_WINDOW: f64 = 10.0;
 
 /// A row of [`BURSTABLE`].
 type Size = (&'static str, f64, f64, u64);
 
-/// By size: the credits that a T2 earns in an hour, those that a T3, T3a or T4g does, and the baseline Mbit/s of the latter.
+/// By size: credits per hour for T2, credits per hour for T3, T3a and T4g, and the baseline Mbit/s of the latter.
 /// Sources: EC2's user guide, burstable-credits-baseline-concepts; karpenter-provider-aws, zz_generated.bandwidth.go.
 const BURSTABLE: [Size; 7] = [
     ("nano", 3.0, 6.0, 32),
@@ -42,23 +42,24 @@ pub fn baseline_mbps(instance_type: &str, vcpu: u64) -> u64 {
 /// The CPU credits of a burstable instance.
 #[derive(Clone, Debug)]
 pub struct Credits {
-    /// The millicores at which it neither gains nor loses credits.
+    /// The usage at which the balance is constant, in millicores.
     pub baseline: f64,
-    /// Whether it borrows credits when it has none, at a price. Otherwise it falls to its baseline.
+    /// Whether the instance is in unlimited mode. In standard mode, an empty balance throttles it to the baseline.
     pub is_unlimited: bool,
     /// USD for a vCPU-hour above the baseline.
     pub surplus_price: f64,
     /// In millicore-seconds.
     balance: f64,
-    /// For an instance that ran before the run, while its balance is unknown: the seconds so far, and the work in them.
+    /// The elapsed seconds and their work, while the balance of an instance that predates the run is still unknown.
     initial_use: Option<(f64, f64)>,
 }
 
 impl Credits {
-    /// `None` for a type that is not burstable. `age` is in seconds, and unknown for an instance that ran before the run.
+    /// Returns `None` for a type that is not burstable. `age` is in seconds, or `None` if the instance predates the
+    /// run.
     pub fn of(instance_type: &str, vcpu: u64, is_unlimited: Option<bool>, age: Option<f64>) -> Option<Credits> {
-        let (family, (_, of_t2, of_t3, _)) = burstable(instance_type)?;
-        let baseline = if family == "t2" { of_t2 } else { of_t3 } * CREDIT / 3600.0;
+        let (family, (_, t2_credits, t3_credits, _)) = burstable(instance_type)?;
+        let baseline = if family == "t2" { t2_credits } else { t3_credits } * CREDIT / 3600.0;
         let is_unlimited = is_unlimited.unwrap_or(family != "t2");
         // Only T2 in standard mode has launch credits.
         let at_launch = if family == "t2" && !is_unlimited { 30.0 * vcpu as f64 * CREDIT } else { 0.0 };
@@ -71,7 +72,7 @@ impl Credits {
         })
     }
 
-    /// The millicores that it can use for the next `seconds`.
+    /// Returns the millicores available for the next `seconds`.
     pub fn ceiling(&self, seconds: f64) -> f64 {
         if self.is_unlimited { f64::INFINITY } else { self.baseline + self.balance / seconds }
     }
@@ -80,12 +81,12 @@ impl Credits {
     pub fn spend(&mut self, used: f64, seconds: f64) {
         let limit = max_balance(self.baseline).max(self.balance);
         self.balance = (self.balance + (self.baseline - used) * seconds).clamp(0.0, limit);
-        let Some((passed, work)) = self.initial_use.take() else { return };
-        let (passed, work) = (passed + seconds, work + used * seconds);
-        if passed < INITIAL_WINDOW {
-            self.initial_use = Some((passed, work));
-        } else if work > self.baseline * passed {
-            // The run starts in a steady state, and no balance lasts above the baseline.
+        let Some((elapsed, work)) = self.initial_use.take() else { return };
+        let (elapsed, work) = (elapsed + seconds, work + used * seconds);
+        if elapsed < INITIAL_WINDOW {
+            self.initial_use = Some((elapsed, work));
+        } else if work > self.baseline * elapsed {
+            // The run starts in a steady state, in which usage above the baseline has exhausted the balance.
             self.balance = 0.0;
         }
     }

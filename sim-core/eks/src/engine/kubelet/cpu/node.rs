@@ -6,7 +6,7 @@
 //!      -> other containers
 //! ```
 //!
-//! Once a sync, [`NodeCpu::account`] books what was used, and [`NodeCpu::plan`] divides the next second by it.
+//! At each sync, [`NodeCpu::account`] records the usage, and [`NodeCpu::plan`] allocates the next second from it.
 
 use super::instance::Credits;
 use super::profile::{Profile, Qos};
@@ -15,18 +15,18 @@ use super::tenant::{Grant, Parts, Tenant};
 use super::usage::{Interval, NodeUsage, SATURATED, WINDOW};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The `cpu.weight` of system.slice, 100, as the CPU request that gives a pod the same.
+/// The `cpu.weight` of system.slice (100), expressed as the equivalent pod CPU request.
 const RUNTIME_WEIGHT: f64 = 2560.0;
-/// Assumed: on a contended node, requests may grow so many times between two syncs before they have to wait for the next one.
+/// Assumed: the factor by which the usage of requests may grow between two syncs on a contended node.
 const HEADROOM: f64 = 2.0;
 
-/// Assumed: up to this utilization, short requests hardly wait for a core.
+/// Assumed: up to this utilization, short requests rarely wait for a core.
 const QUIET: f64 = 0.3;
 
-/// What a node has.
+/// The CPU and network capacity of a node.
 #[derive(Clone, Debug)]
 pub struct Machine {
-    /// All its vCPUs: the reserves of the kubelet and the system hold back requests, not use.
+    /// All vCPUs, in millicores. Kubelet and system reservations limit resource requests, not usage.
     pub cores: f64,
     pub allocatable: f64,
     /// Whether it is a Fargate pod, whose size acts as a limit.
@@ -38,27 +38,27 @@ pub struct Machine {
 #[derive(Clone, Debug)]
 pub struct NodeCpu {
     pub machine: Machine,
-    /// What it can use now; less than its cores when its credits have run out.
+    /// The usable millicores, which are fewer than `machine.cores` when the credits are exhausted.
     pub capacity: f64,
     pub tenants: Vec<Tenant>,
-    /// The CPU requests of all its Burstable pods, idle ones too.
+    /// The sum of the CPU requests of all Burstable pods, including idle ones.
     pub burstable_requests: u64,
-    /// What stress outside the pods wants.
+    /// The demand of stress processes outside the pods.
     pub stress: f64,
-    /// The work that the container runtime has to do for starts of pods.
+    /// The container runtime's outstanding work for pod starts.
     pub runtime_work: f64,
-    /// What stress and the runtime get under the present plan.
+    /// The current allocations of node stress and the container runtime.
     outside: [f64; 2],
-    /// What requests have used beyond the capacity. The next plan withholds it.
+    /// The work that requests did beyond the capacity. The next allocation deducts it.
     overdraft: f64,
     pub accounted: SimTime,
-    /// Whether something has changed since the last plan.
+    /// Whether the allocation must be recomputed.
     pub is_outdated: bool,
-    /// Whether every sync would book the same, so that [`NodeCpu::wake`] books them together.
+    /// Whether usage is constant, so that syncs skip the node and [`NodeCpu::wake`] accounts for them in bulk.
     pub is_resting: bool,
     is_contended: bool,
     is_quiet: bool,
-    /// The millicores that all requests share: as the stream has been told, and as the plan says.
+    /// The millicores that all requests share: the value last sent to the stream, and the allocated value.
     pub told_pool: Option<u64>,
     pub pool: Option<u64>,
     pub usage: NodeUsage,
@@ -74,7 +74,7 @@ pub struct Syncs {
 }
 
 impl Syncs {
-    /// The shortest whole number of periods that lasts at least `time`.
+    /// Rounds `time` up to a whole number of periods.
     fn covering(&self, time: SimDuration) -> SimDuration {
         self.period * time.as_nanos().div_ceil(self.period.as_nanos())
     }
@@ -118,12 +118,12 @@ impl NodeCpu {
         }
     }
 
-    /// Builds the hierarchy, in which the requests of each tenant want what `requests` says. Follows `setCPUCgroupConfig` in
-    /// upstream's pkg/kubelet/cm/qos_container_manager_linux.go.
+    /// Builds the cgroup hierarchy. `requests` gives the demand of each tenant's requests. Follows `setCPUCgroupConfig`
+    /// in upstream's pkg/kubelet/cm/qos_container_manager_linux.go.
     fn cgroups(&self, profiles: &[Profile], requests: impl Fn(&Tenant, &Profile) -> f64) -> Cgroups {
         let profile_of = |tenant: &Tenant| &profiles[tenant.workload.index()];
         let mut tree = Hierarchy::new();
-        // Where stress runs is unknown. At worst it leaves the pods what they request, so that is what it is given.
+        // The cgroup of stress is unknown, so assume the worst case, in which pods get only their CPU requests.
         let requested = self.tenants.iter().map(|tenant| profile_of(tenant).request as f64).sum::<f64>().max(2.0);
         let stress = tree.add(Hierarchy::ROOT, (self.machine.allocatable - requested).max(2.0), self.stress);
         let runtime = tree.add(Hierarchy::ROOT, RUNTIME_WEIGHT, self.runtime_work.min(self.capacity));
@@ -152,14 +152,14 @@ impl NodeCpu {
         Cgroups { tree, outside: [stress, runtime], leaves }
     }
 
-    /// The most that the container runtime could get now.
+    /// Returns the most millicores that the container runtime could get now.
     pub fn runtime_share(&self, profiles: &[Profile]) -> f64 {
         let mut cgroups = self.cgroups(profiles, expected_requests);
         cgroups.tree.set_demand(cgroups.outside[1], f64::INFINITY);
         cgroups.tree.shares(self.capacity)[cgroups.outside[1]]
     }
 
-    /// Divides the CPU from `now` on, if anything has changed.
+    /// Recomputes the CPU allocation from `now` on, if it is outdated.
     pub fn plan(&mut self, now: SimTime, profiles: &[Profile]) {
         if !std::mem::take(&mut self.is_outdated) {
             return;
@@ -172,15 +172,15 @@ impl NodeCpu {
         self.outside = cgroups.outside.map(|leaf| shares[leaf]);
         for (index, tenant) in self.tenants.iter_mut().enumerate() {
             tenant.gets = cgroups.parts(&shares, index);
-            let wanted = tenant.program_rate(&profiles[tenant.workload.index()]);
+            let demand = tenant.program_rate(&profiles[tenant.workload.index()]);
             if let Some(startup) = &mut tenant.startup {
-                startup.set_speed(now, if wanted > 0.0 { tenant.gets.program / wanted } else { 1.0 });
+                startup.set_speed(now, if demand > 0.0 { tenant.gets.program / demand } else { 1.0 });
             }
         }
         self.plan_requests(profiles, &mut cgroups, capacity);
     }
 
-    /// Gives each server its grant, and sizes the pool of cores that they all share.
+    /// Computes each server's grant and the size of the shared pool of cores.
     fn plan_requests(&mut self, profiles: &[Profile], cgroups: &mut Cgroups, capacity: f64) {
         let servers: Vec<usize> = (0..self.tenants.len()).filter(|at| self.tenants[*at].requests.is_some()).collect();
         if servers.is_empty() {
@@ -188,8 +188,8 @@ impl NodeCpu {
         }
         let leaves: Vec<usize> = servers.iter().map(|server| cgroups.leaves[*server][0]).collect();
         let has_background = self.outside != [0.0; 2] || self.tenants.iter().any(|each| each.gets.background() > 0.0);
-        // What each would get with a backlog while the others go on as they are. The pool is what the weakest of them
-        // could win from the other work, so that none takes more than its weight allows by borrowing.
+        // `alone` is what a server would get if only it had a backlog. The pool is what the weakest server could win
+        // from background work, so that borrowing never gives a server more than its weight allows.
         let (mut alone, mut pool) = (vec![capacity; servers.len()], capacity);
         if self.is_contended || has_background {
             for (leaf, alone) in leaves.iter().zip(&mut alone) {
@@ -225,8 +225,8 @@ impl NodeCpu {
         }
     }
 
-    /// Books the time since the last call, in which the requests of each server have been read. `counts` is false during
-    /// the warm-up.
+    /// Accounts for the time since the last call. The usage of each server's requests must have been read first.
+    /// `counts` is false during the warm-up.
     pub fn account(&mut self, now: SimTime, profiles: &[Profile], counts: bool) {
         let seconds = now.saturating_since(std::mem::replace(&mut self.accounted, now)).as_secs_f64();
         if seconds == 0.0 {
@@ -259,7 +259,7 @@ impl NodeCpu {
             if let Some(requests) = &mut tenant.requests {
                 requests.judge_backlog(interval.is_saturated() || self.is_contended);
                 self.is_outdated |= self.is_contended || interval.is_saturated() || requests.has_backlog;
-                // What the other work leaves of the limit depends on the requests.
+                // The part of the limit left for background work depends on the requests.
                 self.is_outdated |= profile.limit.is_some() && tenant.gets.background() > 0.0;
             }
         }
@@ -274,13 +274,13 @@ impl NodeCpu {
         }
     }
 
-    /// Whether a new plan would be the present one, whatever the weights of the cgroups.
+    /// Returns whether the allocation is current and independent of the cgroup weights.
     pub fn keeps_its_plan(&self) -> bool {
         let is_constant = |tenant: &Tenant| tenant.requests.is_none() && tenant.startup.is_none();
         !self.is_outdated && !self.is_contended && self.tenants.iter().all(is_constant)
     }
 
-    /// Whether the next account would book the same as the one that has just ended, unless something changes the node.
+    /// Returns whether the next sync would record the same usage as the last, unless the node changes.
     pub fn is_steady(&self) -> bool {
         !self.is_outdated
             && self.usage.saturated_for == 0.0
@@ -289,24 +289,24 @@ impl NodeCpu {
             && self.tenants.iter().all(Tenant::is_steady)
     }
 
-    /// Books the syncs that a resting node has left out. This must precede every change of it.
+    /// Accounts for the syncs that a dormant node has skipped. Must be called before any change to the node.
     pub fn wake(&mut self, syncs: Syncs, profiles: &[Profile]) {
         if !std::mem::take(&mut self.is_resting) {
             return;
         }
-        let book = |node: &mut NodeCpu, time: SimDuration| {
+        let catch_up = |node: &mut NodeCpu, time: SimDuration| {
             let counts = node.accounted >= syncs.counted_from;
             node.account((node.accounted + time).min(syncs.latest), profiles, counts);
         };
-        // In pieces, so that the warm-up and the windows of peaks end at the same syncs as without the rest.
+        // Account in pieces, so that the warm-up and the peak windows end at the same syncs as on an active node.
         let warm_up = syncs.covering(syncs.counted_from.saturating_since(self.accounted));
-        book(self, warm_up);
+        catch_up(self, warm_up);
         let open_window = syncs.covering(SimDuration::from_secs_f64(self.usage.left_of_window()));
-        book(self, open_window);
+        catch_up(self, open_window);
         let window = syncs.covering(SimDuration::from_secs_f64(WINDOW));
         let windows = syncs.latest.saturating_since(self.accounted).as_nanos() / window.as_nanos();
-        book(self, window * windows);
-        book(self, window);
+        catch_up(self, window * windows);
+        catch_up(self, window);
         for tenant in &mut self.tenants {
             let profile = &profiles[tenant.workload.index()];
             if let Some([readiness, liveness]) = &mut tenant.probers {
@@ -316,7 +316,7 @@ impl NodeCpu {
         }
     }
 
-    /// What the other work of each tenant, stress and the runtime get beside what the requests have really used.
+    /// Returns the allocations of background work, node stress and the runtime, given the actual usage of requests.
     fn background_beside_requests(&self, profiles: &[Profile], by_requests: f64) -> (Vec<Parts>, [f64; 2]) {
         let planned = self.tenants.iter().map(|tenant| tenant.gets);
         let background = planned.clone().map(|gets| gets.background()).sum::<f64>() + self.outside[0] + self.outside[1];
@@ -334,7 +334,7 @@ fn used_by_requests(tenant: &Tenant) -> f64 {
     tenant.requests.as_ref().map_or(0.0, |requests| requests.used)
 }
 
-/// Requests go on as they have, or with a backlog take all that their workers can.
+/// Predicts the usage of requests: unchanged, or one core per worker if there is a backlog.
 fn expected_requests(tenant: &Tenant, profile: &Profile) -> f64 {
     match (&tenant.requests, profile.server) {
         (Some(requests), Some(server)) if requests.has_backlog => server.most,

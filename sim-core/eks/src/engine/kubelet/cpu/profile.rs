@@ -1,4 +1,4 @@
-//! What the pods of a workload have in common for the CPU.
+//! The CPU settings that all pods of a workload share.
 
 use crate::ids::WorkloadId;
 use crate::model::Model;
@@ -23,26 +23,26 @@ pub struct Profile {
     pub main_request: u64,
     /// The CPU limit of the main container.
     pub limit: Option<u64>,
-    /// What the main container uses all the time.
+    /// The constant usage of the main container.
     pub steady: f64,
-    /// What the other containers use together, each within its limit, and the requests of those that use any.
+    /// The total usage of the other containers, each capped by its limit, and the CPU requests of the active ones.
     pub sidecars: f64,
     pub sidecar_requests: u64,
     pub server: Option<ServerProfile>,
     pub has_load: bool,
-    /// How long the program takes to answer if it gets the millicores that it wants, and those.
+    /// The application's startup time and the millicores that it needs to achieve it.
     pub startup: Option<(SimDuration, f64)>,
-    /// Of a workload without traffic.
+    /// Set only for a workload without traffic.
     pub readiness_probe: Option<Probe>,
     pub liveness_probe: Option<Probe>,
 }
 
-/// Of a workload that serves requests.
+/// The CPU settings of a workload that serves requests.
 #[derive(Clone, Copy, Debug)]
 pub struct ServerProfile {
     /// One core for each worker.
     pub most: f64,
-    /// Of a request and its response.
+    /// The size of a request plus its response.
     pub bytes: f64,
     /// The part of the workload's `load` that its requests already cause.
     pub load_of_requests: u64,
@@ -66,10 +66,10 @@ impl Profile {
             sidecars += container.milli_cpu_limit.map_or(*used, |limit| limit.min(*used)) as f64;
             sidecar_requests += container.milli_cpu.unwrap_or(0);
         }
-        let usual = &model.parameters.server;
+        let defaults = &model.parameters.server;
         let readiness = model.pod_start(WorkloadId(workload as u32)).readiness;
-        let answers_after = readiness.map(|own| own.answers_after).filter(|time| *time > SimDuration::ZERO);
-        // Without `startup_cpu`, `answers_after` is what was seen under the container's limit.
+        let answers_after = readiness.map(|probe| probe.answers_after).filter(|time| *time > SimDuration::ZERO);
+        // Without `startup_cpu`, `answers_after` is taken as measured under the container's limit.
         let startup_rate = |takes: SimDuration| match uses.startup {
             Some(work) => 1000.0 * work.as_secs_f64() / takes.as_secs_f64(),
             None => STARTUP_MILLI_CPU.min(limit.unwrap_or(u64::MAX)) as f64,
@@ -83,8 +83,8 @@ impl Profile {
             sidecars,
             sidecar_requests,
             server: server.map(|server| ServerProfile {
-                most: 1000.0 * server.workers.map_or(usual.workers as f64, f64::from),
-                bytes: server.bytes.map_or(usual.request_bytes as f64, f64::from),
+                most: 1000.0 * server.workers.map_or(defaults.workers as f64, f64::from),
+                bytes: server.bytes.map_or(defaults.request_bytes as f64, f64::from),
                 load_of_requests: server.replaces_load_milli,
             }),
             has_load,
@@ -94,7 +94,7 @@ impl Profile {
         }
     }
 
-    /// Whether anything says what its running pods use.
+    /// Returns whether any CPU usage is configured for the workload's running pods.
     pub fn uses_cpu(&self) -> bool {
         self.server.is_some() || self.has_load || self.steady > 0.0 || self.sidecars > 0.0
     }
@@ -104,7 +104,7 @@ impl Profile {
     }
 }
 
-/// Follows `ComputePodQOS` in upstream's pkg/apis/core/v1/helper/qos. A request that is left out equals its limit.
+/// Follows `ComputePodQOS` in upstream's pkg/apis/core/v1/helper/qos. An omitted request equals its limit.
 fn qos(containers: &[Container], requests: Resources) -> Qos {
     let is_exact = |request: Option<u64>, limit: Option<u64>| limit.is_some() && request.or(limit) == limit;
     let is_guaranteed = |container: &Container| {

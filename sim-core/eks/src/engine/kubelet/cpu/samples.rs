@@ -1,4 +1,4 @@
-//! What metrics-server saw at its last scrape.
+//! The pod CPU samples of metrics-server's last scrape.
 
 use super::tenant::Sample;
 use crate::ids::PodId;
@@ -8,14 +8,14 @@ use sim_kernel::SimTime;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Samples {
     at: SimTime,
-    /// Counts the scrapes that found something new.
+    /// The number of scrapes that produced new samples.
     number: u32,
     /// By pod: its latest sample, with the number of the scrape.
     latest: Vec<Option<(u32, Sample)>>,
 }
 
 impl Samples {
-    /// A scrape finds these samples and no others.
+    /// Replaces all samples with those of a new scrape.
     pub fn replace(&mut self, now: SimTime, samples: impl Iterator<Item = (PodId, Sample)>) {
         (self.at, self.number) = (now, self.number + 1);
         for (pod, sample) in samples {
@@ -26,12 +26,12 @@ impl Samples {
         }
     }
 
-    /// A scrape finds the same as the last one.
+    /// Records a scrape whose samples equal the previous ones.
     pub fn repeat(&mut self, now: SimTime) {
         self.at = now;
     }
 
-    /// When the last scrape was.
+    /// Returns the time of the last scrape.
     pub fn at(&self) -> SimTime {
         self.at
     }

@@ -2,14 +2,14 @@
 //!
 //! Every function here is pure. A limit, or a number of threads, is a cap on a demand.
 
-/// Divides `capacity` among siblings, given as `(weight, demand)`. Each gets its demand or its part by weight, whichever
-/// is less, and what one leaves goes to the others. Weights are above zero, and a demand may be infinite.
+/// Divides `capacity` among siblings, given as `(weight, demand)`. Each gets the lesser of its demand and its weighted
+/// share, and unused shares go to the others. Weights must be positive. A demand may be infinite.
 pub fn fair_shares(capacity: f64, claims: &[(f64, f64)]) -> Vec<f64> {
     let mut shares: Vec<f64> = claims.iter().map(|(_, demand)| *demand).collect();
     if shares.iter().sum::<f64>() <= capacity {
         return shares;
     }
-    // Those that need least for their weight are satisfied first, which raises the part of the rest.
+    // The lowest demands per weight are satisfied first, which raises the shares of the rest.
     let need = |index: &usize| claims[*index].1 / claims[*index].0;
     let mut order: Vec<usize> = (0..claims.len()).collect();
     order.sort_by(|one, other| need(one).total_cmp(&need(other)));
@@ -41,14 +41,14 @@ pub(crate) struct Hierarchy {
 struct Group {
     weight: f64,
     demand: f64,
-    /// Its first and last child.
+    /// The first and last child.
     children: Option<(usize, usize)>,
     next_sibling: Option<usize>,
 }
 
 impl Hierarchy {
     pub const ROOT: usize = 0;
-    /// Of a node with seven pods that use CPU.
+    /// The number of cgroups on a node with seven active pods.
     const USUAL_GROUPS: usize = 48;
 
     pub fn new() -> Self {
@@ -61,7 +61,7 @@ impl Hierarchy {
         std::iter::successors(group.children.map(|(first, _)| first), |child| self.groups[*child].next_sibling)
     }
 
-    /// Adds a cgroup, and returns its index. One that gets children has their demand, not its own.
+    /// Adds a cgroup and returns its index. The demand of a cgroup with children is the sum of theirs.
     pub fn add(&mut self, parent: usize, weight: f64, demand: f64) -> usize {
         let index = self.groups.len();
         let before = self.groups[parent].children;
@@ -73,12 +73,12 @@ impl Hierarchy {
         index
     }
 
-    /// Returns the demand before.
+    /// Sets the demand of a leaf and returns the previous value.
     pub fn set_demand(&mut self, leaf: usize, demand: f64) -> f64 {
         std::mem::replace(&mut self.groups[leaf].demand, demand)
     }
 
-    /// What each cgroup gets, by its index.
+    /// Returns the allocation of each cgroup, by index.
     pub fn shares(&self, capacity: f64) -> Vec<f64> {
         let mut amounts: Vec<f64> = self.groups.iter().map(|group| group.demand).collect();
         for (index, group) in self.groups.iter().enumerate().rev().filter(|(_, group)| group.children.is_some()) {
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_leaves_goes_to_the_others() {
+    fn unused_share_goes_to_siblings() {
         assert_eq!(fair_shares(2.0, &[(3.0, BUSY), (1.0, BUSY)]), [1.5, 0.5]);
         assert_eq!(fair_shares(2.0, &[(3.0, 0.5), (1.0, BUSY)]), [0.5, 1.5]);
     }

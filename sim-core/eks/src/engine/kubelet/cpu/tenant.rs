@@ -1,4 +1,4 @@
-//! A pod whose containers use CPU: what they want, and what they get.
+//! The CPU demand and allocation of one pod.
 
 use super::profile::Profile;
 use super::sharing::fair_shares;
@@ -9,29 +9,29 @@ use crate::objects::CLEAR_BACKLOG;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::PodCpu;
 
-/// Assumed: a pod keeps so many seconds of the `load` that it could not do, and drops the rest, as a full queue does.
+/// Assumed: a pod queues up to this many seconds of unserved `load` and drops the rest.
 const LOAD_BACKLOG_MAX: f64 = 10.0;
-/// Assumed: a pod that has used this part of its share would have used more.
+/// Assumed: a pod that has used this fraction of its share would have used more.
 const SHARE_USED_UP: f64 = 0.9;
 
-/// Millicores, by what they are for.
+/// A breakdown of a pod's CPU by kind of work, in millicores.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Parts {
     pub requests: f64,
-    /// The program's other work: `load`, steady use and startup.
+    /// The application's other work: `load`, constant usage and startup.
     pub program: f64,
     pub stress: f64,
     pub sidecars: f64,
 }
 
 impl Parts {
-    /// All but the requests.
+    /// Returns the sum of all parts except requests.
     pub fn background(&self) -> f64 {
         self.program + self.stress + self.sidecars
     }
 }
 
-/// What metrics-server saw of a pod.
+/// A metrics-server sample of a pod, in millicores.
 #[derive(Clone, Copy, Debug)]
 pub struct Sample {
     pub main: f64,
@@ -43,15 +43,15 @@ pub struct Tenant {
     pub pod: PodId,
     pub entity: u64,
     pub workload: WorkloadId,
-    /// Whether it is ready, and so takes its part of the workload's `load`.
+    /// Whether the pod is ready and so takes a part of the workload's `load`.
     pub takes_load: bool,
     pub load: f64,
     pub stress: f64,
-    /// The `load` that it has not done yet.
+    /// The unserved `load`, in millicore-seconds.
     load_backlog: f64,
     pub startup: Option<Startup>,
     pub requests: Option<Requests>,
-    /// What its work besides requests gets under the present plan.
+    /// The current allocation of the pod's background work.
     pub gets: Parts,
     /// The readiness and liveness probe of a running pod without traffic.
     pub probers: Option<[Prober; 2]>,
@@ -76,27 +76,30 @@ impl Tenant {
         }
     }
 
-    /// What its program wants besides requests, if it has no backlog.
+    /// Returns the application's demand, excluding requests and backlog.
     pub fn program_rate(&self, profile: &Profile) -> f64 {
         self.load + profile.steady + self.startup.map_or(0.0, |startup| startup.demand())
     }
 
-    /// What it wants if its requests want `requests`, within the limit of each container.
+    /// Returns the pod's demand within its container limits, given the demand of its requests.
     pub fn demand(&self, profile: &Profile, requests: f64) -> Parts {
-        // It would work off a backlog within a second.
+        // The backlog is demanded within one second.
         let program = self.program_rate(profile) + self.load_backlog;
-        let wanted = Parts { requests, program, stress: self.stress, sidecars: profile.sidecars };
+        let uncapped = Parts { requests, program, stress: self.stress, sidecars: profile.sidecars };
         let Some(limit) = profile.limit.filter(|limit| requests + program + self.stress > *limit as f64) else {
-            return wanted;
+            return uncapped;
         };
-        let [of_requests, of_program, of_stress] = self.threads(profile);
-        let shares =
-            fair_shares(limit as f64, &[(of_requests, requests), (of_program, program), (of_stress, self.stress)]);
-        Parts { requests: shares[0], program: shares[1], stress: shares[2], ..wanted }
+        let [request_threads, program_threads, stress_threads] = self.threads(profile);
+        let shares = fair_shares(
+            limit as f64,
+            &[(request_threads, requests), (program_threads, program), (stress_threads, self.stress)],
+        );
+        Parts { requests: shares[0], program: shares[1], stress: shares[2], ..uncapped }
     }
 
-    /// The percentage of each period for which the main container's quota lasts if `available` millicores are free for it.
-    /// Threads that want more than the limit use it up early, and Linux then throttles the whole cgroup until the next period.
+    /// Returns the percentage of each CFS period for which the main container's quota lasts, given `available`
+    /// millicores. Threads that demand more than the limit exhaust it early, and Linux throttles the cgroup until the
+    /// next period.
     pub fn running_percent(&self, profile: &Profile, available: f64) -> u8 {
         let others = (self.program_rate(profile) + self.stress).min(available);
         profile.limit.map_or(100.0, |limit| (100.0 * limit as f64 / others).clamp(1.0, 100.0)).round() as u8
@@ -107,18 +110,18 @@ impl Tenant {
         [0.0, self.program_rate(profile), self.stress].map(|milli| (milli / 1000.0).ceil().max(1.0))
     }
 
-    /// Its program has had `got` for `seconds`. Returns whether that changes what it wants.
+    /// Updates the backlog after the application received `got` millicores for `seconds`. Returns whether it changed.
     pub fn work_off_load(&mut self, profile: &Profile, got: f64, seconds: f64) -> bool {
         let before = self.load_backlog;
-        let most = before.max(self.load * LOAD_BACKLOG_MAX);
-        self.load_backlog = (before + (self.program_rate(profile) - got) * seconds).clamp(0.0, most);
+        let max_backlog = before.max(self.load * LOAD_BACKLOG_MAX);
+        self.load_backlog = (before + (self.program_rate(profile) - got) * seconds).clamp(0.0, max_backlog);
         if self.load_backlog < 1e-6 {
             self.load_backlog = 0.0;
         }
         self.load_backlog != before
     }
 
-    /// Whether it wants the same in every second, and its probes pass.
+    /// Returns whether the demand is constant and the probes pass.
     pub fn is_steady(&self) -> bool {
         self.requests.is_none()
             && self.startup.is_none()
@@ -126,12 +129,13 @@ impl Tenant {
             && self.probers.is_none_or(|probers| probers.iter().all(Prober::has_passed))
     }
 
-    /// How long a probe waits behind the backlog of `load`.
+    /// Returns the time that a probe waits behind the `load` backlog.
     pub fn probe_wait(&self) -> SimDuration {
         SimDuration::from_secs_f64(self.load_backlog / self.gets.program.max(1.0))
     }
 
-    /// Requests count by their mean since the last sample, and all else as it is now. `None` while too little is known.
+    /// Samples the mean usage of requests since the last sample, plus the current usage of other work. Returns `None`
+    /// until one second of requests has been measured.
     pub fn sample(&mut self, profile: &Profile) -> Option<Sample> {
         let requests = match &mut self.requests {
             Some(requests) => requests.sample()?,
@@ -143,17 +147,17 @@ impl Tenant {
     }
 }
 
-/// The progress of a program that does not answer yet.
+/// The startup progress of an application that does not respond yet.
 #[derive(Clone, Copy, Debug)]
 pub struct Startup {
     pub began: SimTime,
     rate: f64,
-    /// The part of `rate` that it gets.
+    /// The fraction of `rate` that is allocated.
     speed: f64,
-    /// At this time it had so many seconds to go at full speed.
+    /// The time of the last update, and the seconds that remained then at full speed.
     at: SimTime,
     left: f64,
-    /// The seconds that it has lost by then.
+    /// The seconds lost to CPU shortage until `at`.
     lost: f64,
 }
 
@@ -166,12 +170,12 @@ impl Startup {
         if self.left > 0.0 { self.rate } else { 0.0 }
     }
 
-    /// Goes on until `now`, and at another speed from then on.
+    /// Advances the progress to `now`, then changes the speed.
     pub fn set_speed(&mut self, now: SimTime, speed: f64) {
-        let passed = now.saturating_since(self.at).as_secs_f64();
-        let worked = if self.left > passed * self.speed { passed } else { self.left / self.speed.max(f64::EPSILON) };
+        let elapsed = now.saturating_since(self.at).as_secs_f64();
+        let worked = if self.left > elapsed * self.speed { elapsed } else { self.left / self.speed.max(f64::EPSILON) };
         self.lost += worked * (1.0 - self.speed);
-        self.left = (self.left - passed * self.speed).max(0.0);
+        self.left = (self.left - elapsed * self.speed).max(0.0);
         (self.at, self.speed) = (now, if speed > 0.999 { 1.0 } else { speed });
     }
 
@@ -179,42 +183,42 @@ impl Startup {
         self.set_speed(now, self.speed);
     }
 
-    /// The time that it has lost so far for lack of CPU.
+    /// Returns the time lost to CPU shortage so far.
     pub fn delay(mut self, now: SimTime) -> SimDuration {
         self.advance(now);
         SimDuration::from_secs_f64(self.lost)
     }
 }
 
-/// What a pod's requests may use.
+/// The CPU allocated to a pod's requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Grant {
-    /// What the container's other work leaves of its limit.
+    /// The container's limit minus its background work.
     pub quota: Option<u64>,
-    /// The percentage of each period of that limit in which the container runs.
+    /// The percentage of each CFS period in which the container is not throttled.
     pub running_percent: u8,
-    /// What they get of the node whatever others do.
+    /// The guaranteed millicores.
     pub share: u64,
-    /// Whether they may also use free cores.
+    /// Whether requests may also use idle cores.
     pub borrows: bool,
-    /// What short requests may use without asking for a core.
+    /// The millicores that short requests may use without acquiring a core.
     pub allowance: u64,
 }
 
-/// What is known of a pod's requests.
+/// The CPU usage and grant of a pod's requests.
 #[derive(Clone, Debug)]
 pub struct Requests {
-    /// The last reading, and the one before.
+    /// The latest reading and the previous one.
     pub reading: PodCpu,
     pub before: PodCpu,
-    /// The mean use between them.
+    /// The mean usage between the two readings.
     pub used: f64,
-    /// Whether they would have used more of the node.
+    /// Whether the node's CPU limited the requests.
     pub has_backlog: bool,
-    /// What the stream has been told, and what the plan says.
+    /// The grant last sent to the stream, and the allocated grant.
     pub told: Option<Grant>,
     pub grant: Option<Grant>,
-    /// The seconds since the last sample, and the work in them.
+    /// The seconds since the last sample, and their work.
     unsampled: (f64, f64),
 }
 

@@ -1,4 +1,4 @@
-//! The totals of nodes and pods after the warm-up.
+//! CPU usage totals of nodes and pods after the warm-up.
 
 use super::profile::Profile;
 use super::tenant::{Parts, Tenant};
@@ -8,17 +8,17 @@ use std::collections::BTreeMap;
 
 /// The utilization from which a node counts as saturated.
 pub const SATURATED: f64 = 0.95;
-/// Peaks are the means of so many seconds.
+/// The length in seconds of the windows over which peaks are averaged.
 pub const WINDOW: f64 = 10.0;
 
-/// What a node did between two syncs.
+/// The usage of a node between two syncs.
 #[derive(Clone, Copy, Debug)]
 pub struct Interval {
     end: SimTime,
     seconds: f64,
     used: f64,
     capacity: f64,
-    /// Of stress outside the pods.
+    /// The usage of stress processes outside the pods.
     stress: f64,
     bytes: f64,
 }
@@ -33,12 +33,12 @@ impl Interval {
     }
 }
 
-/// Sums over some time.
+/// Usage summed over a period.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Totals {
     pub seconds: f64,
     pub work: f64,
-    /// The work that there was capacity for.
+    /// The capacity over the period, in millicore-seconds.
     pub possible: f64,
     pub bytes: f64,
 }
@@ -66,15 +66,15 @@ pub struct NodeUsage {
     window: Totals,
     /// The highest utilization and Mbit/s of a whole window.
     peaks: Option<(f64, f64)>,
-    /// The seconds in which it was saturated, and those in which it had too few credits for all its cores.
+    /// The seconds of saturation, and those of them in which exhausted credits reduced the capacity.
     pub saturated: f64,
     pub out_of_credits: f64,
-    /// For how many seconds it has been saturated without a break, the warm-up included.
+    /// The length of the current saturation in seconds, including the warm-up.
     pub saturated_for: f64,
-    /// The longest such time that ended after the warm-up.
+    /// The longest saturation that ended after the warm-up, in seconds.
     pub longest_saturation: f64,
     pub first_saturated: Option<SimTime>,
-    /// The work of each workload, and as `None` of stress outside the pods: in all, and while the node was saturated.
+    /// The work of each workload (`None` for node stress): in total, and while the node was saturated.
     pub users: BTreeMap<Option<WorkloadId>, [f64; 2]>,
 }
 
@@ -99,7 +99,7 @@ impl NodeUsage {
         self.add_user(interval, None, interval.stress);
     }
 
-    /// The seconds after which the open window ends.
+    /// Returns the seconds until the current window ends.
     pub fn left_of_window(&self) -> f64 {
         (WINDOW - 1e-6 - self.window.seconds).max(0.0)
     }
@@ -112,12 +112,12 @@ impl NodeUsage {
         }
     }
 
-    /// Books what a tenant `got`, with the node and with the tenant itself.
+    /// Adds a tenant's usage, `got`, to the totals of the node and of the tenant.
     pub fn add_tenant(&mut self, interval: &mut Interval, tenant: &mut Tenant, profile: &Profile, got: Parts) {
         let (seconds, used) = (interval.seconds, got.requests + got.background());
         self.add_user(interval, Some(tenant.workload), used);
-        let wanted = tenant.program_rate(profile) + tenant.stress;
-        let is_short = got.program + got.stress < 0.99 * wanted;
+        let demand = tenant.program_rate(profile) + tenant.stress;
+        let is_short = got.program + got.stress < 0.99 * demand;
         let is_at_limit = used - got.sidecars >= SATURATED * profile.limit_or_infinity();
         let (mut is_throttled, mut is_starved) = (is_short && is_at_limit, is_short && !is_at_limit);
         let usage = &mut tenant.usage;
@@ -132,7 +132,7 @@ impl NodeUsage {
             is_starved |= for_node > 0.0 && interval.is_saturated();
         }
         if tenant.startup.is_some_and(|startup| startup.demand() > 0.0) && is_short {
-            usage.start_delay += seconds * (1.0 - (got.program + got.stress) / wanted);
+            usage.start_delay += seconds * (1.0 - (got.program + got.stress) / demand);
         }
         usage.seconds += seconds;
         usage.work += used * seconds;
@@ -140,7 +140,7 @@ impl NodeUsage {
         usage.starved += if is_starved && interval.is_saturated() { seconds } else { 0.0 };
     }
 
-    /// The highest utilization and Mbit/s of a window, or of the whole time if that is shorter.
+    /// Returns the highest utilization and Mbit/s of any window, or the overall means if no window is complete.
     pub fn peaks(&self) -> (f64, f64) {
         self.peaks.unwrap_or((self.all.utilization(), self.all.mbps()))
     }
@@ -149,19 +149,19 @@ impl NodeUsage {
 #[derive(Clone, Copy, Debug)]
 pub struct PodUsage {
     pub workload: WorkloadId,
-    /// Which of the workload's pods it is.
+    /// The pod's number within its workload.
     pub number: u32,
     pub node: NodeId,
     pub seconds: f64,
     pub work: f64,
     pub requests: u64,
-    /// The seconds in which its limit held it back, and those in which its saturated node did.
+    /// The seconds in which the pod was throttled by its limit, and those in which it was starved on a saturated node.
     pub throttled: f64,
     pub starved: f64,
-    /// The seconds that its requests waited for its limit, and for a core.
+    /// The seconds that requests waited for the limit, and for a core.
     pub limit_wait: f64,
     pub node_wait: f64,
-    /// The seconds that its starts lost.
+    /// The startup time lost to CPU shortage, in seconds.
     pub start_delay: f64,
 }
 

@@ -1,8 +1,7 @@
-//! What a node needs of AWS to start a pod beside an address: EC2 and the registry for the pod that brings its network,
-//! the registry for any other image that it does not have (`image_pull.rs`).
+//! The AWS services that a node needs to start the VPC CNI pod: EC2 and ECR. For other images, see `image_pull.rs`.
 //!
 //! ```text
-//! to be started -> (no way to EC2, ECR or S3: ContainerCreating, tried again with the kubelet's back-off) -> starts
+//! pod sync -> (EC2, ECR or S3 unreachable: ContainerCreating, retried with backoff) -> starts
 //! ```
 
 use crate::cause::Cause;
@@ -16,7 +15,7 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// The first service of AWS that the pod that brings a node's network needs and that does not answer there.
+    /// Returns the first AWS service that the VPC CNI pod needs and cannot reach from its node.
     pub(crate) fn unmet_need(&self, pod: PodId, node: NodeId) -> Option<AwsService> {
         let state = &self.cluster.pods[pod.index()];
         let site = self.origin_of(node).site;
@@ -26,7 +25,7 @@ impl World {
         address.or_else(|| (!has_image).then(|| self.ecr_unreached(site)).flatten())
     }
 
-    /// A pod cannot start: its kubelet tries again, later and later.
+    /// Schedules another sync of a pod that cannot reach `service`, with exponential backoff.
     pub(crate) fn pod_waits(
         &mut self,
         now: SimTime,
@@ -37,11 +36,11 @@ impl World {
     ) {
         self.note_no_service(now, node, service);
         let life = self.cluster.pods[pod.index()].life();
-        let pause = self.image_back_off(pod);
-        calendar.schedule(now + pause, Event::Pod(pod, life, PodStep::Seen));
+        let backoff = self.image_back_off(pod);
+        calendar.schedule(now + backoff, Event::Pod(pod, life, PodStep::Seen));
     }
 
-    /// A pod of a node waits for a service of AWS.
+    /// Records that a pod on `node` is waiting for an unreachable AWS service.
     pub(crate) fn note_no_service(&mut self, now: SimTime, node: NodeId, service: AwsService) -> Cause {
         let site = self.origin_of(node).site;
         let why = self.network_view().unreachable_reason(site, service);

@@ -1,12 +1,13 @@
-//! Where the cluster meets the CPU of its nodes. A run without traffic, `load` or stress has no such state or event.
+//! Connects the CPU model to the cluster. A run without traffic, `load` or stress has no CPU state or events.
 //!
 //! ```text
-//! pods, load, stress, starts --at once--> each node's plan --> the shares of requests, the speed of starts
-//! each second: what requests used -> the node's accounts -> a new plan -> probes
-//! each metrics period: what pods get -> metrics-server -> the HorizontalPodAutoscaler
+//! pods, load, stress, starts --immediately--> node allocation -> shares of requests, speed of starts
+//! each second: usage of requests -> node accounting -> new allocation -> probes
+//! each metrics period: pod usage -> metrics-server -> HorizontalPodAutoscaler
 //! ```
 //!
-//! A node on which every second is the same rests: its seconds are booked together before it changes. `--exact` turns that off.
+//! A node with constant usage is dormant: its syncs are accounted for in bulk before it changes. `--exact` turns that
+//! off.
 
 mod probes;
 mod tenants;
@@ -29,7 +30,7 @@ const SYNC_PHASE: Purpose = Purpose::new("cpu/sync-phase");
 const SCRAPE_PHASE: Purpose = Purpose::new("autoscaler/scrape");
 
 impl World {
-    /// Follows the start of the traffic.
+    /// Creates the CPU model at time zero. Must run after the traffic has started.
     pub(crate) fn cpu_begins(&mut self, calendar: &mut Calendar) {
         let plan = &self.model;
         if !plan.uses_cpu() {
@@ -48,7 +49,7 @@ impl World {
         let (now, parameters) = (SimTime::ZERO, &plan.parameters);
         let syncs = Syncs { latest: now, period: parameters.server.sync_period, counted_from: now + plan.warm_up };
         self.cpu = Some(Box::new(Cpu { profiles, syncs, ..Cpu::default() }));
-        // With traffic, its own sync calls `cpu_syncs`.
+        // With traffic, the traffic sync also syncs the CPU.
         if !plan.has_traffic() {
             let first = self.key.draw(SYNC_PHASE, 0, 0).part_of(parameters.server.sync_period);
             calendar.schedule(now + first, Event::Cpu(CpuStep::Sync));
@@ -58,13 +59,13 @@ impl World {
         self.take_cpu_samples(now);
     }
 
-    /// Whether any pod would notice a lack of CPU.
+    /// Returns whether a CPU shortage would affect any pod.
     pub(crate) fn has_cpu_users(&self) -> bool {
         let mut profiles = self.cpu.iter().flat_map(|cpu| &cpu.profiles);
         profiles.any(|profile| profile.uses_cpu() || profile.startup.is_some())
     }
 
-    /// How long after the start of each of its periods metrics-server scrapes.
+    /// Returns the offset of metrics-server's scrapes within their period.
     pub(crate) fn scrape_phase(&self) -> SimDuration {
         self.model.parameters.hpa.metrics_period.scaled(self.key.draw(SCRAPE_PHASE, 0, 0).uniform())
     }
@@ -87,7 +88,7 @@ impl World {
     pub(crate) fn cpu_syncs(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let reader = self.serving.as_deref_mut().map(|serving| serving.stream.at(now));
-        let (mut newly_saturated, mut all_rest) = (Vec::new(), cpu.are_loads_spread);
+        let (mut newly_saturated, mut all_dormant) = (Vec::new(), cpu.are_loads_spread);
         for (id, node) in &mut cpu.nodes {
             let lives = self.cluster.nodes[id.index()].lives();
             if node.is_resting && lives {
@@ -97,7 +98,7 @@ impl World {
             let (since, was_saturated_for) = (node.accounted, node.usage.saturated_for);
             if since == now || !lives {
                 node.accounted = now;
-                all_rest &= !node.is_outdated && node.tenants.is_empty();
+                all_dormant &= !node.is_outdated && node.tenants.is_empty();
                 continue;
             }
             for tenant in &mut node.tenants {
@@ -112,10 +113,10 @@ impl World {
                 newly_saturated.push((*id, node.capacity < node.machine.cores));
             }
             node.is_resting = !self.model.objects.exact && node.is_steady();
-            all_rest = false;
+            all_dormant = false;
         }
         cpu.syncs.latest = now;
-        if all_rest {
+        if all_dormant {
             return;
         }
         cpu.are_samples_current = false;
@@ -136,7 +137,7 @@ impl World {
         self.metrics.timeline.record(now, Weight::Step, self.faults.latest, kind, zone, || text);
     }
 
-    /// Divides each workload's `load` among its ready pods, and plans the nodes on which anything has changed.
+    /// Divides each workload's `load` among its ready pods, and reallocates the CPU of outdated nodes.
     fn spread_loads(&mut self, now: SimTime) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         if !std::mem::replace(&mut cpu.are_loads_spread, true) {
@@ -149,7 +150,7 @@ impl World {
         }
     }
 
-    /// The `load` of a workload has changed.
+    /// Redistributes the loads after a workload's `load` has changed.
     pub(crate) fn cpu_follows_load(&mut self, now: SimTime) {
         if let Some(cpu) = self.cpu.as_deref_mut() {
             cpu.are_loads_spread = false;
@@ -168,7 +169,7 @@ impl World {
         cpu.samples.replace(now, samples);
     }
 
-    /// The container runtime of a node gets `work` to do for the start of a pod. Returns the most millicores that it can use.
+    /// Adds the container runtime's `work` for a pod start. Returns the most millicores that the runtime can use.
     pub(crate) fn runtime_takes_cpu(&mut self, node: NodeId, work: SimDuration) -> f64 {
         let Some(cpu) = self.cpu.as_deref_mut() else { return f64::INFINITY };
         let Some(state) = cpu.nodes.get_mut(&node) else { return f64::INFINITY };
@@ -178,7 +179,7 @@ impl World {
         state.runtime_share(&cpu.profiles)
     }
 
-    /// When a pod's program began to start, and the time that it has lost since for lack of CPU.
+    /// Returns when a pod's application began to start, and the time it has since lost to CPU shortage.
     pub(crate) fn startup_delay(&self, now: SimTime, pod: PodId) -> Option<(SimTime, SimDuration)> {
         let tenant = self.cpu.as_ref()?.tenant(pod, self.cluster.pods[pod.index()].node?)?;
         tenant.startup.map(|startup| (startup.began, startup.delay(now)))
@@ -190,8 +191,8 @@ fn divide_loads(cpu: &mut Cpu, loads: &[Load]) {
     let mut ready = vec![0_u32; cpu.profiles.len()];
     cpu.tenants().for_each(|tenant| ready[tenant.workload.index()] += u32::from(tenant.takes_load));
     let share = |((load, profile), ready): ((&Load, &Profile), u32)| {
-        let of_requests = profile.server.map_or(0, |server| server.load_of_requests);
-        load.current().saturating_sub(of_requests) as f64 / f64::from(ready)
+        let request_load = profile.server.map_or(0, |server| server.load_of_requests);
+        load.current().saturating_sub(request_load) as f64 / f64::from(ready)
     };
     let shares: Vec<f64> = loads.iter().zip(&cpu.profiles).zip(ready).map(share).collect();
     let load_of = |tenant: &Tenant| if tenant.takes_load { shares[tenant.workload.index()] } else { 0.0 };
@@ -204,7 +205,7 @@ fn divide_loads(cpu: &mut Cpu, loads: &[Load]) {
     }
 }
 
-/// Plans a node, and tells the stream what that changes for requests.
+/// Reallocates a node's CPU and sends the changed grants to the stream.
 fn plan_node(now: SimTime, id: NodeId, node: &mut NodeCpu, profiles: &[Profile], stream: Option<&mut Traffic>) {
     if !node.is_outdated {
         return;

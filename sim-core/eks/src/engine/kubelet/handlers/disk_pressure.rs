@@ -1,9 +1,9 @@
-//! A node whose disk a fault has filled:
+//! Node-pressure eviction on a node whose disk a fault has filled:
 //!
 //! ```text
-//! too little free -> the kubelet's next look -> DiskPressure at its next report -> tainted: no new pods
-//!                          ^--- cleaned up <- evicts the pod of the lowest priority, which frees nothing
-//! enough free for 5 min -> the next look -> its next report: the taint goes
+//! low disk -> next eviction check -> DiskPressure in the next status report -> tainted: no new pods
+//! low disk -> next eviction check -> evict the lowest-priority pod, which frees nothing -> cleanup -> check again
+//! enough free space for 5 min -> next eviction check -> next status report: the taint is removed
 //! ```
 
 use crate::cause::Cause;
@@ -18,16 +18,22 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Sets the kubelet's next look: when the last evicted pod is cleaned up, or else on its round.
+    /// Schedules the next disk check: after the cleanup of the last evicted pod, or else at the next monitoring period.
     pub(crate) fn await_disk_look(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let round = self.look_from(node, SimTime::from_nanos(now.as_nanos() + 1));
-        let look = self.disk(node).cleaned_up.filter(|at| *at > now).unwrap_or(round);
-        calendar.schedule(look, Event::Disk(node, self.disk(node).awaits(Some(look))));
+        let periodic = self.look_from(node, SimTime::from_nanos(now.as_nanos() + 1));
+        let check = self.disk(node).cleaned_up.filter(|at| *at > now).unwrap_or(periodic);
+        calendar.schedule(check, Event::Disk(node, self.disk(node).awaits(Some(check))));
     }
 
     #[cold]
-    pub(crate) fn kubelet_looks_at_disk(&mut self, now: SimTime, node: NodeId, turn: u32, calendar: &mut Calendar) {
-        if !self.disk(node).rings(turn) || self.cluster.nodes[node.index()].instance() == Instance::Terminated {
+    pub(crate) fn kubelet_looks_at_disk(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        generation: u32,
+        calendar: &mut Calendar,
+    ) {
+        if !self.disk(node).rings(generation) || self.cluster.nodes[node.index()].instance() == Instance::Terminated {
             return;
         }
         let (full, transition) = (self.why_disk_is_full(node), self.model.parameters.eviction.transition);
@@ -44,7 +50,7 @@ impl World {
         }
     }
 
-    /// The status of a node is in the API. While that says DiskPressure, a taint keeps new pods away.
+    /// Adds or removes the disk-pressure taint to match the node status stored in the API.
     pub(crate) fn disk_is_told(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         match self.faults.disks.get_mut(&node).and_then(Watch::tells) {
             Some(true) => self.cluster.placement.taint(node, disk_pressure()),
@@ -58,9 +64,9 @@ impl World {
             Some(cause) => (cause, EventKind::DiskPressure, "node reports DiskPressure and accepts no new pods"),
             None => (self.disk(node).story, EventKind::DiskRelief, "node no longer reports DiskPressure"),
         };
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
-        self.disk(node).story = story;
-        self.status_differs(now, node, story, calendar);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
+        self.disk(node).story = event;
+        self.status_differs(now, node, event, calendar);
     }
 
     fn evict_for_disk(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
@@ -69,14 +75,14 @@ impl World {
         let text = || {
             format!("kubelet evicts {} pod: the node is low on disk space", self.model.workload_name(workload.index()))
         };
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DiskEvicted, workload, text);
-        self.disk(node).cleaned_up = Some(self.kubelet_evicts(now, victim.pod, story, calendar));
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DiskEvicted, workload, text);
+        self.disk(node).cleaned_up = Some(self.kubelet_evicts(now, victim.pod, event, calendar));
     }
 
-    /// The fault that leaves less free than the kubelet wants, if one does.
+    /// Returns the cause of the fault that pushes free disk space below the eviction threshold, if any.
     fn why_disk_is_full(&self, node: NodeId) -> Option<Cause> {
-        let wanted = self.model.parameters.eviction.disk_free;
-        let fills = |effect: &Effect| matches!(effect, Effect::FillDisk(used) if used + wanted > 1.0);
+        let threshold = self.model.parameters.eviction.disk_free;
+        let fills = |effect: &Effect| matches!(effect, Effect::FillDisk(used) if used + threshold > 1.0);
         self.faults_on_node(node).find(|fault| fills(&fault.effect)).map(|fault| fault.cause)
     }
 

@@ -1,9 +1,9 @@
-//! An instance that EC2 shuts down while pods run on it:
+//! Graceful node shutdown, when EC2 terminates an instance that still runs pods:
 //!
 //! ```text
-//! told to end -> its kubelet holds the shutdown up: node not Ready, pods are told to stop, the critical ones last
-//!                  -> all have stopped, or their time is over -> Drained: the instance is gone
-//!             -> an image whose kubelet does not wait: its pods die with it
+//! shutdown -> the kubelet inhibits it: node NotReady, pods are terminated, critical pods last
+//! shutdown inhibited -> all pods stopped, or the grace period is over -> Drained: the instance is gone
+//! shutdown on an AMI without graceful shutdown -> the pods die with the instance
 //! ```
 //!
 //! Services list a pod until its kubelet has reported its end (kubernetes/kubernetes issue 116965).
@@ -17,11 +17,11 @@ use crate::plan::{AmiFamily, SYSTEM_CLUSTER_CRITICAL};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The first minor version whose nodes wait for their pods, with Amazon Linux 2023.
+/// The first minor version whose Amazon Linux 2023 nodes shut down gracefully.
 const WAITS_SINCE: u32 = 34;
 
 impl World {
-    /// An instance is told to end. Whether its kubelet makes that wait for its pods.
+    /// Starts a graceful shutdown if the node supports it and runs pods. Returns whether the shutdown is delayed.
     pub(crate) fn shutdown_waits_for_pods(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         let pods = self.pods_to_stop(node);
         if pods.is_empty() || !self.shuts_down_gracefully(node) {
@@ -29,10 +29,10 @@ impl World {
         }
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         let name = self.zone_name(zone);
-        let note = || format!("node in {name} begins a graceful shutdown");
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeShutsDown, zone, note);
-        self.cluster.nodes[node.index()].shuts_down(story.or(cause));
-        self.kubelet_reports_ready(now, node, story.or(cause), calendar);
+        let text = || format!("node in {name} begins a graceful shutdown");
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeShutsDown, zone, text);
+        self.cluster.nodes[node.index()].shuts_down(event.or(cause));
+        self.kubelet_reports_ready(now, node, event.or(cause), calendar);
         let parameters = &self.model.parameters.node_group;
         let (all, last, end) = (parameters.shutdown_grace, parameters.shutdown_grace_critical, parameters.shutdown_end);
         let is_critical =
@@ -46,7 +46,7 @@ impl World {
         true
     }
 
-    /// The pods of a node that run; those of DaemonSets do so to its end.
+    /// Returns the running pods of a node, except DaemonSet pods, which run until the node is gone.
     fn pods_to_stop(&self, node: NodeId) -> Vec<PodId> {
         let runs = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
@@ -65,26 +65,26 @@ impl World {
         waits && state.lives() && self.kubelet_runs(node) && !state.is_shutting_down()
     }
 
-    /// Pods are told to stop after `pause`, and killed after `grace`: how long it takes until the last has stopped. They have
-    /// failed, so that their controllers replace them.
+    /// Terminates `pods` after `offset` and kills them after `grace`. Returns the time until the last has stopped. The
+    /// pods are marked as failed, so that their controllers replace them.
     fn pods_stop(
         &mut self,
         now: SimTime,
-        pause: SimDuration,
+        offset: SimDuration,
         (node, pods): (NodeId, &[PodId]),
         grace: SimDuration,
         calendar: &mut Calendar,
     ) -> SimDuration {
-        let (mut told, mut last) = (pause, pause);
+        let (mut signalled, mut last) = (offset, offset);
         for &pod in pods {
-            told += self.model.parameters.kubelet.pod_pace;
+            signalled += self.model.parameters.kubelet.pod_pace;
             self.stateful_pod_is_missed(now, pod, self.cluster.nodes[node.index()].story);
             let state = &mut self.cluster.pods[pod.index()];
             state.has_failed = true;
             let stop = self.model.pod_start(state.deployment).stop;
-            let stopped = told + stop.takes(self.model.parameters.pod.termination_grace).min(grace);
+            let stopped = signalled + stop.takes(self.model.parameters.pod.termination_grace).min(grace);
             self.change_pod(now, pod, Pod::stops);
-            self.pre_stop_begins(now + told, pod, calendar);
+            self.pre_stop_begins(now + signalled, pod, calendar);
             calendar.schedule(now + stopped, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Stopped));
             last = last.max(stopped);
         }

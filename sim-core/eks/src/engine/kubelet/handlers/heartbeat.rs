@@ -1,8 +1,8 @@
-//! A kubelet as a client of the API:
+//! Node registration and heartbeats:
 //!
 //! ```text
-//! starts -> registers -> renews its lease every 10 s -> (fails: tries again at once, then backs off)
-//!                     -> reports its status every 5 min, and when the API has another opinion of it
+//! start -> register -> renew the lease every 10 s -> (failure: retry immediately, then back off)
+//! start -> report the node status every 5 min, and whenever the status in the API is outdated
 //! ```
 
 use crate::api_op::{ApiOp, Caller, Outcome};
@@ -23,7 +23,7 @@ const INFORMED: Purpose = Purpose::new("kubelet/informed");
 const REPORT_PHASE: Purpose = Purpose::new("kubelet/report-phase");
 
 impl World {
-    /// The kubelets of the nodes that exist when the run begins: each somewhere in its rounds.
+    /// Starts the kubelets of the initial nodes, each at a random phase of its periodic loops.
     pub(crate) fn kubelets_run(&mut self, calendar: &mut Calendar) {
         let timing = self.model.clone();
         let timing = &timing.parameters.kubelet;
@@ -47,7 +47,7 @@ impl World {
         }
     }
 
-    /// The kubelet process begins: it registers if its Node does not exist, and renews its lease.
+    /// Starts a kubelet process. It registers its Node, or renews its lease if the Node exists.
     pub(crate) fn kubelet_starts(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let origin = self.origin_of(node);
         while self.clients.kubelets.len() <= node.index() {
@@ -70,7 +70,7 @@ impl World {
         self.kubelet_asks(now, node, calendar);
     }
 
-    /// The kubelet dies with its instance: its requests and its connection are gone.
+    /// Stops a kubelet and abandons its requests and connection.
     pub(crate) fn kubelet_dies(&mut self, now: SimTime, node: NodeId) {
         let Some(kubelet) = self.clients.kubelets.get_mut(node.index()) else { return };
         kubelet.dies(now);
@@ -80,13 +80,13 @@ impl World {
         self.workloads_end_on(now, node);
     }
 
-    /// Whether a node's kubelet runs, and the kube-proxy beside it.
+    /// Returns whether a node's kubelet, and with it kube-proxy, is running.
     pub(crate) fn kubelet_runs(&self, node: NodeId) -> bool {
         self.clients.kubelets.get(node.index()).is_some_and(Kubelet::is_running)
     }
 
-    /// Whether changes reach the kubelet: it watches, the path of its connection is alive, and the API server at its end
-    /// learns of them itself.
+    /// Returns whether a kubelet receives watch events: it has a watch on a live connection to an API server that is
+    /// not stale.
     pub(crate) fn kubelet_hears(&self, node: NodeId) -> bool {
         self.clients.kubelets.get(node.index()).is_some_and(|kubelet| {
             kubelet.is_running()
@@ -95,17 +95,19 @@ impl World {
         })
     }
 
-    /// Something has changed among the members of etcd, or on the ways to them. An API server that reaches none which hears
-    /// the leader goes on serving its watches, but has nothing new to say. One that learns of changes again passes them on.
+    /// Recomputes which API servers are stale after a change to etcd's members or their connectivity. A server that
+    /// reaches no member in contact with the leader keeps its watches open but sends no events. A server that recovers
+    /// sends the missed events.
     pub(crate) fn servers_may_hear(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let deaf = self.server_ids().filter(|server| !self.server_learns(*server)).collect();
-        let before = std::mem::replace(&mut self.api.deaf_servers, deaf);
+        let stale = self.server_ids().filter(|server| !self.server_learns(*server)).collect();
+        let before = std::mem::replace(&mut self.api.deaf_servers, stale);
         for server in before.into_iter().filter(|server| !self.api.deaf_servers.contains(server)).collect::<Vec<_>>() {
             self.watchers_are_informed(now, server, calendar);
         }
     }
 
-    /// Whether an API server learns of what is committed. Where nobody can commit anything, it knows all that there is.
+    /// Returns whether an API server receives committed writes. Without a leader nothing commits, so no server is
+    /// stale.
     fn server_learns(&self, server: ApiServerId) -> bool {
         let zone = self.api.servers[server.index()].zone;
         if self.etcd.has_journal() {
@@ -114,12 +116,12 @@ impl World {
         let Some(leader) = self.etcd.raft.leader().filter(|_| self.etcd.raft.vacant_since().is_none()) else {
             return true;
         };
-        let hears = |member: MemberId| match self.etcd.raft.view(member) {
+        let follows_leader = |member: MemberId| match self.etcd.raft.view(member) {
             View::Leads => member == leader,
             View::Follows(followed) => followed == leader && self.etcd.raft.is_linked(member, leader),
             View::Down | View::Leaderless => false,
         };
-        self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.etcd.zone_of(member)) && hears(member))
+        self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.etcd.zone_of(member)) && follows_leader(member))
     }
 
     fn watchers_are_informed(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
@@ -129,17 +131,17 @@ impl World {
             }
             let generation = kubelet.informer.generation();
             let mut draw = self.key.draw(INFORMED, u64::from(node.0), now.as_nanos());
-            let heard = now + self.model.parameters.api_server.watch_delay.duration(&mut draw);
-            calendar.schedule(heard, Event::Watches(node, generation, WatchStep::Informed));
+            let delivery = now + self.model.parameters.api_server.watch_delay.duration(&mut draw);
+            calendar.schedule(delivery, Event::Watches(node, generation, WatchStep::Informed));
         }
     }
 
-    /// The kubelet has something new to report: its node is ready.
+    /// Reports the node status immediately, after a change of the Ready condition.
     pub(crate) fn kubelet_reports_ready(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         self.call(now, Caller::Kubelet(node), ApiOp::ReportStatus(node), cause, calendar);
     }
 
-    /// The API has another opinion of a living node's status: at its next status round the kubelet reports.
+    /// Schedules a status report for the kubelet's next status check, because the status in the API is outdated.
     pub(crate) fn status_differs(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let Some(kubelet) = self.clients.kubelets.get_mut(node.index()) else { return };
         if !kubelet.disagrees(cause) {
@@ -150,7 +152,7 @@ impl World {
         calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::CompareStatus));
     }
 
-    /// The kubelet's next status round after `now`, on its own grid.
+    /// Returns the time of the kubelet's first periodic status check after `now`.
     fn next_status_round(&self, now: SimTime, node: NodeId) -> SimTime {
         let interval = self.model.parameters.kubelet.status_update_interval;
         let phase = interval.scaled(self.key.draw(STATUS_PHASE, u64::from(node.0), 0).uniform());
@@ -158,8 +160,8 @@ impl World {
         SimTime::ZERO + phase + interval * (rounds + 1)
     }
 
-    /// A clock of a kubelet is about to strike. Its rows lie all over tables that no cache holds when nodes are many, and
-    /// each would be waited for by itself: read for a few kubelets at once, they come together.
+    /// Prefetches the table rows that a kubelet's next timer reads. In large clusters each row is a cache miss, and
+    /// reading them for several kubelets at once overlaps the misses.
     pub(crate) fn kubelet_comes(&self, node: NodeId) {
         let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
         black_box((connection.last_sent, connection.last));
@@ -169,7 +171,7 @@ impl World {
         }
     }
 
-    /// Handles a clock of a kubelet; one of an earlier life does nothing.
+    /// Handles a kubelet timer. Timers of an earlier process generation are ignored.
     pub(crate) fn kubelet(
         &mut self,
         now: SimTime,
@@ -206,7 +208,7 @@ impl World {
         }
     }
 
-    /// A request of the kubelet about its node has ended.
+    /// Handles the response to a kubelet's lease, registration or status request.
     pub(crate) fn kubelet_answered(
         &mut self,
         now: SimTime,
@@ -233,22 +235,22 @@ impl World {
                 calendar.schedule(now, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
             (ApiOp::RegisterNode(_), _) => {
-                let pause = timing.lease_retry_backoff_max;
-                calendar.schedule(now + pause, Event::Kubelet(node, generation, KubeletClock::Register));
+                let delay = timing.lease_retry_backoff_max;
+                calendar.schedule(now + delay, Event::Kubelet(node, generation, KubeletClock::Register));
             }
             (ApiOp::ReportStatus(_), Outcome::Succeeded) => self.clients.kubelets[node.index()].agrees(),
             _ => self.status_differs(now, node, cause, calendar),
         }
     }
 
-    /// A renewal failed: the kubelet tries again at once, and after a round of failures with growing pauses.
+    /// Retries a failed lease renewal: immediately at first, then with exponential backoff.
     fn lease_not_renewed(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         match kubelet.renewal_failed(&self.model.parameters.kubelet) {
             Retry::AtOnce => self.call(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar),
-            Retry::After(pause) => {
+            Retry::After(delay) => {
                 let generation = kubelet.generation();
-                calendar.schedule(now + pause, Event::Kubelet(node, generation, KubeletClock::RenewLease));
+                calendar.schedule(now + delay, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
         }
     }

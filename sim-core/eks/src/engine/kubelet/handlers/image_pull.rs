@@ -1,13 +1,13 @@
-//! The images of a pod that starts, one after another: those of its init containers, then its own.
+//! Image pulls of a starting pod, in sequence: first for its init containers, then for its main container.
 //!
 //! ```text
-//! sandbox -> NeedsImage -> (on the node: its container starts) -> its turn on the node -> token, manifest, layers asked for
-//!     -> downloaded, unpacked -> its container starts -> (an init container: it has run -> NeedsImage) -> Started
-//! refused (registryPullQPS, 429, no way to the registry): ErrImagePull -> ImagePullBackOff, longer and longer -> NeedsImage
+//! sandbox -> NeedsImage -> (cached: the container starts) -> queued on the node -> request token, manifest, layers
+//! downloaded and unpacked -> the container starts -> (init container: completes -> NeedsImage) -> Started
+//! error (registryPullQPS, 429, registry unreachable): ErrImagePull -> ImagePullBackOff -> NeedsImage
 //! ```
 //!
-//! A pod whose images are on its node never comes here. The image of the pod that brings a node's network does not
-//! either: what was measured from launch to Ready has its pull in it.
+//! A pod whose images are cached skips these handlers. So does the VPC CNI pod, because the measured time from launch
+//! to Ready includes its pull.
 
 use crate::cause::Cause;
 use crate::engine::event::steps::PodStep;
@@ -29,64 +29,67 @@ const SPEED: Purpose = Purpose::new("image/speed");
 const PAUSE: Purpose = Purpose::new("image/back-off");
 const INIT: Purpose = Purpose::new("pod/init-container");
 
-/// What ECR needs on the way to a node.
+/// The AWS services that a pull from ECR needs.
 const ECR: [AwsService; 3] = [AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3];
 
-/// Why a pull does not begin.
+/// The reason why an image pull fails to start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Refusal {
-    /// The kubelet has begun too many.
+    /// The kubelet's `registryPullQPS` is exceeded.
     Kubelet,
-    /// The registry answers 429.
+    /// The registry responds with 429.
     TooManyRequests(Registry),
-    /// A service of AWS cannot be reached.
+    /// An AWS service is unreachable.
     Unreached(AwsService),
-    /// A call to ECR or S3 has failed: the fact of that.
+    /// A call to ECR or S3 failed, with the timeline event of the failure.
     Error(Cause),
     /// The internet cannot be reached.
     NoInternet,
 }
 
-/// How many times as long a pull takes as network and disk allow, where the slowest of a hundred gets this share of their
-/// speed. It is the upper half of a log-normal factor: the rates are hard limits, so noise only slows a pull down.
+/// Returns the factor by which a pull is slower than network and disk allow. The slowest 1% of pulls get
+/// `slowest_share` of the full speed. The factor is the upper half of a log-normal distribution, because the rates are
+/// hard limits.
 fn slowdown(slowest_share: f64, normal: f64) -> f64 {
     const Z_99: f64 = 2.326_347_874;
     libm::exp(-libm::log(slowest_share) / Z_99 * normal.max(0.0))
 }
 
 impl World {
-    /// Whether a pod has all that it needs on its node: its container starts as soon as it has its sandbox.
+    /// Returns whether a pod needs no pull or init container, so that its container starts right after the sandbox.
     pub(crate) fn has_all_images(&self, pod: PodId, node: NodeId) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let start = self.model.pod_start(state.deployment);
-        let own = (self.cluster.images.own(state.deployment), state.revision);
-        start.init_containers.is_empty() && !start.image.always && self.cluster.nodes[node.index()].has_image(own)
+        let main_image = (self.cluster.images.own(state.deployment), state.revision);
+        start.init_containers.is_empty()
+            && !start.image.always
+            && self.cluster.nodes[node.index()].has_image(main_image)
     }
 
-    /// The first service of AWS on the way to a site's images that does not answer there.
+    /// Returns the first AWS service needed for ECR pulls that is unreachable from `site`.
     pub(crate) fn ecr_unreached(&self, site: SiteId) -> Option<AwsService> {
         self.network_view().first_unreachable(site, &ECR)
     }
 
-    /// The image that a pod needs next, and whether the registry is asked for it in any case.
+    /// Returns the image that a pod needs next, and whether its pull policy is `Always`.
     fn next_image(&self, pod: PodId) -> (ImageKey, bool) {
         let state = &self.cluster.pods[pod.index()];
         let (images, workload) = (&self.cluster.images, state.deployment);
         let init = self.cluster.image_stores.progress_of(pod).inits as usize;
-        let own = images.own(workload);
+        let main_image = images.own(workload);
         let inits = self.model.pod_start(workload).init_containers.len();
-        let id = if init < inits { images.of_init(workload, init) } else { own };
-        let revision = if id == own { state.revision } else { 0 };
+        let id = if init < inits { images.of_init(workload, init) } else { main_image };
+        let revision = if id == main_image { state.revision } else { 0 };
         ((id, revision), self.model.pod_start(workload).image.always)
     }
 
-    /// A pod needs its next image: it is there, or a pull begins, or it waits for one.
+    /// Starts the pod's next container if its image is cached. Otherwise starts or joins a pull.
     pub(crate) fn pod_needs_image(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (Some(node), life) = (state.node, state.life()) else { return };
         let (image, always) = self.next_image(pod);
-        let is_there = self.cluster.nodes[node.index()].has_image(image);
-        if is_there && !always {
+        let is_cached = self.cluster.nodes[node.index()].has_image(image);
+        if is_cached && !always {
             return self.container_starts(now, pod, calendar);
         }
         let progress = self.cluster.image_stores.progress(pod);
@@ -94,12 +97,12 @@ impl World {
             progress.waits_since = Some(now);
             self.metrics.images.pod_waits();
         }
-        let size = if is_there { PullSize::default() } else { self.pull_size(image.0, pod) };
+        let size = if is_cached { PullSize::default() } else { self.pull_size(image.0, pod) };
         self.cluster.image_stores.of(node).wants(image, size, (pod, life));
         self.pulls_go_on(now, node, calendar);
     }
 
-    /// What has to be moved for an image that a pod asks for. A pull that is slower than others has more to move.
+    /// Draws the size of a pull. A slow pull is modelled as a larger one.
     fn pull_size(&mut self, image: ImageId, pod: PodId) -> PullSize {
         let state = &mut self.cluster.pods[pod.index()];
         let mut draw = self.key.draw(SPEED, state.entity(), state.next_draw());
@@ -111,7 +114,7 @@ impl World {
         PullSize { download, unpack: unpacked * (layers - 1.0) / layers, last: unpacked / layers }
     }
 
-    /// The pulls whose turn has come on a node begin, and it is foreseen when the next thing happens.
+    /// Starts the queued pulls that may run on a node, and schedules the next progress event.
     fn pulls_go_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         while let Some((image, first)) = self.cluster.image_stores.of(node).next_turn() {
             match self.pull_begins(now, node, image, first) {
@@ -129,7 +132,7 @@ impl World {
         }
     }
 
-    /// A kubelet asks for an image. When the registry will have answered, or why it does not.
+    /// Requests an image. Returns when the registry will have responded, or the error.
     fn pull_begins(
         &mut self,
         now: SimTime,
@@ -142,20 +145,21 @@ impl World {
             return Err(Refusal::Kubelet);
         }
         let registry = self.cluster.images.image(image.0).registry;
-        let is_there = self.cluster.nodes[node.index()].has_image(image);
+        let is_cached = self.cluster.nodes[node.index()].has_image(image);
         match registry {
-            Registry::Ecr => self.ask_ecr(now, node, is_there)?,
-            Registry::Public => self.ask_public_registry(now, node, is_there)?,
+            Registry::Ecr => self.ask_ecr(now, node, is_cached)?,
+            Registry::Public => self.ask_public_registry(now, node, is_cached)?,
             Registry::Internet => _ = self.way_to_registries(node)?,
         }
-        if !is_there {
+        if !is_cached {
             self.note_pull(now, pod, image.0);
             self.bill_pull(now, node, image.0);
         }
         Ok(now + self.registry_takes(pod))
     }
 
-    /// How long the registry takes to answer for a pod: the first time, and each time after.
+    /// Returns the registry's response time. A pod's first request uses its start times, and later ones are drawn
+    /// separately.
     fn registry_takes(&mut self, pod: PodId) -> SimDuration {
         let progress = self.cluster.image_stores.progress_of(pod);
         if progress.failures == 0 && progress.inits == 0 {
@@ -166,7 +170,7 @@ impl World {
         self.model.parameters.image.request_time.duration(&mut self.key.draw(REQUESTS, entity, ordinal))
     }
 
-    fn ask_ecr(&mut self, now: SimTime, node: NodeId, is_there: bool) -> Result<(), Refusal> {
+    fn ask_ecr(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), Refusal> {
         let site = self.origin_of(node).site;
         if let Some(service) = self.ecr_unreached(site) {
             return Err(Refusal::Unreached(service));
@@ -176,7 +180,7 @@ impl World {
         }
         let parameters = &self.model.parameters.image;
         let store = self.cluster.image_stores.of(node);
-        let calls = EcrCalls { token: store.token_until <= now, layers: if is_there { 0 } else { parameters.layers } };
+        let calls = EcrCalls { token: store.token_until <= now, layers: if is_cached { 0 } else { parameters.layers } };
         if !self.network.registries.ask_ecr(now, calls) {
             return Err(Refusal::TooManyRequests(Registry::Ecr));
         }
@@ -186,24 +190,24 @@ impl World {
         Ok(())
     }
 
-    /// The NAT gateway through which a node reaches registries on the internet, if there is one in between.
+    /// Checks that a node reaches registries on the internet. Returns the NAT gateway on the route, if any.
     fn way_to_registries(&self, node: NodeId) -> Result<Option<u8>, Refusal> {
         let ways = self.vpc.ways(self.origin_of(node).site);
         let is_open = ways.internet && self.network_view().has_egress(self.cluster.zone_of(node), ways.nat);
         if is_open && self.outage_of_registries().is_none() { Ok(ways.nat) } else { Err(Refusal::NoInternet) }
     }
 
-    /// A look whether an image is the latest one does not count as a pull.
-    fn ask_public_registry(&mut self, now: SimTime, node: NodeId, is_there: bool) -> Result<(), Refusal> {
+    /// Requests an image from the public registry. Checking the digest of a cached image does not count as a pull.
+    fn ask_public_registry(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), Refusal> {
         let nat = self.way_to_registries(node)?;
         let source = nat.map_or(Source::Node(node.0), Source::Nat);
-        if is_there || self.network.registries.ask_public(now, source) {
+        if is_cached || self.network.registries.ask_public(now, source) {
             return Ok(());
         }
         Err(Refusal::TooManyRequests(Registry::Public))
     }
 
-    /// A pod's image does not come: its kubelet turns to the pod again and again, and asks again when its back-off is over.
+    /// Records a failed pull and schedules the pod's retry after its backoff.
     fn pull_fails(
         &mut self,
         now: SimTime,
@@ -216,11 +220,12 @@ impl World {
             return;
         }
         self.note_refusal(now, pod, node, refusal);
-        let pause = self.image_back_off(pod);
-        calendar.schedule(now + pause, Event::Pod(pod, life, PodStep::NeedsImage));
+        let delay = self.image_back_off(pod);
+        calendar.schedule(now + delay, Event::Pod(pod, life, PodStep::NeedsImage));
     }
 
-    /// The pause of a pod whose start has failed: the rounds of its kubelet until its back-off, which doubles, is over.
+    /// Counts a failed pod start and returns the retry delay: whole pod syncs until the exponential backoff has
+    /// expired.
     pub(crate) fn image_back_off(&mut self, pod: PodId) -> SimDuration {
         let progress = self.cluster.image_stores.progress(pod);
         let doublings = u32::from(progress.failures).min(20);
@@ -233,14 +238,14 @@ impl World {
         let state = &mut self.cluster.pods[pod.index()];
         let (entity, ordinal) = (state.entity(), state.next_draw());
         let mut draw = self.key.draw(PAUSE, entity, ordinal);
-        let mut pause = kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
-        while pause < back_off {
-            pause += kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
+        let mut delay = kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
+        while delay < back_off {
+            delay += kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
         }
-        pause
+        delay
     }
 
-    /// What a node pulls has come further.
+    /// Advances a node's pulls and starts the containers whose images are complete.
     pub(crate) fn images_arrive(
         &mut self,
         now: SimTime,
@@ -274,7 +279,7 @@ impl World {
         self.container_starts(now, pod, calendar);
     }
 
-    /// The container whose image is there starts: an init container, or the pod's own.
+    /// Starts the pod's next init container, or else its main container.
     fn container_starts(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let workload = self.cluster.pods[pod.index()].deployment;
         let done = self.cluster.image_stores.progress_of(pod).inits as usize;
@@ -290,7 +295,7 @@ impl World {
         calendar.schedule(now + start + init.runs, Event::Pod(pod, life, PodStep::NeedsImage));
     }
 
-    /// A pod waits for no image any more: its own container starts, or it starts anew, or it is no more.
+    /// Clears a pod's pull progress when its main container starts, or the pod restarts or is deleted.
     pub(crate) fn start_needs_no_more(&mut self, pod: PodId) {
         let progress = self.cluster.image_stores.forget(pod);
         if progress.is_some_and(|progress| progress.waits_since.is_some()) {
@@ -298,12 +303,13 @@ impl World {
         }
     }
 
-    /// Images whose size somebody cared to say are told of.
+    /// Records a pull in the timeline, if the image has a configured size.
     fn note_pull(&mut self, now: SimTime, pod: PodId, image: ImageId) {
-        let of = self.cluster.images.image(image);
-        let Some(size) = of.size_mib else { return };
+        let details = self.cluster.images.image(image);
+        let Some(size) = details.size_mib else { return };
         let state = &self.cluster.pods[pod.index()];
-        let name = of.name.clone().unwrap_or_else(|| self.model.workload_name(state.deployment.index()).to_owned());
+        let name =
+            details.name.clone().unwrap_or_else(|| self.model.workload_name(state.deployment.index()).to_owned());
         let note = || format!("node pulls image {name} ({size} MiB)");
         self.metrics.timeline.record(now, Weight::Step, state.story, EventKind::ImagePull, u64::from(image.0), note);
     }
@@ -317,8 +323,8 @@ impl World {
                 self.cluster.pods[pod.index()].way.kept_by = self.note_no_service(now, node, service);
                 return;
             }
-            Refusal::Error(fact) => {
-                self.cluster.pods[pod.index()].way.kept_by = fact;
+            Refusal::Error(event) => {
+                self.cluster.pods[pod.index()].way.kept_by = event;
                 return;
             }
             Refusal::NoInternet => (0, "the public registry is unreachable".to_owned()),
@@ -329,10 +335,10 @@ impl World {
             Refusal::TooManyRequests(Registry::Ecr) => (2, "ECR throttles the account's image pulls (429)".to_owned()),
             Refusal::TooManyRequests(_) => {
                 let nat = self.vpc.ways(self.origin_of(node).site).nat;
-                let whose = nat.map_or("a node", |_| "the shared NAT gateway");
+                let owner = nat.map_or("a node", |_| "the shared NAT gateway");
                 let (pulls, period) = (parameters.public_pulls, parameters.public_period);
                 let text = format!(
-                    "the public registry rate-limits the IP address of {whose} (429) after {pulls} pulls in {period}"
+                    "the public registry rate-limits the IP address of {owner} (429) after {pulls} pulls in {period}"
                 );
                 (3 + nat.map_or(0, |nat| 1 + u64::from(nat)), text)
             }
@@ -348,7 +354,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_pull_of_a_hundred_has_a_quarter_of_the_speed() {
+    fn slowest_percentile_of_pulls_has_a_quarter_of_the_speed() {
         assert!((slowdown(0.25, 2.326_347_874) - 4.0).abs() < 1e-9);
         assert_eq!((slowdown(0.25, 0.0), slowdown(1.0, 3.0)), (1.0, 1.0));
         assert_eq!(slowdown(0.25, -2.0), 1.0, "no pull is faster than the disk");

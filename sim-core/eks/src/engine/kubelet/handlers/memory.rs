@@ -1,14 +1,13 @@
-//! A node whose pods use more memory than they request:
+//! OOM kills and node-pressure eviction when pods use more memory than they request:
 //!
 //! ```text
-//! a container beyond its own limit, or the worst one of a node without memory -> the kernel kills it -> it starts again,
-//!                                                                                after pauses that double
-//! less free than the kubelet wants -> its next look -> MemoryPressure at its next report; one pod is evicted
-//!                                          ^--- cleaned up <- Stopped -> ReportPodFinished: it has failed, and is replaced
-//! enough free for 5 min -> the next look -> its next report: no MemoryPressure
+//! container over its limit, or node out of memory -> OOM kill -> restart with exponential backoff
+//! low memory -> next eviction check -> MemoryPressure in the next status report; one pod is evicted
+//! evicted -> Stopped -> ReportPodFinished: the pod has failed and is replaced -> cleanup -> check again
+//! enough free memory for 5 min -> next eviction check -> next status report: no MemoryPressure
 //! ```
 //!
-//! A node is looked at only when something can come of it: where all pods use what they request, nothing is ever due.
+//! A check is scheduled only when it can have an effect. If all pods use what they request, there are no events.
 
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, Object, Pod};
@@ -33,9 +32,9 @@ const CLEANUP: Purpose = Purpose::new("memory/cleanup");
 const MIB: u64 = 1 << 20;
 
 impl World {
-    /// What runs from the start and uses other than it requests is known; each kubelet has its first look.
+    /// Tracks the initial pods whose usage differs from their request, and schedules each kubelet's first check.
     pub(crate) fn memory_begins(&mut self, calendar: &mut Calendar) {
-        // Every run has the same measures, even one in which a stop condition cancels the fault.
+        // Every run must have the same metrics, even if a stop condition cancels the fault.
         self.cluster.memory.is_watched = Spec::of(&self.model).schedule().any(StepSpec::takes_memory);
         if self.model.deployments.iter().all(|planned| planned.control.memory.used_mib.is_none()) {
             return;
@@ -47,13 +46,13 @@ impl World {
             }
         }
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            let look = self.look_from(node, SimTime::ZERO);
-            let turn = self.watch(node).awaits(Some(look));
-            calendar.schedule(look, Event::Memory(node, turn));
+            let check = self.look_from(node, SimTime::ZERO);
+            let generation = self.watch(node).awaits(Some(check));
+            calendar.schedule(check, Event::Memory(node, generation));
         }
     }
 
-    /// The containers of a workload begin to grow: those that run, and those that start with the templates of now.
+    /// Starts a memory leak in a workload's running containers, and in later containers of the current revisions.
     pub(crate) fn workload_leaks(
         &mut self,
         now: SimTime,
@@ -63,13 +62,13 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let name = &self.model.deployments[workload.index()].name;
-        let note = || format!("each {name} pod starts leaking {per_minute_mib} MiB of memory per minute");
+        let text = || format!("each {name} pod starts leaking {per_minute_mib} MiB of memory per minute");
         let involved = Involved::from(workload).with_key(u64::from(index));
-        let story = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::MemoryLeak, involved, note);
+        let story = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::MemoryLeak, involved, text);
         let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
-        let own: Vec<(PodId, &Pod)> = pods.filter(|(_, pod)| pod.deployment == workload).collect();
-        let revision = own.iter().map(|(_, pod)| pod.revision).max().unwrap_or(0);
-        let running: Vec<PodId> = own.iter().filter(|(_, pod)| uses_memory(pod)).map(|(id, _)| *id).collect();
+        let members: Vec<(PodId, &Pod)> = pods.filter(|(_, pod)| pod.deployment == workload).collect();
+        let revision = members.iter().map(|(_, pod)| pod.revision).max().unwrap_or(0);
+        let running: Vec<PodId> = members.iter().filter(|(_, pod)| uses_memory(pod)).map(|(id, _)| *id).collect();
         let (per_second, most) = (bytes(per_minute_mib) / 60, up_to_mib.map_or(u64::MAX, bytes));
         self.cluster.memory.leaks(workload, Leak { per_second, most, revision, story });
         running.iter().for_each(|pod| self.usage_begins(now, *pod));
@@ -79,7 +78,7 @@ impl World {
         }
     }
 
-    /// A fault takes memory on some nodes, or has given it back.
+    /// Reschedules the memory events of `nodes` after a memory stress fault has begun or ended.
     pub(crate) fn memory_use_changes(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, calendar: &mut Calendar) {
         self.cluster.memory.is_watched = true;
         for &node in nodes {
@@ -89,7 +88,7 @@ impl World {
         }
     }
 
-    /// The containers of a pod run.
+    /// Tracks the memory of a pod whose containers have started.
     #[inline]
     pub(crate) fn memory_is_taken(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if !self.cluster.memory.is_watched {
@@ -106,7 +105,7 @@ impl World {
         }
     }
 
-    /// What the container of a pod uses from now on, if that is not what it requests. Some grow faster than others.
+    /// Sets a container's usage from `now` on, if it differs from its request. Leak rates vary between containers.
     fn usage_begins(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
         let (workload, life) = (state.deployment, state.life());
@@ -126,23 +125,23 @@ impl World {
         self.cluster.memory.uses(pod, life, usage);
     }
 
-    /// Something is due on a node: its memory is used up, or that of a container, or its kubelet looks.
+    /// Handles a node's memory event: runs any OOM kills and the eviction check that are due.
     #[cold]
-    pub(crate) fn memory_is_due(&mut self, now: SimTime, node: NodeId, turn: u32, calendar: &mut Calendar) {
+    pub(crate) fn memory_is_due(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
         let watch = *self.watch(node);
-        if !watch.rings(turn) || !self.cluster.nodes[node.index()].lives() {
+        if !watch.rings(generation) || !self.cluster.nodes[node.index()].lives() {
             return;
         }
         while let Some(pod) = self.pod_to_kill(now, node) {
             self.container_is_killed(now, node, pod, calendar);
         }
-        if watch.look.is_some_and(|look| look <= now) {
+        if watch.look.is_some_and(|check| check <= now) {
             self.kubelet_looks_at_memory(now, node, calendar);
         }
         self.await_memory(now, node, calendar);
     }
 
-    /// Sets the alarm for the next thing that can happen on a node for its memory, if something can.
+    /// Schedules a node's next possible OOM kill or eviction check, if there is one.
     fn await_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (tenants, [allocatable, all]) = (self.tenants(node), self.memory_of(node));
         let uses = used(&tenants, now);
@@ -157,15 +156,15 @@ impl World {
         };
         let watch = *self.watch(node);
         let relief = watch.last_short.map(|last| last + self.model.parameters.eviction.transition);
-        let on_its_round = [short, relief].into_iter().flatten().min().map(|from| self.look_from(node, from));
-        let look = watch.cleaned_up.or(on_its_round);
-        let turn = self.watch(node).awaits(look);
-        if let Some(at) = [kill, reach_limit(&tenants, now), look].into_iter().flatten().min() {
-            calendar.schedule(at, Event::Memory(node, turn));
+        let periodic = [short, relief].into_iter().flatten().min().map(|from| self.look_from(node, from));
+        let check = watch.cleaned_up.or(periodic);
+        let generation = self.watch(node).awaits(check);
+        if let Some(at) = [kill, reach_limit(&tenants, now), check].into_iter().flatten().min() {
+            calendar.schedule(at, Event::Memory(node, generation));
         }
     }
 
-    /// The kernel kills the container of a pod; its kubelet starts it again.
+    /// OOM-kills a pod's container because of its limit or its node's memory.
     fn container_is_killed(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
@@ -178,7 +177,7 @@ impl World {
         self.container_is_oom_killed(now, pod, cause, (kind, &why), calendar);
     }
 
-    /// Notes and counts an out-of-memory kill, and restarts the container.
+    /// Records and counts an OOM kill, and restarts the container.
     pub(crate) fn container_is_oom_killed(
         &mut self,
         now: SimTime,
@@ -189,25 +188,25 @@ impl World {
     ) {
         let workload = self.cluster.pods[pod.index()].deployment;
         let name = self.model.workload_name(workload.index());
-        let note = || format!("{name} container is OOMKilled: {why}");
-        self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, note);
+        let text = || format!("{name} container is OOMKilled: {why}");
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text);
         self.cluster.pods[pod.index()].story = cause; // so that further kills are counted with this one
         self.cluster.memory.killed += 1;
         self.container_restarts(now, pod, calendar);
     }
 
-    /// A pod's container is killed; its kubelet starts it again, after a pause that doubles each time.
+    /// Kills a pod's container and restarts it with exponential backoff.
     pub(crate) fn container_restarts(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.cluster.pod_counts.on_restart(self.cluster.pods[pod.index()].entity());
         self.change_pod(now, pod, Pod::crashes);
         let parameters = &self.model.parameters.pod;
         let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);
-        let pause = self.cluster.memory.pause(now, pod, base, max);
-        self.own_container_starts(now + pause, pod, calendar);
+        let backoff = self.cluster.memory.pause(now, pod, base, max);
+        self.own_container_starts(now + backoff, pod, calendar);
         self.kubelet_turns_to(now, pod, calendar);
     }
 
-    /// A kubelet looks whether enough memory is free, and evicts one pod if not.
+    /// Updates the MemoryPressure condition, and evicts one pod if memory is low.
     fn kubelet_looks_at_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (tenants, [allocatable, _]) = (self.tenants(node), self.memory_of(node));
         let is_short = used(&tenants, now) > allocatable;
@@ -222,8 +221,8 @@ impl World {
                 false => (EventKind::MemoryRelief, "no longer reports MemoryPressure"),
             };
             let name = self.zone_name(zone);
-            let note = || format!("node in {name} {what}");
-            let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note).or(cause);
+            let text = || format!("node in {name} {what}");
+            let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, text).or(cause);
             self.watch(node).story = story;
             self.status_differs(now, node, story, calendar);
         }
@@ -235,15 +234,15 @@ impl World {
     fn pod_is_evicted_for_memory(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
         let (workload, cause) = (self.cluster.pods[pod.index()].deployment, self.watch(node).story);
         let name = self.model.workload_name(workload.index());
-        let note = || format!("kubelet evicts {name} pod: the node is low on memory");
+        let text = || format!("kubelet evicts {name} pod: the node is low on memory");
         let subject = Involved::from(workload);
         let story =
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, note).or(cause);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, text).or(cause);
         self.cluster.memory.evicted += 1;
         self.watch(node).cleaned_up = Some(self.kubelet_evicts(now, pod, story, calendar));
     }
 
-    /// A kubelet evicts a pod, which has next to no time to stop. Returns when it is cleaned up: the kubelet waits for that.
+    /// Evicts a pod with a minimal grace period. Returns when its cleanup ends, which the kubelet waits for.
     pub(crate) fn kubelet_evicts(
         &mut self,
         now: SimTime,
@@ -262,7 +261,8 @@ impl World {
         stopped + cleanup
     }
 
-    /// The status of a node is in the API. While that says MemoryPressure, pods that request nothing are kept away by a taint.
+    /// Adds or removes the memory-pressure taint, which repels BestEffort pods, to match the node status stored in the
+    /// API.
     #[inline]
     pub(crate) fn memory_is_told(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.memory.is_watched {
@@ -275,7 +275,8 @@ impl World {
         }
     }
 
-    /// Why a pod is too much for its node: what had brought it there, the leak of its workload, or the node's own story.
+    /// Returns the cause of a pod's memory problem: the latest of its own cause, its leak and node stress, or else the
+    /// node's.
     fn memory_trouble(&mut self, node: NodeId, pod: PodId) -> Cause {
         let state = &self.cluster.pods[pod.index()];
         let leak = self.cluster.memory.leak_of(state.deployment).and_then(|leak| leak.story);
@@ -286,7 +287,7 @@ impl World {
         self.cluster.memory.node(node, self.cluster.nodes[node.index()].life())
     }
 
-    /// The first look of a kubelet from a moment on, on its own round.
+    /// Returns the time of a kubelet's first periodic eviction check at or after `from`.
     pub(crate) fn look_from(&self, node: NodeId, from: SimTime) -> SimTime {
         let period = self.model.parameters.eviction.period;
         let phase = period.scaled(self.key.draw(LOOK_PHASE, u64::from(node.0), 0).uniform());
@@ -294,8 +295,8 @@ impl World {
         first + period * from.saturating_since(first).as_nanos().div_ceil(period.as_nanos())
     }
 
-    /// Bytes that the pods of a node may use before its kubelet evicts them, and all that there are for them. On Fargate
-    /// nothing is evicted, and a pod has its size less what Kubernetes keeps.
+    /// Returns the eviction threshold and the total memory for a node's pods, in bytes. On Fargate nothing is evicted,
+    /// and the total is the pod's size minus the Kubernetes overhead.
     fn memory_of(&self, node: NodeId) -> [u64; 2] {
         if self.is_micro_vm(node) {
             let pod = self.cluster.nodes[node.index()].pods().first();
@@ -321,17 +322,17 @@ impl World {
 
     fn usage_of(&self, pod: PodId) -> Usage {
         let request = self.cluster.placement.needs_of(self.cluster.pods[pod.index()].deployment)[1];
-        let own = self.cluster.memory.usage_of(pod).unwrap_or(Usage::steady(bytes(request.unsigned_abs())));
-        own.plus(bytes(self.stress_in(pod, SimTime::MAX).memory_mib))
+        let usage = self.cluster.memory.usage_of(pod).unwrap_or(Usage::steady(bytes(request.unsigned_abs())));
+        usage.plus(bytes(self.stress_in(pod, SimTime::MAX).memory_mib))
     }
 
-    /// The pods that a kubelet may evict. Those of DaemonSets would come straight back, and are left alone.
+    /// Returns the pods that a kubelet may evict. DaemonSet pods are excluded, because they would be recreated at once.
     pub(crate) fn evictable(&self, node: NodeId) -> Vec<Tenant> {
         let stays = |tenant: &Tenant| tenant.is_critical() || self.cluster.pods[tenant.pod.index()].is_daemon();
         self.tenants(node).into_iter().filter(|tenant| !tenant.is_leaving && !stays(tenant)).collect()
     }
 
-    /// The pods of a node that use memory.
+    /// Returns the pods that use memory on a node.
     fn tenants(&self, node: NodeId) -> Vec<Tenant> {
         let pods = self.cluster.nodes[node.index()].pods().iter().copied();
         let running = pods.filter(|pod| uses_memory(&self.cluster.pods[pod.index()]));
@@ -349,8 +350,7 @@ impl World {
         running.map(tenant).collect()
     }
 
-    /// What was measured, in the order of [`crate::record::MEMORY_MEASURES`]; nothing where no workload uses other than it
-    /// requests.
+    /// Returns the metrics in the order of [`crate::record::MEMORY_MEASURES`], or none if memory usage is not tracked.
     pub(crate) fn memory_measures(&self) -> Vec<Measure> {
         let memory = &self.cluster.memory;
         let measures = [count("memory.evicted", memory.evicted), count("memory.killed", memory.killed)];
@@ -362,7 +362,7 @@ fn bytes(mib: u64) -> u64 {
     mib.saturating_mul(MIB)
 }
 
-/// Whether the containers of a pod run, well or not.
+/// Returns whether a pod's containers are running, ready or not.
 fn uses_memory(pod: &Pod) -> bool {
     matches!(pod.containers(), Containers::Started | Containers::Running | Containers::Stopping)
 }

@@ -1,9 +1,9 @@
-//! A pod on its node, and its way into and out of the services:
+//! The lifecycle of a pod on its node:
 //!
 //! ```text
-//! bound -> Seen -> sandbox -> (its images: image_pull.rs) -> start, first probe -> Ready -> ReportPodReady -> Published: it serves
-//! deleted -> DeletionSeen -> Stopped -> RemovePod: gone       not ready, deleted -> Withdrawn: no new connections
-//! node dies -> its containers are dead at once; it stays listed until somebody notices
+//! bound -> Seen -> sandbox -> (image_pull.rs) -> start, first probe -> Ready -> ReportPodReady -> Published: it serves
+//! deleted -> DeletionSeen -> Stopped -> RemovePod: gone;  unready or deleted -> Withdrawn: no new connections
+//! node fails -> its containers die immediately, but stay endpoints until a controller notices
 //! ```
 
 use crate::api_op::{ApiOp, Caller, Outcome};
@@ -20,19 +20,19 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const START: Purpose = Purpose::new("pod/start");
 const REPORT_RETRY: Purpose = Purpose::new("pod/report-retry");
 
-/// What a start of a pod takes of time.
+/// The durations of the phases of a pod start.
 pub(crate) struct StartTimes {
     sandbox: SimDuration,
-    /// Until the registry has answered for its first image, if that is pulled.
+    /// The registry's response time for the first image, if it is pulled.
     pub(crate) registry: SimDuration,
-    /// To create and start its own container.
+    /// The time to create and start the main container.
     start: SimDuration,
-    /// From there to its first passed readiness probe.
+    /// The time from the container's start to its first successful readiness probe.
     pub(crate) probe: SimDuration,
 }
 
 impl World {
-    /// A pod has come a step further.
+    /// Handles a step of a pod's lifecycle. Container steps of an earlier generation are ignored.
     pub(crate) fn pod(&mut self, now: SimTime, pod: PodId, life: u32, step: PodStep, calendar: &mut Calendar) {
         let is_stale = self.cluster.pods[pod.index()].life() != life;
         match step {
@@ -53,20 +53,20 @@ impl World {
         }
     }
 
-    /// A kubelet has a new connection and lists its pods: it learns what it missed, and reports what it could not.
+    /// Syncs all unsettled pods of a node after its kubelet has reconnected and relisted.
     pub(crate) fn kubelet_listed(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.rules_follow(now, node, calendar);
-        let mut turn = now;
+        let mut sync_at = now;
         for &pod in self.cluster.nodes[node.index()].pods() {
             let state = &self.cluster.pods[pod.index()];
             if !state.is_at_rest() {
-                turn += self.model.parameters.kubelet.pod_pace;
-                calendar.schedule(turn, Event::Pod(pod, state.life(), PodStep::Seen));
+                sync_at += self.model.parameters.kubelet.pod_pace;
+                calendar.schedule(sync_at, Event::Pod(pod, state.life(), PodStep::Seen));
             }
         }
     }
 
-    /// A kubelet compares what the API wants of a pod with what runs, and does the next thing.
+    /// Compares a pod's desired state with its containers and takes the next step, as upstream's `SyncPod` does.
     pub(crate) fn kubelet_turns_to(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
@@ -115,7 +115,7 @@ impl World {
         }
     }
 
-    /// A kubelet confirms that a pod is gone, once nothing of it is left on the node.
+    /// Removes the pod object once its volume is unmounted.
     fn confirm_end(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         if !self.keeps_volume(now, pod, node, calendar) {
             self.report(now, pod, node, ApiOp::RemovePod(pod), calendar);
@@ -152,7 +152,8 @@ impl World {
         }
     }
 
-    /// When the vCPUs of a node have done their part of one more start. What is known of micro-VMs includes that.
+    /// Returns when a node finishes the CPU work of one more pod start. Fargate's start times already include that
+    /// work.
     fn node_has_cpu_for_start(&mut self, now: SimTime, node: NodeId) -> SimTime {
         if self.is_micro_vm(node) {
             return now;
@@ -164,7 +165,7 @@ impl World {
         state.starts_pod(now, work.scaled(1000.0 / milli_cpu))
     }
 
-    /// A pod's own container begins to start at `from`.
+    /// Starts a pod's main container at `from`.
     pub(crate) fn own_container_starts(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.observe_start(from, pod, WaitPhase::Starting);
         let times = self.start_times(pod);
@@ -182,7 +183,7 @@ impl World {
         calendar.schedule(started + probe, Event::Pod(pod, life, PodStep::Ready));
     }
 
-    /// What a start of a pod takes of time, but for what its images take to come.
+    /// Draws the durations of a pod start, excluding image downloads.
     pub(crate) fn start_times(&self, pod: PodId) -> StartTimes {
         let state = &self.cluster.pods[pod.index()];
         let mut draw = self.key.draw(START, state.entity(), u64::from(state.life()));
@@ -190,9 +191,14 @@ impl World {
         let sandbox = parameters.sandbox_time.duration(&mut draw);
         let registry = self.model.parameters.image.request_time.duration(&mut draw);
         let start = parameters.start_time.duration(&mut draw);
-        let usual = parameters.readiness_delay.duration(&mut draw);
-        let own = self.model.pod_start(state.deployment).readiness;
-        StartTimes { sandbox, registry, start, probe: own.map_or(usual, |own| own.passes_after()) }
+        let default_delay = parameters.readiness_delay.duration(&mut draw);
+        let readiness = self.model.pod_start(state.deployment).readiness;
+        StartTimes {
+            sandbox,
+            registry,
+            start,
+            probe: readiness.map_or(default_delay, |readiness| readiness.passes_after()),
+        }
     }
 
     fn report(&mut self, now: SimTime, pod: PodId, node: NodeId, op: ApiOp, calendar: &mut Calendar) {
@@ -202,7 +208,7 @@ impl World {
         self.call(now, Caller::Kubelet(node), op, cause, calendar);
     }
 
-    /// A kubelet's report about a pod has ended. One whose connection is broken goes on when it lists again.
+    /// Handles the response to a pod status report. After a broken connection, the kubelet resumes when it relists.
     pub(crate) fn pod_report_ended(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         state.reports = false;
@@ -211,7 +217,7 @@ impl World {
             Outcome::Abandoned => {}
             Outcome::Succeeded => self.kubelet_turns_to(now, pod, calendar),
             _ => {
-                // Drawn in part, so that reports that fail together are not repeated at one instant.
+                // Jitter keeps reports that fail together from being retried at the same instant.
                 let (entity, ordinal) = (state.entity(), state.next_draw());
                 let share = self.key.draw(REPORT_RETRY, entity, ordinal).uniform();
                 let parameters = &self.model.parameters.kubelet;
@@ -221,7 +227,7 @@ impl World {
         }
     }
 
-    /// The API knows that a pod's containers have started, and those who watch it learn of it.
+    /// Marks a pod's containers as started in the API, and records the startup latency that a watcher observes.
     pub(crate) fn start_is_reported(&mut self, now: SimTime, pod: PodId) {
         let mut is_new = false;
         self.change_pod(now, pod, |pod| is_new = pod.tells_start());
@@ -235,7 +241,8 @@ impl World {
         }
     }
 
-    /// A pod gets a deletion time: its ReplicaSet no longer counts it, its endpoint goes, its kubelet is to stop it.
+    /// Sets a pod's deletion timestamp. Its ReplicaSet stops counting it, its endpoint is removed and its kubelet stops
+    /// it.
     pub(crate) fn pod_is_deleted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         match (state.object(), state.node) {
@@ -258,11 +265,11 @@ impl World {
         self.cluster.probe.pod_is_evicted(now);
         let zone = self.cluster.zone_of(node);
         let name = self.zone_name(zone);
-        let note = || format!("pod is evicted from a tainted node in {name}");
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodEvicted, zone, note).or(cause)
+        let text = || format!("pod is evicted from a tainted node in {name}");
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodEvicted, zone, text).or(cause)
     }
 
-    /// A pod's object goes, and with it its claim to room.
+    /// Removes a pod object and frees its resources.
     pub(crate) fn pod_goes(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let was = self.cluster.pods[pod.index()].object();
         if was != Object::Gone {

@@ -1,7 +1,7 @@
 //! Startup and liveness probes while a pod's containers start:
 //!
 //! ```text
-//! started -> the program answers in time -> the startup probe succeeds -> the readiness probe succeeds -> Ready
+//! started -> the application responds in time -> startup probe succeeds -> readiness probe succeeds -> Ready
 //!         -> a probe reaches its failure threshold first -> killed -> CrashLoopBackOff -> started
 //! ```
 
@@ -17,9 +17,9 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const PHASE: Purpose = Purpose::new("pod/start-probe-phase");
 
 impl World {
-    /// The time from the start of a pod's containers until they are ready or killed. `readiness` is when the readiness probe
-    /// alone would first succeed; the kubelet runs it at once when the startup probe has succeeded.
-    /// `delay` is what the program has lost for lack of CPU.
+    /// Returns the time from the start of the containers until they are ready or killed. `readiness` is when the
+    /// readiness probe alone would first succeed; the kubelet runs it immediately after the startup probe succeeds.
+    /// `delay` is the time lost to CPU shortage.
     pub(crate) fn time_until_ready_or_killed(
         &self,
         pod: PodId,
@@ -28,13 +28,15 @@ impl World {
     ) -> SimDuration {
         match (self.start_outcome_of(pod, delay), self.delayed_readiness(pod, delay)) {
             (StartOutcome::Killed(after, _), _) => after,
-            (StartOutcome::Started(after), Some(own)) if after >= own.initial_delay.max(own.answers_after) => after,
+            (StartOutcome::Started(after), Some(probe)) if after >= probe.initial_delay.max(probe.answers_after) => {
+                after
+            }
             (StartOutcome::Started(after), _) => after.max(readiness),
         }
     }
 
-    /// Whether a container that would now be ready or killed has been slowed by a lack of CPU. If so, it is looked at again
-    /// at the earliest time at which that can happen.
+    /// Postpones a start that a CPU shortage has slowed, to the earliest time it can be ready or killed. Returns
+    /// whether it did.
     pub(crate) fn start_lacks_cpu(&self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let Some((began, delay)) = self.startup_delay(now, pod) else { return false };
         let Some(readiness) = self.delayed_readiness(pod, delay) else { return false };
@@ -46,8 +48,8 @@ impl World {
     }
 
     fn delayed_readiness(&self, pod: PodId, delay: SimDuration) -> Option<Readiness> {
-        let own = self.model.pod_start(self.cluster.pods[pod.index()].deployment).readiness?;
-        Some(Readiness { answers_after: own.answers_after + delay, ..own })
+        let probe = self.model.pod_start(self.cluster.pods[pod.index()].deployment).readiness?;
+        Some(Readiness { answers_after: probe.answers_after + delay, ..probe })
     }
 
     /// Restarts a container whose start has ended with a failed probe. Returns whether it has.
@@ -69,7 +71,7 @@ impl World {
         true
     }
 
-    /// What is left of the liveness probe's initial delay when a new container becomes ready.
+    /// Returns the remainder of the liveness probe's initial delay when a new container becomes ready.
     pub(crate) fn liveness_delay_left(&self, pod: PodId) -> SimDuration {
         let state = &self.cluster.pods[pod.index()];
         if state.life() == 0 {
@@ -81,7 +83,8 @@ impl World {
         SimDuration::from_nanos(probe.initial_delay.as_nanos().saturating_sub(passed.as_nanos()))
     }
 
-    /// The same for all calls with one `delay` within one life of the containers. A program whose start time is unknown answers at once.
+    /// Returns the start's outcome, which is constant for one `delay` and container generation. An application without
+    /// a configured start time responds immediately.
     fn start_outcome_of(&self, pod: PodId, delay: SimDuration) -> StartOutcome {
         let state = &self.cluster.pods[pod.index()];
         let readiness = self.delayed_readiness(pod, delay);

@@ -5,7 +5,8 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Looks whether each zone has a subnet with room for a load balancer: a public one, if the VPC has any.
+    /// Checks that each zone has a subnet with enough free IP addresses for a load balancer. Public subnets are used if
+    /// any exist.
     pub(super) fn balancers_look_for_addresses(&mut self, now: SimTime) {
         if !self.model.traffic.load_balancers.iter().any(|each| each.capacity.is_some() && each.kind.grows_by_nodes()) {
             return;
@@ -13,8 +14,9 @@ impl World {
         let (subnets, wanted) = (&self.vpc.network().subnets, self.model.parameters.elb.free_addresses);
         let public = subnets.iter().any(|subnet| subnet.public);
         let usable = || subnets.iter().enumerate().filter(|(_, subnet)| subnet.public == public);
-        let has_room = |index| u64::from(self.network.interfaces.free_in(index)) >= wanted;
-        let full = usable().find(|(_, one)| !usable().any(|(index, other)| other.zone == one.zone && has_room(index)));
+        let has_addresses = |index| u64::from(self.network.interfaces.free_in(index)) >= wanted;
+        let full =
+            usable().find(|(_, one)| !usable().any(|(index, other)| other.zone == one.zone && has_addresses(index)));
         let full = full.map(|(_, subnet)| subnet.name.clone());
         if std::mem::replace(&mut self.serving().lacks_addresses, full.is_some()) == full.is_some() {
             return;

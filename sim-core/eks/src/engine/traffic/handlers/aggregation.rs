@@ -1,4 +1,4 @@
-//! Which traffic may be counted in aggregate, given what the objectives and stop conditions read of it.
+//! Decides which traffic may be counted in aggregate, from the metrics that objectives and stop conditions read.
 
 use crate::model::Model;
 use crate::plan::StopMetric;
@@ -6,22 +6,23 @@ use crate::plan::traffic::{Demand, Traffic};
 use crate::record::senders;
 use sim_traffic::Aggregation;
 
-/// The metrics that a sample can misjudge: it holds one assignment of connections to pods, few rare waits and lower peaks.
+/// The metrics that sampling can distort: a sample has one assignment of connections to pods, few rare waits and lower
+/// peaks.
 const UNDERSAMPLED: [&str; 6] =
     [".busiest_pod", ".queued", ".throttled", ".starved", ".node.peak", "dns.utilization.peak"];
 /// The metrics that depend on how failures vary over time.
 const EXTREMES: [&str; 2] = [".worst_minute", ".error_burst"];
 
-/// Fewer requests and calls in a run take less than a tenth of a second to simulate.
+/// Runs with fewer requests and calls take under 0.1 s to simulate, so they are not aggregated.
 const REQUESTS_MIN: f64 = 300_000.0;
 
-/// `None` if every request must be simulated.
+/// Returns the aggregation settings, or `None` if every request must be simulated.
 pub(super) fn aggregation_of(model: &Model) -> Option<Aggregation> {
     let metrics = || model.objectives.iter().map(|objective| objective.measure.as_str());
     if model.objects.exact || metrics().any(|metric| UNDERSAMPLED.iter().any(|end| metric.ends_with(end))) {
         return None;
     }
-    let is_named = |whose: &str| metrics().filter_map(|it| it.strip_prefix(whose)).any(|rest| rest.starts_with('.'));
+    let is_named = |prefix: &str| metrics().filter_map(|it| it.strip_prefix(prefix)).any(|rest| rest.starts_with('.'));
     let traffic = model.full_traffic();
     if rough_requests(&traffic) * model.duration.as_secs_f64() < REQUESTS_MIN {
         return None;
@@ -38,7 +39,7 @@ pub(super) fn aggregation_of(model: &Model) -> Option<Aggregation> {
     Some(settings)
 }
 
-/// The requests and calls a second, if all sources were at their peak and each request led to every call.
+/// Estimates the requests and calls per second, assuming that all sources peak and each request makes every call.
 fn rough_requests(traffic: &Traffic) -> f64 {
     let peaks = traffic.sources.iter().map(|source| match &source.demand {
         Demand::Open { rates, .. } => rates.iter().map(|(_, rate)| *rate).fold(0.0, f64::max),

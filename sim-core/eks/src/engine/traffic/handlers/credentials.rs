@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! started -> IRSA: STS | Pod Identity: agent -> EKS -> STS -> credentials -> its readiness probe passes
-//!                 ^------ a pause <- no way there, no answer, or a refusal
+//! unreachable, timed out or rejected -> retry after a delay
 //! ```
 
 use crate::engine::event::steps::PodStep;
@@ -18,7 +18,7 @@ use sim_kernel::{Purpose, SimTime};
 const STS: Purpose = Purpose::new("traffic/credentials");
 
 impl World {
-    /// Whether a pod that could otherwise serve has to ask for credentials first. If so, it asks.
+    /// Requests AWS credentials for a pod that would otherwise be ready. Returns whether the pod must wait for them.
     pub(crate) fn waits_for_credentials(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let Some(serving) = &mut self.serving else { return false };
         let state = &self.cluster.pods[pod.index()];
@@ -31,20 +31,22 @@ impl World {
             None => return false,
         };
         let (parameters, draw) = (&self.model.parameters, &mut self.key.draw(STS, state.entity(), u64::from(life)));
-        let (timeout, pause) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
+        let (timeout, retry_delay) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
         let verdict = self.api.sts.ask(parameters.authentication.sts_latency.duration(draw), timeout);
-        let (takes, trouble) = match self.network_view().first_unreachable(self.origin_of(node).site, &[service]) {
-            Some(_) => (timeout + pause, Some((self.network.vpc_story, format!("it cannot reach {}", service.name())))),
+        let (delay, failure) = match self.network_view().first_unreachable(self.origin_of(node).site, &[service]) {
+            Some(_) => {
+                (timeout + retry_delay, Some((self.network.vpc_story, format!("it cannot reach {}", service.name()))))
+            }
             None if verdict.known => (verdict.after, None),
-            None => (verdict.after + pause, Some((self.api.sts.cause(), "STS requests fail".to_owned()))),
+            None => (verdict.after + retry_delay, Some((self.api.sts.cause(), "STS requests fail".to_owned()))),
         };
-        calendar.schedule(now + takes, Event::Pod(pod, life, PodStep::Ready));
-        match trouble {
+        calendar.schedule(now + delay, Event::Pod(pod, life, PodStep::Ready));
+        match failure {
             None => _ = self.serving().credentials.insert((pod, life)),
             Some((cause, why)) => {
                 let text = || format!("{} pod cannot get AWS credentials and stays unready: {why}", planned.name);
                 let subject = Involved::from(self.cluster.pods[pod.index()].deployment).with_key(server as u64);
-                let fact = self.metrics.timeline.record(
+                let event = self.metrics.timeline.record(
                     now,
                     Weight::Step,
                     cause,
@@ -52,7 +54,7 @@ impl World {
                     subject,
                     text,
                 );
-                self.cluster.pods[pod.index()].way.kept_by = fact;
+                self.cluster.pods[pod.index()].way.kept_by = event;
             }
         }
         true

@@ -1,7 +1,7 @@
-//! Dependencies as the traffic meets them: each instance is a server outside the cluster, which DNS lists or not.
+//! Represents each dependency instance in the stream as a server outside the cluster, which DNS may resolve to.
 //!
-//! A regional service, and an instance in a zone that the plan lacks, has a stand-in in every zone. Callers use that of their
-//! own zone, which falls silent when the zone is cut off.
+//! A regional service, or an instance in a zone that the plan lacks, has a stand-in in every zone. Callers use the
+//! stand-in of their own zone, which stops responding when that zone is isolated.
 
 use crate::engine::dependencies::failover::Response;
 use crate::engine::dependencies::state::StandIn;
@@ -15,7 +15,7 @@ impl World {
     pub(super) fn add_dependencies_to_traffic(&mut self, now: SimTime) {
         let all_zones: Vec<ZoneId> = (0..self.model.cluster.zones.len() as u8).map(ZoneId).collect();
         let across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
-        // The cluster numbers its pods from zero.
+        // Stand-in IDs count down from the maximum, because the cluster numbers its pods from zero.
         let mut pod = PodId(u32::MAX);
         for index in 0..self.dependencies.len() {
             let Some(serving) = &mut self.serving else { return };
@@ -38,7 +38,7 @@ impl World {
         }
     }
 
-    /// Tells the stream what has changed of a dependency.
+    /// Sends the changes of a dependency's state to the stream.
     pub(crate) fn traffic_follows_dependency(&mut self, now: SimTime, index: usize) {
         let Some(serving) = &mut self.serving else { return };
         let tracked = &mut self.dependencies[index];
@@ -53,7 +53,7 @@ impl World {
             if std::mem::replace(&mut stand_in.response, response) != response {
                 let loss = if response == Response::Silent { 1.0 } else { 0.0 };
                 serving.stream.change(now, Change::PodLink { pod, delay: SimDuration::ZERO, loss });
-                // A silent instance keeps its process: stopping that would close the clients' connections.
+                // An unresponsive instance keeps its process, because stopping it would close the clients' connections.
                 match response {
                     Response::Serves => serving.stream.change(now, Change::Process(pod, Process::Serving)),
                     Response::Refuses => serving.stream.change(now, Change::Process(pod, Process::Down)),

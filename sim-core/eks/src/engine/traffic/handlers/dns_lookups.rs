@@ -1,7 +1,7 @@
-//! Requests and CoreDNS act on each other.
+//! The feedback loop between requests and CoreDNS.
 //!
 //! ```text
-//! new connections -> queries -> more than a replica answers -> backlog -> OOM kill -> failed calls, retries
+//! new connections -> queries above a replica's capacity -> backlog -> OOM kill -> failed calls, retries
 //! no watch on the API server -> records expire, if they have a lifetime -> failed calls
 //! ```
 
@@ -15,7 +15,7 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// The queries a second that reach CoreDNS for the connections of requests, before any is repeated.
+    /// Returns the queries per second that reach CoreDNS for new connections, excluding retries.
     pub(crate) fn queries_of_traffic(&self) -> f64 {
         let (Some(serving), coredns) = (&self.serving, &self.model.parameters.coredns) else { return 0.0 };
         let queries = (1 + coredns.call_search_queries) * (1 + u64::from(coredns.both_families));
@@ -26,9 +26,9 @@ impl World {
         let plan = self.model.clone();
         let (coredns, period) = (&plan.parameters.coredns, plan.parameters.server.sync_period);
         let total = self.serving().stream.at(now).look_ups();
-        let look_ups = &mut self.serving().look_ups;
-        look_ups.per_second = (total - std::mem::replace(&mut look_ups.total, total)) as f64 / period.as_secs_f64();
-        let before = std::mem::take(&mut look_ups.replicas);
+        let lookups = &mut self.serving().look_ups;
+        lookups.per_second = (total - std::mem::replace(&mut lookups.total, total)) as f64 / period.as_secs_f64();
+        let before = std::mem::take(&mut lookups.replicas);
         let excess = (self.dns_now().utilization - 1.0) * dns_settings(coredns).capacity;
         for pod in self.network.coredns.listed().to_vec() {
             let state = &self.cluster.pods[pod.index()];
@@ -53,9 +53,9 @@ impl World {
 
     fn records_expire(&mut self, now: SimTime) {
         let lifetime = self.model.parameters.coredns.record_lifetime;
-        let look_ups = &mut self.serving().look_ups;
-        let sum: f64 = look_ups.replicas.values().map(|replica| replica.expired(now, lifetime)).sum();
-        let before = std::mem::replace(&mut look_ups.expired, sum / look_ups.replicas.len().max(1) as f64);
+        let lookups = &mut self.serving().look_ups;
+        let sum: f64 = lookups.replicas.values().map(|replica| replica.expired(now, lifetime)).sum();
+        let before = std::mem::replace(&mut lookups.expired, sum / lookups.replicas.len().max(1) as f64);
         if before == 0.0 && sum > 0.0 {
             let text = || "DNS records start to expire: cluster DNS cannot reach the API server".to_owned();
             self.metrics.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::DnsRecordsExpire, (), text);

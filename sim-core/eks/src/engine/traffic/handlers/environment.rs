@@ -1,5 +1,5 @@
-//! What requests meet on their way to a pod: nodes, zones and the links between them, CoreDNS, and the controllers of
-//! load balancers.
+//! Sends the stream the state of everything on a request's path: nodes, zones, links, CoreDNS and load balancer
+//! controllers.
 
 use crate::engine::cluster::node::Ready;
 use crate::engine::network::zones::Place;
@@ -19,17 +19,20 @@ impl World {
         (0..self.cluster.node_count()).for_each(|node| self.traffic_follows_node(now, NodeId(node)));
     }
 
-    /// A node may have died, returned, or lost its watch.
+    /// Sends a node's reachability, kube-proxy watch state and target eligibility to the stream.
     pub(crate) fn traffic_follows_node(&mut self, now: SimTime, node: NodeId) {
         let Some(serving) = &self.serving else { return };
         let host = &self.cluster.nodes[node.index()];
-        let is_well =
+        let is_healthy =
             host.ready() == Some(Ready::True) || serving.keeps_unknown_nodes && host.ready() == Some(Ready::Unknown);
         let state = sim_traffic::Node {
             zone: sim_traffic::ZoneId(host.zone.0),
             reachable: host.has_network() && !self.is_isolated(node),
             watching: host.lives() && self.kube_proxy_hears(node),
-            eligible: is_well && !host.is_being_removed() && !self.is_micro_vm(node) && !self.has_exclusion_label(node),
+            eligible: is_healthy
+                && !host.is_being_removed()
+                && !self.is_micro_vm(node)
+                && !self.has_exclusion_label(node),
         };
         let before = self.serving().set_node(now, node, state);
         if state.reachable && before.is_some_and(|before| !before.reachable) {
@@ -46,7 +49,7 @@ impl World {
             || observed.is_some_and(|node| node.labels.contains_key(EXCLUSION_LABEL))
     }
 
-    /// Zones, links, DNS or controllers may have changed.
+    /// Sends the state of zones, links, DNS and controllers to the stream.
     pub(crate) fn traffic_follows_surroundings(&mut self, now: SimTime) {
         if self.serving.is_none() {
             return;
@@ -63,13 +66,16 @@ impl World {
         let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.link_to_dns().delay;
         states.push(Change::Dns { loss: self.dns_now().lost_by_replicas, time });
         states.push(Change::DnsErrors(self.dns_errors()));
-        let (in_tree, own) = (
+        let (in_tree, out_of_tree) = (
             self.leader(Component::CloudControllerManager).is_some() && !self.targets_are_frozen(),
             self.lb_controller_works(),
         );
         let lacks_addresses = self.serving().lacks_addresses;
         for (balancer, planned) in (0..).map(BalancerId).zip(self.model.traffic.distinct_load_balancers()) {
-            states.push(Change::Controller { balancer, works: if planned.kind.is_in_tree() { in_tree } else { own } });
+            states.push(Change::Controller {
+                balancer,
+                works: if planned.kind.is_in_tree() { in_tree } else { out_of_tree },
+            });
             states.push(Change::CanGrow(balancer, !(lacks_addresses && planned.kind.grows_by_nodes())));
             states.push(Change::ChecksFail(balancer, self.share_of_failing_checks()));
         }
@@ -79,7 +85,7 @@ impl World {
         self.serving().set_surroundings(now, states);
     }
 
-    /// The state of a round trip to a zone, from another one or from the internet.
+    /// Returns the round-trip delay and loss to a zone, from another zone or from the internet.
     fn link_for_traffic(&self, from: Option<ZoneId>, to: ZoneId) -> Change {
         let leg = (from.map_or(Place::Internet(0), Place::Zone), to);
         Change::Link {
@@ -90,20 +96,21 @@ impl World {
         }
     }
 
-    /// The state of a round trip that stays inside a zone.
+    /// Returns the round-trip delay within a zone.
     fn link_inside(&self, zone: ZoneId) -> Change {
         let delay = self.faults.delay(Target::Zone(zone));
         let zone = sim_traffic::ZoneId(zone.0);
         Change::Link { from: Some(zone), to: zone, delay, loss: 0.0 }
     }
 
-    /// The AWS Load Balancer Controller needs a pod, the API server and the ELB API. In EKS Auto Mode, AWS runs it.
+    /// Returns whether the AWS Load Balancer Controller has a pod and reaches the API server and the ELB API. In EKS
+    /// Auto Mode, AWS runs it.
     pub(super) fn lb_controller_works(&self) -> bool {
         if self.targets_are_frozen() {
             return false;
         }
-        let own = self.serving.as_ref().and_then(|serving| serving.controller);
-        let has_pod = own.is_none_or(|own| self.cluster.deployments[own.index()].serving > 0);
+        let controller = self.serving.as_ref().and_then(|serving| serving.controller);
+        let has_pod = controller.is_none_or(|controller| self.cluster.deployments[controller.index()].serving > 0);
         let is_connected = |node: NodeId| {
             let reaches_elb = || {
                 self.network_view()

@@ -13,32 +13,32 @@ use sim_kernel::SimTime;
 use sim_traffic::{Endpoint, Process};
 
 impl World {
-    /// While a Service has no ready endpoint, its pods on nodes of unknown state stay ip targets.
+    /// Keeps pods on nodes with Ready=Unknown as IP targets while their Service has no ready endpoint.
     pub(super) fn pod_targets_fail_open(&mut self, now: SimTime) {
         let Some(serving) = self.serving.as_deref_mut() else { return };
         let mut has_ready = vec![false; self.model.traffic.servers.len()];
-        serving.pods.values().for_each(|known| has_ready[known.server] |= known.endpoint == Endpoint::Ready);
+        serving.pods.values().for_each(|entry| has_ready[entry.server] |= entry.endpoint == Endpoint::Ready);
         let is_empty = |service: &usize| !serving.backends[*service].iter().any(|backend| has_ready[*backend]);
         let is_needed: Vec<bool> = serving.frontends.iter().map(|services| services.iter().any(is_empty)).collect();
-        let mut turned: Vec<(PodId, Endpoint)> = Vec::new();
-        for (pod, known) in &mut serving.pods {
-            let is_unknown = || self.cluster.nodes[known.node.index()].ready() == Some(Ready::Unknown);
-            let stays = is_needed[known.server]
-                && (known.process, known.gate) == (Process::Serving, Gate::Open)
+        let mut changed: Vec<(PodId, Endpoint)> = Vec::new();
+        for (pod, entry) in &mut serving.pods {
+            let is_unknown = || self.cluster.nodes[entry.node.index()].ready() == Some(Ready::Unknown);
+            let stays = is_needed[entry.server]
+                && (entry.process, entry.gate) == (Process::Serving, Gate::Open)
                 && self.cluster.pods[pod.index()].object() == Object::Bound
-                && (known.fails_open || is_unknown());
-            let stayed = std::mem::replace(&mut known.fails_open, stays);
-            match known.endpoint {
-                Endpoint::Absent if stays => turned.push((*pod, Endpoint::Gated)),
-                Endpoint::Gated if stayed && !stays => turned.push((*pod, Endpoint::Absent)),
+                && (entry.fails_open || is_unknown());
+            let stayed = std::mem::replace(&mut entry.fails_open, stays);
+            match entry.endpoint {
+                Endpoint::Absent if stays => changed.push((*pod, Endpoint::Gated)),
+                Endpoint::Gated if stayed && !stays => changed.push((*pod, Endpoint::Absent)),
                 _ => {}
             }
         }
-        turned.into_iter().for_each(|(pod, endpoint)| serving.set_endpoint(now, pod, endpoint));
+        changed.into_iter().for_each(|(pod, endpoint)| serving.set_endpoint(now, pod, endpoint));
     }
 
-    /// Whether nodes of unknown state stay instance targets: always with the cloud controller manager, and with the AWS Load
-    /// Balancer Controller while no node is Ready. A plan with both follows the latter.
+    /// Returns whether nodes with Ready=Unknown stay instance targets: always with the cloud controller manager, and
+    /// with the AWS Load Balancer Controller while no node is Ready. A plan with both follows the latter.
     pub(super) fn node_targets_fail_open(&self) -> bool {
         let mut balancers = self.model.traffic.load_balancers.iter();
         balancers.all(|each| each.kind.is_in_tree() || each.targets() == TargetType::Ip)

@@ -4,7 +4,7 @@ use crate::engine::world::World;
 use crate::fault::{Effect, Target};
 use sim_traffic::Impairment;
 
-/// The most that several faults together slow a server down.
+/// The maximum combined slowdown of several faults.
 const SLOWDOWN_MAX: f64 = 1e6;
 
 impl World {

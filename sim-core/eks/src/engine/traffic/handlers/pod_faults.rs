@@ -1,4 +1,4 @@
-//! What faults of single pods and nodes do to the servers in them.
+//! Applies faults on individual pods and nodes to the servers in the stream.
 
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, Object};
@@ -13,41 +13,42 @@ use sim_traffic::{Change, Impairment};
 use std::collections::BTreeMap;
 
 impl World {
-    /// A fault on a pod, its node or its volume has begun or ended.
+    /// Updates a server after a fault on its pod, node or volume has begun or ended.
     pub(crate) fn server_follows_fault(&mut self, now: SimTime, pod: PodId, cause: Cause) {
         let Some(server) = self.serving.as_ref().and_then(|serving| Some(serving.pods.get(&pod)?.server)) else {
             return;
         };
         let in_force = self.faults_on(pod).last().and_then(|fault| fault.cause);
-        let story = &mut self.serving().stories[server];
-        *story = in_force.or(story.filter(|story| Some(*story) != cause));
+        let exit_cause = &mut self.serving().stories[server];
+        *exit_cause = in_force.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
         self.impair_server(now, pod);
     }
 
-    /// Tells the stream what the faults in force do to a pod's link and answers.
+    /// Sends the stream the combined delay, packet loss and error rate of the active faults on a pod.
     pub(super) fn impair_server(&mut self, now: SimTime, pod: PodId) {
         if !self.serving().pods.contains_key(&pod) {
             return;
         }
-        let (late, answered) = self.faults_on(pod).fold((SimDuration::ZERO, 1.0), |sum, fault| match fault.effect {
-            Effect::Degrade { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
-            _ => sum,
-        });
+        let (delay_sum, success_rate) =
+            self.faults_on(pod).fold((SimDuration::ZERO, 1.0), |sum, fault| match fault.effect {
+                Effect::Degrade { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
+                _ => sum,
+            });
         let (link, pod) = (self.link_of(pod), sim_traffic::PodId(pod.0));
         let stream = &mut self.serving().stream;
         stream.change(now, Change::PodLink { pod, delay: link.delay, loss: link.loss });
-        stream.change(now, Change::PodDelay(pod, late));
-        stream.change(now, Change::PodImpaired(pod, Impairment { errors: 1.0 - answered, ..Impairment::NONE }));
+        stream.change(now, Change::PodDelay(pod, delay_sum));
+        stream.change(now, Change::PodImpaired(pod, Impairment { errors: 1.0 - success_rate, ..Impairment::NONE }));
     }
 
-    /// [`World::probe_delay`] for each server that a fault touches.
+    /// Returns the probe delay of each server pod that a fault affects.
     pub(super) fn probe_delays(&self, now: SimTime) -> BTreeMap<PodId, Option<SimDuration>> {
-        let disturbed = self.serving.iter().filter(|_| self.faults.touch_pods());
-        let pods = disturbed.flat_map(|serving| serving.pods.keys().copied());
+        let affected = self.serving.iter().filter(|_| self.faults.touch_pods());
+        let pods = affected.flat_map(|serving| serving.pods.keys().copied());
         pods.filter(|pod| self.faults_on(*pod).next().is_some()).map(|pod| (pod, self.probe_delay(now, pod))).collect()
     }
 
-    /// The kernel kills the containers that hold more requests than a fault allows.
+    /// OOM-kills the containers that have more requests in flight than a fault allows.
     pub(super) fn overloaded_containers_are_killed(&mut self, now: SimTime, calendar: &mut Calendar) {
         let limit = |fault: &ActiveFault| match (&fault.target, &fault.effect) {
             (&Target::Workload(workload), &Effect::Limit(in_flight)) => Some((workload, in_flight, fault.cause)),
@@ -61,9 +62,9 @@ impl World {
         }
     }
 
-    fn pods_with_more_requests(&mut self, now: SimTime, workload: usize, than: u64) -> Vec<PodId> {
+    fn pods_with_more_requests(&mut self, now: SimTime, workload: usize, limit: u64) -> Vec<PodId> {
         let Some(serving) = self.serving.as_deref_mut() else { return Vec::new() };
-        // The limit is met by a peak, which a sample may not have.
+        // A peak triggers the limit, and sampling could miss it.
         serving.stream.stop_aggregating(now);
         let reader = serving.stream.at(now);
         let runs = |pod: &PodId| {
@@ -72,7 +73,7 @@ impl World {
                 == (workload, Object::Bound, Containers::Running)
         };
         let has_more =
-            |pod: &PodId| reader.pod(sim_traffic::PodId(pod.0)).is_some_and(|load| u64::from(load.in_flight) > than);
+            |pod: &PodId| reader.pod(sim_traffic::PodId(pod.0)).is_some_and(|load| u64::from(load.in_flight) > limit);
         serving.pods.keys().copied().filter(runs).filter(has_more).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! A pod as a server. Its deletion starts two chains, and neither waits for the other:
+//! Pods as servers. Deleting a pod starts two independent sequences:
 //!
 //! ```text
 //! deleted -> kubelet -> preStop -> SIGTERM: the port closes -> exit or SIGKILL: the address is gone
@@ -23,7 +23,7 @@ use sim_traffic::{Change, Endpoint, Process, ServiceId};
 const PROBE_PHASE: Purpose = Purpose::new("traffic/probe-phase");
 
 impl World {
-    /// A pod has changed: its server may have started or stopped.
+    /// Updates a pod's server in the stream after the pod has changed.
     #[inline]
     pub(crate) fn traffic_follows_pod(&mut self, now: SimTime, pod: PodId) {
         let Some(serving) = &self.serving else { return };
@@ -36,8 +36,8 @@ impl World {
     fn server_follows_pod(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
         let state = &self.cluster.pods[pod.index()];
         let (object, containers) = (state.object(), state.containers());
-        let known = self.serving().pods.get(&pod).map(|known| (known.process, known.endpoint));
-        let (before, endpoint) = known.unwrap_or((Process::Gone, Endpoint::Absent));
+        let entry = self.serving().pods.get(&pod).map(|entry| (entry.process, entry.endpoint));
+        let (before, endpoint) = entry.unwrap_or((Process::Gone, Endpoint::Absent));
         let process = match (object, containers) {
             (Object::Gone, _) | (_, Containers::Stopped) => Process::Gone,
             (_, Containers::Running) if self.hangs(pod) => Process::Frozen,
@@ -64,7 +64,7 @@ impl World {
             self.serving().stories[server] = cause;
             self.metrics.servers.add_exit(now, server, exit, cause);
         }
-        // These two leave the EndpointSlice without a change of their Ready condition.
+        // In these two cases the pod leaves the EndpointSlice without a change of its Ready condition.
         if endpoint == Endpoint::Gated && !runs || endpoint == Endpoint::Terminating && process == Process::Gone {
             self.serving().set_endpoint(now, pod, Endpoint::Absent);
         }
@@ -106,15 +106,15 @@ impl World {
         let probes = [planned.readiness_probe, planned.liveness_probe];
         let from = [now, now + self.liveness_delay_left(pod)];
         let probers = [0, 1].map(|kind| Prober::starting(from[kind], probes[kind], draw.uniform()));
-        let known = self.serving().pods.get_mut(&pod).expect("the stream knows a pod that starts to serve");
-        [known.readiness, known.liveness] = probers;
+        let entry = self.serving().pods.get_mut(&pod).expect("the stream knows a pod that starts to serve");
+        [entry.readiness, entry.liveness] = probers;
     }
 
-    /// A pod's entry in its EndpointSlice has been written.
+    /// Sends a pod's endpoint state to the stream after its EndpointSlice has been written.
     pub(crate) fn traffic_follows_endpoint(&mut self, now: SimTime, pod: PodId) {
-        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
-        let (state, server, node, before) = (&self.cluster.pods[pod.index()], known.server, known.node, known.endpoint);
-        let still_serves = before != Endpoint::Absent && known.process != Process::Gone;
+        let Some(entry) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+        let (state, server, node, before) = (&self.cluster.pods[pod.index()], entry.server, entry.node, entry.endpoint);
+        let still_serves = before != Endpoint::Absent && entry.process != Process::Gone;
         let endpoint = match state.object() {
             _ if state.is_ready() && !state.is_left_out => Endpoint::Ready,
             Object::Terminating if still_serves => Endpoint::Terminating,
@@ -134,7 +134,7 @@ impl World {
         }
     }
 
-    /// Removing an endpoint steers new connections only, and a dead node closes none of the old ones.
+    /// Records that gRPC clients stay connected to a failed node. Removing an endpoint affects only new connections.
     fn note_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
         // A sidecar drops the connection together with the endpoint.
         let is_multiplexed = |frontend: &usize| {
@@ -150,14 +150,14 @@ impl World {
         }
     }
 
-    /// A kubelet starts a pod's preStop hook at `from`, and sends SIGTERM after it.
+    /// Starts a pod's preStop hook at `from`, and schedules SIGTERM after it.
     pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
         let delay = self.stop_proxy(from, pod, calendar);
-        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+        let Some(entry) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
         let state = &self.cluster.pods[pod.index()];
         let sigterm = from + self.model.pod_start(state.deployment).stop.pre_stop;
         calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
-        let settings = self.model.objects.traffic.servers.get(&self.model.traffic.servers[known.server].name);
+        let settings = self.model.objects.traffic.servers.get(&self.model.traffic.servers[entry.server].name);
         if let Some(step) = settings.and_then(|settings| settings.fails_health_check) {
             let start = if step == TerminationStep::Sigterm { sigterm } else { from };
             self.serving().stream.fail_health_checks(sim_traffic::PodId(pod.0), start);
@@ -166,8 +166,8 @@ impl World {
 
     pub(super) fn server_gets_sigterm(&mut self, now: SimTime, pod: PodId, life: u32) {
         let is_current = self.cluster.pods[pod.index()].life() == life;
-        let known = self.serving().pods.get(&pod).filter(|known| is_current && known.process == Process::Serving);
-        let Some(server) = known.map(|known| known.server) else { return };
+        let entry = self.serving().pods.get(&pod).filter(|entry| is_current && entry.process == Process::Serving);
+        let Some(server) = entry.map(|entry| entry.server) else { return };
         let process = match self.model.traffic.servers[server].on_sigterm {
             OnSigterm::Drain => Process::Closing,
             OnSigterm::Exit => Process::Down,
@@ -178,7 +178,7 @@ impl World {
         self.note_server(now, server, cause, EventKind::TrafficSigterm, "receives SIGTERM and closes its port");
     }
 
-    /// Notes what a pod does.
+    /// Records a timeline event about a server's pod.
     pub(super) fn note_server(
         &mut self,
         now: SimTime,

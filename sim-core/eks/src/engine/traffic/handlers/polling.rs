@@ -1,4 +1,4 @@
-//! How traffic acts on the cluster: through those who ask on a schedule of their own.
+//! Readiness gates and probes, the periodic checks through which traffic affects the cluster.
 //!
 //! ```text
 //! controller: is the target healthy? -> the readiness gate opens -> the kubelet reports the pod Ready
@@ -15,20 +15,20 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::Endpoint;
 
 impl World {
-    /// Whether a running pod may not be Ready: its gate is closed, or its readiness probe fails.
+    /// Returns whether a running pod is held unready by a closed readiness gate or a failing readiness probe.
     pub(crate) fn is_kept_unready(&self, pod: PodId) -> bool {
-        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else {
+        let Some(entry) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else {
             return self.is_starved_unready(pod);
         };
-        known.gate != Gate::Open || known.readiness.fails(self.model.traffic.servers[known.server].readiness_probe)
+        entry.gate != Gate::Open || entry.readiness.fails(self.model.traffic.servers[entry.server].readiness_probe)
     }
 
-    /// A kubelet says that a pod's containers are ready. If its gate is closed, the controller registers it all the same.
+    /// Registers a pod whose containers are ready as a target, although its readiness gate is still closed.
     pub(crate) fn containers_are_ready(&mut self, now: SimTime, pod: PodId) {
-        let asked = now + self.model.parameters.lb_controller.gate_period;
-        let known = self.serving.as_mut().and_then(|serving| serving.pods.get_mut(&pod));
-        if let Some(known) = known.filter(|known| known.gate != Gate::Open && known.endpoint == Endpoint::Absent) {
-            known.gate = Gate::Asked(asked);
+        let poll_at = now + self.model.parameters.lb_controller.gate_period;
+        let entry = self.serving.as_mut().and_then(|serving| serving.pods.get_mut(&pod));
+        if let Some(entry) = entry.filter(|entry| entry.gate != Gate::Open && entry.endpoint == Endpoint::Absent) {
+            entry.gate = Gate::Asked(poll_at);
             self.serving().set_endpoint(now, pod, Endpoint::Gated);
         }
     }
@@ -39,11 +39,11 @@ impl World {
         }
         let again = Gate::Asked(now + self.model.parameters.lb_controller.gate_period);
         let (serving, mut opened) = (self.serving(), Vec::new());
-        for (pod, known) in &mut serving.pods {
-            if matches!(known.gate, Gate::Asked(due) if due <= now) {
+        for (pod, entry) in &mut serving.pods {
+            if matches!(entry.gate, Gate::Asked(due) if due <= now) {
                 let is_open = serving.stream.at(now).gate_is_open(sim_traffic::PodId(pod.0));
-                known.gate = if is_open { Gate::Open } else { again };
-                opened.extend(is_open.then_some((*pod, known.server)));
+                entry.gate = if is_open { Gate::Open } else { again };
+                opened.extend(is_open.then_some((*pod, entry.server)));
             }
         }
         for (pod, server) in opened {
@@ -56,27 +56,27 @@ impl World {
     pub(super) fn kubelets_probe(&mut self, now: SimTime, calendar: &mut Calendar) {
         let delays = self.probe_delays(now);
         let Some(serving) = self.serving.as_deref_mut() else { return };
-        let (mut dead, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
-        for (&pod, known) in &mut serving.pods {
-            let (planned, state) = (&self.model.traffic.servers[known.server], &self.cluster.pods[pod.index()]);
+        let (mut to_restart, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
+        for (&pod, entry) in &mut serving.pods {
+            let (planned, state) = (&self.model.traffic.servers[entry.server], &self.cluster.pods[pod.index()]);
             if (state.object(), state.containers()) != (Object::Bound, Containers::Running) {
                 continue;
             }
             let delay = || delays.get(&pod).copied().unwrap_or(Some(SimDuration::ZERO));
             let mut wait = || Some(serving.stream.at(now).pod(sim_traffic::PodId(pod.0))?.probe? + delay()?);
-            let turns = known.readiness.run(now, planned.readiness_probe, &mut wait);
-            let fails = known.readiness.fails(planned.readiness_probe);
-            unready.extend((turns && fails).then_some(known.server));
-            to_report.extend((turns || fails && state.is_ready()).then_some(pod));
-            dead.extend(known.liveness.run(now, planned.liveness_probe, wait).then_some((pod, known.server)));
+            let has_changed = entry.readiness.run(now, planned.readiness_probe, &mut wait);
+            let fails = entry.readiness.fails(planned.readiness_probe);
+            unready.extend((has_changed && fails).then_some(entry.server));
+            to_report.extend((has_changed || fails && state.is_ready()).then_some(pod));
+            to_restart.extend(entry.liveness.run(now, planned.liveness_probe, wait).then_some((pod, entry.server)));
         }
         for server in unready {
             let (cause, what) = (self.faults.latest, "fails its readiness probe (timeout) and becomes unready");
             self.serving().stories[server] = self.note_server(now, server, cause, EventKind::TrafficUnready, what);
         }
         to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, calendar));
-        dead.retain(|(pod, _)| self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)));
-        for (pod, server) in dead {
+        to_restart.retain(|(pod, _)| self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)));
+        for (pod, server) in to_restart {
             let (cause, what) = (self.faults.latest, "fails its liveness probe (timeout) and is restarted");
             self.cluster.pods[pod.index()].story =
                 self.note_server(now, server, cause, EventKind::TrafficRestarted, what);

@@ -1,4 +1,4 @@
-//! Proxies in pods: when they get no more endpoints, and how they shut down.
+//! Endpoint updates and shutdown of the proxies in pods.
 //!
 //! ```text
 //! EndpointSlice -> API server -> the proxy's own watch, or istiod -> the proxy's list of pods
@@ -23,14 +23,14 @@ impl World {
         serving.proxies[serving.pods.get(&pod)?.server]
     }
 
-    /// A pod's containers have started, and with them its sidecar if it has one.
+    /// Starts the sidecar of a pod whose containers have started, if it has one.
     pub(super) fn start_sidecar(&mut self, now: SimTime, pod: PodId) {
         if self.proxy_in(pod).is_some_and(|proxy| !matches!(proxy.role, Role::Gateway { .. })) {
             self.serving().stream.set_sidecar(now, sim_traffic::PodId(pod.0), true);
         }
     }
 
-    /// A kubelet starts to stop a pod at `from`. Returns how long the pod's server ignores its SIGTERM.
+    /// Starts the shutdown of a pod's proxy at `from`. Returns how long the pod's server ignores SIGTERM.
     ///
     /// The kubelet stops ordinary containers in parallel, each after its own preStop hook, and native sidecars after
     /// them (`killContainersWithSyncResult` in kuberuntime_container.go).
@@ -45,11 +45,11 @@ impl World {
         SimDuration::ZERO
     }
 
-    /// A classic sidecar has drained.
+    /// Stops a classic sidecar that has finished draining.
     pub(crate) fn on_sidecar_exit(&mut self, now: SimTime, pod: PodId, life: u32) {
         let is_current = self.cluster.pods[pod.index()].life() == life;
-        let known = self.serving().pods.get(&pod).filter(|known| is_current && known.process != Process::Gone);
-        let Some((server, process)) = known.map(|known| (known.server, known.process)) else { return };
+        let entry = self.serving().pods.get(&pod).filter(|entry| is_current && entry.process != Process::Gone);
+        let Some((server, process)) = entry.map(|entry| (entry.server, entry.process)) else { return };
         let serving = self.serving();
         serving.stream.set_sidecar(now, sim_traffic::PodId(pod.0), false);
         serving.last_change = now;
@@ -64,22 +64,22 @@ impl World {
         let Some(serving) = self.serving.as_ref().filter(|it| it.proxies.iter().any(Option::is_some)) else { return };
         let mut informed_nodes: BTreeMap<WorkloadId, Vec<NodeId>> = BTreeMap::new();
         let mut changed = Vec::new();
-        for (&pod, known) in serving.pods.iter().filter(|(_, known)| known.process != Process::Gone) {
-            let Some(proxy) = serving.proxies[known.server] else { continue };
+        for (&pod, entry) in serving.pods.iter().filter(|(_, entry)| entry.process != Process::Gone) {
+            let Some(proxy) = serving.proxies[entry.server] else { continue };
             let gets_updates = match proxy.control_plane {
-                None => self.watches_api(known.node),
+                None => self.watches_api(entry.node),
                 Some(workload) => {
                     let nodes = informed_nodes.entry(workload).or_insert_with(|| self.informed_nodes_of(workload));
-                    nodes.iter().any(|other| self.nodes_connect(known.node, *other))
+                    nodes.iter().any(|other| self.nodes_connect(entry.node, *other))
                 }
             };
-            if gets_updates == known.endpoints_frozen {
-                changed.push((pod, known.node, proxy.control_plane, !gets_updates));
+            if gets_updates == entry.endpoints_frozen {
+                changed.push((pod, entry.node, proxy.control_plane, !gets_updates));
             }
         }
         for (pod, node, control_plane, frozen) in changed {
             let serving = self.serving();
-            serving.pods.entry(pod).and_modify(|known| known.endpoints_frozen = frozen);
+            serving.pods.entry(pod).and_modify(|entry| entry.endpoints_frozen = frozen);
             serving.stream.freeze_endpoints(now, sim_traffic::PodId(pod.0), frozen);
             if frozen && self.cluster.nodes[node.index()].lives() {
                 self.note_frozen_endpoints(now, control_plane);

@@ -1,4 +1,4 @@
-//! What load balancers do and what clients see, as facts of the timeline.
+//! Timeline events for load balancer changes and client-visible failures.
 
 use crate::cause::Cause;
 use crate::engine::world::World;
@@ -9,10 +9,10 @@ use sim_kernel::SimTime;
 use sim_traffic::{BalancerId, Cause as Failed, GroupHealth, GroupId, Moment, Target, TargetEvent, ZoneId};
 
 impl World {
-    /// Notes what load balancers have done since the last look.
+    /// Records the load balancer changes since the last sync.
     pub(super) fn note_load_balancers(&mut self, now: SimTime) {
         for (at, moment) in self.serving().stream.take_moments(now) {
-            // The timeline stays in order, so a fact may be late by less than a sync period.
+            // The timeline must stay in order, so an event may be late by less than a sync period.
             let at = at.max(self.metrics.timeline.newest());
             self.serving().last_change = now;
             match moment {
@@ -29,25 +29,25 @@ impl World {
     }
 
     fn note_target_event(&mut self, at: SimTime, group: GroupId, target: Target, event: TargetEvent) {
-        let (what, node, birth) = match target {
+        let (what, node, created_by) = match target {
             Target::Node(node) => ("node", Some(NodeId(node.0)), self.cluster.nodes[node.index()].story),
             Target::Pod(pod) => {
-                let node = self.serving().pods.get(&PodId(pod.0)).map(|known| known.node);
+                let node = self.serving().pods.get(&PodId(pod.0)).map(|entry| entry.node);
                 ("pod", node, self.cluster.pods[pod.index()].story)
             }
         };
         let planned = &self.model.traffic.load_balancers[group.index()];
-        let trouble = self.trouble_of_server(planned.server, node);
-        let (kind, weight, cause, does) = match event {
-            TargetEvent::Registered => (EventKind::TrafficRegistered, Weight::Detail, birth, "is registered"),
-            TargetEvent::Healthy => (EventKind::TrafficHealthy, Weight::Step, birth, "passes its health checks"),
-            TargetEvent::Unhealthy => (EventKind::TrafficUnhealthy, Weight::Step, trouble, "fails its health checks"),
-            TargetEvent::Deregistered => (EventKind::TrafficDeregistered, Weight::Detail, trouble, "is deregistered"),
+        let failure = self.trouble_of_server(planned.server, node);
+        let (kind, weight, cause, action) = match event {
+            TargetEvent::Registered => (EventKind::TrafficRegistered, Weight::Detail, created_by, "is registered"),
+            TargetEvent::Healthy => (EventKind::TrafficHealthy, Weight::Step, created_by, "passes its health checks"),
+            TargetEvent::Unhealthy => (EventKind::TrafficUnhealthy, Weight::Step, failure, "fails its health checks"),
+            TargetEvent::Deregistered => (EventKind::TrafficDeregistered, Weight::Detail, failure, "is deregistered"),
             TargetEvent::OutOfRotation => {
-                (EventKind::TrafficOutOfRotation, Weight::Step, trouble, "stops receiving new traffic")
+                (EventKind::TrafficOutOfRotation, Weight::Step, failure, "stops receiving new traffic")
             }
         };
-        let text = || format!("{}: a {what} {does}", planned.title());
+        let text = || format!("{}: a {what} {action}", planned.title());
         self.metrics.timeline.record(at, weight, cause, kind, u64::from(group.0), text);
     }
 
@@ -62,11 +62,11 @@ impl World {
         self.metrics.timeline.record(at, Weight::Turn, cause, kind, u64::from(group.0), text);
     }
 
-    fn note_address(&mut self, at: SimTime, balancer: BalancerId, zone: ZoneId, kind: EventKind, does: &str) {
+    fn note_address(&mut self, at: SimTime, balancer: BalancerId, zone: ZoneId, kind: EventKind, action: &str) {
         let planned = self.model.traffic.distinct_load_balancers().nth(balancer.index()).expect("it is the plan's");
         let cause = self.faults.stories[zone.index()].or(self.trouble_of_server(planned.server, None));
         let text = || {
-            format!("{}: its address in {} {does} DNS", planned.title(), self.model.cluster.zones[zone.index()].name)
+            format!("{}: its address in {} {action} DNS", planned.title(), self.model.cluster.zones[zone.index()].name)
         };
         self.metrics.timeline.record(
             at,
@@ -78,31 +78,31 @@ impl World {
         );
     }
 
-    /// Notes when clients start to see a kind of failure, and when they no longer see any.
+    /// Records when clients first see a kind of failure, and when they have recovered.
     pub(super) fn note_failed_requests(&mut self, now: SimTime) {
-        let (plan, disturbance) = (self.model.clone(), self.faults.latest);
+        let (plan, latest_fault) = (self.model.clone(), self.faults.latest);
         let quiet = plan.parameters.app_client.quiet_time;
         for (index, source) in plan.traffic.sources.iter().enumerate() {
             let Some(serving) = &mut self.serving else { return };
             let burst = &mut self.metrics.bursts[index];
             let mut weight = if burst.lasts() { Weight::Step } else { Weight::Turn };
             for (failed, service) in burst.new_failures(now, serving.stream.at(now).failures(index)) {
-                let of_zone =
+                let is_zonal =
                     matches!(failed, Failed::ZoneDark | Failed::Network | Failed::BalancerUnreachable | Failed::Dns);
                 let (cause, why) = match plan.dependency_of_server(service.index()) {
                     Some(dependency) => {
                         let cause = self.latest_of_dependency(service.index());
-                        (cause.or(disturbance), dependency_failure_in_words(failed, &dependency.name))
+                        (cause.or(latest_fault), dependency_failure_in_words(failed, &dependency.name))
                     }
                     None => {
-                        let cause = self.trouble_of_server(service.index(), None).filter(|_| !of_zone);
-                        (cause.or(disturbance), failure_in_words(failed, &plan.traffic.servers[service.index()].name))
+                        let cause = self.trouble_of_server(service.index(), None).filter(|_| !is_zonal);
+                        (cause.or(latest_fault), failure_in_words(failed, &plan.traffic.servers[service.index()].name))
                     }
                 };
                 let text = || format!("requests to {} fail: {why}", source.name);
                 let subject = (index as u64) << 32 | u64::from(service.0) << 8 | failed as u64;
-                let fact = self.metrics.timeline.record(now, weight, cause, EventKind::TrafficFailing, subject, text);
-                self.metrics.bursts[index].is_noted((failed, service), fact);
+                let event = self.metrics.timeline.record(now, weight, cause, EventKind::TrafficFailing, subject, text);
+                self.metrics.bursts[index].is_noted((failed, service), event);
                 weight = Weight::Step;
             }
             if let Some(cause) = self.metrics.bursts[index].ends(now, quiet) {
@@ -120,30 +120,31 @@ impl World {
         }
     }
 
-    /// Notes the spikes and ramps that have begun. Like a change, each ends the time of the cluster as it stands.
+    /// Records the spikes and ramps that have begun. Like a change, each ends the baseline period of the bill.
     pub(super) fn note_surges(&mut self, now: SimTime) {
         for (index, source) in self.model.clone().traffic.sources.iter().enumerate() {
             let Some((from, _)) = source.surge.filter(|(from, _)| *from <= now) else { continue };
             if !std::mem::replace(&mut self.metrics.bursts[index].surge_is_noted, true) {
                 let text = || format!("traffic to {} starts to change: {}", source.name, source.demand.describe());
                 let at = from.max(self.metrics.timeline.newest());
-                let fact =
+                let event =
                     self.metrics.timeline.record(at, Weight::Turn, None, EventKind::TrafficSurge, index as u64, text);
                 for backend in self.serving.iter().flat_map(|serving| &serving.backends[source.server]) {
-                    self.cluster.loads[self.model.traffic.servers[*backend].deployment].story = fact;
+                    self.cluster.loads[self.model.traffic.servers[*backend].deployment].story = event;
                 }
-                self.faults.latest = fact;
+                self.faults.latest = event;
                 self.bill_stands(now);
             }
         }
     }
 
-    /// Why a server is in trouble: what happened to its node, if that is unwell, or else to its pods.
+    /// Returns the cause of a server's problem: its failed or cordoned node, or else its last pod exit, or else the
+    /// latest fault.
     pub(super) fn trouble_of_server(&self, server: usize, node: Option<NodeId>) -> Cause {
         let host = node.map(|node| &self.cluster.nodes[node.index()]);
-        let of_node = host.filter(|host| !host.lives() || !host.is_schedulable()).and_then(|host| host.story);
+        let node_cause = host.filter(|host| !host.lives() || !host.is_schedulable()).and_then(|host| host.story);
         let serving = self.serving.as_ref()?;
-        let of_pods = serving.backends[server].iter().filter_map(|backend| serving.stories[*backend]).max();
-        of_node.or(of_pods).or(self.faults.latest)
+        let pod_cause = serving.backends[server].iter().filter_map(|backend| serving.stories[*backend]).max();
+        node_cause.or(pod_cause).or(self.faults.latest)
     }
 }

@@ -1,4 +1,4 @@
-//! The probes of pods that have a `load` and no traffic. A probe waits behind the load that its pod has not got CPU for.
+//! Probes of pods that have a `load` but no traffic. A probe waits behind the pod's unserved load.
 
 use crate::engine::event::Calendar;
 use crate::engine::kubelet::cpu::profile::Profile;
@@ -11,7 +11,7 @@ use sim_kernel::{Purpose, SimTime};
 const PHASE: Purpose = Purpose::new("cpu/probe-phase");
 
 impl World {
-    /// The kubelet's workers for a container that has begun to run.
+    /// Creates the readiness and liveness probe workers for a container that has started running.
     pub(super) fn load_probers(&self, now: SimTime, pod: PodId, profile: &Profile) -> Option<[Prober; 2]> {
         profile.readiness_probe.or(profile.liveness_probe)?;
         let state = &self.cluster.pods[pod.index()];
@@ -22,7 +22,7 @@ impl World {
         ])
     }
 
-    /// Whether a pod's readiness probe fails for lack of CPU.
+    /// Returns whether a pod's readiness probe is failing because of CPU starvation.
     pub(crate) fn is_starved_unready(&self, pod: PodId) -> bool {
         let Some((cpu, node)) = self.cpu.as_deref().zip(self.cluster.pods[pod.index()].node) else { return false };
         let Some(tenant) = cpu.tenant(pod, node) else { return false };
@@ -33,18 +33,19 @@ impl World {
 
     pub(super) fn kubelets_probe_loaded_pods(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        let (mut unready, mut to_report, mut dead) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut unready, mut to_report, mut to_restart) = (Vec::new(), Vec::new(), Vec::new());
         let awake = cpu.nodes.values_mut().filter(|node| !node.is_resting);
         for tenant in awake.flat_map(|node| &mut node.tenants).filter(|each| each.probers.is_some()) {
             let (profile, wait) = (&cpu.profiles[tenant.workload.index()], Some(tenant.probe_wait()));
             let Some([readiness, liveness]) = &mut tenant.probers else { continue };
-            let turns = readiness.run(now, profile.readiness_probe, || wait);
+            let has_changed = readiness.run(now, profile.readiness_probe, || wait);
             let fails = readiness.fails(profile.readiness_probe);
-            unready.extend((turns && fails).then_some(tenant.workload));
-            to_report
-                .extend((turns || fails && self.cluster.pods[tenant.pod.index()].is_ready()).then_some(tenant.pod));
+            unready.extend((has_changed && fails).then_some(tenant.workload));
+            to_report.extend(
+                (has_changed || fails && self.cluster.pods[tenant.pod.index()].is_ready()).then_some(tenant.pod),
+            );
             let has_turned = liveness.run(now, profile.liveness_probe, || wait);
-            dead.extend(
+            to_restart.extend(
                 (has_turned && liveness.fails(profile.liveness_probe)).then_some((tenant.pod, tenant.workload)),
             );
         }
@@ -57,7 +58,7 @@ impl World {
             );
         }
         to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, calendar));
-        for (pod, workload) in dead {
+        for (pod, workload) in to_restart {
             if self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)) {
                 let what = "liveness probe because it is starved of CPU, and is restarted";
                 self.cluster.pods[pod.index()].story = self.note_starved(now, workload, EventKind::CpuRestarted, what);

@@ -1,4 +1,4 @@
-//! Keeps the CPU of a node in step with the pods and the stress on it.
+//! Keeps a node's CPU tenants in sync with its pods and stress faults.
 
 use super::plan_node;
 use crate::engine::cluster::pod::{Containers, Object};
@@ -14,7 +14,7 @@ use crate::objects::InstanceLimits;
 use sim_kernel::SimTime;
 
 impl World {
-    /// A pod has changed, or a fault on it or its node has begun or ended.
+    /// Updates the CPU model after a pod has changed, or a fault on the pod or its node has begun or ended.
     #[inline]
     pub(crate) fn cpu_follows_pod(&mut self, now: SimTime, pod: PodId) {
         if self.cpu.is_some()
@@ -25,8 +25,8 @@ impl World {
         }
     }
 
-    /// A pod that uses no CPU changes only a weight, and weights do not matter while every demand is met. Returns whether
-    /// that is so, and the node needs no new plan.
+    /// Fast path for a pod that uses no CPU: it changes only a cgroup weight, which has no effect while every demand is
+    /// met. Returns whether the fast path applied, so that the node needs no new allocation.
     fn follow_idle_pod(&mut self, pod: PodId, id: NodeId) -> bool {
         let Some(cpu) = self.cpu.as_deref().filter(|_| !self.model.objects.exact) else { return false };
         if self.uses_cpu(cpu, pod) || self.cpu_stress_on(id) > 0.0 {
@@ -48,10 +48,10 @@ impl World {
         let host = &self.cluster.nodes[id.index()];
         let pods: Vec<PodId> = host.pods().iter().copied().filter(|pod| self.uses_cpu(&cpu, *pod)).collect();
         let stress = if host.lives() && !self.is_micro_vm(id) { self.cpu_stress_on(id) } else { 0.0 };
-        let known = cpu.nodes.remove(&id);
-        if known.is_some() || !pods.is_empty() || stress > 0.0 {
+        let existing = cpu.nodes.remove(&id);
+        if existing.is_some() || !pods.is_empty() || stress > 0.0 {
             let new = || Box::new(NodeCpu::new(now, self.machine(now, id, pods.first().copied())));
-            let mut node = known.unwrap_or_else(new);
+            let mut node = existing.unwrap_or_else(new);
             node.wake(cpu.syncs, &cpu.profiles);
             (cpu.are_loads_spread, cpu.are_samples_current) = (false, false);
             let is_current = |tenant: &Tenant| {
@@ -77,7 +77,7 @@ impl World {
         self.cpu = Some(cpu);
     }
 
-    /// Whether a pod's containers run, and anything says what they use.
+    /// Returns whether a pod's containers are running and have any configured CPU usage.
     fn uses_cpu(&self, cpu: &Cpu, pod: PodId) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let runs = matches!(state.containers(), Containers::Started | Containers::Running | Containers::Stopping);
@@ -117,7 +117,7 @@ impl World {
         profiles.filter(|profile| profile.qos == Qos::Burstable).map(|profile| profile.request).sum()
     }
 
-    /// `pod` is one of those on the node, and so the only one on Fargate.
+    /// Returns the capacity of a node. `pod` is any pod on it, which on Fargate determines the size.
     fn machine(&self, now: SimTime, node: NodeId, pod: Option<PodId>) -> Machine {
         if self.is_micro_vm(node) {
             let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
@@ -130,7 +130,7 @@ impl World {
         let limits =
             self.model.objects.cpu.node_groups.get(&self.model.cluster.node_groups[group].name).unwrap_or(&unset);
         let (vcpu, instance_type) = (offering.vcpu().max(1), &offering.instance_type);
-        // One that ran before the run and has been idle so far has all the credits that it can keep.
+        // An instance that predates the run and has been idle so far has the maximum credit balance.
         let age = match state.launched {
             Some(launched) => Some(now.saturating_since(launched).as_secs_f64()),
             None => (now > SimTime::ZERO).then_some(f64::INFINITY),
