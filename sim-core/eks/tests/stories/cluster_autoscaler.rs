@@ -1,4 +1,4 @@
-//! The Cluster Autoscaler as a story: it needs its pod, AWS and capacity to act.
+//! Scenario tests for the Cluster Autoscaler's scale-up, which needs its own pod, the AWS APIs and EC2 capacity.
 
 use crate::story::{Story, at_minute, fact, measure, story};
 use sim_eks::Record;
@@ -7,20 +7,20 @@ use sim_eks::quantity::Resources;
 use sim_eks::record::Weight;
 use sim_kernel::SimDuration;
 
-/// Six nodes that hold 108 pods, and 300 pods from minute 7 on.
+/// Returns six nodes that fit 108 pods, with a scale-up to 300 pods at minute 7.
 fn growing() -> Story {
     before_growth(|story| story)
 }
 
-/// The same, with something that happens before.
-fn before_growth(what: impl FnOnce(Story) -> Story) -> Story {
+/// Returns the scenario of `growing`, with `prepare` applied before the scale-up.
+fn before_growth(prepare: impl FnOnce(Story) -> Story) -> Story {
     let mut story = story(6).with_autoscaler().minutes(30);
     story.plan.cluster.node_groups[0].max = 40;
-    what(story).at(7, Change::ScaleDeployment { deployment: 0, replicas: 300 })
+    prepare(story).at(7, Change::ScaleDeployment { deployment: 0, replicas: 300 })
 }
 
 #[test]
-fn pods_without_room_get_nodes_and_the_timeline_names_each_step() {
+fn unschedulable_pods_get_nodes_and_the_timeline_records_each_step() {
     let record = growing().record();
     assert_eq!(measure(&record, "pods.pending.end"), 0.0);
     let steps = [
@@ -36,12 +36,12 @@ fn pods_without_room_get_nodes_and_the_timeline_names_each_step() {
     ];
     let times: Vec<_> = steps.map(|step| fact(&record, step).unwrap_or_else(|| panic!("{step}")).first).to_vec();
     assert!(times.is_sorted(), "{times:?}");
-    // 193 pods beyond the 107 that six nodes hold beside its own, 18 on a node: eleven nodes.
+    // Six nodes fit 107 pods besides the autoscaler's. The other 193 need eleven nodes at 18 pods each.
     assert_eq!(measure(&record, "nodes.launched"), 11.0);
 }
 
 #[test]
-fn without_it_the_pods_stay_pending() {
+fn pods_stay_pending_without_an_autoscaler() {
     let mut plain = growing();
     plain.plan.autoscaler = None;
     let record = plain.record();
@@ -50,36 +50,38 @@ fn without_it_the_pods_stay_pending() {
 }
 
 #[test]
-fn while_its_pod_has_no_room_itself_nothing_scales() {
-    let mut homeless = growing();
-    homeless.plan.deployments[1].requests = Resources { milli_cpu: 64_000, memory_mib: 128 };
-    assert_eq!(measure(&homeless.record(), "nodes.launched"), 0.0);
+fn autoscaler_does_nothing_while_its_own_pod_is_unschedulable() {
+    let mut unschedulable = growing();
+    unschedulable.plan.deployments[1].requests = Resources { milli_cpu: 64_000, memory_mib: 128 };
+    assert_eq!(measure(&unschedulable.record(), "nodes.launched"), 0.0);
 }
 
-/// Seconds from the start to each fact with this text.
+/// Returns the times in seconds of the timeline events that contain `text`.
 fn times(record: &Record, text: &str) -> Vec<f64> {
     record.timeline.iter().filter(|fact| fact.text.contains(text)).map(|fact| fact.first.as_secs_f64()).collect()
 }
 
-/// kubernetes/autoscaler cluster-autoscaler/cloudprovider/aws: refused launches are read once a minute.
+/// kubernetes/autoscaler cluster-autoscaler/cloudprovider/aws: failed launches are read once a minute.
 #[test]
-fn a_group_that_ec2_refuses_instances_is_asked_again_after_five_and_after_ten_minutes() {
+fn failed_scale_up_backs_off_for_five_then_ten_minutes() {
     let lasts = Some(SimDuration::from_mins(12));
     let record = before_growth(|story| {
         story.at(6, Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot: false, lasts })
     });
     let record = record.minutes(60).record();
     assert!(fact(&record, "autoscaler/cannot").is_some());
-    let (refused, grows) = (times(&record, "backs off node group general"), times(&record, "general from 6 to"));
-    let ([first, second], [_, again, last]) = (&refused[..], &grows[..]) else { panic!("{refused:?}, {grows:?}") };
-    assert!((300.0..312.0).contains(&(again - first)), "5 minutes and a scan: {refused:?}, {grows:?}");
-    assert!((0.0..75.0).contains(&(second - again)), "a refresh: {refused:?}, {grows:?}");
-    assert!((600.0..612.0).contains(&(last - second)), "10 minutes and a scan: {refused:?}, {grows:?}");
+    let (refused, scale_ups) = (times(&record, "backs off node group general"), times(&record, "general from 6 to"));
+    let ([first, second], [_, again, last]) = (&refused[..], &scale_ups[..]) else {
+        panic!("{refused:?}, {scale_ups:?}")
+    };
+    assert!((300.0..312.0).contains(&(again - first)), "5 minutes and a scan: {refused:?}, {scale_ups:?}");
+    assert!((0.0..75.0).contains(&(second - again)), "a refresh: {refused:?}, {scale_ups:?}");
+    assert!((600.0..612.0).contains(&(last - second)), "10 minutes and a scan: {refused:?}, {scale_ups:?}");
     assert_eq!(measure(&record, "pods.pending.end"), 0.0);
 }
 
 #[test]
-fn another_group_grows_within_a_minute_of_refused_launches() {
+fn another_group_scales_up_within_a_minute_of_failed_launches() {
     let mut story = growing();
     let first = story.plan.cluster.node_groups[0].clone();
     story.plan.cluster.node_groups.push(NodeGroup { name: "second".to_owned(), desired: 0, ..first });
@@ -94,13 +96,13 @@ fn another_group_grows_within_a_minute_of_refused_launches() {
     assert!(measure(&record, "nodes.limited.capacity") > 0.0);
 }
 
-/// Three groups with a zone each, at their smallest size; zone a is dark from minute 10 on.
+/// Runs three single-zone groups at their minimum size. Zone a loses power at minute 10.
 fn one_group_a_zone(minor: u32) -> Record {
     let mut story = story(12).with_autoscaler().zone_a_goes_dark().minutes(39);
     story.plan.cluster.version.minor = minor;
     story.plan.deployments[0].replicas = 200;
     let all = story.plan.cluster.node_groups[0].clone();
-    let of_zone = |zone: usize| NodeGroup {
+    let group_in = |zone: usize| NodeGroup {
         name: format!("zone-{zone}"),
         zones: vec![all.zones[zone]],
         subnets: vec![all.subnets[zone]],
@@ -109,13 +111,13 @@ fn one_group_a_zone(minor: u32) -> Record {
         max: 12,
         ..all.clone()
     };
-    story.plan.cluster.node_groups = (0..3).map(of_zone).collect();
+    story.plan.cluster.node_groups = (0..3).map(group_in).collect();
     story.record()
 }
 
 /// kubernetes/autoscaler issues 5038 and 9043, pull request 9360.
 #[test]
-fn refused_instances_of_a_group_at_its_smallest_size_keep_others_from_growing_before_1_36() {
+fn failed_launches_at_minimum_size_block_other_groups_before_1_36() {
     let (before, since) = (one_group_a_zone(35), one_group_a_zone(36));
     let pending = measure(&before, "pods.pending.end");
     assert!((30.0..57.0).contains(&pending), "a node for the three pods too many takes some others: {pending}");
@@ -126,19 +128,19 @@ fn refused_instances_of_a_group_at_its_smallest_size_keep_others_from_growing_be
 }
 
 #[test]
-fn instances_that_do_not_join_are_terminated_after_a_quarter_of_an_hour() {
+fn unregistered_instances_are_terminated_after_fifteen_minutes() {
     let record = growing().set("node_group.boot_time", "1h").minutes(30).record();
     let removed = fact(&record, "autoscaler/unregistered").expect("they do not come");
-    let grows = times(&record, "Cluster Autoscaler scales up");
+    let scale_ups = times(&record, "Cluster Autoscaler scales up");
     assert_eq!(removed.count, 11);
-    assert!((900.0..915.0).contains(&(removed.first.as_secs_f64() - grows[0])), "{grows:?}, {removed:?}");
-    let again = grows.last().expect("it tries again") - removed.last.as_secs_f64();
-    assert!((300.0..312.0).contains(&again), "{grows:?}, {removed:?}");
+    assert!((900.0..915.0).contains(&(removed.first.as_secs_f64() - scale_ups[0])), "{scale_ups:?}, {removed:?}");
+    let again = scale_ups.last().expect("it tries again") - removed.last.as_secs_f64();
+    assert!((300.0..312.0).contains(&again), "{scale_ups:?}, {removed:?}");
 }
 
 /// kubernetes/autoscaler cluster-autoscaler/loop/trigger.go, on by default since 1.35.
 #[test]
-fn since_1_35_a_scan_does_not_wait_for_its_interval() {
+fn scan_does_not_wait_for_its_interval_since_1_35() {
     let waits = |minor| {
         let mut story = growing().set("cluster_autoscaler.scan_interval", "1m");
         story.plan.cluster.version.minor = minor;
@@ -151,7 +153,7 @@ fn since_1_35_a_scan_does_not_wait_for_its_interval() {
 }
 
 #[test]
-fn what_is_measured_of_new_nodes_adds_up() {
+fn node_startup_metrics_are_consistent() {
     let record = growing().record();
     let [registered, initialised, ready, slowest] =
         ["registered", "initialised", "p50", "p99"].map(|step| measure(&record, &format!("nodes.start.{step}")));
@@ -164,7 +166,7 @@ fn what_is_measured_of_new_nodes_adds_up() {
 }
 
 #[test]
-fn capacity_that_is_short_in_one_zone_comes_from_the_others() {
+fn scale_up_falls_back_to_zones_with_capacity() {
     let shortage = Change::CapacityShortage {
         zone: Some(ZoneId(0)),
         node_group: Some(0),
@@ -179,17 +181,17 @@ fn capacity_that_is_short_in_one_zone_comes_from_the_others() {
 }
 
 #[test]
-fn neither_probes_nor_ties_change_what_it_does() {
+fn scale_up_is_unaffected_by_metrics_collection_and_tie_order() {
     let plain = growing().record();
     assert_eq!(growing().mode(|modes| modes.probes_off = true).record().digest, plain.digest);
     let shuffled = growing().mode(|modes| modes.shuffle_ties = true).record();
-    let facts = |record: &sim_eks::Record| record.measures.iter().map(|found| found.value).collect::<Vec<_>>();
-    assert_eq!(facts(&shuffled), facts(&plain));
+    let values = |record: &sim_eks::Record| record.measures.iter().map(|metric| metric.value).collect::<Vec<_>>();
+    assert_eq!(values(&shuffled), values(&plain));
 }
 
-/// Bounds that are as wide as one size leave it nothing to do, until somebody widens them.
+/// A group whose minimum and maximum size are equal is not scaled until its maximum is raised.
 #[test]
-fn a_group_that_may_have_more_nodes_from_now_on_gets_them() {
+fn raising_the_maximum_size_allows_a_scale_up() {
     let raised = |max| {
         let mut story = growing();
         let group = &mut story.plan.cluster.node_groups[0];

@@ -1,4 +1,4 @@
-//! The creation of a cluster: the order of eksctl's tasks, what it learns late, and what stops it.
+//! Scenario tests for cluster creation: the order of eksctl's tasks, its polling, and its failures.
 
 use crate::story::{Story, deployment, fact, story};
 use sim_eks::Record;
@@ -9,7 +9,7 @@ use sim_eks::record::{CreationRecord, TaskRecord, Weight};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-/// A profile over the private subnets of the story's zones.
+/// Adds a Fargate profile that uses the cluster's private subnets.
 fn profile(cluster: &mut Cluster, name: &str, namespace: &str) {
     let zones: Vec<ZoneId> = (0..3).map(ZoneId).collect();
     let private = |zone: &ZoneId| cluster.network.subnet_in(*zone, false).expect("a private subnet");
@@ -18,8 +18,8 @@ fn profile(cluster: &mut Cluster, name: &str, namespace: &str) {
     cluster.fargate_profiles.push(FargateProfile { name: name.to_owned(), selectors, zones, subnets });
 }
 
-/// The creation of the cluster of a story with two nodes, with CoreDNS and the VPC CNI.
-fn created(wishes: &Wishes) -> Story {
+/// Returns a scenario that creates a two-node cluster with CoreDNS and the VPC CNI.
+fn created(options: &Wishes) -> Story {
     let mut story = story(2).minutes(90);
     story.plan.warm_up = SimDuration::from_secs(0);
     let cni =
@@ -30,7 +30,7 @@ fn created(wishes: &Wishes) -> Story {
     coredns.control.priority = SYSTEM_CLUSTER_CRITICAL;
     coredns.control.max_unavailable = Some(1);
     story.plan.deployments = vec![coredns, deployment("web", 3)];
-    story.plan.creation = Some(Creation::of(&story.plan.cluster, wishes));
+    story.plan.creation = Some(Creation::of(&story.plan.cluster, options));
     story
 }
 
@@ -51,7 +51,7 @@ fn seconds(task: &TaskRecord) -> (f64, f64) {
     (begun, ended)
 }
 
-/// Takes the nodes' way out: their subnets lead to no gateway.
+/// Removes all routes from the subnets, so that the nodes have no egress.
 fn without_a_way_out(mut story: Story) -> Story {
     for subnet in &mut story.plan.cluster.network.subnets {
         subnet.routes.clear();
@@ -60,13 +60,13 @@ fn without_a_way_out(mut story: Story) -> Story {
 }
 
 #[test]
-fn a_cluster_comes_into_being_task_by_task_and_what_eks_lists_stands_afterwards() {
+fn creation_runs_its_tasks_in_order_and_lists_the_running_cluster() {
     let record = created(&given()).record();
     let creation = creation(&record);
     assert_eq!(creation.failure, "");
-    let whats: Vec<&str> = creation.tasks.iter().map(|task| task.what.as_str()).collect();
+    let descriptions: Vec<&str> = creation.tasks.iter().map(|task| task.what.as_str()).collect();
     assert_eq!(
-        whats,
+        descriptions,
         [
             "deploy stack eksctl-story-cluster",
             "create add-on vpc-cni",
@@ -96,9 +96,9 @@ fn a_cluster_comes_into_being_task_by_task_and_what_eks_lists_stands_afterwards(
     assert!(fact(&record, "deployment/scaled web 0 3").is_some(), "the user's pods come last");
 }
 
-/// The stack is complete when its nodes are Ready; eksctl hears of it when it asks.
+/// The stack is complete when its nodes are Ready, and eksctl learns of that at its next poll.
 #[test]
-fn eksctl_learns_of_a_stack_by_asking() {
+fn eksctl_learns_of_a_complete_stack_by_polling() {
     for record in created(&given()).records(1..20) {
         let creation = creation(&record);
         let stack = task(creation, "nodegroup");
@@ -106,14 +106,14 @@ fn eksctl_learns_of_a_stack_by_asking() {
         let (begun, ended) = seconds(stack);
         assert!(complete.what.starts_with("complete") && complete.begun.as_secs_f64() <= ended);
         let cluster = task(creation, "-cluster");
-        let asked = (seconds(cluster).1 - 60.0) / 60.0;
-        assert!(asked.fract() < 0.1, "30 s, 30 s, and then a minute each: {asked}");
+        let polls = (seconds(cluster).1 - 60.0) / 60.0;
+        assert!(polls.fract() < 0.1, "30 s, 30 s, and then a minute each: {polls}");
         assert!(ended - begun >= 30.0);
     }
 }
 
 #[test]
-fn nodes_of_a_managed_group_that_cannot_join_end_in_a_rollback() {
+fn managed_group_rolls_back_if_its_nodes_cannot_join() {
     let record = without_a_way_out(created(&given())).record();
     let creation = creation(&record);
     let stack = task(creation, "nodegroup");
@@ -126,7 +126,7 @@ fn nodes_of_a_managed_group_that_cannot_join_end_in_a_rollback() {
 }
 
 #[test]
-fn eksctl_gives_self_managed_nodes_up_after_its_own_time_out() {
+fn eksctl_times_out_waiting_for_self_managed_nodes() {
     let mut story = without_a_way_out(created(&given()));
     story.plan.cluster.node_groups[0].managed = false;
     story.plan.cluster.node_groups[0].min = 2;
@@ -140,7 +140,7 @@ fn eksctl_gives_self_managed_nodes_up_after_its_own_time_out() {
 }
 
 #[test]
-fn a_group_without_addresses_fails_too_and_a_control_plane_at_once() {
+fn full_subnets_fail_the_node_group_or_the_control_plane() {
     let mut story = created(&given());
     for subnet in &mut story.plan.cluster.network.subnets {
         subnet.free = Some(6);
@@ -155,7 +155,7 @@ fn a_group_without_addresses_fails_too_and_a_control_plane_at_once() {
     assert!(creation(&record).ended.expect("at its first question").as_secs_f64() < 130.0);
 }
 
-/// Without the public endpoint eksctl can make a cluster, but cannot wait for its nodes.
+/// Without the public endpoint, eksctl can create a cluster but cannot wait for its nodes.
 #[test]
 fn a_private_endpoint_keeps_eksctl_from_waiting_for_nodes() {
     let mut story = created(&given());
@@ -167,35 +167,35 @@ fn a_private_endpoint_keeps_eksctl_from_waiting_for_nodes() {
 }
 
 #[test]
-fn fargate_profiles_come_one_after_another_before_the_node_groups() {
-    let wishes = Wishes { with_oidc: true, service_accounts: vec!["a/x".to_owned(), "a/y".to_owned()], ..given() };
-    let mut story = created(&wishes);
+fn fargate_profiles_are_created_sequentially_before_the_node_groups() {
+    let options = Wishes { with_oidc: true, service_accounts: vec!["a/x".to_owned(), "a/y".to_owned()], ..given() };
+    let mut story = created(&options);
     profile(&mut story.plan.cluster, "one", "batch");
     profile(&mut story.plan.cluster, "two", "ml");
-    story.plan.creation = Some(Creation::of(&story.plan.cluster, &wishes));
+    story.plan.creation = Some(Creation::of(&story.plan.cluster, &options));
     let record = story.record();
-    let of = |what: &str| seconds(task(creation(&record), what));
-    assert_eq!(of("account a/x").0, of("account a/y").0, "service accounts come together");
-    assert!(of("Fargate profile one").1 <= of("Fargate profile two").0);
-    assert!(of("wait after").1 <= of("nodegroup").0);
-    let took = of("Fargate profile one").1 - of("Fargate profile one").0;
-    let questions = [63.0, 127.0, 255.0];
-    assert!(questions.iter().any(|at| (0.0..5.0).contains(&(took - at))), "its pauses double: {took}");
+    let times_of = |what: &str| seconds(task(creation(&record), what));
+    assert_eq!(times_of("account a/x").0, times_of("account a/y").0, "service accounts come together");
+    assert!(times_of("Fargate profile one").1 <= times_of("Fargate profile two").0);
+    assert!(times_of("wait after").1 <= times_of("nodegroup").0);
+    let took = times_of("Fargate profile one").1 - times_of("Fargate profile one").0;
+    let poll_times = [63.0, 127.0, 255.0];
+    assert!(poll_times.iter().any(|at| (0.0..5.0).contains(&(took - at))), "its pauses double: {took}");
 }
 
-/// A node has to start before it is Ready: nothing of that is told as trouble, nor that a zone has no other node meanwhile.
+/// Starting nodes are not Ready yet. The timeline reports neither that nor a zone without Ready nodes as a problem.
 #[test]
-fn nodes_that_start_are_no_trouble() {
-    let trouble =
+fn starting_nodes_are_not_reported_as_problems() {
+    let is_problem =
         |text: &str| ["not-ready", "NotReady", "tainted", "disruption"].iter().any(|word| text.contains(word));
     for record in created(&given()).records(1..9) {
-        let told: Vec<_> = record.timeline.iter().filter(|fact| trouble(&fact.text)).collect();
-        assert!(told.iter().all(|fact| fact.weight == Weight::Detail), "{told:#?}");
+        let problems: Vec<_> = record.timeline.iter().filter(|fact| is_problem(&fact.text)).collect();
+        assert!(problems.iter().all(|fact| fact.weight == Weight::Detail), "{problems:#?}");
     }
 }
 
-/// After a creation on Fargate there are two nodes with a pod of CoreDNS each, and no DaemonSet has pods: Fargate runs none
-/// (awsdocs/amazon-eks-user-guide latest/ug/nodes/fargate.adoc).
+/// A Fargate-only cluster ends up with two nodes, each with one CoreDNS pod. It has no DaemonSet pods, which Fargate
+/// does not run (awsdocs/amazon-eks-user-guide latest/ug/nodes/fargate.adoc).
 #[test]
 fn coredns_moves_onto_fargate() {
     let mut story = created(&given());
@@ -207,35 +207,39 @@ fn coredns_moves_onto_fargate() {
     let listing = creation(&record).listing.as_ref().expect("eksctl has ended");
     assert!(listing.nodes.len() == 2 && listing.nodes.iter().all(|node| node.name.starts_with("fargate-ip-")));
     assert!(listing.daemon_sets.iter().all(|set| set.desired == 0), "{:?}", listing.daemon_sets);
-    let mut on: Vec<&str> = listing.pods.iter().map(|pod| pod.node.as_str()).collect();
-    on.sort_unstable();
-    on.dedup();
-    assert!(on.len() == 2 && listing.pods.len() == 2 && listing.pods.iter().all(|pod| pod.ready), "{:?}", listing.pods);
+    let mut hosts: Vec<&str> = listing.pods.iter().map(|pod| pod.node.as_str()).collect();
+    hosts.sort_unstable();
+    hosts.dedup();
+    assert!(
+        hosts.len() == 2 && listing.pods.len() == 2 && listing.pods.iter().all(|pod| pod.ready),
+        "{:?}",
+        listing.pods
+    );
 }
 
 #[test]
-fn a_creation_tells_the_same_whoever_looks_and_however_ties_fall() {
-    let told = |story: &Story| {
+fn creation_is_unaffected_by_metrics_collection_and_tie_order() {
+    let outcome = |story: &Story| {
         let record = story.record();
         (record.timeline.clone(), creation(&record).tasks.clone())
     };
     let plain = created(&given());
     let shuffled = plain.clone().mode(|modes| modes.shuffle_ties = true);
-    assert_eq!(told(&plain), told(&shuffled));
-    let blind = plain.clone().mode(|modes| modes.probes_off = true);
-    assert_eq!(plain.record().digest, blind.record().digest);
+    assert_eq!(outcome(&plain), outcome(&shuffled));
+    let without_metrics = plain.clone().mode(|modes| modes.probes_off = true);
+    assert_eq!(plain.record().digest, without_metrics.record().digest);
 }
 
 #[test]
 fn every_task_waits_only_for_tasks_before_it() {
-    let wishes = Wishes {
+    let options = Wishes {
         with_oidc: true,
         ends_private: true,
         service_accounts: vec!["a/x".to_owned(), "a/y".to_owned()],
         addons: vec![("aws-ebs-csi-driver".to_owned(), true), ("vpc-cni".to_owned(), true)],
         ..Wishes::default()
     };
-    let creation = Creation::of(&story(2).plan.cluster, &wishes);
+    let creation = Creation::of(&story(2).plan.cluster, &options);
     for (index, task) in creation.tasks.iter().enumerate() {
         assert!(task.after.iter().all(|before| *before < index), "{task:?}");
         assert_eq!(task.after.is_empty(), index == 0, "one task begins: {task:?}");

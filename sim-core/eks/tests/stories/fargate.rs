@@ -1,4 +1,4 @@
-//! Pods on Fargate: each has a node of its own, which comes and goes with it, wherever faults strike.
+//! Scenario tests for Fargate, where each pod has its own node: launches, quotas, faults, patching and billing.
 
 use crate::story::{self, Story, at_minute, deployment, fact, measure, story};
 use sim_eks::Record;
@@ -9,8 +9,8 @@ use sim_eks::quantity::Resources;
 use sim_kernel::SimDuration;
 use sim_study::Subject;
 
-/// So many nodes, and a Fargate profile for the namespace `serverless`, in private subnets of three zones, with so many
-/// pods there beside the usual ones. Each zone has a way out of its own.
+/// Returns a cluster with `nodes` EC2 nodes and a Fargate profile for the namespace `serverless`, which runs `replicas`
+/// pods. The profile uses private subnets in three zones, each with its own NAT gateway.
 fn on_fargate(nodes: u32, replicas: u32) -> Story {
     let mut story = story(nodes).placed("b,c", "b", "b").minutes(30);
     let layout = VpcLayout { nat: NatMode::HighlyAvailable, ..VpcLayout::default() };
@@ -19,9 +19,9 @@ fn on_fargate(nodes: u32, replicas: u32) -> Story {
     let subnets = story.plan.cluster.network.subnets_in(&zones, false);
     let selectors = vec![FargateSelector { namespace: "serverless".to_owned(), labels: Default::default() }];
     story.plan.cluster.fargate_profiles = vec![FargateProfile { name: "fp".to_owned(), selectors, zones, subnets }];
-    let mut own = deployment("api", replicas);
-    own.namespace = "serverless".to_owned();
-    story.plan.deployments.push(own);
+    let mut api = deployment("api", replicas);
+    api.namespace = "serverless".to_owned();
+    story.plan.deployments.push(api);
     story
 }
 
@@ -29,14 +29,14 @@ fn scaled(story: Story, minute: u64, replicas: u32) -> Story {
     story.at(minute, Change::ScaleDeployment { deployment: 1, replicas })
 }
 
-/// The last value of a series.
+/// Returns the last value of a series.
 fn last(record: &Record, name: &str) -> f64 {
     let series = record.series.iter().find(|series| series.name == name).expect("a series");
     series.values.last().copied().flatten().expect("a value")
 }
 
 #[test]
-fn each_pod_has_a_node_of_its_own_that_goes_with_it_and_no_daemons_there() {
+fn each_pod_has_its_own_node_without_daemon_set_pods() {
     let record = scaled(scaled(on_fargate(3, 6), 5, 15), 15, 4).record();
     assert_eq!(measure(&record, "fargate.micro_vms"), 15.0);
     assert_eq!(measure(&record, "fargate.vcpus.max"), 15.0 * 0.25);
@@ -48,7 +48,7 @@ fn each_pod_has_a_node_of_its_own_that_goes_with_it_and_no_daemons_there() {
 }
 
 #[test]
-fn every_pod_is_in_the_books_while_micro_vms_come_and_go() {
+fn pods_are_conserved_while_fargate_scales() {
     let story = scaled(scaled(on_fargate(3, 6), 5, 15), 15, 4);
     let mut run = story.start();
     for minute in 0..30 {
@@ -60,7 +60,7 @@ fn every_pod_is_in_the_books_while_micro_vms_come_and_go() {
 }
 
 #[test]
-fn what_no_profile_selects_stays_pending_where_there_are_no_nodes() {
+fn pods_without_a_profile_stay_pending_without_ec2_nodes() {
     let mut story = on_fargate(0, 5);
     story.plan.deployments[0].replicas = 3;
     let record = story.record();
@@ -71,7 +71,7 @@ fn what_no_profile_selects_stays_pending_where_there_are_no_nodes() {
 }
 
 #[test]
-fn a_pod_that_is_larger_than_any_size_or_asks_for_a_gpu_stays_pending() {
+fn oversized_and_gpu_pods_stay_pending() {
     let mut story = on_fargate(0, 2);
     story.plan.deployments[1].requests = Resources { milli_cpu: 17_000, memory_mib: 1 };
     let record = story.record();
@@ -83,7 +83,7 @@ fn a_pod_that_is_larger_than_any_size_or_asks_for_a_gpu_stays_pending() {
 }
 
 #[test]
-fn labels_select_as_well_as_namespaces() {
+fn profile_selects_by_labels_and_namespace() {
     let mut story = on_fargate(3, 4);
     let selector = &mut story.plan.cluster.fargate_profiles[0].selectors[0];
     selector.labels.insert("on".to_owned(), "fargate".to_owned());
@@ -93,7 +93,7 @@ fn labels_select_as_well_as_namespaces() {
 }
 
 #[test]
-fn no_more_vcpus_run_than_the_quota_and_what_waits_comes_when_some_end() {
+fn vcpu_quota_blocks_launches_until_other_pods_end() {
     let story = scaled(on_fargate(0, 0), 5, 10).set("fargate.vcpus", "1").set("fargate.launch_retry", "20s");
     let record = story.record();
     assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (4.0, 6.0));
@@ -107,9 +107,9 @@ fn no_more_vcpus_run_than_the_quota_and_what_waits_comes_when_some_end() {
     assert_eq!(measure(&record, "fargate.vcpus.max"), 1.0);
 }
 
-/// A zone with three of nine pods loses its power for ten minutes: what was there does not come back with it.
+/// A zone with three of nine pods loses power for ten minutes. Its micro-VMs do not restart.
 #[test]
-fn the_pods_of_a_lost_zone_are_replaced_onto_new_micro_vms_elsewhere() {
+fn pods_in_a_failed_zone_are_replaced_in_other_zones() {
     let lasts = Some(SimDuration::from_mins(10));
     let record = on_fargate(0, 9).at(5, Change::ZonePowerLoss { zone: ZoneId(0), lasts }).record();
     assert_eq!(measure(&record, "fargate.micro_vms"), 9.0 + 3.0);
@@ -119,9 +119,9 @@ fn the_pods_of_a_lost_zone_are_replaced_onto_new_micro_vms_elsewhere() {
     assert!((60.0..900.0).contains(&recovery), "{recovery}");
 }
 
-/// Power that is back before anybody has found the micro-VMs dead does not bring them back.
+/// Power is restored before the failed micro-VMs are detected.
 #[test]
-fn a_micro_vm_does_not_boot_again_when_its_zone_has_power_again() {
+fn micro_vm_does_not_restart_when_power_is_restored() {
     let lasts = Some(SimDuration::from_secs(60));
     let story = on_fargate(0, 9).at(5, Change::ZonePowerLoss { zone: ZoneId(0), lasts });
     let story = story.set("node_group.power_return_spread", "10s").set("node_group.impaired_detection", "200s");
@@ -130,9 +130,9 @@ fn a_micro_vm_does_not_boot_again_when_its_zone_has_power_again() {
     assert_eq!((last(&record, "pods.serving"), last(&record, "nodes.ready")), (9.0, 9.0));
 }
 
-/// Micro-VMs that boot in a zone as it loses its power never register: their pods are launched elsewhere.
+/// Micro-VMs that are booting when their zone loses power never register, and their pods are launched elsewhere.
 #[test]
-fn a_micro_vm_that_dies_before_its_pod_is_bound_is_launched_anew() {
+fn micro_vm_that_fails_before_binding_is_relaunched() {
     let mut story = scaled(on_fargate(0, 0), 5, 30).set("fargate.boot_time", "60s");
     let at = story::at_minute(5) + SimDuration::from_secs(40);
     let change = Change::ZonePowerLoss { zone: ZoneId(0), lasts: None };
@@ -142,9 +142,9 @@ fn a_micro_vm_that_dies_before_its_pod_is_bound_is_launched_anew() {
     assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (30.0, 0.0));
 }
 
-/// The leader of the controllers and of the Fargate scheduler dies while the first micro-VMs boot.
+/// The leader of the controllers and of the Fargate scheduler fails while the first micro-VMs boot.
 #[test]
-fn a_new_fargate_scheduler_goes_on_where_the_old_one_was() {
+fn new_fargate_scheduler_resumes_pending_launches() {
     let mut story = scaled(on_fargate(0, 0), 5, 100).placed("a,b", "c", "a");
     let at = story::at_minute(5) + SimDuration::from_secs(30);
     let change = Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None };
@@ -153,9 +153,9 @@ fn a_new_fargate_scheduler_goes_on_where_the_old_one_was() {
     assert_eq!((last(&record, "pods.serving"), measure(&record, "pods.pending.end")), (100.0, 0.0));
 }
 
-/// The Cluster Autoscaler brings nodes for what Fargate does not take, and takes none of Fargate's for its own.
+/// The Cluster Autoscaler adds nodes only for pods outside Fargate, and never removes a Fargate node.
 #[test]
-fn a_cluster_autoscaler_and_fargate_leave_each_other_alone() {
+fn cluster_autoscaler_ignores_fargate_pods_and_nodes() {
     let story =
         scaled(on_fargate(3, 0), 5, 40).with_autoscaler().set("cluster_autoscaler.scale_down_unneeded_time", "60s");
     let record = story.at(5, Change::ScaleDeployment { deployment: 0, replicas: 70 }).record();
@@ -164,14 +164,14 @@ fn a_cluster_autoscaler_and_fargate_leave_each_other_alone() {
     assert!(measure(&record, "nodes.launched") > 0.0);
 }
 
-/// The fewest pods that served in any window after the warm-up.
+/// Returns the lowest number of serving pods in any window after the warm-up.
 fn fewest_serving(record: &Record) -> f64 {
     let series = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     series.values.iter().skip(30).flatten().copied().fold(f64::MAX, f64::min)
 }
 
 #[test]
-fn a_patch_moves_all_pods_to_new_micro_vms_zone_by_zone() {
+fn patching_moves_all_pods_one_zone_at_a_time() {
     let record = on_fargate(0, 9).set("fargate.patch_pause", "2m").at(6, Change::PatchFargate).record();
     assert!(fact(&record, "fargate/patch 9").is_some());
     assert!(fact(&record, "fargate/patched").is_some());
@@ -179,12 +179,12 @@ fn a_patch_moves_all_pods_to_new_micro_vms_zone_by_zone() {
     assert!(fewest_serving(&record) >= 6.0, "one zone at a time");
 }
 
-/// A budget lets one pod go at a time; one that lets none go holds the patch up until the day that EKS has named.
+/// A budget of one pod serializes the evictions. A budget of zero blocks them until the announced deletion date.
 #[test]
-fn a_patch_keeps_to_disruption_budgets_until_its_patience_ends() {
-    let patched = |most: u32| {
+fn patching_respects_pdbs_until_the_deletion_date() {
+    let patched = |max_unavailable: u32| {
         let mut story = on_fargate(0, 9).set("fargate.patch_pause", "1m").at(6, Change::PatchFargate).minutes(60);
-        let budget = DisruptionBudget::MaxUnavailable(Amount::Pods(most));
+        let budget = DisruptionBudget::MaxUnavailable(Amount::Pods(max_unavailable));
         story.plan.deployments[1].control.budget = Some(budget);
         story.set("fargate.patch_patience", "10m").set("fargate.patch_notice", "15m")
     };
@@ -194,9 +194,9 @@ fn a_patch_keeps_to_disruption_budgets_until_its_patience_ends() {
     assert_eq!((measure(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
     assert!(fact(&record, "fargate/to-be-deleted").is_none());
     let record = patched(0).record();
-    let told = fact(&record, "fargate/to-be-deleted 3 15m").expect("an event");
+    let announced = fact(&record, "fargate/to-be-deleted 3 15m").expect("an event");
     let deleted = fact(&record, "fargate/deleted").expect("the day comes");
-    assert_eq!((told.first, deleted.first), (story::at_minute(16), story::at_minute(31)));
+    assert_eq!((announced.first, deleted.first), (story::at_minute(16), story::at_minute(31)));
     assert_eq!((measure(&record, "fargate.micro_vms"), last(&record, "pods.serving")), (18.0, 9.0));
 }
 
@@ -204,19 +204,19 @@ fn a_patch_keeps_to_disruption_budgets_until_its_patience_ends() {
 fn fargate_is_billed_by_size_and_time() {
     let mut story = on_fargate(0, 8);
     story.plan.deployments[1].requests = Resources { milli_cpu: 1000, memory_mib: 8 * 1024 };
-    let hour = 0.120965; // as the documents have it for us-east-1
+    let hour = 0.120965; // The documented price for us-east-1.
     story.plan.cluster.region = "us-east-1".to_owned();
     let cost = measure(&story.record(), "cost.fargate");
     assert!((cost - 8.0 * hour * 25.0 / 60.0).abs() < 1e-6, "{cost}");
 }
 
-/// Subnets of eleven addresses in each zone: never more pods than addresses, and none of these is lost for good.
+/// Each zone's subnet has eleven addresses. Pods never outnumber the addresses, and no address leaks.
 #[test]
-fn no_address_is_owned_by_two_and_none_is_lost() {
+fn ip_addresses_are_neither_shared_nor_leaked() {
     for seed in 0..6 {
         let mut story = on_fargate(0, 6).seed(seed).minutes(60);
-        for (index, place) in story.plan.cluster.fargate_profiles[0].subnets.clone().into_iter().enumerate() {
-            story.plan.cluster.network.subnets[place].cidr = format!("10.9.{index}.0/28").parse().expect("a range");
+        for (index, subnet) in story.plan.cluster.fargate_profiles[0].subnets.clone().into_iter().enumerate() {
+            story.plan.cluster.network.subnets[subnet].cidr = format!("10.9.{index}.0/28").parse().expect("a range");
         }
         story.plan.cluster.network.control_plane_subnets = vec![0, 1];
         let lasts = Some(SimDuration::from_mins(8 + seed));
@@ -233,7 +233,7 @@ fn no_address_is_owned_by_two_and_none_is_lost() {
 }
 
 #[test]
-fn neither_probes_nor_ties_change_a_fact() {
+fn fargate_is_unaffected_by_metrics_collection_and_tie_order() {
     let lost = scaled(on_fargate(3, 9), 8, 30).zone_a_goes_dark();
     let plain = lost.record();
     assert_eq!(lost.clone().mode(|modes| modes.probes_off = true).record().digest, plain.digest);

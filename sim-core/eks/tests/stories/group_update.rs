@@ -1,4 +1,4 @@
-//! The update of a managed node group: its phases, how many nodes go at a time, and what a disruption budget does to it.
+//! Scenario tests for managed node group updates: their phases, `maxUnavailable`, and PodDisruptionBudgets.
 
 use crate::story::{Story, fact, measure, story};
 use sim_eks::Record;
@@ -16,20 +16,21 @@ fn with_budget(mut story: Story, budget: DisruptionBudget) -> Story {
     story
 }
 
-/// Seconds from the start of the run to a fact of the update.
+/// Returns the time in seconds of the timeline event that matches `text`.
 fn at(record: &Record, text: &str) -> f64 {
     fact(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline)).first.as_secs_f64()
 }
 
 #[test]
-fn new_nodes_come_first_then_the_old_ones_go_and_the_group_is_as_large_as_before() {
+fn update_surges_replaces_the_old_nodes_and_scales_back_down() {
     for record in updated(1, false).records(1..4) {
         let phases = ["update/begins 6", "update/scale-up 6", "update/upgrade", "update/scale-down", "update/ends"];
         let times = phases.map(|phase| at(&record, phase));
         assert!(times.windows(2).all(|pair| pair[0] < pair[1]), "{times:?}");
         assert_eq!(measure(&record, "nodes.drained"), 6.0, "each old node is drained");
         assert_eq!(measure(&record, "pods.pending.end"), 0.0);
-        // Without a budget all pods of a node leave at once: a sixth of them, for some seconds each time.
+        // Without a budget, all pods of a node are evicted at once. That is a sixth of the pods, for a few seconds each
+        // time.
         assert!(measure(&record, "workload.availability") > 0.99, "{}", measure(&record, "workload.availability"));
         let launched: u32 = record
             .timeline
@@ -42,7 +43,7 @@ fn new_nodes_come_first_then_the_old_ones_go_and_the_group_is_as_large_as_before
 }
 
 #[test]
-fn more_at_a_time_is_sooner_done() {
+fn higher_max_unavailable_shortens_the_update() {
     let took = |max_unavailable| {
         let record = updated(max_unavailable, false).record();
         at(&record, "update/scale-down") - at(&record, "cordons the old nodes")
@@ -52,7 +53,7 @@ fn more_at_a_time_is_sooner_done() {
 }
 
 #[test]
-fn a_budget_that_lets_no_pod_go_makes_the_update_fail_after_a_quarter_of_an_hour() {
+fn blocking_pdb_fails_the_update_after_fifteen_minutes() {
     let stuck = with_budget(updated(1, false), DisruptionBudget::MinAvailable(Amount::Share(1.0)));
     let record = stuck.record();
     let waited = at(&record, "update/fails") - at(&record, "cordons the old nodes");
@@ -62,8 +63,8 @@ fn a_budget_that_lets_no_pod_go_makes_the_update_fail_after_a_quarter_of_an_hour
 }
 
 #[test]
-fn force_deletes_what_a_budget_keeps() {
-    // At the end the group gives six nodes back, and the budget holds each of them for as long.
+fn forced_update_deletes_pods_that_a_pdb_protects() {
+    // The final scale-down removes six nodes, and the budget blocks each drain until its timeout.
     let forced = with_budget(updated(6, true), DisruptionBudget::MinAvailable(Amount::Share(1.0))).minutes(150);
     let record = forced.record();
     assert!(at(&record, "update/force") > at(&record, "cordons the old nodes") + 15.0 * 60.0 - 1.0);
@@ -71,7 +72,7 @@ fn force_deletes_what_a_budget_keeps() {
 }
 
 #[test]
-fn a_second_update_is_refused_while_the_first_goes_on() {
+fn second_update_is_rejected_while_one_is_in_progress() {
     let twice = updated(1, false).at(12, Change::UpdateNodeGroup { node_group: 0, max_unavailable: 1, force: false });
     let record = twice.record();
     assert!(fact(&record, "another update is in progress").is_some());
@@ -79,15 +80,15 @@ fn a_second_update_is_refused_while_the_first_goes_on() {
 }
 
 #[test]
-fn an_update_tells_the_same_however_ties_fall() {
+fn update_is_unaffected_by_tie_order() {
     let story = updated(3, false);
     let shuffled = story.clone().mode(|modes| modes.shuffle_ties = true);
     assert_eq!(story.record().timeline, shuffled.record().timeline);
 }
 
-/// What the Cluster Autoscaler adds meanwhile stays: the update gives back only what it had added.
+/// The update removes only its own surge, not the nodes that the Cluster Autoscaler adds in the meantime.
 #[test]
-fn a_group_that_grows_during_its_update_keeps_what_it_has_gained() {
+fn update_keeps_nodes_that_the_autoscaler_adds() {
     let mut growing = updated(1, false).with_autoscaler();
     growing.plan.cluster.node_groups[0].max = 40;
     let record = growing.at(15, Change::ScaleDeployment { deployment: 0, replicas: 250 }).record();

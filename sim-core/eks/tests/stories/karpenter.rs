@@ -1,4 +1,4 @@
-//! Karpenter as a story: it needs a pod that lives, and launches what suits the pods that wait.
+//! Scenario tests for Karpenter: provisioning, consolidation, expiration, drift, status checks and capacity buffers.
 
 use crate::story::{Story, at_minute, deployment, fact, measure, story};
 use sim_eks::Record;
@@ -11,7 +11,7 @@ use sim_kernel::{Draw, Purpose, RunKey, SimDuration, SimTime};
 use sim_study::{Outcome, Subject};
 use std::collections::BTreeMap;
 
-/// A type of so many cores, with 4 GiB and 5 US cents an hour for each, and so many pods.
+/// Returns an instance type with about 4 GiB of memory and a price of 0.05 USD per hour for each vCPU.
 fn offering(name: &str, vcpu: u64, max_pods: u32) -> Offering {
     Offering {
         instance_type: name.to_owned(),
@@ -27,7 +27,8 @@ fn offering(name: &str, vcpu: u64, max_pods: u32) -> Offering {
     }
 }
 
-/// Three nodes of a node group, full with 30 pods and Karpenter's own, and a NodePool that may launch three types.
+/// Returns a cluster with a three-node group, which runs 30 pods and Karpenter, and a NodePool with three instance
+/// types.
 fn with_pool() -> Story {
     let mut story = story(3).minutes(30);
     let pool = NodePool {
@@ -58,18 +59,18 @@ fn with_pool() -> Story {
     story
 }
 
-/// At minute 7 there are to be so many pods.
+/// Scales the workload to `replicas` at minute 7.
 fn growing_to(replicas: u32) -> Story {
     with_pool().at(7, Change::ScaleDeployment { deployment: 0, replicas })
 }
 
 fn launched(record: &Record, name: &str) -> u32 {
-    let facts = record.timeline.iter().filter(|fact| fact.text.contains(&format!("{name} instance launched")));
-    facts.map(|fact| fact.count as u32).sum()
+    let events = record.timeline.iter().filter(|fact| fact.text.contains(&format!("{name} instance launched")));
+    events.map(|fact| fact.count as u32).sum()
 }
 
 #[test]
-fn a_batch_of_pods_gets_the_cheapest_type_that_holds_all_of_them() {
+fn batch_gets_the_cheapest_type_that_fits_all_pods() {
     let record = growing_to(130).record();
     assert_eq!(measure(&record, "pods.pending.end"), 0.0);
     assert_eq!((launched(&record, "m5.8xlarge"), measure(&record, "nodes.launched")), (1, 1.0));
@@ -80,7 +81,7 @@ fn a_batch_of_pods_gets_the_cheapest_type_that_holds_all_of_them() {
 }
 
 #[test]
-fn what_is_there_at_the_start_has_the_nodes_that_it_needs() {
+fn initial_pods_already_have_their_nodes() {
     let mut story = with_pool();
     story.plan.deployments[0].replicas = 200;
     let record = story.record();
@@ -89,7 +90,7 @@ fn what_is_there_at_the_start_has_the_nodes_that_it_needs() {
 }
 
 #[test]
-fn a_type_that_is_not_to_be_had_in_a_zone_comes_from_another_one() {
+fn launch_falls_back_to_a_zone_with_capacity() {
     let shortage = Change::CapacityShortage {
         zone: Some(ZoneId(0)),
         node_group: Some(1),
@@ -106,7 +107,7 @@ fn a_type_that_is_not_to_be_had_in_a_zone_comes_from_another_one() {
 }
 
 #[test]
-fn without_capacity_the_pods_are_looked_at_again_and_the_types_left_alone_for_three_minutes() {
+fn unavailable_offerings_are_retried_after_three_minutes() {
     let lasts = Some(SimDuration::from_mins(5));
     let record = with_pool()
         .at(6, Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot: false, lasts });
@@ -118,7 +119,7 @@ fn without_capacity_the_pods_are_looked_at_again_and_the_types_left_alone_for_th
 }
 
 #[test]
-fn a_pool_keeps_its_limit() {
+fn node_pool_respects_its_cpu_limit() {
     let mut limited = growing_to(400);
     limited.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").cpu_limit = Some(10);
     let record = limited.record();
@@ -127,19 +128,19 @@ fn a_pool_keeps_its_limit() {
 }
 
 #[test]
-fn while_its_pod_has_no_room_itself_nothing_comes() {
-    let mut homeless = growing_to(130);
-    homeless.plan.deployments[1].requests = Resources { milli_cpu: 64_000, memory_mib: 128 };
-    assert_eq!(measure(&homeless.record(), "nodes.launched"), 0.0);
+fn karpenter_launches_nothing_while_its_own_pod_is_unschedulable() {
+    let mut unschedulable = growing_to(130);
+    unschedulable.plan.deployments[1].requests = Resources { milli_cpu: 64_000, memory_mib: 128 };
+    assert_eq!(measure(&unschedulable.record(), "nodes.launched"), 0.0);
 }
 
 #[test]
-fn at_the_providers_it_needs_no_pod() {
+fn auto_mode_needs_no_karpenter_pod() {
     assert_eq!(measure(&without_its_pod(growing_to(130)).record(), "pods.pending.end"), 0.0);
 }
 
 #[test]
-fn an_empty_node_goes_within_half_a_minute_and_one_that_is_too_dear_gives_way_to_a_cheaper_one() {
+fn consolidation_removes_empty_nodes_and_replaces_underutilized_ones() {
     let shrinking = |replicas| growing_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas }).record();
     let gone = fact(&shrinking(1), "it is empty").map(|fact| fact.first).expect("nothing is left for it");
     assert!(gone > at_minute(15) && gone < at_minute(17), "{gone:?}");
@@ -152,7 +153,7 @@ fn an_empty_node_goes_within_half_a_minute_and_one_that_is_too_dear_gives_way_to
     assert_eq!(measure(&when_empty.record(), "nodes.removed"), 0.0);
 }
 
-/// A pool all of whose nodes may go at a time.
+/// Gives the NodePool these offerings and a disruption budget of 100 %.
 fn free_to_go(mut story: Story, offerings: Vec<Offering>) -> Story {
     let group = &mut story.plan.cluster.node_groups[1];
     group.offerings = offerings;
@@ -160,15 +161,16 @@ fn free_to_go(mut story: Story, offerings: Vec<Offering>) -> Story {
     story
 }
 
-/// When each node began to go for a reason, as the timeline counts them.
-fn ends(record: &Record, why: &str) -> Vec<(SimTime, u64)> {
-    let facts = record.timeline.iter().filter(|fact| fact.text.contains("removes a node") && fact.text.contains(why));
-    facts.map(|fact| (fact.first, fact.count)).collect()
+/// Returns the time and the count of the node removals with this reason.
+fn ends(record: &Record, reason: &str) -> Vec<(SimTime, u64)> {
+    let events =
+        record.timeline.iter().filter(|fact| fact.text.contains("removes a node") && fact.text.contains(reason));
+    events.map(|fact| (fact.first, fact.count)).collect()
 }
 
-/// Pods of two Deployments come to the same nodes, and those of one go again.
+/// Two Deployments scale up onto the same nodes, and one of them scales down again.
 #[test]
-fn nodes_whose_pods_have_room_elsewhere_go_together() {
+fn multi_node_consolidation_removes_nodes_together() {
     let mut story = free_to_go(growing_to(80), vec![offering("m5.large", 2, 29)]);
     story.plan.deployments.push(deployment("other", 0));
     let story = story.at(7, Change::ScaleDeployment { deployment: 2, replicas: 50 });
@@ -180,7 +182,7 @@ fn nodes_whose_pods_have_room_elsewhere_go_together() {
 }
 
 #[test]
-fn three_nodes_go_for_one_that_costs_less_than_all_of_them() {
+fn multi_node_consolidation_replaces_three_nodes_with_a_cheaper_one() {
     let cheap = Offering { usd_per_hour: offering("", 5, 0).usd_per_hour, ..offering("m5.2xlarge", 8, 58) };
     let mut story = free_to_go(with_pool(), vec![offering("m5.large", 2, 29), cheap]);
     for (minute, replicas) in [(5, 70), (7, 87), (9, 104), (11, 121)] {
@@ -191,29 +193,29 @@ fn three_nodes_go_for_one_that_costs_less_than_all_of_them() {
     assert_eq!((measure(&record, "nodes.removed"), measure(&record, "pods.pending.end")), (3.0, 0.0));
 }
 
-/// Karpenter at the provider's, as in EKS Auto Mode.
+/// Runs Karpenter outside the cluster, as EKS Auto Mode does.
 fn without_its_pod(mut story: Story) -> Story {
     story.plan.deployments.pop();
     story.plan.autoscaler = Some(NodeAutoscaler { deployment: None, kind: AutoscalerKind::Karpenter });
     story
 }
 
-/// Twelve nodes of a pool ten minutes before the end of their lives, and a budget of their pods.
-fn old_fleet(patience: Option<SimDuration>, most_away: u32) -> Story {
+/// Returns a NodePool with twelve nodes that expire in ten minutes, whose pods have a PodDisruptionBudget.
+fn old_fleet(grace_period: Option<SimDuration>, max_unavailable: u32) -> Story {
     let mut story = without_its_pod(with_pool())
         .minutes(60)
         .set("karpenter.fleet_age", "719h50m")
         .set("karpenter.fleet_spread", "1m");
     story.plan.deployments[0].replicas = 260;
-    story.plan.deployments[0].control.budget = Some(DisruptionBudget::MaxUnavailable(Amount::Pods(most_away)));
+    story.plan.deployments[0].control.budget = Some(DisruptionBudget::MaxUnavailable(Amount::Pods(max_unavailable)));
     let group = &mut story.plan.cluster.node_groups[1];
     group.offerings = vec![offering("m5.large", 2, 29)];
-    group.pool.as_mut().expect("it is a pool").termination_grace_period = patience;
+    group.pool.as_mut().expect("it is a pool").termination_grace_period = grace_period;
     story
 }
 
 #[test]
-fn a_fleet_of_one_day_is_too_old_on_one_day_whatever_its_budget_says() {
+fn expiration_ignores_the_node_pool_budget() {
     let record = old_fleet(None, 40).record();
     let ends = ends(&record, "it has expired");
     assert_eq!(ends.iter().map(|(_, count)| count).sum::<u64>(), 12, "{:#?}", record.timeline);
@@ -224,7 +226,7 @@ fn a_fleet_of_one_day_is_too_old_on_one_day_whatever_its_budget_says() {
 }
 
 #[test]
-fn an_old_node_has_one_successor_for_all_its_pods_though_they_leave_one_after_another() {
+fn expired_node_gets_one_replacement_although_its_pods_are_evicted_gradually() {
     let mut story = old_fleet(None, 5);
     story.plan.cluster.node_groups[1].offerings = with_pool().plan.cluster.node_groups[1].offerings.clone();
     let record = story.record();
@@ -238,25 +240,25 @@ fn an_old_node_has_one_successor_for_all_its_pods_though_they_leave_one_after_an
 }
 
 #[test]
-fn pods_that_may_not_leave_keep_an_old_node_unless_its_pool_loses_patience() {
+fn pdb_keeps_an_expired_node_until_the_termination_grace_period_ends() {
     let kept = old_fleet(None, 0).record();
     assert_eq!((measure(&kept, "nodes.removed"), measure(&kept, "nodes.launched")), (0.0, 0.0));
-    let patience = Some(SimDuration::from_mins(20));
-    let forced = old_fleet(patience, 0).record();
+    let grace_period = Some(SimDuration::from_mins(20));
+    let forced = old_fleet(grace_period, 0).record();
     assert_eq!(measure(&forced, "pods.pending.end"), 0.0);
     assert!(measure(&forced, "nodes.launched") >= 12.0, "{:#?}", forced.timeline);
 }
 
-/// Twelve nodes for which a new AMI is found, of which so many may go at a time.
-fn drifted_fleet(budget: f64, most_away: u32) -> Story {
+/// Returns twelve nodes that drift at minute 6. `budget` is the NodePool's disruption budget.
+fn drifted_fleet(budget: f64, max_unavailable: u32) -> Story {
     let mut story =
-        old_fleet(None, most_away).set("karpenter.fleet_age", "0s").at(6, Change::NewAmi { node_pool: None });
+        old_fleet(None, max_unavailable).set("karpenter.fleet_age", "0s").at(6, Change::NewAmi { node_pool: None });
     story.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").budget = budget;
     story
 }
 
 #[test]
-fn nodes_with_an_old_image_are_replaced_within_the_budget_before_their_pods_leave() {
+fn drifted_nodes_are_replaced_within_the_budget_before_they_are_drained() {
     let took = |budget| {
         let record = drifted_fleet(budget, 40).record();
         assert_eq!(ends(&record, "it has drifted").iter().map(|(_, count)| count).sum::<u64>(), 12);
@@ -269,7 +271,7 @@ fn nodes_with_an_old_image_are_replaced_within_the_budget_before_their_pods_leav
 }
 
 #[test]
-fn a_budget_of_pods_keeps_a_node_with_an_old_image_unless_its_pool_has_a_limit_for_them() {
+fn pdb_blocks_drift_unless_the_pool_has_a_termination_grace_period() {
     assert_eq!(measure(&drifted_fleet(1.0, 0).record(), "nodes.launched"), 0.0);
     let mut limited = drifted_fleet(1.0, 0);
     let pool = limited.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool");
@@ -279,7 +281,7 @@ fn a_budget_of_pods_keeps_a_node_with_an_old_image_unless_its_pool_has_a_limit_f
     assert!(ended > at_minute(16) && ended < at_minute(20), "{ended:?}");
 }
 
-/// Only a NodePool has nodes, and the provider runs Karpenter.
+/// Returns an EKS Auto Mode cluster whose nodes all belong to a NodePool.
 fn only_a_pool() -> Story {
     let mut story = drifted_fleet(0.5, 40);
     story.plan.steps.clear();
@@ -289,14 +291,14 @@ fn only_a_pool() -> Story {
 }
 
 #[test]
-fn nodes_of_a_pool_follow_an_upgrade_of_the_control_plane() {
+fn control_plane_upgrade_drifts_node_pool_nodes() {
     let record = only_a_pool().minutes(90).at(6, Change::UpgradeControlPlane).record();
     assert!(fact(&record, "karpenter/drifted 15").is_some(), "{:#?}", record.timeline);
     assert_eq!(measure(&record, "nodes.versions_behind"), 0.0);
 }
 
 #[test]
-fn auto_mode_costs_a_share_of_the_price_on_demand_and_karpenter_nothing() {
+fn auto_mode_fee_is_a_fraction_of_the_on_demand_price() {
     let mut spot = only_a_pool();
     spot.plan.cluster.node_groups[1].offerings[0].spot = true;
     for (story, paid, share) in
@@ -310,22 +312,22 @@ fn auto_mode_costs_a_share_of_the_price_on_demand_and_karpenter_nothing() {
             measure(&record, paid)
         );
     }
-    assert!(with_pool().record().measures.iter().all(|found| found.name != "cost.auto_mode"));
+    assert!(with_pool().record().measures.iter().all(|metric| metric.name != "cost.auto_mode"));
 }
 
 #[test]
-fn neither_probes_nor_ties_change_what_it_does() {
+fn karpenter_is_unaffected_by_metrics_collection_and_tie_order() {
     let story = || growing_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 40 });
     let plain = story().record();
     assert_eq!(story().mode(|modes| modes.probes_off = true).record().digest, plain.digest);
     let shuffled = story().mode(|modes| modes.shuffle_ties = true).record();
-    let facts = |record: &Record| record.measures.iter().map(|found| found.value).collect::<Vec<_>>();
-    assert_eq!(facts(&shuffled), facts(&plain));
+    let events = |record: &Record| record.measures.iter().map(|metric| metric.value).collect::<Vec<_>>();
+    assert_eq!(events(&shuffled), events(&plain));
 }
 
 const PLAN: Purpose = Purpose::new("test/karpenter");
 
-/// A random pool, random pods and budgets, and up to seven troubles.
+/// Returns a scenario with a random NodePool, random budgets, and up to seven faults or scaling steps.
 fn random_plan(draw: &mut Draw) -> Story {
     let mut story = with_pool().minutes(40);
     let group = &mut story.plan.cluster.node_groups[1];
@@ -340,10 +342,10 @@ fn random_plan(draw: &mut Draw) -> Story {
         draw.chance(0.5).then(|| DisruptionBudget::MaxUnavailable(Amount::Pods(draw.below(4) as u32)));
     for _ in 0..draw.below(8) {
         let lasts = Some(SimDuration::from_mins(1 + draw.below(12)));
-        let (zone, somewhere) = (ZoneId(draw.below(3) as u8), Some(ZoneId(draw.below(3) as u8)));
+        let (zone, shortage_zone) = (ZoneId(draw.below(3) as u8), Some(ZoneId(draw.below(3) as u8)));
         let change = match draw.below(5) {
             0 => Change::CapacityShortage {
-                zone: somewhere,
+                zone: shortage_zone,
                 node_group: None,
                 instance_type: None,
                 spot: draw.chance(0.5),
@@ -360,7 +362,7 @@ fn random_plan(draw: &mut Draw) -> Story {
 }
 
 #[test]
-fn random_plans_keep_nodes_within_their_room_every_pod_in_the_books_and_the_bill_the_sum_of_its_parts() {
+fn random_scenarios_respect_node_capacity_conserve_pods_and_sum_their_costs() {
     let (mut launched, mut removed) = (0.0, 0.0);
     for number in 0..36 {
         let story = random_plan(&mut RunKey::new(7, 0).draw(PLAN, number, 0)).seed(number);
@@ -374,11 +376,11 @@ fn random_plans_keep_nodes_within_their_room_every_pod_in_the_books_and_the_bill
         run.run_until(story.plan.end()).expect("it ends");
         let record = run.finish();
         assert_eq!(record.contradiction(), None, "plan {number}");
-        let parts = record.measures.iter().filter(|found| {
-            let part = found.name.strip_prefix("cost.").filter(|part| !part.starts_with("month."));
+        let parts = record.measures.iter().filter(|metric| {
+            let part = metric.name.strip_prefix("cost.").filter(|part| !part.starts_with("month."));
             part.is_some_and(|part| !["total", "idle", "incident", "incident.saved"].contains(&part))
         });
-        let parts: Vec<f64> = parts.filter_map(|found| found.value).collect();
+        let parts: Vec<f64> = parts.filter_map(|metric| metric.value).collect();
         assert!(
             parts.iter().all(|usd| *usd >= 0.0)
                 && (parts.iter().sum::<f64>() - measure(&record, "cost.total")).abs() < 1e-9
@@ -389,16 +391,16 @@ fn random_plans_keep_nodes_within_their_room_every_pod_in_the_books_and_the_bill
     assert!(launched > 20.0 && removed > 10.0, "the plans are lively: {launched} launched, {removed} removed");
 }
 
-/// No type is to be had in a zone, for good.
+/// Returns a permanent shortage of all instance types in a zone.
 fn short_in(zone: u8) -> Change {
     let zone = Some(ZoneId(zone));
     Change::CapacityShortage { zone, node_group: None, instance_type: None, spot: false, lasts: None }
 }
 
-/// A spread ends with the zone that cannot follow: its one node takes some twenty pods, each other zone one more, and no node
-/// comes for the rest.
+/// The zone without capacity limits the spread. Its only node fits about twenty pods, each other zone takes one pod
+/// more, and the remaining pods get no node.
 #[test]
-fn pods_that_no_zone_can_take_get_no_nodes() {
+fn pods_blocked_by_topology_spread_get_no_nodes() {
     let mut story = with_pool().minutes(60).set("karpenter.unavailable_time", "1h");
     story.plan.deployments[0].spread_zones = true;
     let story = story.at(6, short_in(1)).at(7, Change::ScaleDeployment { deployment: 0, replicas: 130 });
@@ -406,13 +408,14 @@ fn pods_that_no_zone_can_take_get_no_nodes() {
     let pending = measure(&grown, "pods.pending.end");
     assert!((60.0..90.0).contains(&pending), "{pending}");
     assert!(measure(&grown, "nodes.launched") <= 8.0, "{}", measure(&grown, "nodes.launched"));
-    // Whenever it has forgotten that the zone has no capacity, it launches nodes in all three, of which two help nobody.
-    let hopeful = measure(&story.set("karpenter.unavailable_time", "3m").record(), "nodes.launched");
-    assert!((20.0..=36.0).contains(&hopeful), "{hopeful}");
+    // Each time the unavailable offerings expire, Karpenter tries all three zones, and the nodes in two of them stay
+    // unused.
+    let with_retries = measure(&story.set("karpenter.unavailable_time", "3m").record(), "nodes.launched");
+    assert!((20.0..=36.0).contains(&with_retries), "{with_retries}");
 }
 
 #[test]
-fn nodes_come_in_the_zone_that_the_pods_select() {
+fn nodes_are_launched_in_the_zone_of_the_node_selector() {
     let mut story = with_pool();
     let mut bound = deployment("bound", 0);
     bound.node_selector = BTreeMap::from([("topology.kubernetes.io/zone".to_owned(), "eu-west-1c".to_owned())]);
@@ -425,7 +428,7 @@ fn nodes_come_in_the_zone_that_the_pods_select() {
 }
 
 #[test]
-fn pods_that_keep_apart_by_zone_get_a_node_in_each() {
+fn zonal_anti_affinity_gets_one_node_per_zone() {
     let mut story = with_pool();
     let mut apart = deployment("apart", 0);
     apart.control.placing.pod_terms = vec![PodTerm { to: 2, topology: Topology::Zone, anti: true, weight: None }];
@@ -436,7 +439,7 @@ fn pods_that_keep_apart_by_zone_get_a_node_in_each() {
 }
 
 #[test]
-fn a_pod_that_fits_nowhere_does_not_keep_empty_nodes() {
+fn pod_that_fits_no_node_pool_does_not_block_consolidation() {
     let mut story = growing_to(130).at(15, Change::ScaleDeployment { deployment: 0, replicas: 10 });
     let mut hopeless = deployment("hopeless", 1);
     hopeless.requests.milli_cpu = 64_000;
@@ -446,7 +449,7 @@ fn a_pod_that_fits_nowhere_does_not_keep_empty_nodes() {
 }
 
 #[test]
-fn no_node_comes_in_a_zone_from_which_the_cluster_is_shifted_where_karpenter_is_told_to_heed_that() {
+fn karpenter_avoids_a_shifted_zone_only_if_zonal_shift_is_enabled() {
     let mut story = with_pool().at(5, Change::ShiftCluster { zone: ZoneId(0), lasts: None });
     story = story.at(7, Change::ScaleDeployment { deployment: 0, replicas: 130 });
     story.plan.cluster.zonal_shift = true;
@@ -457,21 +460,22 @@ fn no_node_comes_in_a_zone_from_which_the_cluster_is_shifted_where_karpenter_is_
     assert_eq!(launches(&story.set("karpenter.zonal_shift", "true")), 0);
 }
 
-/// Sixty new images on one new node: a kubelet of EKS Auto Mode begins 50 pulls at once, any other one 10.
+/// One new node pulls sixty images. The kubelet's registry burst is 50 in EKS Auto Mode and 10 otherwise.
 #[test]
-fn a_kubelet_of_auto_mode_refuses_no_pull_where_others_do() {
+fn auto_mode_kubelet_has_a_higher_image_pull_limit() {
     let mut story = with_pool();
     for number in 2..62 {
         story.plan.deployments.push(deployment(&format!("other-{number}"), 0));
         story = story.at(7, Change::ScaleDeployment { deployment: number, replicas: 1 });
     }
     assert!(measure(&story.record(), "kubelet.pulls.refused") > 0.0);
-    let at_the_providers = Some(NodeAutoscaler { deployment: None, kind: AutoscalerKind::Karpenter });
-    story.plan.autoscaler = at_the_providers;
+    let auto_mode = Some(NodeAutoscaler { deployment: None, kind: AutoscalerKind::Karpenter });
+    story.plan.autoscaler = auto_mode;
     assert_eq!(measure(&story.record(), "kubelet.pulls.refused"), 0.0);
 }
 
-/// Two nodes of a node group in zones b and c with Karpenter's pod; four pods of a StatefulSet with a node each, in zone a.
+/// Returns a cluster with Karpenter on a two-node group in zones b and c, and four StatefulSet pods with one node each
+/// in zone a.
 fn databases_in_zone_a() -> Story {
     let mut story = with_pool().minutes(70).at(10, Change::NodeLoss { zone: ZoneId(0), share: 0.25, lasts: None });
     let groups = &mut story.plan.cluster.node_groups;
@@ -486,10 +490,10 @@ fn databases_in_zone_a() -> Story {
     story
 }
 
-/// EC2's check, two minutes of failure, the look of each minute, a minute for its pods and the end of its instance: the new
-/// node is there by then.
+/// Recovery takes the status check, two minutes of failure, the next poll, a minute for the stuck pods, and the
+/// termination. The new node is Ready by then.
 #[test]
-fn a_dead_instance_is_found_by_its_status_checks_and_its_pod_is_back_within_minutes() {
+fn status_checks_replace_a_failed_instance_within_minutes() {
     for record in databases_in_zone_a().records(0..4) {
         let back = measure(&record, "workload.recovery") / 60.0;
         assert!((5.0..9.5).contains(&back), "{back} min, {:#?}", record.timeline);
@@ -501,9 +505,9 @@ fn a_dead_instance_is_found_by_its_status_checks_and_its_pod_is_back_within_minu
     assert!(repaired > 30.0 * 60.0, "half an hour later by node repair: {repaired}");
 }
 
-/// A third of a pool dies, more than node repair would touch.
+/// A third of the NodePool fails, which is more than node repair would replace.
 #[test]
-fn dead_instances_are_replaced_however_many_they_are() {
+fn status_checks_replace_any_number_of_failed_instances() {
     let mut story = old_fleet(None, 40).set("karpenter.fleet_age", "0s");
     story = story.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
     let record = story.record();
@@ -511,21 +515,21 @@ fn dead_instances_are_replaced_however_many_they_are() {
     assert_eq!(measure(&record, "pods.pending.end"), 0.0);
 }
 
-/// Five nodes of two cores, of which two are not needed once the pods of `c` are gone; the budget lets one go at a time, and
-/// the first in the order cannot go.
+/// Two of five nodes are unneeded once the pods of `c` are deleted. The budget allows one disruption at a time, and the
+/// first candidate cannot be consolidated.
 #[test]
-fn every_node_is_tried_though_the_budget_lets_only_one_go() {
+fn single_node_consolidation_tries_every_candidate_with_a_budget_of_one() {
     let mut story = with_pool().minutes(60);
     story.plan.cluster.node_groups[1].offerings.truncate(1);
     story.plan.deployments[0].replicas = 53;
     for (name, milli_cpu) in [("big", 1_500), ("c", 1_000), ("a", 750)] {
-        let mut planned = deployment(name, 1);
-        planned.requests = Resources { milli_cpu, memory_mib: 256 };
+        let mut workload = deployment(name, 1);
+        workload.requests = Resources { milli_cpu, memory_mib: 256 };
         // Priorities fix the order in which the run's first pods are placed.
-        planned.control.priority = milli_cpu as i32 - 2_000;
-        story.plan.deployments.push(planned);
+        workload.control.priority = milli_cpu as i32 - 2_000;
+        story.plan.deployments.push(workload);
     }
-    story.plan.deployments.iter_mut().for_each(|planned| planned.control.never_preempts = true);
+    story.plan.deployments.iter_mut().for_each(|workload| workload.control.never_preempts = true);
     for (minute, deployment, replicas) in [(4, 3, 4), (8, 4, 4), (14, 3, 0)] {
         story = story.at(minute, Change::ScaleDeployment { deployment, replicas });
     }
@@ -534,14 +538,13 @@ fn every_node_is_tried_though_the_budget_lets_only_one_go() {
     assert_eq!(measure(&record, "pods.pending.end"), 0.0);
 }
 
-/// All nodes of a pool are too old, and the budget of their pods lets none go: they are drained for good. They count against
-/// the budget of the pool.
+/// All nodes expire, and a PodDisruptionBudget blocks their drains forever. They count against the NodePool's budget.
 #[test]
-fn nodes_are_taken_away_while_others_are_drained() {
+fn empty_nodes_are_removed_while_other_drains_are_blocked() {
     let mut story = old_fleet(None, 0);
     story.plan.cluster.node_groups[1].pool.as_mut().expect("it is a pool").budget = 1.0;
     story.plan.deployments.push(deployment("more", 0));
-    // A node that has room for the pods of those that are drained would be kept for them.
+    // A node that fits the pods of the draining nodes would be nominated for them.
     for (deployment, zone) in [(0, "eu-west-1a"), (1, "eu-west-1b")] {
         let in_zone = BTreeMap::from([("topology.kubernetes.io/zone".to_owned(), zone.to_owned())]);
         story.plan.deployments[deployment].node_selector = in_zone;
@@ -552,9 +555,9 @@ fn nodes_are_taken_away_while_others_are_drained() {
     assert!(gone.first().is_some_and(|(at, _)| *at < at_minute(32)), "{:#?}", record.timeline);
 }
 
-/// All nodes have drifted, and the budget of their pods keeps them; one of them loses its pods.
+/// All nodes have drifted, and PodDisruptionBudgets block their replacement. One of them becomes empty.
 #[test]
-fn an_empty_node_goes_as_such_though_it_has_drifted() {
+fn emptiness_takes_precedence_over_drift() {
     let mut story = drifted_fleet(0.1, 0);
     let mut more = deployment("more", 18);
     more.control.budget = Some(DisruptionBudget::MaxUnavailable(Amount::Pods(0)));
@@ -565,7 +568,7 @@ fn an_empty_node_goes_as_such_though_it_has_drifted() {
     assert!(ends(&record, "it has drifted").is_empty());
 }
 
-/// One node of sixteen cores, whose pods would fit on one of twelve.
+/// Runs a scenario with one 16-vCPU node whose pods would fit on a 12-vCPU node.
 fn three_quarters(consolidation: Consolidation) -> Record {
     let mut story = with_pool().set("cost.other_regions", "1");
     story = story.at(7, Change::ScaleDeployment { deployment: 0, replicas: 190 });
@@ -576,10 +579,10 @@ fn three_quarters(consolidation: Consolidation) -> Record {
 }
 
 #[test]
-fn a_balanced_pool_keeps_a_node_whose_successor_would_save_a_quarter() {
-    let thrifty = three_quarters(Consolidation::WhenEmptyOrUnderutilized);
-    assert!(fact(&thrifty, "a cheaper node replaces it").is_some(), "{:#?}", thrifty.timeline);
-    assert!(thrifty.measures.iter().all(|found| found.name != "consolidation.refused"));
+fn balanced_policy_rejects_a_replacement_that_saves_a_quarter() {
+    let underutilized = three_quarters(Consolidation::WhenEmptyOrUnderutilized);
+    assert!(fact(&underutilized, "a cheaper node replaces it").is_some(), "{:#?}", underutilized.timeline);
+    assert!(underutilized.measures.iter().all(|metric| metric.name != "consolidation.refused"));
     let balanced = three_quarters(Consolidation::Balanced);
     assert_eq!(measure(&balanced, "nodes.removed"), 0.0);
     assert!(fact(&balanced, "karpenter/refuses 0.2000").is_some(), "{:#?}", balanced.timeline);
@@ -588,7 +591,7 @@ fn a_balanced_pool_keeps_a_node_whose_successor_would_save_a_quarter() {
     assert!((unsaved - 0.2 * 0.25).abs() < 0.005, "a quarter of an hour: {unsaved}");
 }
 
-/// A buffer for forty pods more, and forty pods that come.
+/// Returns a scenario with a capacity buffer of `replicas` pods and a scale-up by forty pods.
 fn buffered(replicas: u32) -> Story {
     let mut story = growing_to(70).minutes(20);
     story.plan.capacity_buffers.push(CapacityBuffer {
@@ -603,7 +606,7 @@ fn buffered(replicas: u32) -> Story {
 }
 
 #[test]
-fn added_pods_start_at_once_where_a_buffer_has_room_which_is_refilled_and_paid_for() {
+fn capacity_buffer_starts_pods_immediately_and_is_refilled_and_billed() {
     let (with, without) = (buffered(40).record(), buffered(0).record());
     let serve = |record: &Record| measure(record, "workload.growth");
     assert!(serve(&with) < 20.0 && serve(&without) > 40.0, "{} {}", serve(&with), serve(&without));
@@ -614,9 +617,9 @@ fn added_pods_start_at_once_where_a_buffer_has_room_which_is_refilled_and_paid_f
     assert!(paid(&with) > paid(&without), "{} {}", paid(&with), paid(&without));
 }
 
-/// The node that holds the room is empty, and stays until its workload wants none.
+/// The node that holds the buffer has no pods, and stays until the workload is scaled to zero.
 #[test]
-fn a_buffer_follows_its_workload_and_keeps_its_node() {
+fn capacity_buffer_follows_its_workload_and_keeps_its_node() {
     let mut story = buffered(0);
     story.plan.capacity_buffers[0].percentage = Some(50);
     let story = story.at(12, Change::ScaleDeployment { deployment: 0, replicas: 0 });

@@ -1,12 +1,11 @@
-//! An Auto Scaling group levels out its zones once a lost one is back: what it launches, what it kills, and what a
-//! disruption budget does to it.
+//! Scenario tests for the rebalancing of an Auto Scaling group after a failed zone recovers.
 
 use crate::story::{Story, fact, measure, story};
 use sim_eks::Record;
 use sim_eks::plan::{Amount, Change, DisruptionBudget, ZoneId};
 use sim_kernel::SimDuration;
 
-/// Six nodes with thirty pods; zone a is dark from minute 10 to 40, and its two nodes are replaced in b and c.
+/// Returns six nodes with thirty pods. Zone a is down from minute 10 to 40, and its two nodes are replaced in b and c.
 fn zone_returns() -> Story {
     let mut story = story(6).zone_a_goes_dark().minutes(80);
     story.plan.deployments[0].replicas = 30;
@@ -23,32 +22,33 @@ fn self_managed(mut story: Story) -> Story {
     story
 }
 
-/// Seconds from the start of the run to a fact.
+/// Returns the time in seconds of the timeline event that matches `text`.
 fn at(record: &Record, text: &str) -> f64 {
     fact(record, text).unwrap_or_else(|| panic!("{text}: {:#?}", record.timeline)).first.as_secs_f64()
 }
 
 #[test]
-fn once_the_zone_is_back_the_group_launches_there_before_it_terminates_elsewhere() {
+fn rebalancing_launches_in_the_restored_zone_before_it_terminates_elsewhere() {
     for record in zone_returns().records(1..5) {
         assert_eq!(measure(&record, "nodes.moved"), 2.0);
-        let [back, moves, goes] = ["zone/lit", "launches 2 instances", "scale-in "].map(|text| at(&record, text));
-        assert!((back..back + 300.0).contains(&moves), "{back}, {moves}");
-        assert!((20.0..32.1).contains(&(goes - moves)), "the old one goes {} s later", goes - moves);
+        let [restored, launched, terminated] =
+            ["zone/lit", "launches 2 instances", "scale-in "].map(|text| at(&record, text));
+        assert!((restored..restored + 300.0).contains(&launched), "{restored}, {launched}");
+        assert!((20.0..32.1).contains(&(terminated - launched)), "the old one goes {} s later", terminated - launched);
         assert_eq!(measure(&record, "pods.killed"), 0.0, "EKS drains the nodes of a managed group");
         assert_eq!(measure(&record, "pods.pending.end"), 0.0);
     }
 }
 
 #[test]
-fn a_group_that_may_not_stays_as_it_is() {
+fn group_stays_unbalanced_if_rebalancing_is_disabled() {
     let record = zone_returns().set("node_group.rebalance", "false").record();
     assert_eq!(measure(&record, "nodes.moved"), 0.0);
     assert!(fact(&record, "scale-in ").is_none());
 }
 
 #[test]
-fn at_its_largest_size_a_small_group_moves_one_instance_after_another() {
+fn small_group_at_maximum_size_moves_one_instance_at_a_time() {
     let mut full = zone_returns();
     full.plan.cluster.node_groups[0].max = 6;
     let record = full.record();
@@ -58,7 +58,7 @@ fn at_its_largest_size_a_small_group_moves_one_instance_after_another() {
 }
 
 #[test]
-fn a_disruption_budget_holds_a_managed_node_for_a_quarter_of_an_hour_and_no_longer() {
+fn pdb_delays_a_managed_node_for_at_most_fifteen_minutes() {
     let record = with_budget(zone_returns()).record();
     assert!(measure(&record, "evictions.refused") > 100.0);
     assert!(measure(&record, "pods.killed") > 0.0);
@@ -67,7 +67,7 @@ fn a_disruption_budget_holds_a_managed_node_for_a_quarter_of_an_hour_and_no_long
 }
 
 #[test]
-fn a_self_managed_node_goes_at_once_with_its_pods_whatever_the_budget() {
+fn self_managed_node_is_terminated_with_its_pods_regardless_of_pdbs() {
     for story in [zone_returns(), with_budget(zone_returns())] {
         let record = self_managed(story).record();
         let [killed, refused] = ["pods.killed", "evictions.refused"].map(|name| measure(&record, name));
@@ -76,9 +76,9 @@ fn a_self_managed_node_goes_at_once_with_its_pods_whatever_the_budget() {
     }
 }
 
-/// The group shrinks at minute 10, and no budget lets the pods go; the zones are dark for a minute while the nodes wait.
+/// The group scales in at minute 10 and a budget blocks the drains. Two zones' nodes then stop for a minute.
 #[test]
-fn a_node_on_its_way_out_does_not_come_back_with_its_power() {
+fn retiring_node_does_not_restart_when_power_is_restored() {
     let short = Some(SimDuration::from_mins(1));
     let mut story = with_budget(story(6)).minutes(30).at(10, Change::scaled_to(0, 3));
     for zone in (0..2).map(ZoneId) {
@@ -90,7 +90,7 @@ fn a_node_on_its_way_out_does_not_come_back_with_its_power() {
 }
 
 #[test]
-fn it_tells_the_same_however_ties_fall() {
+fn rebalancing_is_unaffected_by_tie_order() {
     let story = zone_returns();
     let shuffled = story.clone().mode(|modes| modes.shuffle_ties = true);
     assert_eq!(story.record().timeline, shuffled.record().timeline);

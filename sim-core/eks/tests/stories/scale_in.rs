@@ -1,4 +1,4 @@
-//! The Cluster Autoscaler removes what is not needed, and what must hold whatever it does.
+//! Scenario tests for the Cluster Autoscaler's scale-down, and for the invariants of random autoscaling scenarios.
 
 use crate::story::{Story, fact, measure, story};
 use sim_eks::plan::{Amount, AutoscalerKind, Change, DisruptionBudget, Expander, NodeGroup, ZoneId};
@@ -8,7 +8,7 @@ use sim_kernel::{Draw, Purpose, RunKey, SimDuration, SimTime};
 use sim_study::{Outcome, Subject};
 use std::sync::Arc;
 
-/// Six nodes with ten pods each, of which a third is left from minute 7 on: two nodes hold what is left.
+/// Returns six nodes with ten pods each. At minute 7 the workload scales down to twenty pods, which fit on two nodes.
 fn shrinking() -> Story {
     let mut story = story(6).with_autoscaler().minutes(60);
     story.plan.deployments[1].replicas = 1;
@@ -20,22 +20,22 @@ fn removed(story: &Story) -> f64 {
 }
 
 #[test]
-fn nodes_whose_pods_fit_elsewhere_go_one_after_another_and_every_pod_finds_its_place() {
+fn underutilized_nodes_are_removed_one_at_a_time_and_their_pods_rescheduled() {
     let record = shrinking().record();
     assert_eq!((measure(&record, "nodes.removed"), measure(&record, "pods.pending.end")), (4.0, 0.0));
-    let begins = fact(&record, "autoscaler/removes").expect("it removes one");
-    assert!((1020.0..1080.0).contains(&begins.first.as_secs_f64()), "ten minutes after 7:00: {begins:?}");
-    assert_eq!(begins.cause, fact(&record, "deployment/scaled web 60 20").map(|fact| fact.id), "{begins:?}");
+    let started = fact(&record, "autoscaler/removes").expect("it removes one");
+    assert!((1020.0..1080.0).contains(&started.first.as_secs_f64()), "ten minutes after 7:00: {started:?}");
+    assert_eq!(started.cause, fact(&record, "deployment/scaled web 60 20").map(|fact| fact.id), "{started:?}");
     let gone = fact(&record, "instance/unneeded").expect("instances go");
     assert!(
-        gone.first.saturating_since(begins.first) >= SimDuration::from_secs(5 + 30),
+        gone.first.saturating_since(started.first) >= SimDuration::from_secs(5 + 30),
         "the wait and the pods' grace"
     );
     assert!(fact(&record, "node/deleted").is_some());
 }
 
 #[test]
-fn a_budget_that_lets_no_pod_go_keeps_every_node() {
+fn pdb_that_allows_no_disruption_blocks_scale_down() {
     let mut kept = shrinking();
     kept.plan.deployments[0].control.budget = Some(DisruptionBudget::MinAvailable(Amount::Share(1.0)));
     assert_eq!(removed(&kept), 0.0);
@@ -44,7 +44,7 @@ fn a_budget_that_lets_no_pod_go_keeps_every_node() {
 }
 
 #[test]
-fn pods_of_the_system_keep_their_nodes_unless_they_have_a_budget() {
+fn kube_system_pods_block_scale_down_unless_they_have_a_pdb() {
     let mut system = shrinking();
     system.plan.deployments[0].namespace = "kube-system".to_owned();
     assert_eq!(removed(&system), 0.0);
@@ -53,21 +53,21 @@ fn pods_of_the_system_keep_their_nodes_unless_they_have_a_budget() {
 }
 
 #[test]
-fn a_group_keeps_its_smallest_size() {
+fn scale_down_respects_the_minimum_size() {
     let mut bounded = shrinking();
     bounded.plan.cluster.node_groups[0].min = 5;
     assert_eq!(removed(&bounded), 1.0);
 }
 
 #[test]
-fn a_spread_over_zones_keeps_a_node_in_each() {
+fn topology_spread_keeps_a_node_in_each_zone() {
     let mut spread = shrinking();
     spread.plan.deployments[0].spread_zones = true;
     assert_eq!(removed(&spread), 3.0, "each zone keeps one");
 }
 
 #[test]
-fn empty_nodes_go_ten_at_a_time() {
+fn empty_nodes_are_removed_ten_at_a_time() {
     let mut empty = story(14).with_autoscaler();
     empty.plan.deployments[0].replicas = 0;
     empty.plan.duration = SimDuration::from_secs(10 * 60 + 19);
@@ -76,29 +76,29 @@ fn empty_nodes_go_ten_at_a_time() {
 }
 
 #[test]
-fn a_drain_that_a_budget_stops_is_given_up_after_two_minutes_and_the_node_takes_pods_again() {
+fn drain_blocked_by_a_pdb_is_canceled_after_two_minutes() {
     let mut slow = shrinking().set("pod.readiness_delay", "constant(20m)").minutes(22);
     slow.plan.deployments[0].control.budget = Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1)));
     let record = slow.record();
-    let begins = fact(&record, "autoscaler/removes").expect("it begins");
-    let keeps = fact(&record, "autoscaler/keeps").expect("it gives up");
-    let waited = keeps.first.saturating_since(begins.first).as_secs_f64();
+    let started = fact(&record, "autoscaler/removes").expect("it begins");
+    let canceled = fact(&record, "autoscaler/keeps").expect("it gives up");
+    let waited = canceled.first.saturating_since(started.first).as_secs_f64();
     assert!((125.0..126.0).contains(&waited), "{waited}");
     assert_eq!(measure(&record, "nodes.removed"), 0.0);
 }
 
 #[test]
-fn neither_probes_nor_ties_change_what_is_removed() {
+fn scale_down_is_unaffected_by_metrics_collection_and_tie_order() {
     let plain = shrinking().record();
     assert_eq!(shrinking().mode(|modes| modes.probes_off = true).record().digest, plain.digest);
     let shuffled = shrinking().mode(|modes| modes.shuffle_ties = true).record();
-    let values = |record: &Record| record.measures.iter().map(|found| found.value).collect::<Vec<_>>();
+    let values = |record: &Record| record.measures.iter().map(|metric| metric.value).collect::<Vec<_>>();
     assert_eq!(values(&shuffled), values(&plain));
 }
 
 const PLAN: Purpose = Purpose::new("test/scale-in");
 
-/// A random cluster of two groups with an autoscaler, random pods and budgets, and up to six troubles.
+/// Returns a plan with two autoscaled groups, random budgets, and up to six faults or scaling steps.
 fn random_plan(draw: &mut Draw) -> Plan {
     let mut story = story(2 + draw.below(8) as u32).with_autoscaler().minutes(45);
     let plan = &mut story.plan;
@@ -138,7 +138,7 @@ fn random_plan(draw: &mut Draw) -> Plan {
 }
 
 #[test]
-fn random_plans_keep_sizes_within_bounds_nodes_within_their_room_and_every_pod_in_the_books() {
+fn random_scenarios_respect_group_sizes_and_node_capacity_and_conserve_pods() {
     let (mut launched, mut removed) = (0.0, 0.0);
     for number in 0..16 {
         let plan = Arc::new(random_plan(&mut RunKey::new(7, 0).draw(PLAN, number, 0)));
@@ -146,8 +146,8 @@ fn random_plans_keep_sizes_within_bounds_nodes_within_their_room_and_every_pod_i
         for minute in 0..90 {
             run.run_until(SimTime::ZERO + SimDuration::from_secs(30) * minute).expect("it goes on");
             let books = run.books();
-            for [min, wanted, max, _] in &books.groups {
-                assert!(min <= wanted && wanted <= max, "plan {number}: {books:?}");
+            for [min, desired, max, _] in &books.groups {
+                assert!(min <= desired && desired <= max, "plan {number}: {books:?}");
             }
             assert!(books.overfull.is_empty(), "plan {number}: {books:?}");
             assert_eq!(books.created, books.living.iter().sum::<usize>() + books.deleted, "plan {number}: {books:?}");
@@ -161,9 +161,9 @@ fn random_plans_keep_sizes_within_bounds_nodes_within_their_room_and_every_pod_i
     assert!(launched > 20.0 && removed > 20.0, "the plans are lively: {launched} launched, {removed} removed");
 }
 
-/// A node that somebody has drained is needed by no pod either.
+/// A node that a user has drained is unneeded too.
 #[test]
-fn a_drained_node_goes() {
+fn manually_drained_node_is_removed() {
     let mut drained = story(6).with_autoscaler().minutes(40);
     drained.plan.deployments[0].replicas = 85;
     assert_eq!(removed(&drained), 0.0, "each is needed");

@@ -1,11 +1,11 @@
-//! Spot instances that EC2 takes back, as a story: who looks after them decides what their pods notice.
+//! Scenario tests for Spot interruptions and mixed instances groups.
 
 use crate::story::{Story, at_minute, fact, measure, story};
 use sim_eks::Record;
 use sim_eks::plan::{AmiFamily, Change, Mix, Offering};
 use sim_kernel::SimDuration;
 
-/// Nine nodes in a Spot group with forty pods, of which EC2 takes a third back at minute 10.
+/// Returns a nine-node Spot group with forty pods. EC2 reclaims a third of the nodes at minute 10.
 fn reclaimed(managed: bool) -> Story {
     let mut story = story(9).minutes(30);
     story.plan.deployments[0].replicas = 40;
@@ -20,7 +20,7 @@ fn minutes_until(record: &Record, text: &str) -> f64 {
 }
 
 #[test]
-fn a_managed_group_drains_them_and_launches_others_at_once() {
+fn managed_group_drains_and_replaces_interrupted_instances_immediately() {
     let record = reclaimed(true).record();
     assert!(fact(&record, "spot/notice EC2 3 9").is_some());
     assert!(minutes_until(&record, "instance/replaced") < 0.1);
@@ -29,7 +29,7 @@ fn a_managed_group_drains_them_and_launches_others_at_once() {
 }
 
 #[test]
-fn nobody_tells_the_pods_of_a_self_managed_group() {
+fn self_managed_group_ignores_the_interruption_notice() {
     let record = reclaimed(false).record();
     let gone = minutes_until(&record, "node/shuts-down");
     assert!((1.99..2.1).contains(&gone), "after the notice: {gone}");
@@ -39,7 +39,7 @@ fn nobody_tells_the_pods_of_a_self_managed_group() {
 
 /// awslabs/amazon-eks-ami nodeadm/internal/kubelet/config.go: shutdownGracePeriod, since Kubernetes 1.34.
 #[test]
-fn since_1_34_a_node_of_amazon_linux_2023_lets_its_pods_stop_before_it_goes() {
+fn amazon_linux_2023_shuts_pods_down_gracefully_since_1_34() {
     let lost = |minor, ami| {
         let mut story = reclaimed(false);
         story.plan.cluster.version.minor = minor;
@@ -48,32 +48,32 @@ fn since_1_34_a_node_of_amazon_linux_2023_lets_its_pods_stop_before_it_goes() {
         assert_eq!(measure(&record, "pods.pending.end"), 0.0);
         (fact(&record, "pods/killed").is_some(), measure(&record, "workload.connections.failed"))
     };
-    let (old, waits, other) =
+    let (old, graceful, other) =
         (lost(33, AmiFamily::AmazonLinux2023), lost(34, AmiFamily::AmazonLinux2023), lost(34, AmiFamily::Bottlerocket));
-    assert!(old.0 && !waits.0 && other.0);
-    assert!(waits.1 < old.1 / 10.0, "services list dead pods for {} and {} of the time", old.1, waits.1);
+    assert!(old.0 && !graceful.0 && other.0);
+    assert!(graceful.1 < old.1 / 10.0, "services list dead pods for {} and {} of the time", old.1, graceful.1);
 }
 
 #[test]
-fn on_demand_instances_stay() {
-    let mut bought = reclaimed(true);
-    bought.plan.cluster.node_groups[0].offerings[0].spot = false;
-    assert!(fact(&bought.record(), "spot/notice EC2 0 0").is_some());
+fn on_demand_instances_are_not_reclaimed() {
+    let mut on_demand = reclaimed(true);
+    on_demand.plan.cluster.node_groups[0].offerings[0].spot = false;
+    assert!(fact(&on_demand.record(), "spot/notice EC2 0 0").is_some());
 }
 
 #[test]
-fn a_mixed_group_keeps_its_base_and_its_share_on_demand() {
+fn mixed_group_keeps_its_on_demand_base_and_percentage() {
     let mut mixed = reclaimed(false);
     let group = &mut mixed.plan.cluster.node_groups[0];
     let on_demand = Offering { spot: false, ..group.offerings[0].clone() };
     group.offerings.insert(0, on_demand);
     group.mix = Some(Mix { base: 2, percent: 25 });
-    // Two, and a quarter of the other seven, rounded up.
+    // The base of two and a quarter of the other seven, rounded up, are On-Demand.
     assert!(fact(&mixed.record(), "spot/notice EC2 2 5").is_some());
 }
 
 #[test]
-fn what_is_short_as_spot_is_to_be_had_on_demand() {
+fn spot_shortage_does_not_affect_on_demand_launches() {
     let lasts = Some(SimDuration::from_mins(10));
     let short = |spot| {
         let shortage = Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot, lasts };
@@ -84,9 +84,10 @@ fn what_is_short_as_spot_is_to_be_had_on_demand() {
     assert!(fact(&short(true), "group/no-capacity").is_none() && fact(&short(false), "group/no-capacity").is_some());
 }
 
-/// A group of two types launches the second where the first is short, and says so; with one type it waits.
+/// A group with several types launches the second if the first is unavailable, and records that. With one type it
+/// waits.
 #[test]
-fn a_group_with_several_types_launches_the_next_one_that_is_to_be_had() {
+fn group_falls_back_to_the_next_available_instance_type() {
     let short = |others: &[&str]| {
         let instance_type = Some("m5.large".to_owned());
         let shortage =
@@ -99,17 +100,20 @@ fn a_group_with_several_types_launches_the_next_one_that_is_to_be_had() {
         group.offerings.insert(0, first);
         story.at(10, Change::scaled_to(0, 12)).record()
     };
-    let (alone, helped) = (short(&[]), short(&["m5a.large", "m5n.large"]));
+    let (alone, with_fallback) = (short(&[]), short(&["m5a.large", "m5n.large"]));
     assert!(fact(&alone, "group/no-capacity").is_some() && fact(&alone, "instance launched").is_none());
-    assert!(fact(&helped, "no capacity in any").is_none() && fact(&helped, "m5n.large instance launched").is_none());
-    let launched = helped.timeline.iter().filter(|fact| fact.text.contains("m5a.large instance launched"));
+    assert!(
+        fact(&with_fallback, "no capacity in any").is_none()
+            && fact(&with_fallback, "m5n.large instance launched").is_none()
+    );
+    let launched = with_fallback.timeline.iter().filter(|fact| fact.text.contains("m5a.large instance launched"));
     assert_eq!(launched.map(|fact| fact.count).sum::<u64>(), 3);
 }
 
-/// EKS user guide, managed node groups: after a rebalance recommendation a new node is launched first; if the notice comes
-/// before it is Ready, the old one is drained at once.
+/// EKS user guide, managed node groups: after a rebalance recommendation, a new node is launched first. If the notice
+/// arrives before that node is Ready, the old one is drained immediately.
 #[test]
-fn a_recommendation_gives_a_managed_group_the_time_to_replace_its_nodes_first() {
+fn rebalance_recommendation_lets_a_managed_group_replace_nodes_first() {
     let recommended = |seconds, managed| {
         let mut story = reclaimed(managed);
         let Change::SpotReclaim { recommended, .. } = &mut story.plan.steps[0].change else { panic!("the reclaim") };
@@ -118,22 +122,23 @@ fn a_recommendation_gives_a_managed_group_the_time_to_replace_its_nodes_first() 
     };
     let early = recommended(900, true);
     assert!(fact(&early, "spot/recommendation 3 9").is_some() && fact(&early, "spot/replaced").is_some());
-    let launched = measure(&early, "nodes.launched") - measure(&early, "nodes.moved"); // those that level out zones apart
+    // Excludes the launches for zone rebalancing.
+    let launched = measure(&early, "nodes.launched") - measure(&early, "nodes.moved");
     assert_eq!((launched, measure(&early, "pods.killed")), (3.0, 0.0));
     assert!(fact(&recommended(10, true), "spot/notice 3 3").is_some(), "no instance is Ready after 10 s");
     assert!(fact(&recommended(900, false), "spot/notice 3 3").is_some(), "nobody looks after a self-managed group");
 }
 
-/// Pods that leave a node which EC2 takes back are lost by nobody's will, and missed until they serve elsewhere.
+/// Pods evicted by an interruption count as involuntarily lost until they serve elsewhere.
 #[test]
-fn the_recovery_counts_what_leaves_with_the_notice() {
+fn recovery_time_includes_pods_evicted_by_an_interruption() {
     let recovery = measure(&reclaimed(true).record(), "workload.recovery");
     assert!((1.0..300.0).contains(&recovery), "{recovery}");
 }
 
-/// EC2 Auto Scaling user guide, mixed instances groups: as it shrinks a group keeps its purchase options' shares.
+/// EC2 Auto Scaling user guide, mixed instances groups: scale-in keeps the proportions of the purchase options.
 #[test]
-fn a_mixed_group_that_shrinks_keeps_its_base() {
+fn mixed_group_keeps_its_on_demand_base_on_scale_in() {
     let mut mixed = story(10).minutes(40).at(10, Change::scaled_to(0, 3));
     mixed.plan.deployments[0].replicas = 6;
     let group = &mut mixed.plan.cluster.node_groups[0];

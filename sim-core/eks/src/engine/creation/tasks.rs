@@ -1,47 +1,46 @@
-//! The tasks of somebody who creates a cluster, and what CloudFormation and EKS have made of them meanwhile.
+//! The task graph of a cluster creation, and the status of each task's AWS resource.
 //!
-//! A task begins once all before it have succeeded. What it asked for goes its own way at the provider; whoever waits
-//! asks for it again and again, and so learns of it late. After a failure what runs is waited for, and nothing new
-//! begins.
+//! A task starts once all its dependencies have succeeded. AWS creates the resource asynchronously, and eksctl learns
+//! the result at its next poll. After a failure, running tasks finish and dependent tasks do not start.
 
 use sim_kernel::SimTime;
 
-/// How far a task has come.
+/// The state of a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
-    /// Not begun.
+    /// Not started.
     Waiting,
-    /// Under way.
+    /// In progress.
     Running,
-    /// Over, as wanted.
+    /// Succeeded.
     Done,
-    /// Over, and not as wanted.
+    /// Failed.
     Failed,
 }
 
-/// What the provider has made of what a task asked for.
+/// The status of the AWS resource that a task requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Remote {
-    /// It is being made.
+    /// The resource is being created.
     InProgress,
-    /// It is there.
+    /// The resource is created.
     Complete,
-    /// It could not be made.
+    /// The creation failed.
     Failed,
 }
 
-/// A part of a task, as the timeline shows it.
+/// A phase of a task, as the timeline shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Phase {
-    /// What happens.
+    /// The description.
     pub what: String,
-    /// When it begins.
+    /// The start time.
     pub begun: SimTime,
-    /// When it ends; `None` while it lasts.
+    /// The end time, or `None` while the phase is in progress.
     pub ended: Option<SimTime>,
 }
 
-/// A task.
+/// The progress of one task.
 #[derive(Clone, Debug)]
 pub struct Task {
     after: Vec<usize>,
@@ -55,15 +54,15 @@ pub struct Task {
     why: String,
 }
 
-/// All tasks.
+/// The progress of all tasks of a cluster creation.
 #[derive(Clone, Debug)]
 pub struct Creation {
     tasks: Vec<Task>,
 }
 
 impl Creation {
-    /// None begun; by task those that must come before.
-    pub fn new(after: impl Iterator<Item = Vec<usize>>) -> Self {
+    /// Creates the tasks, none of them started. `dependencies` yields the indices that each task waits for.
+    pub fn new(dependencies: impl Iterator<Item = Vec<usize>>) -> Self {
         let task = |after| Task {
             after,
             state: State::Waiting,
@@ -75,31 +74,32 @@ impl Creation {
             phases: Vec::new(),
             why: String::new(),
         };
-        Creation { tasks: after.map(task).collect() }
+        Creation { tasks: dependencies.map(task).collect() }
     }
 
-    /// The tasks that may begin now.
+    /// Returns the tasks that can start now.
     pub fn may_begin(&self) -> Vec<usize> {
-        let may = |task: &Task| {
-            task.state == State::Waiting && task.after.iter().all(|before| self.tasks[*before].state == State::Done)
+        let can_start = |task: &Task| {
+            task.state == State::Waiting
+                && task.after.iter().all(|dependency| self.tasks[*dependency].state == State::Done)
         };
-        (0..self.tasks.len()).filter(|task| may(&self.tasks[*task])).collect()
+        (0..self.tasks.len()).filter(|task| can_start(&self.tasks[*task])).collect()
     }
 
-    /// A task begins.
+    /// Starts a task.
     pub fn begins(&mut self, task: usize, now: SimTime) {
         let task = &mut self.tasks[task];
         (task.state, task.begun) = (State::Running, Some(now));
     }
 
-    /// A task has succeeded, or failed for a reason.
+    /// Ends a task with its result.
     pub fn ends(&mut self, task: usize, now: SimTime, result: Result<(), String>) {
         let task = &mut self.tasks[task];
         (task.state, task.ended) = (if result.is_ok() { State::Done } else { State::Failed }, Some(now));
         task.why = result.err().unwrap_or_default();
     }
 
-    /// The provider has made what a task asked for, or cannot, for a reason. What it has said once stays.
+    /// Sets the result of a task's AWS resource. Only the first result counts.
     pub fn turns_out(&mut self, task: usize, result: Result<(), String>) {
         let task = &mut self.tasks[task];
         if task.remote == Remote::InProgress {
@@ -108,92 +108,91 @@ impl Creation {
         }
     }
 
-    /// What the provider says of a task.
+    /// Returns the status of a task's AWS resource.
     pub fn remote(&self, task: usize) -> Remote {
         self.tasks[task].remote
     }
 
-    /// Whoever waits asks once more: how often that has been, this time included.
+    /// Counts another poll for a task and returns its number, starting at 1.
     pub fn asks(&mut self, task: usize) -> u32 {
         self.tasks[task].asked += 1;
         self.tasks[task].asked
     }
 
-    /// The API has answered a task: how often that has been.
+    /// Counts another response for a task and returns its number, starting at 1.
     pub fn is_answered(&mut self, task: usize) -> u32 {
         self.tasks[task].answered += 1;
         self.tasks[task].answered
     }
 
-    /// A part of a task begins; the one before it ends.
-    pub fn phase(&mut self, task: usize, now: SimTime, what: String) {
+    /// Starts a new phase of a task and ends the previous one.
+    pub fn phase(&mut self, task: usize, now: SimTime, description: String) {
         self.phase_ends(task, now);
-        self.tasks[task].phases.push(Phase { what, begun: now, ended: None });
+        self.tasks[task].phases.push(Phase { what: description, begun: now, ended: None });
     }
 
-    /// The latest part of a task ends.
+    /// Ends the current phase of a task.
     pub fn phase_ends(&mut self, task: usize, now: SimTime) {
         if let Some(phase) = self.tasks[task].phases.last_mut() {
             phase.ended.get_or_insert(now);
         }
     }
 
-    /// Whether a task is under way.
+    /// Returns whether a task is in progress.
     pub fn is_running(&self, task: usize) -> bool {
         self.tasks[task].state == State::Running
     }
 
-    /// Whether nothing runs, and nothing may begin.
+    /// Returns whether no task is running and none can start.
     pub fn is_over(&self) -> bool {
         self.tasks.iter().all(|task| task.state != State::Running) && self.may_begin().is_empty()
     }
 
-    /// How far a task has come.
+    /// Returns the state of a task.
     pub fn state(&self, task: usize) -> State {
         self.tasks[task].state
     }
 
-    /// When a task began and ended.
+    /// Returns the start and the end time of a task.
     pub fn times(&self, task: usize) -> (Option<SimTime>, Option<SimTime>) {
         (self.tasks[task].begun, self.tasks[task].ended)
     }
 
-    /// The parts of a task.
+    /// Returns the phases of a task.
     pub fn phases(&self, task: usize) -> &[Phase] {
         &self.tasks[task].phases
     }
 
-    /// Why a task, or what it asked for, failed; empty otherwise.
+    /// Returns why a task or its resource failed, or an empty string.
     pub fn why(&self, task: usize) -> &str {
         &self.tasks[task].why
     }
 }
 
-/// How somebody asks again and again.
+/// A strategy for spacing polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asking {
-    /// The first two times after the shorter pause, then after the longer one (eksctl, for the stack of a cluster).
+    /// Polls twice at the short interval, then at the long one. eksctl does this for the cluster stack.
     TwiceThenSlower,
-    /// At once, then after pauses that are drawn from the shortest one to a doubling longest one, up to a bound (the
-    /// waiters of the AWS SDK).
+    /// Polls immediately, then with capped exponential backoff and jitter, like the AWS SDK's waiters.
     Jittered,
-    /// At once, then after pauses that double from the first one.
+    /// Polls immediately, then at doubling intervals.
     Doubling,
-    /// After pauses that are all the same.
+    /// Polls at a constant interval.
     Steady,
 }
 
 impl Asking {
-    /// The pause before the question with this number, from 1, as a number of shortest pauses; `longest` likewise, and
-    /// `uniform` a number from 0 to 1.
-    pub fn pause(self, question: u32, longest: f64, uniform: f64) -> f64 {
+    /// Returns the delay before poll number `poll`, counted from 1. The result and the cap `longest` are multiples of
+    /// the shortest interval. `uniform` is a random number from 0 to 1.
+    pub fn pause(self, poll: u32, longest: f64, uniform: f64) -> f64 {
         let doubled = |times: u32| 2f64.powi(times.min(30) as i32);
-        match (self, question) {
+        match (self, poll) {
             (Asking::TwiceThenSlower, 1 | 2) | (Asking::Steady, _) => 1.0,
             (Asking::TwiceThenSlower, _) => longest,
             (Asking::Jittered | Asking::Doubling, 1) => 0.0,
-            (Asking::Jittered, _) => 1.0 + uniform * (doubled(question - 2).min(longest) - 1.0),
-            (Asking::Doubling, _) => doubled(question - 2),
+            (Asking::Jittered, _) => 1.0 + uniform * (doubled(poll - 2).min(longest) - 1.0),
+            (Asking::Doubling, _) => doubled(poll - 2),
         }
     }
 }
@@ -207,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_waits_for_all_before_it() {
+    fn task_waits_for_all_its_dependencies() {
         let (mut creation, now) = (creation(), SimTime::ZERO);
         assert_eq!(creation.may_begin(), [0]);
         creation.begins(0, now);
@@ -221,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_failure_what_runs_is_waited_for_and_nothing_begins() {
+    fn failure_lets_running_tasks_finish_and_starts_no_dependent_task() {
         let (mut creation, now) = (creation(), SimTime::ZERO);
         creation.begins(0, now);
         creation.ends(0, now, Ok(()));
@@ -233,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_provider_has_said_once_stays() {
+    fn first_resource_result_is_final() {
         let mut creation = creation();
         creation.turns_out(0, Err("too late".to_owned()));
         creation.turns_out(0, Ok(()));
@@ -242,8 +241,8 @@ mod tests {
 
     /// 30 s, 30 s, then a minute each; 1, 2, 4 s; from 30 s to 30, 60, 120 s.
     #[test]
-    fn who_asks_pauses_as_eksctl_and_the_sdk_do() {
-        let pauses = |asking: Asking, uniform| [1, 2, 3, 4, 5].map(|n| asking.pause(n, 4.0, uniform));
+    fn polling_intervals_match_eksctl_and_the_aws_sdk() {
+        let pauses = |strategy: Asking, uniform| [1, 2, 3, 4, 5].map(|n| strategy.pause(n, 4.0, uniform));
         assert_eq!(pauses(Asking::TwiceThenSlower, 0.5), [1.0, 1.0, 4.0, 4.0, 4.0]);
         assert_eq!(pauses(Asking::Doubling, 0.5), [0.0, 1.0, 2.0, 4.0, 8.0]);
         assert_eq!(pauses(Asking::Jittered, 0.0), [0.0, 1.0, 1.0, 1.0, 1.0]);

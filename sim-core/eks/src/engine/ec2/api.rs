@@ -1,18 +1,18 @@
-//! The EC2 API as the VPC CNI uses it: an account may make so many calls of each action in a second, all nodes together.
+//! EC2 API throttling for the VPC CNI's calls. Each action has one rate limit for the whole account.
 
 use sim_kernel::SimTime;
 use sim_kernel::stations::TokenBucket;
 
-/// Which action is called: each has a bucket of its own.
+/// An EC2 API action. Each has its own token bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ec2Action {
-    /// More addresses or prefixes for an interface.
+    /// Assigns more IP addresses or prefixes to a network interface.
     AssignAddresses,
-    /// Another interface.
+    /// Creates a network interface.
     CreateInterface,
 }
 
-/// What an account may call.
+/// The EC2 API rate limits of an account.
 #[derive(Clone, Debug)]
 pub struct Ec2Api {
     assign: TokenBucket,
@@ -21,13 +21,13 @@ pub struct Ec2Api {
 }
 
 impl Ec2Api {
-    /// An account that has called nothing for a while: `rate` calls a second, `burst` at once.
+    /// Creates full token buckets that refill at `rate` calls per second and hold `burst` calls.
     pub fn new(rate: f64, burst: u64) -> Self {
         let bucket = TokenBucket::per_second(rate, burst);
         Ec2Api { assign: bucket, create: bucket, throttled: 0 }
     }
 
-    /// A call. Whether it is not throttled.
+    /// Makes a call. Returns false if it is throttled.
     pub fn call(&mut self, now: SimTime, action: Ec2Action) -> bool {
         let bucket = match action {
             Ec2Action::AssignAddresses => &mut self.assign,
@@ -38,7 +38,7 @@ impl Ec2Api {
         admitted
     }
 
-    /// Calls that were throttled.
+    /// Returns the number of throttled calls.
     pub fn throttled(&self) -> u64 {
         self.throttled
     }
@@ -50,7 +50,7 @@ mod tests {
     use sim_kernel::SimDuration;
 
     #[test]
-    fn each_action_has_a_bucket_of_its_own() {
+    fn each_action_has_its_own_token_bucket() {
         let mut api = Ec2Api::new(20.0, 100);
         let calls = |api: &mut Ec2Api, now, action| (0..200).filter(|_| api.call(now, action)).count();
         assert_eq!(calls(&mut api, SimTime::ZERO, Ec2Action::AssignAddresses), 100);

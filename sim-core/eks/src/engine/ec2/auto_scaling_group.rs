@@ -1,11 +1,10 @@
-//! A node group: the Auto Scaling group that launches instances, and keeps as many of them as are wanted in balance
-//! over its zones.
+//! The state of a node group's Auto Scaling group, which keeps its desired number of instances balanced across zones.
 //!
-//! Uneven zones are levelled out: the group launches where it has fewer instances before it terminates where it has more.
-//! For that it may have a tenth more instances than its largest size, or one.
+//! To rebalance, the group launches instances in the smaller zones before it terminates any in the larger ones. It may
+//! then exceed its maximum size by 10 % or one instance, whichever is more.
 //!
-//! Left out: launch templates. A zone has no capacity while it has no power, or while EC2 runs short of all that the group
-//! may launch there.
+//! Left out: launch templates. A zone has no capacity while it has no power, or while EC2 is short of all the group's
+//! offerings there.
 
 use crate::cause::Cause;
 use crate::engine::conservation::Balance;
@@ -14,69 +13,69 @@ use crate::plan::ZoneId;
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
 
-/// What keeps node groups from having more nodes.
+/// The reason why node groups cannot add nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// EC2 has no instances to give, or the subnets no address for one.
+    /// EC2 has insufficient capacity, or the subnets have no free IP address.
     Capacity,
     /// EC2 throttles launches.
     Throttling,
-    /// The groups that could take the unschedulable pods have their largest size.
+    /// The groups that could fit the unschedulable pods are at their maximum size.
     Size,
 }
 
-/// A Spot instance that EC2 recommends to replace, whose notice is still to come.
+/// A Spot Instance that has a rebalance recommendation but no interruption notice yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AtRisk {
-    /// The step of the plan that takes it back.
+    /// The index of the plan step that reclaims the instance.
     pub step: u32,
-    /// Its node.
+    /// The instance's node.
     pub node: NodeId,
-    /// Whether its group has one instance more for it.
+    /// Whether the group has launched an additional instance to replace it.
     pub is_replaced: bool,
 }
 
-/// Instances of a group in one zone.
+/// The instances of a group in one zone.
 #[derive(Clone, Copy, Debug)]
 struct InZone {
     zone: ZoneId,
-    /// Not terminated and not on their way out; dead ones that nobody has noticed included.
+    /// The number of instances that are neither terminated nor being terminated, including undetected failed ones.
     staying: u32,
 }
 
-/// A node group.
+/// The state of a node group.
 #[derive(Clone, Debug)]
 pub struct NodeGroup {
-    /// The fact of its last scaling.
+    /// The timeline event of the last scaling activity.
     pub story: Cause,
-    /// The minor version of its kubelets.
+    /// The Kubernetes minor version of the group's kubelets.
     pub kubelet: u32,
-    /// What keeps it from having the instances that it wants.
+    /// The reason why the group is below its desired size, if any.
     pub limit: Option<Limit>,
     min: u32,
     max: u32,
     wanted: u32,
     /// In the order of the group's subnets.
     zones: Vec<InZone>,
-    /// Instances beyond the wanted ones, launched to level out the zones.
+    /// The instances launched for rebalancing, beyond the desired size.
     moving: u32,
-    /// Whether it will look at the balance of its zones.
+    /// Whether a rebalance check is scheduled.
     will_look: bool,
-    /// How often it has.
+    /// The number of rebalance checks scheduled so far.
     looks: u32,
-    /// Lost instances whose place has still to be taken, each with the fact of its loss.
+    /// For each lost instance that is not replaced yet, the timeline event of its loss.
     to_replace: VecDeque<Cause>,
     retries: bool,
-    /// When a launch last failed: its last scaling activity that did.
+    /// The time of the last failed launch.
     failed_launch: Option<SimTime>,
     launches: u64,
     leavings: u64,
-    /// The most instances that it has had.
+    /// The highest number of instances so far.
     peak: u32,
 }
 
 impl NodeGroup {
-    /// A group with no instance yet.
+    /// Creates a group without instances.
     pub fn new(plan: &crate::plan::NodeGroup, kubelet: u32) -> Self {
         let zones = plan.zones.iter().map(|&zone| InZone { zone, staying: 0 }).collect();
         NodeGroup {
@@ -99,75 +98,77 @@ impl NodeGroup {
         }
     }
 
-    /// A group that does not exist yet: it wants no instance, whatever its bounds will be.
+    /// Creates a group that does not exist in AWS yet. Its desired size is 0, whatever its minimum size.
     pub fn unmade(plan: &crate::plan::NodeGroup, kubelet: u32) -> Self {
         NodeGroup { wanted: 0, ..Self::new(plan, kubelet) }
     }
 
-    /// The group is made, and wants its first instances.
-    pub fn is_made(&mut self, desired: u32, story: Cause) {
-        (self.wanted, self.story) = (desired, story);
+    /// Sets the initial desired size when the group is created.
+    pub fn is_made(&mut self, desired: u32, cause: Cause) {
+        (self.wanted, self.story) = (desired, cause);
     }
 
-    /// The group is deleted with all its instances.
+    /// Sets the desired size to 0 when the group is deleted.
     pub fn is_unmade(&mut self) {
         self.wanted = 0;
     }
 
-    /// For an update the group has more instances than it may have otherwise.
-    pub fn surges(&mut self, more: u32, story: Cause) {
-        (self.wanted, self.max, self.story) = (self.wanted + more, self.max + more, story);
+    /// Temporarily raises the desired and the maximum size by `extra`.
+    pub fn surges(&mut self, extra: u32, cause: Cause) {
+        (self.wanted, self.max, self.story) = (self.wanted + extra, self.max + extra, cause);
     }
 
-    /// The group gives one of them back, unless somebody has scaled it down to `least` meanwhile.
-    pub fn gives_one_back(&mut self, least: u32, story: Cause) {
+    /// Takes back one instance of a surge. The desired size is not lowered below `floor`, in case the group was scaled
+    /// down in the meantime.
+    pub fn gives_one_back(&mut self, floor: u32, cause: Cause) {
         self.max -= 1;
-        self.wanted = if self.wanted > least { self.wanted - 1 } else { self.wanted }.min(self.max);
-        self.story = story;
+        self.wanted = if self.wanted > floor { self.wanted - 1 } else { self.wanted }.min(self.max);
+        self.story = cause;
     }
 
-    /// The group gets other bounds, where some are given.
+    /// Sets the minimum and the maximum size. `None` keeps the current value.
     pub fn bound(&mut self, min: Option<u32>, max: Option<u32>) {
         (self.min, self.max) = (min.unwrap_or(self.min), max.unwrap_or(self.max));
     }
 
-    /// Where an even spread puts the instance with that number.
+    /// Returns the zone of the instance with this index under round-robin placement.
     pub fn zone_of(&self, number: u32) -> ZoneId {
         self.zones[number as usize % self.zones.len()].zone
     }
 
-    /// The fewest instances that may be wanted.
+    /// Returns the minimum size.
     pub fn min(&self) -> u32 {
         self.min
     }
 
-    /// The most instances that may be wanted.
+    /// Returns the maximum size.
     pub fn max(&self) -> u32 {
         self.max
     }
 
-    /// Instances that are wanted.
+    /// Returns the desired size.
     pub fn wanted(&self) -> u32 {
         self.wanted
     }
 
-    /// Instances that there are to be now: beyond the wanted ones, those that level out the zones.
+    /// Returns the desired size plus the instances launched for rebalancing.
     pub fn size(&self) -> u32 {
         self.wanted + self.moving
     }
 
-    /// Whether a zone has two instances fewer than another.
+    /// Returns whether one zone has at least two instances fewer than another.
     pub fn is_uneven(&self) -> bool {
         let counts = || self.zones.iter().map(|entry| entry.staying);
-        counts().max() >= counts().min().map(|least| least + 2)
+        counts().max() >= counts().min().map(|fewest| fewest + 2)
     }
 
-    /// How many instances have to move to even out the zones, those without capacity as they are; no more than the group
-    /// may have beyond its largest size.
-    pub fn moves(&self, lacks: impl Fn(ZoneId) -> bool) -> u32 {
-        let mut counts: Vec<(u32, bool)> = self.zones.iter().map(|entry| (entry.staying, lacks(entry.zone))).collect();
-        let room = (self.max + (self.max / 10).max(1)).saturating_sub(self.has());
-        let moves_one = |_: &u32| {
+    /// Returns how many instances to move to balance the zones, within the allowed excess over the maximum size. No
+    /// instance moves to a zone for which `lacks_capacity` is true.
+    pub fn moves(&self, lacks_capacity: impl Fn(ZoneId) -> bool) -> u32 {
+        let mut counts: Vec<(u32, bool)> =
+            self.zones.iter().map(|entry| (entry.staying, lacks_capacity(entry.zone))).collect();
+        let allowed_excess = (self.max + (self.max / 10).max(1)).saturating_sub(self.has());
+        let move_one = |_: &u32| {
             let to = (0..counts.len()).filter(|at| !counts[*at].1).min_by_key(|at| counts[*at].0);
             let from = (0..counts.len()).max_by_key(|at| counts[*at].0);
             let Some((from, to)) = from.zip(to).filter(|(from, to)| counts[*from].0 >= counts[*to].0 + 2) else {
@@ -177,108 +178,109 @@ impl NodeGroup {
             counts[to].0 += 1;
             true
         };
-        (0..room).take_while(moves_one).count() as u32
+        (0..allowed_excess).take_while(move_one).count() as u32
     }
 
-    /// So many instances are launched beside the wanted ones.
-    pub fn begins_to_move(&mut self, instances: u32, story: Cause) {
-        (self.moving, self.story) = (instances, story);
+    /// Starts rebalancing with `instances` additional instances.
+    pub fn begins_to_move(&mut self, instances: u32, cause: Cause) {
+        (self.moving, self.story) = (instances, cause);
     }
 
-    /// Instances that are launched to level out the zones.
+    /// Returns the number of additional instances for rebalancing.
     pub fn moving(&self) -> u32 {
         self.moving
     }
 
-    /// They are in service: as many others are too many.
+    /// Ends rebalancing once the new instances are in service, which makes as many others surplus.
     pub fn has_moved(&mut self) {
         self.moving = 0;
     }
 
-    /// The group is to look at its zones later: for which time, unless it will do so anyway.
+    /// Requests a rebalance check and returns its number, or `None` if one is already scheduled.
     pub fn must_look(&mut self) -> Option<u32> {
-        let was = std::mem::replace(&mut self.will_look, true);
-        self.looks += u32::from(!was);
-        (!was).then_some(self.looks)
+        let was_scheduled = std::mem::replace(&mut self.will_look, true);
+        self.looks += u32::from(!was_scheduled);
+        (!was_scheduled).then_some(self.looks)
     }
 
-    /// It looks at its zones.
+    /// Marks the scheduled rebalance check as done.
     pub fn looks_at_zones(&mut self) {
         self.will_look = false;
     }
 
-    /// Other instances are wanted, within the group's bounds.
-    pub fn want(&mut self, wanted: u32) {
-        self.wanted = wanted.clamp(self.min, self.max);
+    /// Sets the desired size, clamped to the minimum and the maximum size.
+    pub fn want(&mut self, desired: u32) {
+        self.wanted = desired.clamp(self.min, self.max);
     }
 
-    /// Instances that are neither terminated nor on their way out, dead ones that nobody has noticed included.
+    /// Returns the number of instances that are neither terminated nor being terminated, including undetected failed
+    /// ones.
     pub fn has(&self) -> u32 {
         self.zones.iter().map(|zone| zone.staying).sum()
     }
 
-    /// An instance was launched in a zone.
+    /// Counts an instance launched in a zone.
     pub fn launched(&mut self, zone: ZoneId) {
         self.launches += 1;
         *self.staying(zone) += 1;
         self.peak = self.peak.max(self.has());
     }
 
-    /// The most instances that it has had at a time, without those that are being terminated.
+    /// Returns the highest number of instances so far, excluding those being terminated.
     pub(crate) fn peak(&self) -> u32 {
         self.peak
     }
 
-    /// An instance in a zone was terminated, or is on its way out.
+    /// Stops counting an instance in a zone, because it is terminated or being terminated.
     pub fn leaves(&mut self, zone: ZoneId) {
         self.leavings += 1;
         *self.staying(zone) -= 1;
     }
 
-    /// An instance was lost, so that one of the next launches replaces it.
+    /// Records a lost instance, so that a later launch counts as its replacement.
     pub fn lost_one(&mut self, cause: Cause) {
         self.to_replace.push_back(cause);
     }
 
-    /// Whether the next launch replaces a lost instance, and the fact of that one's loss.
+    /// Takes the next lost instance to replace, and returns the timeline event of its loss.
     pub fn replaces_one(&mut self) -> Option<Cause> {
         self.to_replace.pop_front()
     }
 
-    /// Where the next instance is launched: the zone with the fewest instances among those with capacity, the first
-    /// of the group's at a tie. `None` if none has capacity.
-    pub fn zone_to_grow(&self, is_dark: impl Fn(ZoneId) -> bool) -> Option<ZoneId> {
-        let with_capacity = self.zones.iter().filter(|entry| !is_dark(entry.zone));
+    /// Returns the zone for the next launch: the one with the fewest instances among those with capacity, or the first
+    /// of them on a tie. Returns `None` if no zone has capacity.
+    pub fn zone_to_grow(&self, lacks_capacity: impl Fn(ZoneId) -> bool) -> Option<ZoneId> {
+        let with_capacity = self.zones.iter().filter(|entry| !lacks_capacity(entry.zone));
         with_capacity.min_by_key(|entry| entry.staying).map(|entry| entry.zone)
     }
 
-    /// Where an instance is terminated: the zone with the most, the first of the group's at a tie.
+    /// Returns the zone for the next termination: the one with the most instances, or the first of them on a tie.
     pub fn zone_to_shrink(&self) -> ZoneId {
         let most = self.zones.iter().map(|entry| entry.staying).max();
         self.zones.iter().find(|entry| Some(entry.staying) == most).expect("a group has a zone").zone
     }
 
-    /// EC2 refuses a launch; the group's scaling activities tell of it.
+    /// Records a failed launch in the group's scaling activities.
     pub fn launch_fails(&mut self, now: SimTime) {
         self.failed_launch = Some(now);
     }
 
-    /// When EC2 last refused a launch.
+    /// Returns the time of the last failed launch.
     pub fn failed_launch(&self) -> Option<SimTime> {
         self.failed_launch
     }
 
-    /// A launch found no capacity: whether the group has to set its alarm, since it has not done so before.
+    /// Requests a retry of a failed launch. Returns whether the caller must schedule it, because none is pending.
     pub fn must_retry(&mut self) -> bool {
         !std::mem::replace(&mut self.retries, true)
     }
 
-    /// The group looks again.
+    /// Marks the pending retry as done.
     pub fn looks(&mut self) {
         self.retries = false;
     }
 
-    /// What came, left and stayed.
+    /// Returns the conservation check for the group's instances.
     pub fn balance(&self, station: String) -> Balance {
         let (arrived, left, inside) = (self.launches, self.leavings, u64::from(self.has()));
         Balance { station, arrived, left, refused: 0, lost: 0, inside }
@@ -317,14 +319,14 @@ mod tests {
     }
 
     #[test]
-    fn it_grows_where_it_has_least_and_there_is_capacity() {
+    fn group_launches_in_the_smallest_zone_with_capacity() {
         assert_eq!(group([1, 2, 2]).zone_to_grow(|_| false), Some(ZoneId(0)));
         assert_eq!(group([1, 2, 2]).zone_to_grow(|zone| zone == ZoneId(0)), Some(ZoneId(1)));
         assert_eq!(group([1, 2, 2]).zone_to_grow(|_| true), None);
     }
 
     #[test]
-    fn it_shrinks_where_it_has_most_and_keeps_its_bounds() {
+    fn group_terminates_in_the_largest_zone_and_clamps_its_desired_size() {
         assert_eq!(group([1, 3, 3]).zone_to_shrink(), ZoneId(1));
         let mut bounded = group([1, 1, 1]);
         bounded.want(20);
@@ -332,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_move_as_even_out_the_zones_with_capacity() {
+    fn rebalancing_moves_instances_only_to_zones_with_capacity() {
         assert!(group([0, 3, 3]).is_uneven() && !group([1, 2, 2]).is_uneven());
         assert_eq!(group([0, 3, 3]).moves(|_| false), 2);
         assert_eq!(
@@ -345,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn at_its_largest_size_a_group_may_have_a_tenth_more_or_one() {
+    fn rebalancing_exceeds_the_maximum_size_by_ten_percent_or_one() {
         assert_eq!(group([0, 4, 5]).moves(|_| false), 1);
         let mut large = group([0, 15, 15]);
         large.max = 30;

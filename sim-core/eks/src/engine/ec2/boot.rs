@@ -1,26 +1,26 @@
-//! How long an instance takes from its launch to a kubelet that registers: by its image, and by what kind of instance it is.
+//! The time from an instance's launch until its kubelet registers, by AMI family and instance family.
 //!
-//! Left out: custom images and start scripts; `node_group.boot_time` may be set to what they take.
+//! Left out: custom AMIs and user data scripts. Set `node_group.boot_time` to account for them.
 
 use crate::parameters::NodeGroupParameters;
 use crate::plan::AmiFamily;
 use sim_kernel::{Draw, SimDuration};
 
-/// The time that an instance of this family (`c6id`) takes to boot.
+/// Draws the boot time of an instance. `family` is an instance family such as `c6id`.
 pub fn boot_time(parameters: &NodeGroupParameters, ami: AmiFamily, family: &str, draw: &mut Draw) -> SimDuration {
-    let by_image = match ami {
+    let ami_factor = match ami {
         AmiFamily::Windows => return parameters.boot_time_windows.duration(draw),
         AmiFamily::AmazonLinux2 => parameters.boot_factor_amazon_linux_2,
         AmiFamily::Bottlerocket => parameters.boot_factor_bottlerocket,
         AmiFamily::AmazonLinux2023 | AmiFamily::Ubuntu => 1.0,
     };
-    let by_instance = if family.starts_with('i') { parameters.boot_factor_storage } else { 1.0 };
-    let boots = parameters.boot_time.duration(draw).scaled(by_image * by_instance);
+    let family_factor = if family.starts_with('i') { parameters.boot_factor_storage } else { 1.0 };
+    let time = parameters.boot_time.duration(draw).scaled(ami_factor * family_factor);
     let has_raid = parameters.instance_store_raid && has_instance_store(family);
-    boots + if has_raid { parameters.raid_time.duration(draw) } else { SimDuration::ZERO }
+    time + if has_raid { parameters.raid_time.duration(draw) } else { SimDuration::ZERO }
 }
 
-/// Whether instances of a family have disks of their own: those for storage, and all with a `d` among their attributes.
+/// Returns whether a family has instance store volumes: the storage-optimized families, and those with a `d` attribute.
 fn has_instance_store(family: &str) -> bool {
     let category = family.split(|c: char| c.is_ascii_digit()).next().unwrap_or(family);
     let attributes = family[category.len()..].trim_start_matches(|c: char| c.is_ascii_digit());
@@ -39,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn image_instance_family_and_raid_each_have_their_part() {
+    fn boot_time_depends_on_ami_instance_family_and_raid() {
         let mut still = Parameters::default().still().node_group;
         assert_eq!(seconds(&still, AmiFamily::AmazonLinux2023, "m5"), 33.0);
         assert!((seconds(&still, AmiFamily::AmazonLinux2, "c6i") - 24.09).abs() < 0.01);
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn families_with_disks_of_their_own_are_known_by_their_names() {
+    fn instance_store_is_detected_from_the_family_name() {
         let have = ["i3", "i4i", "im4gn", "d3en", "m5d", "r6gd", "g4dn", "c5ad"];
         assert!(have.iter().all(|family| has_instance_store(family)));
         assert!(!["m5", "c6i", "r6g", "t3", "m7i-flex"].iter().any(|family| has_instance_store(family)));

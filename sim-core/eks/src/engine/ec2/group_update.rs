@@ -1,42 +1,41 @@
-//! The update of a managed node group, as EKS carries it out: which nodes are still to be replaced, which are on their way
-//! out, and how many may be at a time.
+//! The state of a managed node group update: its phase, and the old nodes that are waiting, draining or terminating.
 
 use crate::cause::Cause;
 use crate::ids::{GroupId, NodeId};
 
-/// How far an update has come.
+/// The phase of an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// EKS makes a launch template.
+    /// EKS creates a new launch template version.
     SetUp,
-    /// The group launches more instances than it had.
+    /// The group launches additional instances.
     ScaleUp,
     /// Old nodes are drained and terminated.
     Upgrade,
-    /// The group gives back what it had too many.
+    /// The group returns to its original size.
     ScaleDown,
-    /// Over.
+    /// The update has completed or failed.
     Ended,
 }
 
-/// An update.
+/// A managed node group update.
 #[derive(Clone, Debug)]
 pub struct GroupUpdate {
     /// The group.
     pub group: GroupId,
-    /// The latest fact of it.
+    /// The update's latest timeline event.
     pub story: Cause,
-    /// Whether pods that do not leave in time are deleted.
+    /// Whether pods that are not evicted in time are deleted.
     pub force: bool,
-    /// Instances that were wanted before.
+    /// The desired size before the update.
     pub before: u32,
-    /// Instances that the group may have beyond its bounds for the update, and has to give back.
+    /// The number of surge instances that are still to be removed.
     pub surplus: u32,
-    /// Instances that were wanted when the group had last given one back.
+    /// The desired size after the last scale-down step.
     pub left: Option<u32>,
     max_unavailable: u32,
     phase: Phase,
-    /// In the order in which they will go.
+    /// The old nodes that are not being drained yet, in replacement order.
     old: Vec<NodeId>,
     draining: Vec<NodeId>,
     leaving: Vec<NodeId>,
@@ -44,11 +43,11 @@ pub struct GroupUpdate {
 }
 
 impl GroupUpdate {
-    /// An update that will replace these nodes, in this order.
-    pub fn new(group: GroupId, before: u32, max_unavailable: u32, force: bool, old: Vec<NodeId>, story: Cause) -> Self {
+    /// Creates an update that replaces the `old` nodes in the given order.
+    pub fn new(group: GroupId, before: u32, max_unavailable: u32, force: bool, old: Vec<NodeId>, cause: Cause) -> Self {
         GroupUpdate {
             group,
-            story,
+            story: cause,
             force,
             before,
             surplus: 0,
@@ -62,17 +61,17 @@ impl GroupUpdate {
         }
     }
 
-    /// Instances that are launched beside the old ones: two for each zone, or as many as may be unavailable.
+    /// Returns the number of surge instances: two per zone or `maxUnavailable`, whichever is more.
     pub fn surge(&self, zones: u32) -> u32 {
         self.max_unavailable.max(zones * 2)
     }
 
-    /// How far it has come.
+    /// Returns the current phase.
     pub fn phase(&self) -> Phase {
         self.phase
     }
 
-    /// It comes to another phase.
+    /// Enters a phase.
     pub fn turns(&mut self, phase: Phase) {
         self.phase = phase;
         if phase == Phase::Ended {
@@ -80,26 +79,27 @@ impl GroupUpdate {
         }
     }
 
-    /// EKS looks once more: how often it has.
+    /// Counts another poll by EKS and returns its number.
     pub fn looks(&mut self) -> u32 {
         self.looks += 1;
         self.looks
     }
 
-    /// The nodes that are still to go, those on their way out not among them.
+    /// Returns the old nodes that are not being drained yet.
     pub fn old(&self) -> &[NodeId] {
         &self.old
     }
 
-    /// Whether a node is one of those that are replaced.
+    /// Returns whether the update has yet to replace a node.
     pub fn replaces(&self, node: NodeId) -> bool {
         [&self.old, &self.draining, &self.leaving].iter().any(|nodes| nodes.contains(&node))
     }
 
-    /// The next node that may go now, if fewer than may be unavailable are on their way out.
+    /// Starts draining the next old node and returns it, unless `maxUnavailable` nodes are already draining or
+    /// terminating.
     pub fn next_to_go(&mut self) -> Option<NodeId> {
-        let busy = self.draining.len() + self.leaving.len();
-        if self.phase != Phase::Upgrade || self.old.is_empty() || busy >= self.max_unavailable as usize {
+        let unavailable = self.draining.len() + self.leaving.len();
+        if self.phase != Phase::Upgrade || self.old.is_empty() || unavailable >= self.max_unavailable as usize {
             return None;
         }
         let node = self.old.remove(0);
@@ -107,29 +107,29 @@ impl GroupUpdate {
         Some(node)
     }
 
-    /// Whether a node is being drained.
+    /// Returns whether a node is being drained.
     pub fn drains(&self, node: NodeId) -> bool {
         self.draining.contains(&node)
     }
 
-    /// A node has no pods left. Whether it was being drained.
+    /// Moves an empty node from draining to terminating. Returns whether it was being drained.
     pub fn is_empty_now(&mut self, node: NodeId) -> bool {
-        let was = self.drains(node);
-        if was {
+        let was_draining = self.drains(node);
+        if was_draining {
             self.draining.retain(|known| *known != node);
             self.leaving.push(node);
         }
-        was
+        was_draining
     }
 
-    /// A node's instance is gone.
+    /// Forgets a terminated node.
     pub fn is_gone(&mut self, node: NodeId) {
         for nodes in [&mut self.old, &mut self.draining, &mut self.leaving] {
             nodes.retain(|known| *known != node);
         }
     }
 
-    /// Whether every old node is gone.
+    /// Returns whether all old nodes are terminated.
     pub fn has_replaced_all(&self) -> bool {
         self.old.is_empty() && self.draining.is_empty() && self.leaving.is_empty()
     }
@@ -146,14 +146,14 @@ mod tests {
         update
     }
 
-    /// The user guide's example: five zones and one node at a time give ten instances more, twenty at a time twenty.
+    /// The user guide's example: in five zones, `maxUnavailable` 1 gives a surge of ten, and 20 gives twenty.
     #[test]
-    fn the_surge_is_two_for_each_zone_or_what_may_be_unavailable() {
+    fn surge_is_two_per_zone_or_max_unavailable() {
         assert_eq!([update(1).surge(5), update(20).surge(5), update(1).surge(3)], [10, 20, 6]);
     }
 
     #[test]
-    fn no_more_nodes_go_at_a_time_than_may() {
+    fn update_drains_at_most_max_unavailable_nodes() {
         let mut update = update(2);
         assert_eq!(
             [update.next_to_go(), update.next_to_go(), update.next_to_go()],

@@ -1,4 +1,4 @@
-//! Event handlers.
+//! Event handlers for instances, Auto Scaling groups, Spot interruptions and the operations of managed node groups.
 
 pub(crate) mod auto_scaling_group;
 pub(crate) mod group_update;

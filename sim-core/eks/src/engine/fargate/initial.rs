@@ -1,4 +1,4 @@
-//! The pods of a cluster that run on Fargate when a run begins, and their nodes.
+//! Adds micro-VMs to the cluster state, before and during a run.
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Launch, Node};
@@ -9,13 +9,13 @@ use crate::plan::{Plan, ZoneId};
 use sim_kernel::SimTime;
 
 impl ClusterState {
-    /// Whether a node is a micro-VM of Fargate: its group is a profile.
+    /// Returns whether a node is a Fargate micro-VM. The group ids of profiles follow those of the node groups.
     #[inline]
     pub(crate) fn is_micro_vm(&self, node: NodeId) -> bool {
         self.nodes[node.index()].group.index() >= self.groups.len()
     }
 
-    /// A micro-VM comes into being for a pod of a workload.
+    /// Adds the micro-VM for a pod.
     pub(crate) fn add_micro_vm(&mut self, node: Node, pod: PodId, workload: WorkloadId) -> NodeId {
         let profile = node.group.index() - self.groups.len();
         let id = NodeId(self.node_count());
@@ -29,7 +29,7 @@ impl ClusterState {
         id
     }
 
-    /// The node on which a pod for Fargate runs when the run begins; `None` where it could not have come up.
+    /// Adds a running micro-VM for a pod before the run. Returns `None` if it could not have been launched.
     pub(crate) fn micro_vm_at_start(
         &mut self,
         plan: &Plan,

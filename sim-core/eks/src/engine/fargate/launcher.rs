@@ -1,7 +1,7 @@
-//! Fargate as an account sees it: how many pods a second it starts, how many vCPUs run at a time, and in which zone of a
-//! profile the next micro-VM comes. Each pod has a micro-VM of its own, and each micro-VM is a Node.
+//! Fargate's launch queue: the launch rate limits, the vCPU quota, and the choice of zone. Each pod has its own
+//! micro-VM, and each micro-VM is a Node.
 //!
-//! Left out: several subnets of a profile in one zone, shortage of capacity but for zones without power.
+//! Left out: several subnets of a profile in one zone, and capacity shortages in zones that have power.
 
 use crate::engine::conservation::Balance;
 use crate::engine::fargate::size::fargate_size;
@@ -18,26 +18,25 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 use std::collections::VecDeque;
 
-/// Thousandths of a vCPU.
+/// Millicores per vCPU.
 const MILLI: u64 = 1000;
 
-/// What Fargate makes of the pods of a Deployment.
+/// The Fargate profiles and the pod size of a workload.
 #[derive(Clone, Debug)]
 struct Wish {
-    /// The profiles that select them, the one that counts first.
+    /// The profiles that select the pods, in order of precedence.
     profiles: Vec<usize>,
-    /// The size of their micro-VMs; `None` where none is as large, or has what they ask for.
+    /// The size of the micro-VMs, or `None` if Fargate cannot run the pods.
     size: Option<Resources>,
 }
 
-/// Micro-VMs of a profile in one of its zones.
+/// The micro-VMs of a profile in one zone.
 #[derive(Clone, Copy, Debug)]
 struct InZone {
     zone: ZoneId,
     running: u32,
 }
 
-/// A micro-VM.
 #[derive(Clone, Copy, Debug)]
 struct MicroVm {
     node: NodeId,
@@ -48,56 +47,56 @@ struct MicroVm {
     is_over: bool,
 }
 
-/// What comes next.
+/// The result of polling the launch queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Turn {
-    /// This pod is launched now; so long it has waited for its turn.
+    /// A pod to launch now, and the time that it waited in the queue.
     Launch(PodId, SimDuration),
-    /// The next one's turn comes at this time.
+    /// The rate limit allows the next launch at this time.
     At(SimTime),
-    /// Nobody waits.
+    /// The queue is empty.
     Nobody,
 }
 
-/// Fargate.
+/// The state of Fargate for one cluster.
 #[derive(Clone, Debug)]
 pub struct Fargate {
-    /// By Deployment.
+    /// Indexed by workload.
     wishes: Vec<Option<Wish>>,
-    /// By profile.
+    /// Indexed by profile.
     profiles: Vec<Vec<InZone>>,
-    /// By profile: whether it is there.
+    /// Whether each profile exists.
     active: Vec<bool>,
-    /// What the account may launch, and what is launched for one cluster.
+    /// The account's launch rate limit. `of_cluster` is the cluster's.
     launches: TokenBucket,
     of_cluster: TokenBucket,
-    /// vCPUs that may run at a time, and that do, in thousandths.
+    /// The vCPU quota in millicores, followed by its current and its peak usage.
     quota: u64,
     used: u64,
     used_most: u64,
-    /// Pods that wait for their turn, and since when.
+    /// The pods waiting for the rate limit, with the time when each was queued.
     queue: VecDeque<(PodId, SimTime)>,
-    /// Pods that were refused, and are tried again together.
+    /// The pods whose launch failed. They are retried together.
     refused: Vec<PodId>,
-    /// When the next turn comes.
+    /// The time of the next scheduled poll of the queue.
     pub alarm: Option<SimTime>,
-    /// Pods that came without a micro-VM and are neither Ready nor gone.
+    /// The number of pods that had to wait for a micro-VM and are neither Ready nor deleted yet.
     pub waiting: u64,
-    /// In the order of their nodes.
+    /// Sorted by node.
     micro_vms: Vec<MicroVm>,
     launched: u64,
     ended: u64,
     throttled: u64,
     refusals: u64,
     longest_wait: SimDuration,
-    /// Longest time from a pod's creation to its binding.
+    /// The longest time from a pod's creation to its binding.
     placed: Option<SimDuration>,
-    /// From the creation of a pod to its readiness.
+    /// The times from pod creation to readiness.
     ready: Histogram,
 }
 
 impl Fargate {
-    /// Fargate for a plan's profiles, with nothing running.
+    /// Creates the state for a plan's profiles, without any micro-VM.
     pub fn new(plan: &Plan) -> Self {
         Fargate::of_spec(Spec::of_parts(plan, &Objects::default()))
     }
@@ -105,21 +104,21 @@ impl Fargate {
     /// Returns the initial state for a model's profiles. Fargate rejects pods with a GPU or an EBS volume.
     pub(crate) fn of_spec(spec: Spec<'_>) -> Self {
         let plan = spec.plan();
-        let wish = |(deployment, workload): (&crate::plan::Deployment, WorkloadSpec<'_>)| {
+        let selection = |(deployment, workload): (&crate::plan::Deployment, WorkloadSpec<'_>)| {
             let profiles = Some(plan.cluster.fargate_profiles_of(deployment)).filter(|found| !found.is_empty())?;
-            let asks_for_more = workload.gpus() > 0 || workload.has_volume();
-            let size = fargate_size(deployment.requests, &plan.parameters.cost).filter(|_| !asks_for_more);
+            let is_unsupported = workload.gpus() > 0 || workload.has_volume();
+            let size = fargate_size(deployment.requests, &plan.parameters.cost).filter(|_| !is_unsupported);
             Some(Wish { profiles, size })
         };
         let profiles = plan.cluster.fargate_profiles.iter();
         let zones =
             profiles.map(|profile| profile.zones.iter().map(|&zone| InZone { zone, running: 0 }).collect()).collect();
-        Self::of(plan.deployments.iter().zip(spec.workloads()).map(wish).collect(), zones, &plan.parameters.fargate)
+        Self::of(plan.deployments.iter().zip(spec.workloads()).map(selection).collect(), zones, &plan.parameters.fargate)
     }
 
-    fn of(wishes: Vec<Option<Wish>>, profiles: Vec<Vec<InZone>>, parameters: &FargateParameters) -> Self {
+    fn of(selections: Vec<Option<Wish>>, profiles: Vec<Vec<InZone>>, parameters: &FargateParameters) -> Self {
         Fargate {
-            wishes,
+            wishes: selections,
             active: vec![true; profiles.len()],
             profiles,
             launches: TokenBucket::per_second(parameters.launch_rate, parameters.launch_burst),
@@ -142,23 +141,23 @@ impl Fargate {
         }
     }
 
-    /// The profile that a new pod of a workload gets: the first of those that select it and are there.
+    /// Returns the profile for a workload's new pods: the first existing one that selects them.
     pub fn profile_of(&self, workload: WorkloadId) -> Option<usize> {
         self.wish_of(workload)?.profiles.iter().copied().find(|profile| self.active[*profile])
     }
 
-    /// No profile is there yet.
+    /// Marks all profiles as not created yet.
     pub fn begins_without_profiles(mut self) -> Self {
         self.active.fill(false);
         self
     }
 
-    /// A profile is there from now on: it counts for new pods.
+    /// Marks a profile as created, so that it applies to new pods.
     pub fn gets_profile(&mut self, profile: usize) {
         self.active[profile] = true;
     }
 
-    /// The size of the micro-VMs for a workload's pods.
+    /// Returns the size of the micro-VMs for a workload's pods.
     pub fn size_of(&self, workload: WorkloadId) -> Option<Resources> {
         self.wish_of(workload)?.size
     }
@@ -167,25 +166,25 @@ impl Fargate {
         self.wishes.get(workload.index())?.as_ref()
     }
 
-    /// Whoever asks for launches has no memory.
+    /// Clears the launch queue for a new leader.
     pub fn forgets(&mut self) {
         self.queue.clear();
         self.refused.clear();
         self.alarm = None;
     }
 
-    /// A launch is wanted for a pod. Whether it has to wait for its turn.
+    /// Queues the launch for a pod. Returns whether it is throttled.
     pub fn asks(&mut self, now: SimTime, pod: PodId) -> bool {
         self.queue.push_back((pod, now));
-        let waits = self.launches.tokens(now).min(self.of_cluster.tokens(now)) < self.queue.len() as u64;
-        self.throttled += u64::from(waits);
-        waits
+        let is_throttled = self.launches.tokens(now).min(self.of_cluster.tokens(now)) < self.queue.len() as u64;
+        self.throttled += u64::from(is_throttled);
+        is_throttled
     }
 
-    /// Whose turn it is, of those that are still wanted.
-    pub fn next(&mut self, now: SimTime, is_wanted: impl Fn(PodId) -> bool) -> Turn {
+    /// Polls the launch queue, and drops the pods for which `is_pending` is false.
+    pub fn next(&mut self, now: SimTime, is_pending: impl Fn(PodId) -> bool) -> Turn {
         while let Some((pod, since)) = self.queue.front().copied() {
-            if is_wanted(pod) {
+            if is_pending(pod) {
                 if let Err(at) = self.takes_turn(now) {
                     return Turn::At(at);
                 }
@@ -199,7 +198,7 @@ impl Fargate {
         Turn::Nobody
     }
 
-    /// Takes a launch of the cluster's and one of the account's, or says when to ask again.
+    /// Takes a token from both rate limits, or returns when to retry.
     fn takes_turn(&mut self, now: SimTime) -> Result<(), SimTime> {
         if self.of_cluster.tokens(now) > 0 {
             self.launches.take(now)?;
@@ -207,39 +206,39 @@ impl Fargate {
         self.of_cluster.take(now)
     }
 
-    /// Whether the quota of vCPUs lets another micro-VM run.
+    /// Returns whether the vCPU quota allows another micro-VM of this size.
     pub fn has_quota(&self, size: Resources) -> bool {
         self.used + size.milli_cpu <= self.quota
     }
 
-    /// vCPUs that may run at a time.
+    /// Returns the quota in vCPUs.
     pub fn quota(&self) -> u64 {
         self.quota / MILLI
     }
 
-    /// A launch was refused: the pod is tried again with all others. Whether that is the first of them.
+    /// Queues a failed launch for the next retry. Returns whether the caller must schedule that retry.
     pub fn refuses(&mut self, pod: PodId) -> bool {
         self.refusals += 1;
         self.refused.push(pod);
         self.refused.len() == 1
     }
 
-    /// Those that were refused are tried again.
+    /// Moves the failed launches back into the launch queue.
     pub fn tries_again(&mut self, now: SimTime) {
         self.queue.extend(std::mem::take(&mut self.refused).into_iter().map(|pod| (pod, now)));
     }
 
-    /// Where the next micro-VM of a profile comes: the zone with the fewest among those with capacity, the first of the
-    /// profile's at a tie. `None` if none has capacity.
-    pub fn zone_for(&self, profile: usize, lacks: impl Fn(ZoneId) -> bool) -> Option<ZoneId> {
-        let with_capacity = self.profiles[profile].iter().filter(|entry| !lacks(entry.zone));
+    /// Returns the zone for a profile's next micro-VM: the one with the fewest among those with capacity, or the first
+    /// of them on a tie. Returns `None` if no zone has capacity.
+    pub fn zone_for(&self, profile: usize, lacks_capacity: impl Fn(ZoneId) -> bool) -> Option<ZoneId> {
+        let with_capacity = self.profiles[profile].iter().filter(|entry| !lacks_capacity(entry.zone));
         with_capacity.min_by_key(|entry| entry.running).map(|entry| entry.zone)
     }
 
-    /// A micro-VM is launched for a pod of a workload, in a zone of a profile; their nodes come in order.
+    /// Records the launch of a micro-VM. Nodes must be added in the order of their ids.
     ///
     /// # Panics
-    /// If there is none as large.
+    /// If Fargate has no size for the workload.
     pub fn launches(&mut self, node: NodeId, pod: PodId, workload: WorkloadId, (profile, zone): (usize, ZoneId)) {
         let size = self.size_of(workload).expect("Fargate has the size");
         self.in_zone(profile, zone).running += 1;
@@ -249,35 +248,35 @@ impl Fargate {
         self.micro_vms.push(MicroVm { node, pod, profile, zone, size, is_over: false });
     }
 
-    /// A micro-VM is gone. The pod that it was for, unless it was gone before.
+    /// Records the termination of a micro-VM and returns its pod, or `None` if the node is not a running micro-VM.
     pub fn ends(&mut self, node: NodeId) -> Option<PodId> {
-        let place = self.place_of(node)?;
-        let MicroVm { pod, profile, zone, size, is_over, .. } = self.micro_vms[place];
+        let position = self.place_of(node)?;
+        let MicroVm { pod, profile, zone, size, is_over, .. } = self.micro_vms[position];
         if is_over {
             return None;
         }
-        self.micro_vms[place].is_over = true;
+        self.micro_vms[position].is_over = true;
         self.in_zone(profile, zone).running -= 1;
         self.used -= size.milli_cpu;
         self.ended += 1;
         Some(pod)
     }
 
-    /// The pod of a micro-VM.
+    /// Returns the pod of a micro-VM.
     pub fn pod_of(&self, node: NodeId) -> Option<PodId> {
-        self.place_of(node).map(|place| self.micro_vms[place].pod)
+        self.place_of(node).map(|position| self.micro_vms[position].pod)
     }
 
-    /// The size of a micro-VM.
+    /// Returns the size of a micro-VM.
     pub fn size_on(&self, node: NodeId) -> Option<Resources> {
-        self.place_of(node).map(|place| self.micro_vms[place].size)
+        self.place_of(node).map(|position| self.micro_vms[position].size)
     }
 
     fn place_of(&self, node: NodeId) -> Option<usize> {
         self.micro_vms.binary_search_by_key(&node, |micro_vm| micro_vm.node).ok()
     }
 
-    /// Whether a profile has a micro-VM.
+    /// Returns whether a profile has a running micro-VM.
     pub fn runs_any(&self, profile: usize) -> bool {
         self.profiles[profile].iter().any(|entry| entry.running > 0)
     }
@@ -287,22 +286,22 @@ impl Fargate {
         entry.expect("a micro-VM is in a zone of its profile")
     }
 
-    /// A pod is bound to its micro-VM, so long after its creation.
-    pub fn places(&mut self, took: SimDuration) {
-        self.placed = self.placed.max(Some(took));
+    /// Records the time from a pod's creation to its binding.
+    pub fn places(&mut self, elapsed: SimDuration) {
+        self.placed = self.placed.max(Some(elapsed));
     }
 
-    /// A pod is Ready, so long after its creation.
-    pub fn pod_is_ready(&mut self, took: SimDuration) {
-        self.ready.record(took);
+    /// Records the time from a pod's creation to its readiness.
+    pub fn pod_is_ready(&mut self, elapsed: SimDuration) {
+        self.ready.record(elapsed);
     }
 
-    /// Pods that have become Ready.
+    /// Returns the number of pods that have become Ready.
     pub(crate) fn pods_ready(&self) -> u64 {
         self.ready.count()
     }
 
-    /// The results of a run, in the order of [`crate::record::FARGATE_MEASURES`].
+    /// Returns the metrics of a run, in the order of [`crate::record::FARGATE_MEASURES`].
     pub fn measures(&self) -> Vec<Measure> {
         let vcpus = self.used_most as f64 / MILLI as f64;
         vec![
@@ -316,7 +315,7 @@ impl Fargate {
         ]
     }
 
-    /// What came, went and stayed.
+    /// Returns the conservation check for micro-VMs.
     pub fn balance(&self) -> Balance {
         let inside = self.profiles.iter().flatten().map(|entry| u64::from(entry.running)).sum();
         let (station, arrived, left) = ("micro-VMs of Fargate".to_owned(), self.launched, self.ended);
@@ -331,7 +330,7 @@ mod tests {
 
     const POD: WorkloadId = WorkloadId(0);
 
-    /// Micro-VMs of half a vCPU in three zones, at most ten of them.
+    /// Returns Fargate with three zones and a quota for ten micro-VMs of 0.5 vCPU.
     fn fargate() -> Fargate {
         let size = Some(Resources { milli_cpu: 500, memory_mib: 1024 });
         let zones = (0..3).map(|zone| InZone { zone: ZoneId(zone), running: 0 }).collect();
@@ -359,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_vcpus_run_than_the_quota_allows() {
+    fn vcpu_quota_limits_running_micro_vms() {
         let mut fargate = fargate();
         let size = fargate.size_of(POD).expect("a size");
         let mut number = 0;
@@ -373,10 +372,10 @@ mod tests {
     }
 
     #[test]
-    fn launches_take_their_turns_and_pods_that_are_gone_take_none() {
+    fn launches_are_rate_limited_and_deleted_pods_are_skipped() {
         let mut fargate = fargate();
-        let waits = (0..25).map(PodId).filter(|pod| fargate.asks(SimTime::ZERO, *pod)).count();
-        assert_eq!(waits, 5);
+        let throttled = (0..25).map(PodId).filter(|pod| fargate.asks(SimTime::ZERO, *pod)).count();
+        assert_eq!(throttled, 5);
         let mut now = SimTime::ZERO;
         let mut last = None;
         loop {
@@ -390,11 +389,11 @@ mod tests {
     }
 
     #[test]
-    fn one_cluster_is_launched_fewer_pods_than_its_account_may() {
+    fn cluster_and_account_rate_limits_both_apply() {
         let launched_in = |parameters: FargateParameters| {
             let mut fargate = Fargate::of(Vec::new(), Vec::new(), &parameters);
-            let waits = (0..100).filter(|pod| fargate.asks(SimTime::ZERO, PodId(*pod))).count();
-            assert_eq!(waits as u64, 100 - parameters.launch_burst.min(parameters.cluster_burst));
+            let throttled = (0..100).filter(|pod| fargate.asks(SimTime::ZERO, PodId(*pod))).count();
+            assert_eq!(throttled as u64, 100 - parameters.launch_burst.min(parameters.cluster_burst));
             let mut now = SimTime::ZERO;
             while let turn @ (Turn::Launch(..) | Turn::At(_)) = fargate.next(now, |_| true) {
                 if let Turn::At(at) = turn {
@@ -410,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn pods_that_no_profile_selects_are_none_of_its() {
+    fn pods_get_a_profile_only_if_an_existing_one_selects_them() {
         let fargate = fargate();
         assert_eq!((fargate.profile_of(POD), fargate.profile_of(WorkloadId(1))), (Some(0), None));
         assert_eq!(fargate.profile_of(WorkloadId(7)), None, "a DaemonSet");

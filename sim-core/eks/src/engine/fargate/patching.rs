@@ -1,37 +1,37 @@
-//! A patch of Fargate's operating system: micro-VMs are replaced, zone by zone. Their pods are to be evicted; those that do
-//! not go in time are left to a later date.
+//! The state of Fargate OS patching: the micro-VMs that are still to be replaced, by zone.
 
 use crate::cause::Cause;
 use crate::ids::NodeId;
 use std::collections::VecDeque;
 
-/// The patch that is under way, if one is.
+/// The OS patching in progress, if any.
 #[derive(Clone, Debug, Default)]
 pub struct FargatePatch {
-    /// The fact that tells of it.
+    /// The timeline event of the start of the patching.
     pub story: Cause,
-    /// The old micro-VMs of each zone whose turn has not come.
+    /// The old micro-VMs of each remaining zone.
     later: VecDeque<Vec<NodeId>>,
-    /// Those of the zone whose turn it is that still run.
+    /// The old micro-VMs that still run in the current zone.
     current: Vec<NodeId>,
-    /// Zones whose turn has come, of all patches.
+    /// The number of zones started so far in the run.
     turns: u32,
     is_under_way: bool,
 }
 
 impl FargatePatch {
-    /// A patch begins, with the micro-VMs of each zone that has some.
-    pub fn begins(&mut self, zones: Vec<Vec<NodeId>>, story: Cause) {
+    /// Starts patching. `zones` has the micro-VMs of each zone that has any.
+    pub fn begins(&mut self, zones: Vec<Vec<NodeId>>, cause: Cause) {
         assert!(!self.is_under_way, "one patch at a time");
-        (self.later, self.story, self.is_under_way) = (zones.into(), story, true);
+        (self.later, self.story, self.is_under_way) = (zones.into(), cause, true);
     }
 
-    /// Whether one is under way.
+    /// Returns whether patching is in progress.
     pub fn is_under_way(&self) -> bool {
         self.is_under_way
     }
 
-    /// The turn of the next zone: its number, and the micro-VMs whose pods are to go. `None` ends the patch.
+    /// Starts the next zone, and returns its sequence number and its micro-VMs. Returns `None` and ends the patching
+    /// after the last zone.
     pub fn next_zone(&mut self) -> Option<(u32, Vec<NodeId>)> {
         let Some(zone) = self.later.pop_front() else {
             self.is_under_way = false;
@@ -42,21 +42,22 @@ impl FargatePatch {
         Some((self.turns, zone))
     }
 
-    /// Whether the pod on a micro-VM is to be evicted now.
+    /// Returns whether the pod on a micro-VM is to be evicted now.
     pub fn evicts(&self, node: NodeId) -> bool {
         self.current.contains(&node)
     }
 
-    /// A micro-VM has ended. Whether it was the last one of the zone whose turn it is.
+    /// Forgets a terminated micro-VM. Returns whether it was the last one in the current zone.
     pub fn is_gone(&mut self, node: NodeId) -> bool {
         let before = self.current.len();
         self.later.iter_mut().chain([&mut self.current]).for_each(|zone| zone.retain(|other| *other != node));
         self.current.len() < before && self.current.is_empty()
     }
 
-    /// The time of a zone is over: the micro-VMs whose pods are still there, if it is still that zone's turn.
-    pub fn gives_up(&mut self, turn: u32) -> Vec<NodeId> {
-        if turn == self.turns { std::mem::take(&mut self.current) } else { Vec::new() }
+    /// Times out the zone with the sequence number `round` and returns its remaining micro-VMs, unless a later zone has
+    /// started.
+    pub fn gives_up(&mut self, round: u32) -> Vec<NodeId> {
+        if round == self.turns { std::mem::take(&mut self.current) } else { Vec::new() }
     }
 }
 
@@ -65,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_zone_comes_after_another_and_what_stays_is_given_up() {
+    fn zones_are_patched_in_order_and_a_timeout_returns_the_remaining_nodes() {
         let [a, b, c] = [0, 1, 2].map(NodeId);
         let mut patch = FargatePatch::default();
         patch.begins(vec![vec![a, b], vec![c]], None);

@@ -1,5 +1,5 @@
-//! What Fargate makes of a pod's requests, and what it bills for it: the next of the sizes that it offers, for as long as
-//! the pod lives.
+//! Fargate's pod sizes and billing. A pod's requests are rounded up to the next size, which is billed while the pod
+//! runs.
 //!
 //! Source: awsdocs/amazon-eks-user-guide, fargate-pod-configuration; Fargate's pricing page.
 
@@ -8,42 +8,42 @@ use crate::prices::Service;
 use crate::quantity::Resources;
 use sim_kernel::SimDuration;
 
-/// MiB of a GiB.
+/// MiB per GiB.
 const GIB: u64 = 1024;
 
-/// CPU in thousandths of a vCPU; the least and the most GiB that go with it, and the step between them.
+/// The sizes: millicores, then the minimum memory, the maximum memory and the memory increment in GiB.
 const SIZES: [(u64, u64, u64, u64); 6] =
     [(500, 1, 4, 1), (1000, 2, 8, 1), (2000, 4, 16, 1), (4000, 8, 30, 1), (8000, 16, 60, 4), (16000, 32, 120, 8)];
 
-/// The smallest size has amounts of its own, MiB.
+/// The smallest size: millicores, and its memory options in MiB.
 const SMALLEST: (u64, [u64; 3]) = (250, [512, 1024, 2048]);
 
-/// The size that a pod gets which requests this much; `None` if there is none so large. What Kubernetes keeps for itself on
-/// the node is added to its memory.
+/// Returns the smallest size that fits `requests` plus the memory reserved for Kubernetes components, or `None` if none
+/// does.
 pub fn fargate_size(requests: Resources, cost: &CostParameters) -> Option<Resources> {
     let memory = requests.memory_mib + cost.fargate_overhead_mib;
-    let asks_nothing = requests == Resources::default();
-    let memory = if asks_nothing { 0 } else { memory };
+    let has_no_requests = requests == Resources::default();
+    let memory = if has_no_requests { 0 } else { memory };
     let (milli_cpu, amounts) = SMALLEST;
     if requests.milli_cpu <= milli_cpu
         && let Some(memory_mib) = amounts.into_iter().find(|amount| memory <= *amount)
     {
         return Some(Resources { milli_cpu, memory_mib });
     }
-    SIZES.into_iter().filter(|size| requests.milli_cpu <= size.0).find_map(|(milli_cpu, least, most, step)| {
-        let gib = memory.div_ceil(GIB).max(least);
-        let gib = least + (gib - least).div_ceil(step) * step;
-        (gib <= most).then_some(Resources { milli_cpu, memory_mib: gib * GIB })
+    SIZES.into_iter().filter(|size| requests.milli_cpu <= size.0).find_map(|(milli_cpu, min_gib, max_gib, step)| {
+        let gib = memory.div_ceil(GIB).max(min_gib);
+        let gib = min_gib + (gib - min_gib).div_ceil(step) * step;
+        (gib <= max_gib).then_some(Resources { milli_cpu, memory_mib: gib * GIB })
     })
 }
 
-/// The hours that a pod is billed for, from the start of its image's pull to its end: whole seconds, and a minute at
-/// least.
-pub fn fargate_hours(lived: SimDuration, cost: &CostParameters) -> f64 {
-    lived.max(cost.fargate_minimum).as_secs_f64().ceil() / 3600.0
+/// Returns the billed hours for a pod's `lifetime`, which starts with its image pull. It is rounded up to whole
+/// seconds, and to at least one minute.
+pub fn fargate_hours(lifetime: SimDuration, cost: &CostParameters) -> f64 {
+    lifetime.max(cost.fargate_minimum).as_secs_f64().ceil() / 3600.0
 }
 
-/// What a size costs in an hour, US dollars, by the prices of a region; `None` where they are not known.
+/// Returns the price of a size in a region in US dollars per hour, or `None` if it is unknown.
 pub fn fargate_usd_per_hour(size: Resources, region: &str, cost: &CostParameters) -> Option<f64> {
     let vcpu = cost.quote_service(&cost.fargate_vcpu_hour, Service::FargateVcpu, region).usd()?;
     let gb = cost.quote_service(&cost.fargate_gb_hour, Service::FargateGb, region).usd()?;
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_is_billed_by_the_second_and_for_a_minute_at_least() {
+    fn billing_is_per_second_with_a_one_minute_minimum() {
         let cost = Parameters::default().cost;
         let seconds = |millis| fargate_hours(SimDuration::from_millis(millis), &cost) * 3600.0;
         assert!((seconds(5_000) - 60.0).abs() < 1e-9);

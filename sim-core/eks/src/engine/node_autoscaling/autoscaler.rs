@@ -1,5 +1,5 @@
-//! What every autoscaler of nodes has: the pods without room, which of its own pods acts, and the room on nodes that are
-//! there or on their way.
+//! State and helpers that both node autoscalers share: the unschedulable pods, leader election, and fitting pods onto
+//! existing or upcoming nodes.
 
 use crate::engine::scheduler::framework::Admits;
 use crate::engine::scheduler::preemption::Amounts;
@@ -8,21 +8,21 @@ use crate::objects::Workload;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// Pods of one workload that found no room.
+/// A group of equivalent pods that need a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Demand {
-    /// The workload.
+    /// The pods' workload.
     pub workload: WorkloadId,
-    /// The zone of their volumes, if they have some.
+    /// The zone that the pods must run in, such as the zone of their volumes.
     pub zone: Option<ZoneId>,
-    /// How many.
+    /// The number of pods.
     pub pods: u32,
-    /// What one of them takes.
+    /// The resource requests of one pod.
     pub needs: Amounts,
 }
 
 impl Demand {
-    /// Counts it to the demand of its like, or beside the others.
+    /// Merges this demand into the one with the same workload and zone, or appends it.
     pub fn join(self, demands: &mut Vec<Demand>) {
         match demands.iter_mut().find(|demand| (demand.workload, demand.zone) == (self.workload, self.zone)) {
             Some(demand) => demand.pods += self.pods,
@@ -31,24 +31,25 @@ impl Demand {
     }
 }
 
-/// A node that is there, or on its way.
+/// An existing or upcoming node, for bin packing.
 #[derive(Clone, Copy, Debug)]
 pub struct Bin {
-    /// Its group.
+    /// The node's group.
     pub group: GroupId,
-    /// What is free on it.
+    /// The node's free resources.
     pub free: Amounts,
 }
 
-/// How many pods with these needs fit into what is free, at most `most`; they are put there.
-pub fn fill(free: &mut Amounts, needs: &Amounts, most: u32) -> u32 {
+/// Fits up to `limit` pods that each request `needs` into `free`, subtracts their requests, and returns their number.
+pub fn fill(free: &mut Amounts, needs: &Amounts, limit: u32) -> u32 {
     let fits = |(free, need): (&i64, &i64)| if *need > 0 { (*free).max(0) / need } else { i64::MAX };
-    let count = free.iter().zip(needs).map(fits).min().unwrap_or(0).min(i64::from(most));
+    let count = free.iter().zip(needs).map(fits).min().unwrap_or(0).min(i64::from(limit));
     free.iter_mut().zip(needs).for_each(|(free, need)| *free -= need * count);
     count as u32
 }
 
-/// Takes from the demands what nodes that are there or on their way have room for, each as far as `admits` says.
+/// Reduces the demands by the pods that fit on the nodes in `bins`. `admits` gives the limits of the scheduler's other
+/// filters.
 pub fn absorb(demands: &mut [Demand], bins: &mut [Bin], admits: impl Fn(&Bin, &Demand) -> Admits) {
     for demand in demands {
         for bin in &mut *bins {
@@ -56,8 +57,8 @@ pub fn absorb(demands: &mut [Demand], bins: &mut [Bin], admits: impl Fn(&Bin, &D
                 break;
             }
             let admitted = admits(bin, demand);
-            let most = demand.pods.min(admitted.pods).min(admitted.per_node);
-            demand.pods -= fill(&mut bin.free, &demand.needs, most);
+            let limit = demand.pods.min(admitted.pods).min(admitted.per_node);
+            demand.pods -= fill(&mut bin.free, &demand.needs, limit);
         }
     }
 }
@@ -93,7 +94,7 @@ impl Lease {
         }
     }
 
-    /// Whether another pod may take it: it has no holder, or was not renewed for its duration.
+    /// Returns whether another pod may acquire the lease: it has no holder, or was not renewed for `duration`.
     pub(crate) fn is_vacant(&self, now: SimTime, duration: SimDuration) -> bool {
         self.holder.is_none_or(|(_, renewed)| now.saturating_since(renewed) >= duration)
     }
@@ -103,7 +104,7 @@ impl Lease {
     }
 }
 
-/// What the autoscalers read of a workload's pods before they remove a node. See [`crate::objects::PodTemplate`].
+/// The pod settings that the autoscalers check before they remove a node. See [`crate::objects::PodTemplate`].
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DisruptionRules {
     pub(crate) do_not_disrupt: bool,
@@ -127,10 +128,10 @@ impl DisruptionRules {
 /// The unschedulable pods, which both autoscalers see, and the leader of each autoscaler.
 #[derive(Clone, Debug, Default)]
 pub struct NodeAutoscaler {
-    /// Pods that the scheduler found no room for, since when, and whether nodes have been ordered for them.
+    /// The unschedulable pods, each with the time when scheduling failed and whether a node has been requested for it.
     pub unschedulable: Vec<(SimTime, PodId, bool)>,
     leases: [Lease; 2],
-    /// By workload.
+    /// Indexed by workload.
     pub(crate) rules: Vec<DisruptionRules>,
 }
 
@@ -143,7 +144,7 @@ impl NodeAutoscaler {
         &mut self.leases[scaler as usize]
     }
 
-    /// The leader of the Cluster Autoscaler, if it has one.
+    /// Returns the leader of the Cluster Autoscaler, if it has one.
     pub fn holder(&self) -> Option<PodId> {
         self.lease(Scaler::ClusterAutoscaler).holder()
     }
@@ -153,7 +154,7 @@ impl NodeAutoscaler {
         self.lease_mut(Scaler::ClusterAutoscaler).renew(now);
     }
 
-    /// Whether another pod may take the lease of the Cluster Autoscaler.
+    /// Returns whether another pod may acquire the lease of the Cluster Autoscaler.
     pub fn is_vacant(&self, now: SimTime, lease: SimDuration) -> bool {
         self.lease(Scaler::ClusterAutoscaler).is_vacant(now, lease)
     }
@@ -169,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_on_their_way_take_pods_first() {
+    fn upcoming_nodes_absorb_pending_pods() {
         let (workload, needs) = (WorkloadId(0), [1000, 128, 0, 1]);
         let mut demands = [Demand { workload, zone: None, pods: 5, needs }];
         let mut bins = [Bin { group: GroupId(0), free: [2000, 8000, 0, 29] }; 2];
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn another_pod_takes_the_lease_when_it_has_run_out() {
+    fn lease_becomes_vacant_when_it_expires() {
         let lease = SimDuration::from_secs(15);
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut scaler = NodeAutoscaler::default();

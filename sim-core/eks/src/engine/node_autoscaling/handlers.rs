@@ -1,9 +1,9 @@
-//! What the Cluster Autoscaler and Karpenter have in common: pods that wait for room, and a pod of theirs that must be alive
-//! to do something about it:
+//! Handlers that both node autoscalers share: tracking unschedulable pods, leader election, and the check that the
+//! leader can act.
 //!
 //! ```text
-//! a pod finds no room -> it waits -> cluster_autoscaler.rs, karpenter.rs -> nodes -> Ready, or gone: it waits no more
-//! the pod that acts: alive, reaches the API and AWS; else another one takes the lease, without memory
+//! unschedulable pod -> the Cluster Autoscaler and Karpenter are notified -> new nodes -> the pod is Ready or deleted
+//! the leader must run and reach the API server and AWS; if it fails, another pod acquires the lease
 //! ```
 
 use crate::engine::clients::connections::Far;
@@ -23,7 +23,8 @@ const PHASE: Purpose = Purpose::new("cluster-autoscaler/phase");
 const CALL: Purpose = Purpose::new("cluster-autoscaler/call");
 
 impl World {
-    /// The node autoscalers have run for long, so their timers start at random phases.
+    /// Starts the node autoscalers. They are assumed to have run for a long time, so their timers start at random
+    /// phases.
     pub(crate) fn node_autoscaler_begins(&mut self, calendar: &mut Calendar) {
         if self.model.autoscaler.is_none() {
             return;
@@ -31,7 +32,7 @@ impl World {
         let rules = (0..self.model.workload_count()).map(|index| self.model.workload(index).map(DisruptionRules::of));
         self.cluster.autoscaler.rules = rules.map(Option::unwrap_or_default).collect();
         let parameters = &self.model.parameters;
-        let phase = |clock| self.key.draw(PHASE, clock, 0).uniform();
+        let phase = |timer| self.key.draw(PHASE, timer, 0).uniform();
         if self.planned_scaler(Scaler::ClusterAutoscaler).is_some() {
             let first = SimTime::ZERO + parameters.cluster_autoscaler.scan_interval.scaled(phase(0));
             self.cluster.scaler.scan_loop.begins(first);
@@ -46,20 +47,21 @@ impl World {
         }
     }
 
-    /// The description of an autoscaler, if the cluster has it.
+    /// Returns the autoscaler's configuration, if the cluster runs it.
     pub(crate) fn planned_scaler(&self, scaler: Scaler) -> Option<&NodeAutoscaler> {
         let mut both = self.model.autoscaler.iter().chain(&self.model.objects.node_autoscaling.second);
-        both.find(|planned| (planned.kind == AutoscalerKind::Karpenter) == (scaler == Scaler::Karpenter))
+        both.find(|config| (config.kind == AutoscalerKind::Karpenter) == (scaler == Scaler::Karpenter))
     }
 
-    /// Whether an autoscaler's pods compete for a lease. A single Cluster Autoscaler pod acts as soon as it works.
+    /// Returns whether the autoscaler's pods compete for a lease. A single Cluster Autoscaler pod acts as soon as it
+    /// works.
     fn elects_leader(&self, scaler: Scaler) -> bool {
-        let deployment = self.planned_scaler(scaler).and_then(|planned| planned.deployment);
+        let deployment = self.planned_scaler(scaler).and_then(|config| config.deployment);
         let replicas = deployment.map_or(0, |deployment| self.model.deployments[deployment].replicas);
         replicas > 1 || replicas == 1 && scaler == Scaler::Karpenter
     }
 
-    /// A pod is unschedulable. Each autoscaler sees it and may add a node for it, unaware of the other one.
+    /// Reports an unschedulable pod to the autoscalers. Each may add a node for it, unaware of the other one.
     pub(crate) fn node_autoscaler_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.model.autoscaler.is_none() || self.cluster.pods[pod.index()].is_daemon() {
             return;
@@ -74,7 +76,7 @@ impl World {
         }
     }
 
-    /// A pod that had found no room is Ready, or gone.
+    /// Stops tracking a previously unschedulable pod, which is Ready or deleted.
     pub(crate) fn pod_without_room_ends(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
         if self.is_for_fargate(pod) {
             return self.fargate_pod_ends(now, pod, is_ready);
@@ -94,7 +96,7 @@ impl World {
         }
     }
 
-    /// Notes how far an instance is that was launched for pods without room.
+    /// Records a startup step of an instance on the timeline, if the cluster has a node autoscaler.
     pub(crate) fn note_on_the_way(&mut self, now: SimTime, node: NodeId, kind: EventKind, what: &str) {
         if self.model.autoscaler.is_some() {
             let state = &self.cluster.nodes[node.index()];
@@ -105,13 +107,13 @@ impl World {
         }
     }
 
-    /// Whether a pod of the autoscaler runs, and reaches the API by the service `kubernetes`.
+    /// Returns whether an autoscaler pod is serving and reaches the API server through the `kubernetes` Service.
     fn autoscaler_pod_works(&self, pod: PodId) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| state.standing().serving) else { return false };
         let origin = self.origin_of(node);
-        let places = self.network.interfaces.endpoints();
-        let mut addresses = (0..places.len()).filter_map(|nth| places.nth(nth));
+        let endpoints = self.network.interfaces.endpoints();
+        let mut addresses = (0..endpoints.len()).filter_map(|nth| endpoints.nth(nth));
         let mut draw = self.key.draw(CALL, 1 << 32 | u64::from(pod.0), 0);
         addresses.any(|address| matches!(self.behind(origin, address, &mut draw), Far::Answers(_)))
     }
@@ -125,14 +127,13 @@ impl World {
         })
     }
 
-    /// Lets a single Cluster Autoscaler pod act as soon as it works.
     pub(crate) fn autoscaler_pod_acts(&mut self, now: SimTime, calendar: &mut Calendar) {
         if !self.elects_leader(Scaler::ClusterAutoscaler) {
             self.renew_or_elect(now, Scaler::ClusterAutoscaler, SimDuration::ZERO, calendar);
         }
     }
 
-    /// The pods of the autoscalers check their leases.
+    /// Renews or acquires the lease of each autoscaler that elects a leader.
     #[cold]
     pub(crate) fn autoscaler_lease(&mut self, now: SimTime, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.cluster_autoscaler;
@@ -170,24 +171,24 @@ impl World {
         self.planned_scaler(scaler).map_or("no autoscaler", NodeAutoscaler::name)
     }
 
-    /// Whether an autoscaler can act now: its leader works and reaches AWS. EKS Auto Mode can as long as the other
-    /// controllers of the control plane do.
+    /// Returns whether an autoscaler can act now, and updates the stall metric. Its leader must work and reach AWS. EKS
+    /// Auto Mode can act whenever the cloud controller manager has a leader.
     pub(crate) fn autoscaler_acts(&mut self, now: SimTime, scaler: Scaler) -> bool {
-        let acts = self.autoscaler_can_act(now, scaler);
+        let can_act = self.autoscaler_can_act(now, scaler);
         let state = &mut self.cluster.autoscaler;
-        state.lease_mut(scaler).is_stalled = !acts;
-        let all_act = Scaler::BOTH.into_iter().all(|scaler| !state.lease(scaler).is_stalled);
-        self.cluster.scaling.autoscaler_acts(now, !state.unschedulable.is_empty(), all_act);
-        acts
+        state.lease_mut(scaler).is_stalled = !can_act;
+        let all_can_act = Scaler::BOTH.into_iter().all(|scaler| !state.lease(scaler).is_stalled);
+        self.cluster.scaling.autoscaler_acts(now, !state.unschedulable.is_empty(), all_can_act);
+        can_act
     }
 
     fn autoscaler_can_act(&mut self, now: SimTime, scaler: Scaler) -> bool {
-        let Some(planned) = self.planned_scaler(scaler) else { return false };
-        if planned.deployment.is_none() {
+        let Some(config) = self.planned_scaler(scaler) else { return false };
+        if config.deployment.is_none() {
             return self.leader(Component::CloudControllerManager).is_some();
         }
         let Some(pod) = self.cluster.autoscaler.lease(scaler).holder() else { return false };
-        let Some((why, nat)) = self.why_leader_is_stalled(scaler, pod) else {
+        let Some((reason, nat)) = self.why_leader_is_stalled(scaler, pod) else {
             if scaler == Scaler::Karpenter {
                 self.cluster.karpenter.has_started = true;
                 return true;
@@ -200,45 +201,46 @@ impl World {
             let name = self.scaler_name(scaler);
             let lacks_aws = self.autoscaler_pod_works(pod);
             let note = || {
-                let message = Message::from(format!("{name} cannot add nodes for unschedulable pods: {why}"));
-                if lacks_aws { message.with_reason(why).with_nat_gateway(nat) } else { message }
+                let message = Message::from(format!("{name} cannot add nodes for unschedulable pods: {reason}"));
+                if lacks_aws { message.with_reason(reason).with_nat_gateway(nat) } else { message }
             };
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerIdle, scaler as u64, note);
         }
         false
     }
 
-    /// Why a leader cannot act, with the zone of the failed NAT gateway if that is the cause.
+    /// Returns why a leader cannot act, with the zone of the failed NAT gateway if that is the cause.
     fn why_leader_is_stalled(&self, scaler: Scaler, pod: PodId) -> Option<(String, Option<ZoneId>)> {
         let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| self.autoscaler_pod_works(pod)) else {
             return Some(("its pod is not running or cannot reach the API server".to_owned(), None));
         };
         let site = self.origin_of(node).site;
-        let needs = match scaler {
+        let required = match scaler {
             Scaler::ClusterAutoscaler => [AwsService::Sts, AwsService::Autoscaling],
             Scaler::Karpenter => [AwsService::Sts, AwsService::Ec2],
         };
-        if let Some(service) = self.network_view().first_unreachable(site, &needs) {
-            let why = format!(
+        if let Some(service) = self.network_view().first_unreachable(site, &required) {
+            let reason = format!(
                 "AWS {} is unreachable: {}",
                 service.name(),
                 self.network_view().unreachable_reason(site, service)
             );
-            return Some((why, self.network_view().failed_nat_to_service(site, service)));
+            return Some((reason, self.network_view().failed_nat_to_service(site, service)));
         }
         if scaler == Scaler::ClusterAutoscaler || self.cluster.karpenter.has_started {
             return None;
         }
         // Karpenter keeps the cluster's endpoint and the AMIs once it has them, so only the routes matter, not outages.
-        let (ways, settings) = (self.vpc.ways(site), &self.model.objects.node_autoscaling.karpenter);
-        let lacks_eks = !settings.knows_cluster_endpoint && !ways.reaches(AwsService::Eks, true);
-        let lacks_ssm = !settings.has_ssm_endpoint && !ways.internet && self.model.karpenter_resolves_amis();
+        let (routes, settings) = (self.vpc.ways(site), &self.model.objects.node_autoscaling.karpenter);
+        let lacks_eks = !settings.knows_cluster_endpoint && !routes.reaches(AwsService::Eks, true);
+        let lacks_ssm = !settings.has_ssm_endpoint && !routes.internet && self.model.karpenter_resolves_amis();
         let (_, service) = [(lacks_eks, "eks"), (lacks_ssm, "ssm")].into_iter().find(|(lacks, _)| *lacks)?;
-        let why = format!("AWS {service} is unreachable: the subnet has no internet access and no VPC endpoint for it");
-        Some((why, None))
+        let reason =
+            format!("AWS {service} is unreachable: the subnet has no internet access and no VPC endpoint for it");
+        Some((reason, None))
     }
 
-    /// Whether Karpenter receives a Spot interruption notice now, and can act on it.
+    /// Returns whether Karpenter would receive a Spot interruption notice now and could act on it.
     pub(crate) fn karpenter_handles_interruption(&mut self, now: SimTime) -> bool {
         if !self.autoscaler_acts(now, Scaler::Karpenter) {
             return false;
@@ -247,23 +249,23 @@ impl World {
         // EKS Auto Mode has no pod and needs no queue.
         let Some(node) = leader.and_then(|pod| self.cluster.pods[pod.index()].node) else { return true };
         let settings = &self.model.objects.node_autoscaling.karpenter;
-        let ways = self.vpc.ways(self.origin_of(node).site);
-        let has_internet = ways.internet && self.network_view().has_egress(self.cluster.zone_of(node), ways.nat);
+        let routes = self.vpc.ways(self.origin_of(node).site);
+        let has_internet = routes.internet && self.network_view().has_egress(self.cluster.zone_of(node), routes.nat);
         !settings.lacks_interruption_queue && (settings.has_sqs_endpoint || has_internet)
     }
 
-    /// What a pod's annotations and volumes say about removing its node.
+    /// Returns the settings of a pod that restrict the removal of its node.
     pub(crate) fn disruption_rules_of(&self, pod: PodId) -> DisruptionRules {
         let workload = self.cluster.pods[pod.index()].deployment;
         self.cluster.autoscaler.rules.get(workload.index()).copied().unwrap_or_default()
     }
 
-    /// The Node of a dump that a node stands for.
+    /// Returns the Node object from the cluster dump that a node was created from.
     pub(crate) fn observed_node(&self, node: NodeId) -> Option<&crate::objects::Node> {
         self.cluster.observed_index(node).map(|index| &self.model.objects.nodes[index])
     }
 
-    /// Pods that have a node, or are gone, are no longer without room.
+    /// Removes the pods that have been bound or deleted from the unschedulable pods.
     pub(crate) fn forget_placed_pods(&mut self) {
         let pods = &self.cluster.pods;
         self.cluster.autoscaler.unschedulable.retain(|(_, pod, _)| {
@@ -272,14 +274,14 @@ impl World {
         });
     }
 
-    /// The pods without room that are at least so old, by workload.
+    /// Groups the unschedulable pods that are at least `delay` old into demands.
     pub(crate) fn demands(&self, now: SimTime, delay: SimDuration) -> Vec<Demand> {
         let mut demands: Vec<Demand> = Vec::new();
         for (_, pod, _) in &self.cluster.autoscaler.unschedulable {
             let state = &self.cluster.pods[pod.index()];
             let is_nominated = self.cluster.nominations.iter().any(|nomination| nomination.pod == *pod);
-            let is_out = is_nominated || state.is_gated || matches!(state.owner(), Owner::DaemonSet(_));
-            if now < state.created + delay || is_out {
+            let is_excluded = is_nominated || state.is_gated || matches!(state.owner(), Owner::DaemonSet(_));
+            if now < state.created + delay || is_excluded {
                 continue;
             }
             self.demand_of(*pod).join(&mut demands);
@@ -287,23 +289,24 @@ impl World {
         demands
     }
 
-    /// What a pod would need on another node.
+    /// Returns the demand for rescheduling one pod.
     pub(crate) fn demand_of(&self, pod: PodId) -> Demand {
         let workload = self.cluster.pods[pod.index()].deployment;
-        let (zone, needs) = (self.cluster.volumes.zone_of(pod), self.cluster.placement.needs_of(workload));
-        Demand { workload, zone, pods: 1, needs }
+        let (zone, required) = (self.cluster.volumes.zone_of(pod), self.cluster.placement.needs_of(workload));
+        Demand { workload, zone, pods: 1, needs: required }
     }
 
-    /// Notes how long the pods had waited for which nodes are ordered now: the oldest of each workload come first.
+    /// Marks the pods for which nodes were just requested, oldest first, and records how long they waited. `helped` is
+    /// their number for each demand.
     pub(crate) fn count_ordered(&mut self, now: SimTime, demands: &[Demand], helped: &[u32]) {
         let mut left = helped.to_vec();
-        for (since, pod, is_ordered) in &mut self.cluster.autoscaler.unschedulable {
+        for (since, pod, is_requested) in &mut self.cluster.autoscaler.unschedulable {
             let workload = self.cluster.pods[pod.index()].deployment;
             let zone = self.cluster.volumes.zone_of(*pod);
-            let of = demands.iter().position(|demand| demand.workload == workload && demand.zone == zone);
-            if let Some(left) = of.map(|index| &mut left[index]).filter(|left| **left > 0 && !*is_ordered) {
+            let position = demands.iter().position(|demand| demand.workload == workload && demand.zone == zone);
+            if let Some(left) = position.map(|index| &mut left[index]).filter(|left| **left > 0 && !*is_requested) {
                 *left -= 1;
-                *is_ordered = true;
+                *is_requested = true;
                 self.cluster.scaling.nodes_are_ordered(now, *since);
             }
         }

@@ -14,13 +14,13 @@ const ADDRESS: Purpose = Purpose::new("listing/address");
 const LETTERS: Purpose = Purpose::new("listing/letters");
 const HASH: Purpose = Purpose::new("listing/hash");
 
-/// The letters of generated names (Kubernetes, util/rand).
+/// The characters of generated names, from Kubernetes' `util/rand`.
 const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
-/// The host of the address of `kube-dns` in the range of services, as EKS gives it.
+/// The host number that EKS gives `kube-dns` in the Service CIDR.
 const KUBE_DNS_HOST: u32 = 10;
 
 impl World {
-    /// What the creation of the cluster came to, if it was created in the run.
+    /// Returns the record of the cluster's creation, if it was created in the run.
     pub(crate) fn creation_record(&self) -> Option<CreationRecord> {
         let (creation, plan) = (self.creation.as_ref()?, self.model.creation.as_ref()?);
         let task = |(index, task): (usize, &crate::plan::CreationTask)| {
@@ -50,7 +50,7 @@ impl World {
         })
     }
 
-    /// What `kubectl get` lists now.
+    /// Returns the nodes, DaemonSets, pods and Services at `now`.
     pub(crate) fn listing(&self, now: SimTime) -> Listing {
         let mut services = vec![ServiceLine {
             namespace: "default".to_owned(),
@@ -58,7 +58,7 @@ impl World {
             address: self.model.cluster.network.kubernetes_service().to_string(),
             ports: "443/TCP".to_owned(),
         }];
-        if self.model.deployments.iter().any(|planned| planned.name == "coredns") {
+        if self.model.deployments.iter().any(|config| config.name == "coredns") {
             services.push(ServiceLine {
                 namespace: "kube-system".to_owned(),
                 name: "kube-dns".to_owned(),
@@ -101,14 +101,14 @@ impl World {
         lines.collect()
     }
 
-    /// `ip-192-168-1-2.eu-west-1.compute.internal`.
+    /// Returns a node name such as `ip-192-168-1-2.eu-west-1.compute.internal`.
     fn node_name(&self, node: NodeId) -> String {
         let state = &self.cluster.nodes[node.index()];
         let (zones, subnets) = self.model.cluster.places_of(state.group.index());
         let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node lies in a zone of its group");
         let subnet = &self.model.cluster.network.subnets[subnets[nth]];
         let mut draw = self.key.draw(ADDRESS, subnets[nth] as u64, 0);
-        // A step that shares no divisor with the size visits every address once.
+        // A step that is coprime with the subnet's size visits every address once.
         let (first, size) = (draw.below(u64::from(subnet.size().max(1))), u64::from(subnet.size().max(1)));
         let step = (1..).map(|n| size / 3 * 2 + n).find(|step| coprime(*step, size)).expect("some number is");
         let address = subnet.address(((first + step * u64::from(node.0)) % size) as u32);
@@ -122,36 +122,36 @@ impl World {
 
     fn daemon_set_lines(&self) -> Vec<DaemonSetLine> {
         let sets = self.model.cluster.daemon_sets.iter().enumerate();
-        let there = sets.filter(|(index, _)| self.cluster.daemon_sets[*index].exists);
-        let line = |(index, planned): (usize, &crate::plan::DaemonSet)| {
+        let existing = sets.filter(|(index, _)| self.cluster.daemon_sets[*index].exists);
+        let line = |(index, config): (usize, &crate::plan::DaemonSet)| {
             let id = self.cluster.daemon_set_id(index);
             let nodes = (0..self.cluster.node_count()).map(NodeId);
             let pods = self.cluster.pods.iter().filter(|pod| pod.is_daemon() && pod.deployment == id);
             DaemonSetLine {
-                name: planned.name.clone(),
+                name: config.name.clone(),
                 desired: nodes.filter(|node| self.daemon_may_run(id, *node)).count() as u32,
                 ready: pods.filter(|pod| pod.is_ready()).count() as u32,
             }
         };
-        there.map(line).collect()
+        existing.map(line).collect()
     }
 
     fn pod_lines(&self, now: SimTime) -> Vec<PodLine> {
-        let there = self.cluster.pods.iter().filter(|pod| pod.object() != Object::Gone);
-        let mut lines: Vec<PodLine> = there.map(|pod| self.pod_line(now, pod)).collect();
+        let existing = self.cluster.pods.iter().filter(|pod| pod.object() != Object::Gone);
+        let mut lines: Vec<PodLine> = existing.map(|pod| self.pod_line(now, pod)).collect();
         lines.sort_by(|one, other| (&one.namespace, &one.name).cmp(&(&other.namespace, &other.name)));
         lines
     }
 
     fn pod_line(&self, now: SimTime, pod: &Pod) -> PodLine {
-        let of = pod.deployment;
-        let owner = self.model.workload_name(of.index());
+        let workload = pod.deployment;
+        let owner = self.model.workload_name(workload.index());
         let namespace =
-            self.model.deployments.get(of.index()).map_or("kube-system", |planned| planned.namespace.as_str());
+            self.model.deployments.get(workload.index()).map_or("kube-system", |config| config.namespace.as_str());
         let letters = self.letters(LETTERS, pod.entity(), 5);
         let name = match pod.is_daemon() {
             true => format!("{owner}-{letters}"),
-            false => format!("{owner}-{}-{letters}", self.hash_of_set(of, pod.revision)),
+            false => format!("{owner}-{}-{letters}", self.hash_of_set(workload, pod.revision)),
         };
         PodLine {
             namespace: namespace.to_owned(),
@@ -163,7 +163,7 @@ impl World {
         }
     }
 
-    /// No two templates of a Deployment share one.
+    /// Returns the `pod-template-hash` of a Deployment's revision.
     fn hash_of_set(&self, deployment: WorkloadId, revision: u32) -> String {
         self.letters(HASH, (u64::from(deployment.0) << 8) + u64::from(revision), 10)
     }

@@ -1,4 +1,10 @@
-//! A node group keeps its size: instance found impaired -> terminated -> launch where there are fewest -> `instance.rs`.
+//! Auto Scaling groups: launching and terminating instances to reach the desired size.
+//!
+//! ```text
+//! below the desired size -> launch in the smallest zone with capacity -> the instance boots
+//! above it -> choose an instance in the largest zone -> drain it if the group is managed -> terminate
+//! instance fails its health check -> terminated -> replaced
+//! ```
 
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
@@ -19,7 +25,7 @@ const LAUNCH: Purpose = Purpose::new("instance/launch");
 const RETIRED: Purpose = Purpose::new("instance/retired");
 
 impl World {
-    /// A group gets another desired size, or other bounds.
+    /// Applies the plan step `index`, which changes a group's desired, minimum or maximum size.
     pub(crate) fn resize_node_group(
         &mut self,
         now: SimTime,
@@ -41,12 +47,11 @@ impl World {
         self.scale_node_group(now, group, desired, calendar);
     }
 
-    /// A node group wants another number of instances.
     pub(crate) fn scale_node_group(&mut self, now: SimTime, group: GroupId, desired: u32, calendar: &mut Calendar) {
         self.scale_node_group_by(now, group, desired, None, calendar);
     }
 
-    /// The same, for a reason.
+    /// Sets a group's desired size and reconciles the group.
     pub(crate) fn scale_node_group_by(
         &mut self,
         now: SimTime,
@@ -62,16 +67,16 @@ impl World {
         let wanted = state.wanted();
         let subject = Involved::from(group).with_key(u64::from(wanted)).scaling_in(wanted < before);
         let note = || format!("node group {name} is scaled from {before} to {}", counted(wanted as usize, "instance"));
-        let story = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupScaled, subject, note);
-        self.cluster.groups[group.index()].story = story;
+        let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupScaled, subject, note);
+        self.cluster.groups[group.index()].story = event;
         self.node_group(now, group, calendar);
     }
 
-    /// A node group compares what it has with what it wants.
+    /// Launches or removes instances until a group has its desired size.
     #[cold]
     pub(crate) fn node_group(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         if self.is_of_pool(group) {
-            return; // Karpenter knows how many it wants
+            return; // Karpenter decides the size of a NodePool.
         }
         self.cluster.groups[group.index()].looks();
         while self.cluster.groups[group.index()].has() < self.cluster.groups[group.index()].size() {
@@ -95,7 +100,7 @@ impl World {
         self.zones_may_be_uneven(now, group, calendar);
     }
 
-    /// What keeps a group from having the instances that it wants, if something does.
+    /// Sets the reason why a group is below its desired size, and updates the metrics of limited capacity.
     fn group_is_limited(&mut self, now: SimTime, group: GroupId, limit: Option<Limit>) {
         self.cluster.groups[group.index()].limit = limit;
         for limit in [Limit::Capacity, Limit::Throttling] {
@@ -104,34 +109,37 @@ impl World {
         }
     }
 
-    /// Whether a group can launch nothing in a zone: no power, no instances, no address; or may not.
+    /// Returns whether a group can launch none of its offerings in a zone.
     pub(crate) fn lacks_capacity(&self, group: GroupId, zone: ZoneId) -> bool {
         self.next_offering(group, zone).is_none()
     }
 
-    /// The same of one of its offerings.
+    /// Returns whether launching an offering in a zone would fail, because of a zonal shift, a power loss, an EC2
+    /// outage, insufficient capacity, the vCPU quota or a full subnet.
     pub(crate) fn lacks_offering(&self, group: GroupId, zone: ZoneId, offering: OfferingId) -> bool {
         self.keeps_out_of(group) == Some(zone)
             || !self.zones.has_power(zone)
             || self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE).is_some()
-            || self.shortages().any(|(short, _)| short.include(group, zone, self.model.cluster.offering(offering)))
+            || self
+                .shortages()
+                .any(|(shortage, _)| shortage.include(group, zone, self.model.cluster.offering(offering)))
             || self.quota_in_the_way(self.model.cluster.offering(offering)).is_some()
             || !self.has_address_for_node(group.index(), zone)
     }
 
-    /// What a group launches next in a zone: the first of its offerings that is to be had there. Where it mixes On-Demand
-    /// with Spot instances, only what it has too few of counts.
+    /// Returns the first of a group's offerings that is available in a zone. With a mixed instances policy, considers
+    /// only the capacity type that is below its target.
     fn next_offering(&self, group: GroupId, zone: ZoneId) -> Option<OfferingId> {
-        let (cluster, planned) = (&self.model.cluster, &self.model.cluster.node_groups[group.index()]);
-        let wants_spot = planned.mix.map(|mix| {
-            let stays =
+        let (cluster, config) = (&self.model.cluster, &self.model.cluster.node_groups[group.index()]);
+        let needs_spot = config.mix.map(|mix| {
+            let is_in_service =
                 |node: &&Node| node.group == group && !node.is_cordoned() && node.instance() != Instance::Terminated;
-            let own = self.cluster.nodes.iter().filter(stays);
-            let on_demand = own.filter(|node| !cluster.offering(node.offering).spot).count() as u32;
+            let instances = self.cluster.nodes.iter().filter(is_in_service);
+            let on_demand = instances.filter(|node| !cluster.offering(node.offering).spot).count() as u32;
             on_demand >= mix.on_demand_of(self.cluster.groups[group.index()].has() + 1)
         });
-        let offerings = (cluster.first_offering(group.index()).0..).map(OfferingId).zip(&planned.offerings);
-        let mut fitting = offerings.filter(|(_, offering)| wants_spot.is_none_or(|spot| spot == offering.spot));
+        let offerings = (cluster.first_offering(group.index()).0..).map(OfferingId).zip(&config.offerings);
+        let mut fitting = offerings.filter(|(_, offering)| needs_spot.is_none_or(|spot| spot == offering.spot));
         fitting.find(|(id, _)| !self.lacks_offering(group, zone, *id)).map(|(id, _)| id)
     }
 
@@ -140,9 +148,9 @@ impl World {
         self.group_is_limited(now, group, Some(Limit::Capacity));
         if self.cluster.groups[group.index()].must_retry() {
             let name = &self.model.cluster.node_groups[group.index()].name;
-            let (cause, what) = self.why_no_launch(group, &self.model.cluster.node_groups[group.index()].zones);
+            let (cause, missing) = self.why_no_launch(group, &self.model.cluster.node_groups[group.index()].zones);
             let text =
-                format!("node group {name} cannot launch an instance and will retry: no {what} in any of its zones");
+                format!("node group {name} cannot launch an instance and will retry: no {missing} in any of its zones");
             let note = self.launch_refusal(group, &self.model.cluster.node_groups[group.index()].zones, text);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupNoCapacity, group, || note);
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
@@ -156,7 +164,7 @@ impl World {
         }
     }
 
-    /// What a group lacks in each of these zones, and the fact that brought it.
+    /// Explains a group's failed launch in `zones`: returns the causing timeline event and the missing resource.
     pub(crate) fn why_no_launch(&self, group: GroupId, zones: &[ZoneId]) -> (Cause, &'static str) {
         if let Some(outage) = self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE) {
             return (outage.cause, "response from the EC2 API");
@@ -165,46 +173,46 @@ impl World {
         if let Some(quota) = offerings.find_map(|offering| self.quota_in_the_way(offering)) {
             return (quota.cause, "vCPU quota left");
         }
-        let short = self.shortages().find(|(short, _)| zones.iter().any(|zone| short.concern(group, *zone)));
-        let dark = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
+        let shortage = self.shortages().find(|(shortage, _)| zones.iter().any(|zone| shortage.concern(group, *zone)));
+        let power_loss = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
         let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
-        match short.filter(|_| !self.lacks_only_addresses(group, zones)) {
-            Some((_, cause)) => (cause.or(dark), "capacity"),
-            None if has_power => (dark, "free IP address"),
-            None => (dark, "capacity"),
+        match shortage.filter(|_| !self.lacks_only_addresses(group, zones)) {
+            Some((_, cause)) => (cause.or(power_loss), "capacity"),
+            None if has_power => (power_loss, "free IP address"),
+            None => (power_loss, "capacity"),
         }
     }
 
-    /// Whether EC2 has an instance for a group in one of some zones, but the subnet there has no address for it.
+    /// Returns whether one of the zones has EC2 capacity for a group but no free IP address.
     fn lacks_only_addresses(&self, group: GroupId, zones: &[ZoneId]) -> bool {
         let offerings = &self.model.cluster.node_groups[group.index()].offerings;
         zones.iter().copied().filter(|zone| self.zones.has_power(*zone)).any(|zone| {
-            let is_available = |offering| !self.shortages().any(|(short, _)| short.include(group, zone, offering));
+            let is_available =
+                |offering| !self.shortages().any(|(shortage, _)| shortage.include(group, zone, offering));
             !self.has_address_for_node(group.index(), zone) && offerings.iter().any(is_available)
         })
     }
 
-    /// The message of a refused launch, with EC2's error code if a subnet is full.
+    /// Builds the message of a failed launch, with EC2's error code if a subnet is full.
     pub(crate) fn launch_refusal(&self, group: GroupId, zones: &[ZoneId], text: String) -> Message {
         let message = Message::from(text);
         if self.lacks_only_addresses(group, zones) { message.with_reason(SUBNET_IS_FULL) } else { message }
     }
 
-    /// EC2 throttles the launches of the account: the group goes on when it may. Groups that wait do not ask at one
-    /// instant.
+    /// Retries a throttled launch at `at`. Groups are staggered so that they do not all retry at once.
     fn wait_for_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
         self.group_is_limited(now, group, Some(Limit::Throttling));
         if self.cluster.groups[group.index()].must_retry() {
             let name = &self.model.cluster.node_groups[group.index()].name;
-            let story = self.cluster.groups[group.index()].story;
+            let cause = self.cluster.groups[group.index()].story;
             let note = || format!("EC2 throttles RunInstances: node group {name} launches instances one at a time");
-            self.metrics.timeline.record(now, Weight::Step, story, EventKind::GroupThrottled, group, note);
-            let apart = self.model.parameters.controllers.pace * u64::from(group.0);
-            calendar.schedule(at + apart, Event::NodeGroup(group));
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupThrottled, group, note);
+            let stagger = self.model.parameters.controllers.pace * u64::from(group.0);
+            calendar.schedule(at + stagger, Event::NodeGroup(group));
         }
     }
 
-    /// The launches for which EC2 has no capacity, each with the event of its fault.
+    /// Returns the launches for which EC2 has no capacity, each with the event of its fault.
     fn shortages(&self) -> impl Iterator<Item = (&Launches, Cause)> {
         self.faults.active().filter_map(|fault| match (&fault.target, &fault.effect) {
             (Target::Launches(launches), Effect::Stop) => Some((launches, fault.cause)),
@@ -215,11 +223,11 @@ impl World {
     fn launch(&mut self, now: SimTime, group: GroupId, zone: ZoneId, calendar: &mut Calendar) {
         let offering = self.next_offering(group, zone).expect("a group grows where it can launch something");
         let replaced = self.cluster.groups[group.index()].replaces_one();
-        let planned = &self.model.cluster.node_groups[group.index()];
+        let config = &self.model.cluster.node_groups[group.index()];
         let instance_type = &self.model.cluster.offering(offering).instance_type;
-        // Said only where it is not what the group would rather have.
-        let is_other = *instance_type != planned.preferred().instance_type;
-        let of_type = if is_other { format!("{instance_type} ") } else { String::new() };
+        // The message names the instance type only if it is a fallback.
+        let is_fallback = *instance_type != config.preferred().instance_type;
+        let of_type = if is_fallback { format!("{instance_type} ") } else { String::new() };
         let name = self.zone_name(zone);
         let (kind, what) = match replaced.is_some() {
             true => (EventKind::InstanceReplaced, "replacement "),
@@ -228,51 +236,51 @@ impl World {
         let cause = replaced.unwrap_or(self.cluster.groups[group.index()].story);
         let note = || format!("{what}{of_type}instance launched in {name}");
         let subject = Involved::from(zone).with_key(u64::from(offering.0));
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, note);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, note);
         let launch = Launch { group, offering, zone };
-        let node = self.order_instance(launch, story, replaced.is_some());
-        let law = self.model.parameters.node_group.launch_time.clone();
-        self.after(now, node, &law, LAUNCH, InstanceStep::Launched, calendar);
+        let node = self.order_instance(launch, event, replaced.is_some());
+        let distribution = self.model.parameters.node_group.launch_time.clone();
+        self.after(now, node, &distribution, LAUNCH, InstanceStep::Launched, calendar);
     }
 
-    /// An instance is ordered, and has its place and its address.
-    pub(crate) fn order_instance(&mut self, launch: Launch, story: Cause, replaces: bool) -> NodeId {
+    /// Creates the node of a newly requested instance and reserves its IP address.
+    pub(crate) fn order_instance(&mut self, launch: Launch, cause: Cause, replaces: bool) -> NodeId {
         let node = NodeId(self.cluster.node_count());
         self.cluster.groups[launch.group.index()].launched(launch.zone);
         self.cluster.probe.instance_is_launched(replaces);
         self.cluster.scaling.instance_is_launched();
         let plan = self.model.clone();
-        self.cluster.add_node(&plan, Node::ordered(launch, story, replaces));
+        self.cluster.add_node(&plan, Node::ordered(launch, cause, replaces));
         self.node_takes_address(node);
         node
     }
 
-    /// The group has noticed that an instance is impaired: it is terminated, and another takes its place.
+    /// Terminates an instance that failed its health check, so that it is replaced.
     pub(crate) fn instance_is_found_impaired(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         let name = self.zone_name(zone);
         let note = || format!("Auto Scaling terminates an unhealthy instance in {name}");
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceImpaired, zone, note);
-        self.cluster.nodes[node.index()].story = story.or(cause);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceImpaired, zone, note);
+        self.cluster.nodes[node.index()].story = event.or(cause);
         if !self.is_micro_vm(node) && !self.cluster.nodes[node.index()].is_cordoned() {
             let group = self.cluster.nodes[node.index()].group;
-            self.cluster.groups[group.index()].lost_one(story.or(cause));
+            self.cluster.groups[group.index()].lost_one(event.or(cause));
         }
         self.terminate(now, node, calendar);
     }
 
-    /// An instance is gone for good; its Node follows once it is NotReady and the cloud controller manager looks.
+    /// Terminates an instance. The cloud controller manager deletes its Node later, once that is NotReady.
     pub(crate) fn terminate(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_micro_vm = self.is_micro_vm(node);
         let state = &mut self.cluster.nodes[node.index()];
-        let (group, zone, lived) = (state.group, state.zone, state.lives());
+        let (group, zone, was_running) = (state.group, state.zone, state.lives());
         if !is_micro_vm && !state.is_cordoned() {
             self.cluster.groups[group.index()].leaves(zone);
         }
         state.terminates();
         self.bill.returns(now, node);
         self.cluster.probe.instance_is_terminated(node);
-        self.leave_no_life(now, node, lived);
+        self.leave_no_life(now, node, was_running);
         self.node_returns_addresses(node);
         if self.cluster.nodes[node.index()].ready().is_some_and(|ready| ready != Ready::True) {
             self.cluster.cloud_nodes.notice(node);
@@ -284,16 +292,17 @@ impl World {
         }
     }
 
-    /// An instance too many goes, from the zone with the most. EKS drains the nodes of a managed group first, for so long
-    /// at most; any other instance goes with all that runs on it.
+    /// Removes one surplus instance. EKS first drains a managed group's node, up to a time limit. Other instances are
+    /// terminated with their pods.
     fn retire_one(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        let stays = |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
-        let (zone, spot) = self.instance_to_shrink(group, stays);
-        let is_meant = |node: &Node| {
+        let is_in_service =
+            |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
+        let (zone, spot) = self.instance_to_shrink(group, is_in_service);
+        let is_match = |node: &Node| {
             let is_of_kind = || spot.is_none_or(|spot| self.model.cluster.offering(node.offering).spot == spot);
-            node.zone == zone && stays(node) && is_of_kind()
+            node.zone == zone && is_in_service(node) && is_of_kind()
         };
-        let index = self.cluster.nodes.iter().position(is_meant).expect("the zone with the most instances has one");
+        let index = self.cluster.nodes.iter().position(is_match).expect("the zone with the most instances has one");
         let (node, managed) = (NodeId(index as u32), self.model.cluster.node_groups[group.index()].managed);
         let (cause, name) = (self.cluster.groups[group.index()].story, self.zone_name(zone));
         let (kind, what) = match managed {
@@ -301,34 +310,35 @@ impl World {
             false => (EventKind::InstanceRetired, "terminates an instance without draining it"),
         };
         let note = || format!("scale-in {what} in {name}");
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
-        self.cluster.nodes[index].story = story.or(cause);
-        let patience = if managed { self.model.parameters.node_group.drain_limit } else { SimDuration::ZERO };
-        self.retire(now, node, patience, managed, calendar);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
+        self.cluster.nodes[index].story = event.or(cause);
+        let timeout = if managed { self.model.parameters.node_group.drain_limit } else { SimDuration::ZERO };
+        self.retire(now, node, timeout, managed, calendar);
     }
 
-    /// The zone from which an instance goes, and of a group that mixes purchase options whether that is a Spot instance: first
-    /// its share decides, then the balance of the zones.
-    fn instance_to_shrink(&self, group: GroupId, stays: impl Fn(&Node) -> bool) -> (ZoneId, Option<bool>) {
+    /// Chooses the zone to scale in and, for a mixed instances group, whether to remove a Spot Instance. The target
+    /// On-Demand fraction takes precedence over the zone balance.
+    fn instance_to_shrink(&self, group: GroupId, is_in_service: impl Fn(&Node) -> bool) -> (ZoneId, Option<bool>) {
         let balanced = || (self.cluster.groups[group.index()].zone_to_shrink(), None);
-        let planned = &self.model.cluster.node_groups[group.index()];
-        let Some(mix) = planned.mix else { return balanced() };
+        let config = &self.model.cluster.node_groups[group.index()];
+        let Some(mix) = config.mix else { return balanced() };
         let is_spot = |node: &Node| self.model.cluster.offering(node.offering).spot;
-        let own: Vec<&Node> = self.cluster.nodes.iter().filter(|node| stays(node)).collect();
-        let on_demand = own.iter().filter(|node| !is_spot(node)).count();
-        let goes = on_demand <= mix.on_demand_of(own.len().saturating_sub(1) as u32) as usize;
-        let count = |zone: &ZoneId| own.iter().filter(|node| node.zone == *zone && is_spot(node) == goes).count();
-        let fullest = planned.zones.iter().copied().rev().max_by_key(count).filter(|zone| count(zone) > 0);
-        fullest.map_or_else(balanced, |zone| (zone, Some(goes)))
+        let instances: Vec<&Node> = self.cluster.nodes.iter().filter(|node| is_in_service(node)).collect();
+        let on_demand = instances.iter().filter(|node| !is_spot(node)).count();
+        let removes_spot = on_demand <= mix.on_demand_of(instances.len().saturating_sub(1) as u32) as usize;
+        let count =
+            |zone: &ZoneId| instances.iter().filter(|node| node.zone == *zone && is_spot(node) == removes_spot).count();
+        let fullest = config.zones.iter().copied().rev().max_by_key(count).filter(|zone| count(zone) > 0);
+        fullest.map_or_else(balanced, |zone| (zone, Some(removes_spot)))
     }
 
-    /// An instance is to go, and no longer counts for its group: after some time at most, in which its pods may be evicted.
+    /// Takes an instance out of its group and terminates it within `timeout`, optionally draining it first.
     pub(crate) fn retire(
         &mut self,
         now: SimTime,
         node: NodeId,
-        patience: SimDuration,
-        drains: bool,
+        timeout: SimDuration,
+        should_drain: bool,
         calendar: &mut Calendar,
     ) {
         let index = node.index();
@@ -336,10 +346,10 @@ impl World {
         self.cluster.groups[group.index()].leaves(zone);
         self.cluster.nodes[index].cordon();
         self.cluster.placement.set_open(node, false);
-        // Instances that are to go together do so one after another.
-        let ends = now + patience + self.model.parameters.controllers.pace * index as u64;
+        // Staggers instances that are removed together.
+        let ends = now + timeout + self.model.parameters.controllers.pace * index as u64;
         calendar.schedule(ends, Event::Instance(node, self.cluster.nodes[index].life(), InstanceStep::Drained));
-        if drains {
+        if should_drain {
             for pod in self.cluster.nodes[index].pods().to_vec() {
                 self.evict(now, pod, calendar);
             }
@@ -347,22 +357,23 @@ impl World {
         }
     }
 
-    /// Whether a node is one too many, and is drained.
+    /// Returns whether an instance is out of its group and waiting for termination.
     pub(crate) fn is_retiring(&self, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
         state.is_cordoned() && state.instance() != Instance::Terminated
     }
 
-    /// A node that is one too many may have lost its last pod: its instance is terminated.
+    /// Schedules the termination of a retiring instance, if its last pod is gone.
     pub(crate) fn retired_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let mut pods = self.cluster.nodes[node.index()].pods().iter();
         if self.is_retiring(node) && pods.all(|pod| self.cluster.pods[pod.index()].is_daemon()) {
-            let law = self.model.parameters.node_group.terminate_time.clone();
-            self.after(now, node, &law, RETIRED, InstanceStep::Drained, calendar);
+            let distribution = self.model.parameters.node_group.terminate_time.clone();
+            self.after(now, node, &distribution, RETIRED, InstanceStep::Drained, calendar);
         }
     }
 
-    /// The time of an instance too many is over: what still runs on it dies with it.
+    /// Shuts down a retiring or reclaimed instance, which kills its remaining pods unless the kubelet shuts them down
+    /// gracefully.
     pub(crate) fn retired_instance_ends(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.nodes[node.index()].is_shutting_down() {
             let pods = self.cluster.nodes[node.index()].pods().iter().map(|pod| &self.cluster.pods[pod.index()]);
@@ -382,7 +393,7 @@ impl World {
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         let name = self.zone_name(zone);
         let note = || format!("an instance in {name} is terminated while its pods still serve traffic");
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsKilled, zone, note);
-        self.cluster.nodes[node.index()].story = story.or(cause);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsKilled, zone, note);
+        self.cluster.nodes[node.index()].story = event.or(cause);
     }
 }

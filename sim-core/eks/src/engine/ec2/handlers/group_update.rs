@@ -1,14 +1,14 @@
-//! EKS updates a managed node group, node by node:
+//! The rolling update of a managed node group:
 //!
 //! ```text
-//! set-up -> scale-up: two instances more for each zone -> all new nodes Ready, in every zone -> all old nodes cordoned
-//!     -> upgrade, as many old nodes at a time as may be unavailable:
-//!        EvictPod for each pod (the budget refuses: again) -> empty -> 60 s -> terminated -> the next one
-//!        15 min and not empty -> PodEvictionFailure, or by force deleted
-//!     -> scale-down, one instance after another -> done
+//! setup -> scale up by two instances per zone -> new nodes Ready in every zone -> all old nodes cordoned
+//!     -> upgrade, `maxUnavailable` old nodes at a time:
+//!        evict each pod, retrying while a budget blocks it -> empty -> 60 s -> terminated
+//!        not empty after 15 min -> PodEvictionFailure, or the pods are deleted if the update is forced
+//!     -> scale down, one instance at a time -> done
 //! ```
 //!
-//! The Auto Scaling group launches a new instance for each that is terminated. A failed update leaves everything as it is.
+//! The Auto Scaling group replaces each terminated instance. A failed update is not rolled back.
 
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node, Ready};
@@ -28,7 +28,7 @@ const LOT: Purpose = Purpose::new("update/lot");
 const TERMINATES: Purpose = Purpose::new("update/terminates");
 
 impl World {
-    /// Somebody has a managed node group updated.
+    /// Starts the update of a managed node group for the plan step `index`.
     #[inline(never)]
     pub(crate) fn update_node_group(
         &mut self,
@@ -38,46 +38,47 @@ impl World {
         (max_unavailable, force): (u32, bool),
         calendar: &mut Calendar,
     ) {
-        let busy = |update: &GroupUpdate| update.group == group && update.phase() != Phase::Ended;
-        if self.cluster.updates.iter().any(busy) {
+        let is_in_progress = |update: &GroupUpdate| update.group == group && update.phase() != Phase::Ended;
+        if self.cluster.updates.iter().any(is_in_progress) {
             return self.no_target(now, index, "node group update is rejected: another update is in progress");
         }
-        let stays = |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
+        let is_in_service =
+            |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
         let nodes = (0..).map(NodeId).zip(&self.cluster.nodes);
-        let mut old: Vec<NodeId> = nodes.filter(|(_, node)| stays(node)).map(|(id, _)| id).collect();
+        let mut old: Vec<NodeId> = nodes.filter(|(_, node)| is_in_service(node)).map(|(id, _)| id).collect();
         old.sort_by_key(|node| self.key.draw(LOT, u64::from(node.0), u64::from(index)).next_u64());
         let name = &self.model.cluster.node_groups[group.index()].name;
         let note = || format!("update of node group {name} begins: {} to replace", counted(old.len(), "node"));
         let involved = Involved::from(group).with_key(u64::from(index));
-        let story = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::UpdateBegins, involved, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::UpdateBegins, involved, note);
         let before = self.cluster.groups[group.index()].wanted();
-        self.cluster.updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, story));
+        self.cluster.updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, cause));
         let update = self.cluster.updates.len() as u16 - 1;
         self.cluster.probe.group_update_begins(now, update);
-        let law = self.model.parameters.node_group.update_setup.clone();
-        self.update_later(now, update, &law, SETUP, UpdateStep::Looks, calendar);
+        let distribution = self.model.parameters.node_group.update_setup.clone();
+        self.update_later(now, update, &distribution, SETUP, UpdateStep::Looks, calendar);
     }
 
     fn update_later(
         &mut self,
         now: SimTime,
         update: u16,
-        law: &Law,
+        distribution: &Law,
         purpose: Purpose,
         step: UpdateStep,
         calendar: &mut Calendar,
     ) {
-        let looks = self.cluster.updates[usize::from(update)].looks();
-        let time = law.duration(&mut self.key.draw(purpose, u64::from(update), u64::from(looks)));
+        let poll = self.cluster.updates[usize::from(update)].looks();
+        let time = distribution.duration(&mut self.key.draw(purpose, u64::from(update), u64::from(poll)));
         calendar.schedule(now + time, Event::GroupUpdate(update, step));
     }
 
     fn update_looks_later(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
-        let law = self.model.parameters.node_group.update_look.clone();
-        self.update_later(now, update, &law, LOOK, UpdateStep::Looks, calendar);
+        let distribution = self.model.parameters.node_group.update_look.clone();
+        self.update_later(now, update, &distribution, LOOK, UpdateStep::Looks, calendar);
     }
 
-    /// Handles a step of an update; one that has ended does nothing.
+    /// Handles a step of an update. Does nothing if the update has ended.
     #[inline(never)]
     pub(crate) fn group_update(&mut self, now: SimTime, update: u16, step: UpdateStep, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
@@ -94,8 +95,8 @@ impl World {
                 self.drain_takes_too_long(now, update, node, calendar)
             }
             (UpdateStep::Settled(node), _) => {
-                let law = self.model.parameters.node_group.terminate_time.clone();
-                let time = law.duration(&mut self.key.draw(TERMINATES, u64::from(node.0), u64::from(update)));
+                let distribution = self.model.parameters.node_group.terminate_time.clone();
+                let time = distribution.duration(&mut self.key.draw(TERMINATES, u64::from(node.0), u64::from(update)));
                 calendar.schedule(now + time, Event::GroupUpdate(update, UpdateStep::Terminated(node)));
             }
             (UpdateStep::Terminated(node), _) => {
@@ -111,12 +112,12 @@ impl World {
 
     fn note_update_of_group(&mut self, now: SimTime, update: u16, kind: EventKind, what: &str) -> Cause {
         let state = &self.cluster.updates[usize::from(update)];
-        let (story, name) = (state.story, &self.model.cluster.node_groups[state.group.index()].name);
+        let (cause, name) = (state.story, &self.model.cluster.node_groups[state.group.index()].name);
         let note = || format!("update of node group {name} {what}");
         let involved = Involved::from(state.group).with_key(u64::from(update));
-        let noted = self.metrics.timeline.record(now, Weight::Turn, story, kind, involved, note).or(story);
-        self.cluster.updates[usize::from(update)].story = noted;
-        noted
+        let event = self.metrics.timeline.record(now, Weight::Turn, cause, kind, involved, note).or(cause);
+        self.cluster.updates[usize::from(update)].story = event;
+        event
     }
 
     fn update_scales_up(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
@@ -126,45 +127,46 @@ impl World {
         state.surplus = surge;
         state.turns(Phase::ScaleUp);
         let what = format!("scales up by {}", counted(surge as usize, "instance"));
-        let story = self.note_update_of_group(now, update, EventKind::UpdateScaleUp, &what);
-        self.cluster.groups[group.index()].surges(surge, story);
+        let cause = self.note_update_of_group(now, update, EventKind::UpdateScaleUp, &what);
+        self.cluster.groups[group.index()].surges(surge, cause);
         self.node_group(now, group, calendar);
         let limit = now + self.model.parameters.creation.group_join_limit;
         calendar.schedule(limit, Event::GroupUpdate(update, UpdateStep::GivesUp));
         self.update_looks_later(now, update, calendar);
     }
 
-    /// With new nodes in every zone that has old ones, and all of them Ready, the old ones are cordoned.
+    /// Cordons the old nodes once all new nodes are Ready and every zone with an old node has a new one.
     fn update_looks_for_new_nodes(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
         let is_new = |(id, node): &(NodeId, &Node)| {
-            let stays = !node.is_cordoned() && node.instance() != Instance::Terminated;
-            node.group == state.group && stays && !state.replaces(*id)
+            let is_in_service = !node.is_cordoned() && node.instance() != Instance::Terminated;
+            node.group == state.group && is_in_service && !state.replaces(*id)
         };
         let new = || (0..).map(NodeId).zip(&self.cluster.nodes).filter(is_new).map(|(_, node)| node);
-        let is_there = |zone| new().any(|node| node.zone == zone);
+        let has_new_node = |zone| new().any(|node| node.zone == zone);
         let all_ready = new().all(|node| node.ready() == Some(Ready::True));
-        let stays = |node: &&NodeId| self.cluster.nodes[node.index()].instance() != Instance::Terminated;
-        if !all_ready || !state.old().iter().filter(stays).all(|node| is_there(self.cluster.zone_of(*node))) {
+        let is_in_service = |node: &&NodeId| self.cluster.nodes[node.index()].instance() != Instance::Terminated;
+        if !all_ready || !state.old().iter().filter(is_in_service).all(|node| has_new_node(self.cluster.zone_of(*node)))
+        {
             return self.update_looks_later(now, update, calendar);
         }
         let old = state.old().to_vec();
         self.cluster.updates[usize::from(update)].turns(Phase::Upgrade);
-        let story = self.note_update_of_group(
+        let cause = self.note_update_of_group(
             now,
             update,
             EventKind::UpdateUpgrade,
             "cordons the old nodes: the new nodes are Ready",
         );
         for node in old {
-            self.cluster.nodes[node.index()].story = story;
-            self.cordon_for_removal(now, node, story, calendar);
+            self.cluster.nodes[node.index()].story = cause;
+            self.cordon_for_removal(now, node, cause, calendar);
         }
         let wait = now + self.model.parameters.node_group.update_wait;
         self.update_looks_later(wait, update, calendar);
     }
 
-    /// As many old nodes are drained as may be unavailable; when the last is gone, the group shrinks again.
+    /// Drains old nodes up to `maxUnavailable`, and starts the scale-down phase once all are terminated.
     fn update_goes_on(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         while let Some(node) = self.cluster.updates[usize::from(update)].next_to_go() {
             if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
@@ -192,12 +194,12 @@ impl World {
         }
     }
 
-    /// Whether an update drains a node.
+    /// Returns whether an update is draining a node.
     pub(crate) fn is_drained_by_update(&self, node: NodeId) -> bool {
         self.cluster.updates.iter().any(|update| update.drains(node))
     }
 
-    /// A node that an update drains may have lost its last pod.
+    /// Schedules the termination of a node that an update is draining, if its last pod is gone.
     pub(crate) fn updated_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(update) = self.cluster.updates.iter().position(|update| update.drains(node)) else { return };
         let pods = self.cluster.nodes[node.index()].pods().iter();
@@ -206,21 +208,21 @@ impl World {
             return;
         }
         self.cluster.probe.node_is_drained();
-        let (zone, story) = (self.cluster.zone_of(node), self.cluster.updates[update].story);
+        let (zone, cause) = (self.cluster.zone_of(node), self.cluster.updates[update].story);
         let name = self.zone_name(zone);
         let note = || format!("node in {name} is drained");
-        self.metrics.timeline.record(now, Weight::Step, story, EventKind::NodeEmptied, zone, note);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, note);
         let settled = now + self.model.parameters.node_group.update_settle;
         calendar.schedule(settled, Event::GroupUpdate(update as u16, UpdateStep::Settled(node)));
     }
 
-    /// A node's pods have not left in time.
+    /// Fails the update after a drain timeout, or deletes the remaining pods if the update is forced.
     fn drain_takes_too_long(&mut self, now: SimTime, update: u16, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.updates[usize::from(update)].force {
-            let why = "PodEvictionFailure: a PodDisruptionBudget kept pods on a node past the drain timeout";
-            return self.update_fails(now, update, why);
+            let reason = "PodEvictionFailure: a PodDisruptionBudget kept pods on a node past the drain timeout";
+            return self.update_fails(now, update, reason);
         }
-        let story = self.note_update_of_group(
+        let cause = self.note_update_of_group(
             now,
             update,
             EventKind::UpdateForce,
@@ -229,29 +231,29 @@ impl World {
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                self.order_deletion(now, pod, Controller::Drain, story, calendar);
+                self.order_deletion(now, pod, Controller::Drain, cause, calendar);
             }
         }
     }
 
-    fn update_fails(&mut self, now: SimTime, update: u16, why: &str) {
-        self.note_update_of_group(now, update, EventKind::UpdateFails, &format!("fails with {why}"));
+    fn update_fails(&mut self, now: SimTime, update: u16, reason: &str) {
+        self.note_update_of_group(now, update, EventKind::UpdateFails, &format!("fails with {reason}"));
         self.cluster.updates[usize::from(update)].turns(Phase::Ended);
     }
 
-    /// One node after another is drained until there are as many as before. Nobody waits for the end of its instance: the
-    /// group no longer counts it. If an autoscaler has the group grow meanwhile, EKS leaves it as it is.
+    /// Removes the surge instances one at a time, waiting for each drain but not for the termination. Like EKS, stops
+    /// early if an autoscaler scales the group up in the meantime.
     fn update_scales_down(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
         let (group, before, surplus, left) = (state.group, state.before, state.surplus, state.left);
-        let leaves =
+        let is_retiring =
             |node: &&Node| node.group == group && node.is_cordoned() && node.instance() != Instance::Terminated;
-        if self.cluster.nodes.iter().filter(leaves).any(|node| !self.is_without_pods(node)) {
+        if self.cluster.nodes.iter().filter(is_retiring).any(|node| !self.is_without_pods(node)) {
             return self.update_looks_later(now, update, calendar);
         }
-        let grows = left.is_some_and(|left| self.cluster.groups[group.index()].wanted() > left);
-        if surplus == 0 || grows {
-            let what = if grows {
+        let is_scaling_up = left.is_some_and(|left| self.cluster.groups[group.index()].wanted() > left);
+        if surplus == 0 || is_scaling_up {
+            let what = if is_scaling_up {
                 "completes without scaling down further, because the group is scaling up"
             } else {
                 "completes"
@@ -260,8 +262,8 @@ impl World {
             self.cluster.probe.group_update_ends(now, update);
             return self.cluster.updates[usize::from(update)].turns(Phase::Ended);
         }
-        let story = self.cluster.updates[usize::from(update)].story;
-        self.cluster.groups[group.index()].gives_one_back(before, story);
+        let cause = self.cluster.updates[usize::from(update)].story;
+        self.cluster.groups[group.index()].gives_one_back(before, cause);
         let state = &mut self.cluster.updates[usize::from(update)];
         (state.surplus, state.left) = (surplus - 1, Some(self.cluster.groups[group.index()].wanted()));
         self.node_group(now, group, calendar);

@@ -1,9 +1,9 @@
-//! An instance and its node, from launch to Ready, through death and return:
+//! The lifecycle of an instance and its node:
 //!
 //! ```text
-//! ordered -> Launched -> boots -> KubeletStarts -> registers -> its VPC CNI pod runs -> reports -> Ready: schedulable
-//! power lost -> its kubelet and containers are dead at once -> FoundImpaired -> terminated -> replaced
-//!            -> PowerReturns -> boots -> KubeletStarts -> its pods start again
+//! requested -> launched -> boots -> kubelet starts -> Node registered -> VPC CNI pod runs -> Ready
+//! power lost -> kubelet and containers stop -> health check fails -> terminated -> replaced
+//!            -> power restored -> boots -> kubelet starts -> pods restart
 //! ```
 
 use crate::cause::Cause;
@@ -26,16 +26,16 @@ const IMPAIRED: Purpose = Purpose::new("instance/impaired");
 const POWER: Purpose = Purpose::new("instance/power");
 
 impl World {
-    /// An instance has come a step further.
+    /// Handles a lifecycle step of an instance. Ignores steps from an earlier `generation` of its node.
     pub(crate) fn instance(
         &mut self,
         now: SimTime,
         node: NodeId,
-        life: u32,
+        generation: u32,
         step: InstanceStep,
         calendar: &mut Calendar,
     ) {
-        if self.cluster.nodes[node.index()].life() != life {
+        if self.cluster.nodes[node.index()].life() != generation {
             return;
         }
         match step {
@@ -66,67 +66,67 @@ impl World {
         self.cluster.nodes[node.index()].boots();
         self.note_on_the_way(now, node, EventKind::InstanceBoots, "instance boots");
         let state = &self.cluster.nodes[node.index()];
-        let (life, group) = (state.life(), self.model.cluster.node_groups.get(state.group.index()));
+        let (generation, group) = (state.life(), self.model.cluster.node_groups.get(state.group.index()));
         let has_windows =
             group.is_some_and(|group| group.labels.get("kubernetes.io/os").is_some_and(|os| os == "windows"));
         let ami =
             if has_windows { AmiFamily::Windows } else { group.map_or_else(AmiFamily::default, |group| group.ami) };
         let family = self.model.cluster.offering(state.offering).label("karpenter.k8s.aws/instance-family");
-        let mut draw = self.key.draw(BOOT, u64::from(node.0), u64::from(life));
+        let mut draw = self.key.draw(BOOT, u64::from(node.0), u64::from(generation));
         let time = boot_time(&self.model.parameters.node_group, ami, &family.unwrap_or_default(), &mut draw);
         let delay = self.faults.delay(Target::Launches(Launches::default()));
-        calendar.schedule(now + time + delay, Event::Instance(node, life, InstanceStep::KubeletStarts));
+        calendar.schedule(now + time + delay, Event::Instance(node, generation, InstanceStep::KubeletStarts));
     }
 
-    /// Schedules the next step of an instance after a time that is drawn for this life of it.
+    /// Schedules an instance's next step after a random delay, which is drawn for its node's current generation.
     pub(crate) fn after(
         &mut self,
         now: SimTime,
         node: NodeId,
-        law: &Law,
+        distribution: &Law,
         purpose: Purpose,
         step: InstanceStep,
         calendar: &mut Calendar,
     ) {
-        let life = self.cluster.nodes[node.index()].life();
-        let time = law.duration(&mut self.key.draw(purpose, u64::from(node.0), u64::from(life)));
-        calendar.schedule(now + time, Event::Instance(node, life, step));
+        let generation = self.cluster.nodes[node.index()].life();
+        let time = distribution.duration(&mut self.key.draw(purpose, u64::from(node.0), u64::from(generation)));
+        calendar.schedule(now + time, Event::Instance(node, generation, step));
     }
 
     fn kubelet_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &mut self.cluster.nodes[node.index()];
         state.kubelet_runs();
-        let (is_known, cause) = (state.ready().is_some(), state.story);
+        let (is_registered, cause) = (state.ready().is_some(), state.story);
         self.kubelet_starts(now, node, cause, calendar);
-        if is_known {
+        if is_registered {
             self.network_may_follow(now, node, calendar);
         }
     }
 
-    /// The network of a node follows by itself, unless the pod of a DaemonSet brings it; that of a micro-VM is there.
+    /// Brings up a node's network, unless a DaemonSet pod provides it. A micro-VM has its network immediately.
     fn network_may_follow(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_micro_vm(node) {
             self.network_is_ready(now, node, calendar);
         } else if !self.network_comes_with_a_pod(node) {
-            let law = self.model.parameters.node_group.cni_time.clone();
-            self.after(now, node, &law, CNI, InstanceStep::NetworkReady, calendar);
+            let distribution = self.model.parameters.node_group.cni_time.clone();
+            self.after(now, node, &distribution, CNI, InstanceStep::NetworkReady, calendar);
         }
     }
 
-    /// The kubelet starts the pod that brings its node's network.
+    /// Starts the CNI pod that provides a node's network.
     pub(crate) fn start_network(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
-        let life = self.cluster.nodes[node.index()].life();
+        let generation = self.cluster.nodes[node.index()].life();
         self.start_needs_no_more(pod);
         let state = &mut self.cluster.pods[pod.index()];
         state.starts();
         let image = (self.cluster.images.own(state.deployment), state.revision);
         self.cluster.nodes[node.index()].gains_image(image);
         let time = &self.model.parameters.node_group.cni_time;
-        let started = now + time.duration(&mut self.key.draw(CNI, u64::from(node.0), u64::from(life)));
+        let started = now + time.duration(&mut self.key.draw(CNI, u64::from(node.0), u64::from(generation)));
         calendar.schedule(started, Event::Pod(pod, state.life(), PodStep::Ready));
     }
 
-    /// A pod runs: with it the network of its node may come.
+    /// Brings up a node's network if this running pod is its CNI pod.
     pub(crate) fn network_may_come(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| self.brings_network(state)) else { return };
@@ -135,14 +135,14 @@ impl World {
         }
     }
 
-    /// A Node object is created; the VPC CNI starts on it.
+    /// Handles the creation of a Node object, after which the VPC CNI starts on the node.
     pub(crate) fn node_registers(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &mut self.cluster.nodes[node.index()];
         if state.ready().is_some() || state.is_deleted() {
             return;
         }
         state.registers();
-        let lives = state.lives();
+        let is_running = state.lives();
         self.cluster.probe.node_registers();
         self.creation_sees_join(now, node);
         self.cluster.lifecycle.condition(node, Some(Ready::False));
@@ -151,7 +151,7 @@ impl World {
         self.node_comes(now, node, Arrival::Registered);
         self.node_falls_ill(now, node, calendar);
         self.node_may_be_shifted(now, node, calendar);
-        if lives {
+        if is_running {
             self.network_may_follow(now, node, calendar);
         }
         self.daemons_may_come(now, node, calendar);
@@ -174,33 +174,33 @@ impl World {
         }
     }
 
-    /// A kubelet's report of its node's status is in the API.
+    /// Handles a node status update that the API server has stored.
     pub(crate) fn node_reports(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.memory_is_told(now, node, calendar);
         self.disk_is_told(now, node, calendar);
         let state = &mut self.cluster.nodes[node.index()];
-        let (Some(was), Some(is)) = (state.reports(), state.ready()) else { return };
-        if was == is {
+        let (Some(previous), Some(current)) = (state.reports(), state.ready()) else { return };
+        if previous == current {
             return;
         }
-        self.cluster.lifecycle.condition(node, Some(is));
-        self.cluster.probe.node_reports(now, was, is);
-        if is == Ready::True {
+        self.cluster.lifecycle.condition(node, Some(current));
+        self.cluster.probe.node_reports(now, previous, current);
+        if current == Ready::True {
             self.note_ready(now, node);
             self.creation_hears(now, calendar);
             self.node_at_risk_may_go(now, node, calendar);
         }
-        if is == Ready::True && self.is_micro_vm(node) {
+        if current == Ready::True && self.is_micro_vm(node) {
             self.micro_vm_is_ready(now, node, calendar);
         }
         self.node_may_open(now, node, calendar);
     }
 
-    /// A node has come so far on its way from its launch to its first Ready status.
-    fn node_comes(&mut self, now: SimTime, node: NodeId, so_far: Arrival) {
+    /// Records the time from a new node's launch to a startup milestone.
+    fn node_comes(&mut self, now: SimTime, node: NodeId, milestone: Arrival) {
         let state = &self.cluster.nodes[node.index()];
         if let Some(launched) = state.launched.filter(|_| !state.has_been_ready()) {
-            self.cluster.scaling.node_comes(now, launched, so_far);
+            self.cluster.scaling.node_comes(now, launched, milestone);
         }
     }
 
@@ -208,25 +208,25 @@ impl World {
         self.node_comes(now, node, Arrival::Ready);
         let state = &mut self.cluster.nodes[node.index()];
         let (zone, cause) = (state.zone, state.story);
-        let (kind, what, is) = match (state.is_ready_again(), state.replaces) {
+        let (kind, what, status) = match (state.is_ready_again(), state.replaces) {
             (true, _) => (EventKind::NodeReadyAgain, "node", "is Ready again"),
             (false, _) if self.cluster.is_micro_vm(node) => (EventKind::NodeFargateReady, "Fargate node", "is Ready"),
             (false, true) => (EventKind::NodeReplacementReady, "replacement node", "is Ready"),
             (false, false) => (EventKind::NodeReady, "node", "is Ready"),
         };
         let name = self.zone_name(zone);
-        let note = || format!("{what} in {name} {is}");
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
-        self.cluster.nodes[node.index()].story = story.or(cause);
+        let note = || format!("{what} in {name} {status}");
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
+        self.cluster.nodes[node.index()].story = event.or(cause);
     }
 
-    /// A zone's instances lose their power.
+    /// Stops all instances in a zone that lost power.
     pub(crate) fn zone_power_lost(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         let nodes: Vec<NodeId> = (0..self.cluster.node_count()).map(NodeId).collect();
         self.instances_stop(now, zone, &nodes, cause, calendar);
     }
 
-    /// Those of the instances that are in a zone stop silently.
+    /// Stops those of `nodes` that are in `zone`, without any notification.
     pub(crate) fn instances_stop(
         &mut self,
         now: SimTime,
@@ -244,23 +244,23 @@ impl World {
         self.note_dead_endpoints(now, zone, dead_before, cause);
     }
 
-    /// A zone's power returns: the instances that were not terminated meanwhile boot one after another.
+    /// Restarts the instances in a zone whose power is restored, unless they were terminated in the meantime.
     pub(crate) fn zone_power_returned(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         let nodes = (0..self.cluster.node_count()).map(NodeId).filter(|node| self.cluster.zone_of(*node) == zone);
         self.instances_return(now, cause, nodes.collect(), calendar);
     }
 
-    /// Stopped instances boot one after another, unless they still lack power or a fault holds them down.
+    /// Boots stopped instances after random delays, unless they still lack power or a fault keeps them down.
     pub(crate) fn instances_return(&mut self, now: SimTime, cause: Cause, nodes: Vec<NodeId>, calendar: &mut Calendar) {
-        let law = self.model.parameters.node_group.power_return_spread.clone();
+        let distribution = self.model.parameters.node_group.power_return_spread.clone();
         for node in nodes {
-            // What a micro-VM was lies in memory only.
+            // A micro-VM cannot restart, because it keeps its state only in memory.
             if self.cluster.nodes[node.index()].instance() == Instance::Dark
                 && !self.is_micro_vm(node)
                 && self.may_boot(node)
             {
                 self.cluster.nodes[node.index()].returns_by = cause;
-                self.after(now, node, &law, POWER, InstanceStep::PowerReturns, calendar);
+                self.after(now, node, &distribution, POWER, InstanceStep::PowerReturns, calendar);
             }
         }
     }
@@ -269,30 +269,30 @@ impl World {
         self.zones.has_power(self.cluster.zone_of(node)) && !self.faults.hold_instance(node)
     }
 
-    /// An instance stops silently, and with it its kubelet and containers.
+    /// Stops an instance with its kubelet and containers, without any notification.
     pub(crate) fn instance_stops(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
-        let lived = self.cluster.nodes[node.index()].lives();
+        let was_running = self.cluster.nodes[node.index()].lives();
         if !self.cluster.nodes[node.index()].goes_dark(cause) {
             return;
         }
         self.cluster.probe.node_stops(node);
-        self.leave_no_life(now, node, lived);
+        self.leave_no_life(now, node, was_running);
         self.streams_look(now, cause, calendar);
-        let is_of_pool = self.is_of_pool(self.cluster.nodes[node.index()].group);
-        if is_of_pool {
+        let is_in_node_pool = self.is_of_pool(self.cluster.nodes[node.index()].group);
+        if is_in_node_pool {
             self.status_checks_will_fail(now, node);
         }
-        let is_watched = self.model.parameters.node_group.replace_instances && !is_of_pool;
-        if is_watched || self.is_micro_vm(node) {
-            let law = self.model.parameters.node_group.impaired_detection.clone();
-            self.after(now, node, &law, IMPAIRED, InstanceStep::FoundImpaired, calendar);
+        let has_health_check = self.model.parameters.node_group.replace_instances && !is_in_node_pool;
+        if has_health_check || self.is_micro_vm(node) {
+            let distribution = self.model.parameters.node_group.impaired_detection.clone();
+            self.after(now, node, &distribution, IMPAIRED, InstanceStep::FoundImpaired, calendar);
         }
     }
 
-    /// The kubelet and the containers of an instance that ends.
-    pub(crate) fn leave_no_life(&mut self, now: SimTime, node: NodeId, lived: bool) {
+    /// Kills the kubelet and the containers of an instance that stops or is terminated.
+    pub(crate) fn leave_no_life(&mut self, now: SimTime, node: NodeId, was_running: bool) {
         self.traffic_follows_node(now, node);
-        if lived {
+        if was_running {
             self.kubelet_dies(now, node);
         }
         for index in 0..self.cluster.nodes[node.index()].pods().len() {

@@ -1,9 +1,9 @@
-//! EKS patches Fargate: whatever runs there moves to new micro-VMs.
+//! Fargate OS patching, which moves all pods to new micro-VMs, one zone at a time:
 //!
 //! ```text
-//! the pods of a zone: EvictPod -> (the budget refuses: again) -> gone, its micro-VM with it -> its pod's heir comes on a new one
-//! the zone is empty -> a pause -> the next zone
-//! not gone in time -> an event that names the day of its end -> the next zone ... DeletePod on that day
+//! evict the zone's pods, retrying while a budget blocks them -> replacement pods start on new micro-VMs
+//! zone empty -> pause -> next zone
+//! not evicted in time -> EKS announces a deletion date -> next zone; the pods are deleted on that date
 //! ```
 //!
 //! Source: awsdocs/amazon-eks-user-guide, nodes/fargate-pod-patching.
@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 const PAUSE: Purpose = Purpose::new("fargate/patch-pause");
 
 impl World {
-    /// A patch of all micro-VMs begins.
+    /// Starts patching all micro-VMs for the plan step `index`.
     #[inline(never)]
     pub(crate) fn patch_fargate(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         if self.cluster.patch.is_under_way() {
@@ -33,9 +33,9 @@ impl World {
         }
         let pods: usize = zones.values().map(Vec::len).sum();
         let note = || format!("Fargate OS patching begins: EKS evicts {}, one zone at a time", counted(pods, "pod"));
-        let story =
+        let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FargatePatch, u64::from(index), note);
-        self.cluster.patch.begins(zones.into_values().collect(), story);
+        self.cluster.patch.begins(zones.into_values().collect(), cause);
         self.patch_next_zone(now, calendar);
     }
 
@@ -43,34 +43,33 @@ impl World {
         self.is_micro_vm(node) && self.cluster.nodes[node.index()].instance() != Instance::Terminated
     }
 
-    /// Handles a step of a patch.
+    /// Handles a step of the patching.
     #[inline(never)]
     pub(crate) fn fargate_patch(&mut self, now: SimTime, step: PatchStep, calendar: &mut Calendar) {
         match step {
             PatchStep::NextZone => self.patch_next_zone(now, calendar),
-            PatchStep::GivesUp(turn) => self.patch_gives_up(now, turn, calendar),
+            PatchStep::GivesUp(round) => self.patch_gives_up(now, round, calendar),
             PatchStep::Deletes(node) => self.patch_deletes(now, node, calendar),
         }
     }
 
     fn patch_next_zone(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let story = self.cluster.patch.story;
-        let Some((turn, nodes)) = self.cluster.patch.next_zone() else {
+        let cause = self.cluster.patch.story;
+        let Some((round, nodes)) = self.cluster.patch.next_zone() else {
             let note = || "Fargate OS patching has covered all zones".to_owned();
-            self.metrics.timeline.record(now, Weight::Turn, story, EventKind::FargatePatched, (), note);
+            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::FargatePatched, (), note);
             return;
         };
         for &node in &nodes {
-            self.cluster.nodes[node.index()].story = story;
+            self.cluster.nodes[node.index()].story = cause;
             if let Some(pod) = self.cluster.fargate.pod_of(node) {
                 self.evict(now, pod, calendar);
             }
         }
         let limit = now + self.model.parameters.fargate.patch_patience;
-        calendar.schedule(limit, Event::FargatePatch(PatchStep::GivesUp(turn)));
+        calendar.schedule(limit, Event::FargatePatch(PatchStep::GivesUp(round)));
     }
 
-    /// A micro-VM has ended; with the last one of a zone, the next zone has its turn after a pause.
     pub(crate) fn patch_may_go_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.patch.is_gone(node) {
             self.patch_pauses(now, node, calendar);
@@ -78,36 +77,36 @@ impl World {
     }
 
     fn patch_pauses(&mut self, now: SimTime, last: NodeId, calendar: &mut Calendar) {
-        let law = &self.model.parameters.fargate.patch_pause;
-        let pause = law.duration(&mut self.key.draw(PAUSE, u64::from(last.0), 0));
+        let distribution = &self.model.parameters.fargate.patch_pause;
+        let pause = distribution.duration(&mut self.key.draw(PAUSE, u64::from(last.0), 0));
         calendar.schedule(now + pause, Event::FargatePatch(PatchStep::NextZone));
     }
 
-    /// Pods that could not be evicted are told when they are deleted.
-    fn patch_gives_up(&mut self, now: SimTime, turn: u32, calendar: &mut Calendar) {
-        let left = self.cluster.patch.gives_up(turn);
-        let Some(&last) = left.last() else { return };
-        let (notice, story) = (self.model.parameters.fargate.patch_notice, self.cluster.patch.story);
-        let count = counted(left.len(), "pod");
+    /// Schedules the deletion of the pods that were not evicted in time, and moves on to the next zone.
+    fn patch_gives_up(&mut self, now: SimTime, round: u32, calendar: &mut Calendar) {
+        let remaining = self.cluster.patch.gives_up(round);
+        let Some(&last) = remaining.last() else { return };
+        let (notice, cause) = (self.model.parameters.fargate.patch_notice, self.cluster.patch.story);
+        let count = counted(remaining.len(), "pod");
         let note =
             || format!("EKS cannot evict {count} on Fargate and schedules deletion in {}", show_duration(notice));
-        self.metrics.timeline.record(now, Weight::Turn, story, EventKind::FargateToBeDeleted, u64::from(turn), note);
-        for node in left {
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::FargateToBeDeleted, u64::from(round), note);
+        for node in remaining {
             calendar.schedule(now + notice, Event::FargatePatch(PatchStep::Deletes(node)));
         }
         self.patch_pauses(now, last, calendar);
     }
 
-    /// The day of a pod that could not be evicted has come. Its budget is not asked any more.
+    /// Deletes a pod on its announced date, regardless of its PodDisruptionBudget.
     fn patch_deletes(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(pod) = self.cluster.fargate.pod_of(node).filter(|_| self.micro_vm_runs(node)) else { return };
         let state = &self.cluster.pods[pod.index()];
         if state.is_active() && !state.is_being_deleted {
-            let story = self.cluster.nodes[node.index()].story;
+            let cause = self.cluster.nodes[node.index()].story;
             let name = self.model.workload_name(state.deployment.index());
             let note = || format!("Fargate OS patching deletes {name} pod regardless of its PodDisruptionBudget");
-            self.metrics.timeline.record(now, Weight::Step, story, EventKind::FargateDeleted, state.deployment, note);
-            self.order_deletion(now, pod, Controller::Drain, story, calendar);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateDeleted, state.deployment, note);
+            self.order_deletion(now, pod, Controller::Drain, cause, calendar);
         }
     }
 }

@@ -1,10 +1,9 @@
-//! What the Cluster Autoscaler decides: how many nodes of which group would take the pods that found no room.
+//! The bin-packing estimator and the expanders: how many nodes of which group would fit the unschedulable pods.
 //!
-//! A pod is estimated by first fit, the largest first, over empty nodes as a group would launch them. What it knows of the
-//! groups' own state is with [`crate::engine::node_autoscaling::cluster_autoscaler::group_state`].
+//! Pods are packed first fit decreasing onto empty template nodes.
 //!
 //! Source: `kubernetes/autoscaler cluster-autoscaler/FAQ.md`, and its `estimator` and `expander`.
-//! Left out: limits of cores and memory over the whole cluster.
+//! Left out: cluster-wide limits on cores and memory.
 
 use crate::engine::node_autoscaling::autoscaler::{Demand, fill};
 use crate::engine::node_autoscaling::cluster_autoscaler::group_state as group_growth;
@@ -18,40 +17,40 @@ use crate::parameters::ClusterAutoscalerParameters;
 use crate::plan::Expander;
 use sim_kernel::{Draw, SimDuration, SimTime};
 
-/// What a group offers.
+/// A node group that may be scaled up.
 #[derive(Clone, Debug)]
 pub struct Offer {
     /// The group.
     pub group: GroupId,
-    /// What is free on a new node beside its DaemonSets.
+    /// The free resources of a new node after its DaemonSet pods.
     pub template: Amounts,
-    /// Nodes by which it may still grow.
+    /// The number of nodes that the group may still add.
     pub growth: u32,
-    /// By demand: how many of its pods may go to new nodes.
+    /// The number of pods that may run on the new nodes, indexed by demand.
     pub admits: Vec<Admits>,
-    /// Its rank for the expander `priority`: the largest is asked first.
+    /// The group's priority for the `priority` expander. The highest wins.
     pub priority: i32,
 }
 
-/// What growth of a group would do.
+/// The estimated result of scaling up one group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Estimate {
     /// The group.
     pub group: GroupId,
-    /// New nodes.
+    /// The number of new nodes.
     pub nodes: u32,
-    /// By demand: the pods that would have room.
+    /// The number of pods that would fit, indexed by demand.
     pub helped: Vec<u32>,
-    /// Share of the CPU and memory of the new nodes that would stay idle, 0 to 2.
+    /// The idle fraction of the new nodes' CPU plus that of their memory, from 0 to 2.
     pub waste: f64,
     priority: i32,
 }
 
-/// What growth of a group would do for the pods that found no room; `None` if nothing.
+/// Estimates the scale-up of one group. Returns `None` if no pod would fit.
 pub fn estimate(offer: &Offer, demands: &[Demand]) -> Option<Estimate> {
     let size = |demand: &Demand| {
-        let share = |index: usize| demand.needs[index] as f64 / offer.template[index].max(1) as f64;
-        share(0) + share(1)
+        let fraction = |index: usize| demand.needs[index] as f64 / offer.template[index].max(1) as f64;
+        fraction(0) + fraction(1)
     };
     let mut order: Vec<usize> = (0..demands.len()).collect();
     order.sort_by(|&a, &b| size(&demands[b]).total_cmp(&size(&demands[a])));
@@ -60,8 +59,8 @@ pub fn estimate(offer: &Offer, demands: &[Demand]) -> Option<Estimate> {
     for index in order {
         let needs = &demands[index].needs;
         let Admits { pods, per_node } = offer.admits[index];
-        let wanted = demands[index].pods.min(pods);
-        let mut left = wanted;
+        let schedulable = demands[index].pods.min(pods);
+        let mut left = schedulable;
         for bin in &mut bins {
             left -= fill(bin, needs, left.min(per_node));
         }
@@ -74,17 +73,17 @@ pub fn estimate(offer: &Offer, demands: &[Demand]) -> Option<Estimate> {
             left -= taken;
             bins.push(bin);
         }
-        helped[index] = wanted - left;
+        helped[index] = schedulable - left;
     }
     let idle = |index: usize| {
-        let whole = offer.template[index].max(1) as f64 * bins.len() as f64;
-        bins.iter().map(|bin| bin[index] as f64).sum::<f64>() / whole
+        let total = offer.template[index].max(1) as f64 * bins.len() as f64;
+        bins.iter().map(|bin| bin[index] as f64).sum::<f64>() / total
     };
     let (group, nodes, priority) = (offer.group, bins.len() as u32, offer.priority);
     (nodes > 0).then(|| Estimate { group, nodes, waste: idle(0) + idle(1), helped, priority })
 }
 
-/// The group that grows, of those that help: at a tie one of them by lot.
+/// Applies the expander to choose the group to scale up. Ties are broken at random.
 pub fn choose(expander: Expander, estimates: Vec<Estimate>, draw: &mut Draw) -> Option<Estimate> {
     let pods = |estimate: &Estimate| estimate.helped.iter().sum::<u32>();
     let score = |estimate: &Estimate| match expander {
@@ -98,7 +97,7 @@ pub fn choose(expander: Expander, estimates: Vec<Estimate>, draw: &mut Draw) -> 
     match best.len() {
         0 => None,
         1 => best.pop(),
-        many => Some(best.swap_remove(draw.below(many as u64) as usize)),
+        ties => Some(best.swap_remove(draw.below(ties as u64) as usize)),
     }
 }
 
@@ -115,21 +114,21 @@ pub(crate) fn balance(chosen: &Estimate, groups: &[(&Offer, u32)]) -> Vec<Estima
     parts.map(|((offer, _), nodes)| Estimate { group: offer.group, nodes, ..chosen.clone() }).collect()
 }
 
-/// The Cluster Autoscaler.
+/// The state of the Cluster Autoscaler.
 #[derive(Clone, Debug)]
 pub struct ClusterAutoscaler {
-    /// What it remembers of each group.
+    /// The scale-up and backoff state, indexed by node group.
     pub groups: Vec<GroupGrowth>,
-    /// When it scans.
+    /// The timing of the main loop.
     pub scan_loop: ScanLoop,
-    /// The half that removes nodes.
+    /// The scale-down state.
     pub scale_in: ScaleIn,
     scans: u64,
     refreshed: Option<SimTime>,
 }
 
 impl ClusterAutoscaler {
-    /// One that has seen nothing, of so many groups.
+    /// Creates the initial state for `groups` node groups.
     pub fn new(groups: usize) -> Self {
         ClusterAutoscaler {
             groups: vec![GroupGrowth::default(); groups],
@@ -140,19 +139,19 @@ impl ClusterAutoscaler {
         }
     }
 
-    /// A scan begins: its number.
+    /// Counts a new scan and returns its number.
     pub fn scans(&mut self) -> u64 {
         self.scans += 1;
         self.scans
     }
 
-    /// A pod acts from now on, without memory.
+    /// Resets the group states for a new leader, which starts with empty memory.
     pub fn begins(&mut self) {
         self.groups.fill(GroupGrowth::default());
         self.refreshed = None;
     }
 
-    /// Whether a scan reads the list of groups from AWS anew.
+    /// Returns whether this scan refreshes the cached Auto Scaling groups, and records the refresh if so.
     pub fn refreshes(&mut self, now: SimTime, interval: SimDuration) -> bool {
         let is_due = self.refreshed.is_none_or(|last| now >= last + interval);
         if is_due {
@@ -161,31 +160,31 @@ impl ClusterAutoscaler {
         is_due
     }
 
-    /// It has changed the size of a group other than by growth: the next scan reads the list anew.
+    /// Forces a refresh at the next scan, after a group's desired size was decreased.
     pub fn must_refresh(&mut self) {
         self.refreshed = None;
     }
 
-    /// A group is told to grow by so many nodes.
+    /// Records a request to add `nodes` nodes to a group.
     pub fn grows(&mut self, now: SimTime, group: GroupId, nodes: u32) {
         self.groups[group.index()].grows(now, nodes);
         self.scale_in.grows(now);
     }
 }
 
-/// What the first release asked of it in place of [`GroupGrowth`], by the number of nodes alone.
+/// Shortcuts for [`GroupGrowth`] that take plain node counts.
 impl ClusterAutoscaler {
     /// See [`group_growth::is_healthy`].
     pub fn is_healthy(parameters: &ClusterAutoscalerParameters, nodes: u32, unready: u32) -> bool {
         group_growth::is_healthy(parameters, nodes, unready)
     }
 
-    /// Whether a group may grow: it does not back off.
+    /// Returns whether a group is not in backoff.
     pub fn may_grow(&self, now: SimTime, group: GroupId) -> bool {
         !self.groups[group.index()].backs_off(now)
     }
 
-    /// Whether the nodes that are still to come have taken too long: then the group backs off.
+    /// Returns whether the group's `upcoming` nodes have timed out, and starts its backoff if so.
     pub fn awaits(
         &mut self,
         now: SimTime,
@@ -213,26 +212,26 @@ mod tests {
     }
 
     #[test]
-    fn pods_are_packed_first_fit_the_largest_first() {
+    fn estimator_packs_first_fit_decreasing() {
         let demands = [demand(0, 4, 500), demand(1, 2, 1500)];
-        let found = estimate(&offer(0, 2000, 9, 2), &demands).expect("two kinds of pods fit");
-        assert_eq!((found.nodes, found.helped), (3, vec![4, 2]), "each large pod leaves room for a small one");
+        let result = estimate(&offer(0, 2000, 9, 2), &demands).expect("two kinds of pods fit");
+        assert_eq!((result.nodes, result.helped), (3, vec![4, 2]), "each large pod leaves room for a small one");
     }
 
     #[test]
-    fn a_group_grows_to_its_largest_size_and_helps_only_whom_it_admits() {
+    fn estimate_respects_maximum_size_and_scheduling_filters() {
         let demands = [demand(0, 40, 1000)];
-        let found = estimate(&offer(0, 2000, 3, 1), &demands).expect("some fit");
-        assert_eq!((found.nodes, found.helped), (3, vec![6]));
+        let result = estimate(&offer(0, 2000, 3, 1), &demands).expect("some fit");
+        assert_eq!((result.nodes, result.helped), (3, vec![6]));
         let closed = Offer { admits: vec![Admits::NONE], ..offer(0, 2000, 3, 1) };
         assert_eq!(estimate(&closed, &demands), None);
         let apart = Offer { admits: vec![Admits { per_node: 1, ..Admits::ALL }], ..offer(0, 2000, 9, 1) };
-        assert_eq!(estimate(&apart, &demands).map(|found| found.nodes), Some(9), "one pod on each");
+        assert_eq!(estimate(&apart, &demands).map(|result| result.nodes), Some(9), "one pod on each");
         assert_eq!(estimate(&offer(0, 500, 3, 1), &demands), None, "a pod larger than the node");
     }
 
     #[test]
-    fn expanders_choose_by_waste_by_pods_and_by_rank() {
+    fn expanders_choose_by_waste_pod_count_or_priority() {
         let demands = [demand(0, 3, 1000)];
         let large = Offer { priority: 5, ..offer(0, 8000, 9, 1) };
         let small = offer(1, 1000, 2, 1);
@@ -246,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn it_reads_the_list_of_groups_once_a_minute_and_after_it_has_lowered_one() {
+    fn groups_are_refreshed_every_minute_and_after_a_size_decrease() {
         let (mut scaler, interval) = (ClusterAutoscaler::new(1), SimDuration::from_mins(1));
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         assert!(scaler.refreshes(at(0), interval) && !scaler.refreshes(at(59), interval));

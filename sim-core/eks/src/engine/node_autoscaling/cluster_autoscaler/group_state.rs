@@ -1,8 +1,7 @@
-//! What the Cluster Autoscaler knows of a node group: which of its nodes are on their way, which instances EC2 refuses, and
-//! for how long the group is left alone after a failure.
+//! The Cluster Autoscaler's state for each node group: upcoming nodes, failed launches and backoff.
 //!
-//! Refused launches reach it by the group's scaling activities, which it reads when it refreshes its list of groups. Its
-//! versions before 1.36 go on counting refused instances as nodes on their way where it cannot lower the group's size.
+//! It learns of failed launches from the group's scaling activities, which it reads when it refreshes its cache. Before
+//! version 1.36, it keeps counting failed launches as upcoming nodes if it cannot decrease the group's size.
 //!
 //! Source: `kubernetes/autoscaler cluster-autoscaler/clusterstate/clusterstate.go`, `cloudprovider/aws/auto_scaling_groups.go`
 //! and `utils/backoff/exponential_backoff.go`.
@@ -10,50 +9,50 @@
 use crate::parameters::ClusterAutoscalerParameters;
 use sim_kernel::{SimDuration, SimTime};
 
-/// The nodes of a group as a scan sees them.
+/// The node counts of a group in one scan.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Readiness {
-    /// Nodes that take pods.
+    /// Nodes that are Ready and have no startup taint.
     pub ready: u32,
-    /// Nodes that are not Ready any more, or have taken too long to become so.
+    /// Nodes that are no longer Ready, or took too long to become Ready.
     pub unready: u32,
-    /// Nodes that have joined and are not Ready yet.
+    /// Nodes that have registered and are not Ready yet.
     pub not_started: u32,
-    /// Instances whose node has not joined yet.
+    /// Instances that have not registered yet.
     pub unregistered: u32,
-    /// Instances whose node has not joined in the time that it may take.
+    /// Instances that did not register within `--max-node-provision-time`.
     pub long_unregistered: u32,
 }
 
 impl Readiness {
-    /// What a group of this desired size still lacks, whether it is on its way or not.
-    fn missing(&self, wanted: u32) -> u32 {
-        wanted.saturating_sub(self.ready + self.unready + self.long_unregistered)
+    /// Returns how many nodes the group lacks to reach `desired`, whether or not they are launching.
+    fn missing(&self, desired: u32) -> u32 {
+        desired.saturating_sub(self.ready + self.unready + self.long_unregistered)
     }
 
-    /// Nodes that have joined.
+    /// Returns the number of registered nodes.
     pub fn nodes(&self) -> u32 {
         self.ready + self.unready + self.not_started
     }
 }
 
-/// The nodes that a scan takes for being on their way.
+/// The nodes that a scan counts as upcoming.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Upcoming {
-    /// Those that are, as far as anybody knows.
+    /// Nodes that are launching or were requested.
     pub nodes: u32,
-    /// Those that EC2 refuses, or that nobody has asked for.
+    /// Nodes that will not arrive, because their launch failed or was never requested.
     pub phantoms: u32,
 }
 
-/// What it remembers of a group.
+/// The scale-up and backoff state of one node group.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GroupGrowth {
-    /// The growth that it waits for: since when, and by how many nodes.
+    /// The pending scale-up request: its time and its number of nodes.
     request: Option<(SimTime, u32)>,
-    /// When it last set the group's size.
+    /// The time when the autoscaler last set the group's desired size.
     resized: Option<SimTime>,
-    /// Instances that EC2 refused, as of the last refresh.
+    /// The number of failed launches at the last refresh.
     refused: u32,
     backs_off_until: Option<SimTime>,
     backoff: SimDuration,
@@ -61,23 +60,25 @@ pub struct GroupGrowth {
 }
 
 impl GroupGrowth {
-    /// The group is told to grow by so many nodes.
+    /// Records a request to add `nodes` nodes.
     pub fn grows(&mut self, now: SimTime, nodes: u32) {
-        let waits_for = self.request.map_or(0, |(_, nodes)| nodes);
-        (self.request, self.resized) = (Some((now, waits_for + nodes)), Some(now));
+        let pending = self.request.map_or(0, |(_, nodes)| nodes);
+        (self.request, self.resized) = (Some((now, pending + nodes)), Some(now));
     }
 
-    /// The group's scaling activities are read: it lacks so many instances, and its last launch that failed was then.
-    /// Whether its growth fails by it, so that it backs off.
+    /// Updates the state from the group's scaling activities. `missing` is the number of missing instances, and
+    /// `failed_launch` the time of the last failed launch.
+    ///
+    /// Returns whether the pending scale-up failed, which starts a backoff.
     pub fn is_refreshed(
         &mut self,
         now: SimTime,
-        lacks: u32,
+        missing: u32,
         failed_launch: Option<SimTime>,
         parameters: &ClusterAutoscalerParameters,
     ) -> bool {
         let is_refused = failed_launch.is_some() && failed_launch >= self.resized;
-        let refused = if is_refused { lacks } else { 0 };
+        let refused = if is_refused { missing } else { 0 };
         let new = refused.saturating_sub(std::mem::replace(&mut self.refused, refused));
         let Some((since, nodes)) = self.request.filter(|_| new > 0) else { return false };
         self.request = (nodes > new).then(|| (since, nodes - new));
@@ -85,25 +86,25 @@ impl GroupGrowth {
         true
     }
 
-    /// Instances that EC2 refused, as of the last refresh.
+    /// Returns the number of failed launches at the last refresh.
     pub fn refused(&self) -> u32 {
         self.refused
     }
 
-    /// The group's size is lowered to the instances that it has.
+    /// Records that the desired size was decreased to the number of existing instances.
     pub fn is_lowered(&mut self, now: SimTime) {
         (self.refused, self.resized) = (0, Some(now));
     }
 
-    /// A scan sees the group. Whether nodes that were ordered have not come in time, so that it backs off.
+    /// Updates the pending scale-up from a scan's node counts. Returns whether it timed out, which starts a backoff.
     pub fn awaits(
         &mut self,
         now: SimTime,
-        seen: &Readiness,
-        wanted: u32,
+        readiness: &Readiness,
+        desired: u32,
         parameters: &ClusterAutoscalerParameters,
     ) -> bool {
-        if wanted <= seen.ready + seen.unready {
+        if desired <= readiness.ready + readiness.unready {
             self.request = None;
         }
         let is_late = self.request.is_some_and(|(since, _)| now >= since + parameters.max_node_provision_time);
@@ -114,36 +115,36 @@ impl GroupGrowth {
         is_late
     }
 
-    /// Instances whose node has not joined are terminated: that much of its growth has failed, and the group backs off.
+    /// Records the termination of an instance that never registered, and starts a backoff.
     pub fn loses_unregistered(&mut self, now: SimTime, parameters: &ClusterAutoscalerParameters) {
         self.request = self.request.filter(|(_, nodes)| *nodes > 1).map(|(since, nodes)| (since, nodes - 1));
         self.fails(now, parameters);
     }
 
-    /// The nodes that a scan counts on. Instances that exist always count; others only while it waits for them, if it
-    /// tells the two apart.
-    pub fn upcoming(&self, now: SimTime, seen: &Readiness, wanted: u32, skips_refused: bool) -> Upcoming {
-        let missing = seen.missing(wanted);
-        let exist = missing.min(seen.not_started + seen.unregistered);
+    /// Returns the upcoming nodes. Existing instances always count. With `skips_refused`, the other missing nodes count
+    /// only while a scale-up is pending.
+    pub fn upcoming(&self, now: SimTime, readiness: &Readiness, desired: u32, skips_refused: bool) -> Upcoming {
+        let missing = readiness.missing(desired);
+        let exist = missing.min(readiness.not_started + readiness.unregistered);
         match self.request.is_some() && !self.backs_off(now) {
             true => Upcoming { nodes: missing, phantoms: 0 },
             false => Upcoming { nodes: exist, phantoms: if skips_refused { 0 } else { missing - exist } },
         }
     }
 
-    /// Whether the group may grow: it does not back off, and not too many of its nodes are missing.
+    /// Returns whether the group may be scaled up: it is healthy and not in backoff.
     pub fn may_grow(
         &self,
         now: SimTime,
-        seen: &Readiness,
-        wanted: u32,
+        readiness: &Readiness,
+        desired: u32,
         parameters: &ClusterAutoscalerParameters,
     ) -> bool {
-        let ordered = self.request.map_or(0, |(_, nodes)| nodes);
-        let expected = wanted.saturating_sub(seen.long_unregistered + ordered);
-        let is_healthy = match *seen == Readiness::default() {
+        let requested = self.request.map_or(0, |(_, nodes)| nodes);
+        let expected = desired.saturating_sub(readiness.long_unregistered + requested);
+        let is_healthy = match *readiness == Readiness::default() {
             true => expected == 0,
-            false => is_healthy(parameters, seen.nodes(), expected.saturating_sub(seen.ready)),
+            false => is_healthy(parameters, readiness.nodes(), expected.saturating_sub(readiness.ready)),
         };
         is_healthy && !self.backs_off(now)
     }
@@ -152,8 +153,8 @@ impl GroupGrowth {
         self.backs_off_until.is_some_and(|until| now < until)
     }
 
-    /// A growth has failed. A first failure in a while pauses the group for the first back-off, each further one twice as
-    /// long; one more during a pause only begins it anew.
+    /// Starts a backoff after a failed scale-up. Its duration doubles with each consecutive failure. A failure during a
+    /// backoff restarts it with the same duration.
     fn fails(&mut self, now: SimTime, parameters: &ClusterAutoscalerParameters) {
         let is_first = self.failed.is_none_or(|failed| now > failed + parameters.backoff_reset);
         self.backoff = match (is_first, self.backs_off(now)) {
@@ -165,10 +166,10 @@ impl GroupGrowth {
     }
 }
 
-/// Whether so many nodes that are missing or not Ready, beside those that are known, still let it act.
+/// Returns whether `unready` out of `nodes` is within `--ok-total-unready-count` or `--max-total-unready-percentage`.
 pub fn is_healthy(parameters: &ClusterAutoscalerParameters, nodes: u32, unready: u32) -> bool {
-    let most = parameters.max_total_unready_share * f64::from(nodes);
-    u64::from(unready) <= parameters.ok_total_unready_count || f64::from(unready) <= most
+    let limit = parameters.max_total_unready_share * f64::from(nodes);
+    u64::from(unready) <= parameters.ok_total_unready_count || f64::from(unready) <= limit
 }
 
 #[cfg(test)]
@@ -185,26 +186,26 @@ mod tests {
     }
 
     #[test]
-    fn refused_launches_of_a_growth_pause_the_group_for_five_minutes_and_twice_as_long_each_time_up_to_thirty() {
+    fn backoff_doubles_from_five_to_thirty_minutes() {
         let parameters = Parameters::default().cluster_autoscaler;
-        let (mut group, seen, mut now) = (GroupGrowth::default(), ready(3), 0);
-        for pause in [300, 600, 1200, 1800, 1800] {
+        let (mut group, readiness, mut now) = (GroupGrowth::default(), ready(3), 0);
+        for backoff in [300, 600, 1200, 1800, 1800] {
             group.grows(at(now), 5);
             assert!(!group.is_refreshed(at(now + 20), 5, None, &parameters), "no launch has failed yet");
             assert!(group.is_refreshed(at(now + 40), 5, Some(at(now + 1)), &parameters));
             group.is_lowered(at(now + 40));
-            now += 40 + pause;
-            assert!(!group.may_grow(at(now - 1), &seen, 3, &parameters));
-            assert!(group.may_grow(at(now), &seen, 3, &parameters));
+            now += 40 + backoff;
+            assert!(!group.may_grow(at(now - 1), &readiness, 3, &parameters));
+            assert!(group.may_grow(at(now), &readiness, 3, &parameters));
         }
         now += 3 * 3600 + 1;
         group.grows(at(now), 5);
         assert!(group.is_refreshed(at(now), 5, Some(at(now)), &parameters));
-        assert!(group.may_grow(at(now + 300), &seen, 3, &parameters), "after three hours it begins anew");
+        assert!(group.may_grow(at(now + 300), &readiness, 3, &parameters), "after three hours it begins anew");
     }
 
     #[test]
-    fn a_launch_that_failed_before_the_group_was_told_to_grow_says_nothing() {
+    fn launch_failure_before_the_scale_up_is_ignored() {
         let parameters = Parameters::default().cluster_autoscaler;
         let mut group = GroupGrowth::default();
         group.grows(at(100), 2);
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_do_not_come_in_a_quarter_of_an_hour_are_given_up() {
+    fn scale_up_times_out_after_fifteen_minutes() {
         let parameters = Parameters::default().cluster_autoscaler;
         let booting = Readiness { unregistered: 1, ..ready(3) };
         let mut group = GroupGrowth::default();
@@ -227,21 +228,21 @@ mod tests {
     }
 
     #[test]
-    fn refused_instances_below_the_smallest_size_count_as_on_their_way_before_1_36() {
+    fn failed_launches_below_minimum_size_count_as_upcoming_before_1_36() {
         let parameters = Parameters::default().cluster_autoscaler;
-        let (mut group, seen) = (GroupGrowth::default(), ready(1));
+        let (mut group, readiness) = (GroupGrowth::default(), ready(1));
         group.is_refreshed(at(60), 3, Some(at(30)), &parameters);
-        assert_eq!(group.upcoming(at(60), &seen, 4, false), Upcoming { nodes: 0, phantoms: 3 });
-        assert_eq!(group.upcoming(at(60), &seen, 4, true), Upcoming::default());
-        let booting = Readiness { unregistered: 2, ..seen };
+        assert_eq!(group.upcoming(at(60), &readiness, 4, false), Upcoming { nodes: 0, phantoms: 3 });
+        assert_eq!(group.upcoming(at(60), &readiness, 4, true), Upcoming::default());
+        let booting = Readiness { unregistered: 2, ..readiness };
         assert_eq!(group.upcoming(at(60), &booting, 4, true).nodes, 2, "instances that exist always count");
     }
 
     #[test]
-    fn a_group_that_misses_more_than_three_nodes_and_45_percent_does_not_grow() {
+    fn group_is_unhealthy_above_three_missing_nodes_and_45_percent() {
         let parameters = Parameters::default().cluster_autoscaler;
         let group = GroupGrowth::default();
-        let may_grow = |seen: &Readiness, wanted| group.may_grow(at(0), seen, wanted, &parameters);
+        let may_grow = |readiness: &Readiness, desired| group.may_grow(at(0), readiness, desired, &parameters);
         assert!(may_grow(&ready(6), 9) && !may_grow(&ready(6), 10));
         assert!(may_grow(&ready(0), 0) && !may_grow(&ready(0), 1), "nothing is known of its nodes");
     }

@@ -1,4 +1,4 @@
-//! Which nodes the Cluster Autoscaler does not need, since when, and which of them are on their way out.
+//! The Cluster Autoscaler's scale-down state: unneeded nodes, cooldowns and removals in progress.
 //!
 //! Source: `kubernetes/autoscaler cluster-autoscaler/FAQ.md`, "How does scale-down work?".
 
@@ -8,52 +8,52 @@ use crate::ids::{GroupId, NodeId};
 use crate::parameters::ClusterAutoscalerParameters;
 use sim_kernel::{SimDuration, SimTime};
 
-/// The share of a node that requests take: of its GPUs where it has some, else of CPU or memory, whichever is more.
+/// Returns the requested fraction of a node: of its GPUs if it has any, otherwise the larger of CPU and memory.
 pub fn utilisation(capacity: Amounts, free: Amounts) -> f64 {
-    let share = |kind: usize| (capacity[kind] - free[kind]) as f64 / capacity[kind].max(1) as f64;
-    if capacity[2] > 0 { share(2) } else { share(0).max(share(1)) }
+    let fraction = |kind: usize| (capacity[kind] - free[kind]) as f64 / capacity[kind].max(1) as f64;
+    if capacity[2] > 0 { fraction(2) } else { fraction(0).max(fraction(1)) }
 }
 
-/// What is remembered of a node.
+/// The scale-down state of one node.
 #[derive(Clone, Copy, Debug, Default)]
 struct Memory {
     unneeded_since: Option<SimTime>,
-    /// It could not be removed: it is not looked at again before.
+    /// The time until which the node counts as unremovable and is not checked again.
     held_until: Option<SimTime>,
 }
 
-/// How far the removal of a node is.
+/// The phase of a node removal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// It is tainted, so that no pod comes.
+    /// The node is tainted, so that no new pod is scheduled on it.
     Tainted,
-    /// Its pods are evicted.
+    /// The node's pods are being evicted.
     Drains,
-    /// AWS is called.
+    /// The call to terminate the instance is in flight.
     Terminates,
 }
 
-/// A node on its way out.
+/// A node removal in progress.
 #[derive(Clone, Copy, Debug)]
 pub struct Removal {
-    /// Which.
+    /// The node.
     pub node: NodeId,
-    /// Its group.
+    /// The node's group.
     pub group: GroupId,
-    /// Whether no pods but those of DaemonSets were on it.
+    /// Whether the node ran only DaemonSet pods.
     pub is_empty: bool,
-    /// How far it is.
+    /// The current phase.
     pub phase: Phase,
-    /// When its pods began to be evicted.
+    /// The start of the drain.
     pub drains_since: SimTime,
 }
 
-/// The half of the Cluster Autoscaler that removes nodes.
+/// The scale-down state of the Cluster Autoscaler.
 #[derive(Clone, Debug, Default)]
 pub struct ScaleIn {
-    /// The last fact that took pods from nodes.
+    /// The last timeline event that caused a pod deletion.
     pub story: Cause,
-    /// By node.
+    /// Indexed by node.
     memory: Vec<Memory>,
     removals: Vec<Removal>,
     grown: Option<SimTime>,
@@ -62,19 +62,19 @@ pub struct ScaleIn {
 }
 
 impl ScaleIn {
-    /// A pod that has no memory begins to act: the removals that the one before had begun.
+    /// Resets the state for a new leader, and returns the removals that the previous leader had started.
     pub fn begins(&mut self) -> Vec<Removal> {
-        let left = std::mem::take(&mut self.removals);
+        let abandoned = std::mem::take(&mut self.removals);
         *self = ScaleIn { story: self.story, ..ScaleIn::default() };
-        left
+        abandoned
     }
 
-    /// A group is told to grow.
+    /// Records a scale-up, which starts `--scale-down-delay-after-add`.
     pub fn grows(&mut self, now: SimTime) {
         self.grown = Some(now);
     }
 
-    /// A scan finds these nodes unneeded, and no others.
+    /// Replaces the set of unneeded nodes. Nodes that were already unneeded keep their timestamp.
     pub fn sees(&mut self, now: SimTime, unneeded: &[NodeId]) {
         let before = std::mem::take(&mut self.memory);
         let nodes = unneeded.iter().map(|node| node.index() + 1).max().unwrap_or(0).max(before.len());
@@ -86,17 +86,17 @@ impl ScaleIn {
         }
     }
 
-    /// Since when a node has not been needed.
+    /// Returns the time since which a node has been unneeded.
     pub fn unneeded_since(&self, node: NodeId) -> Option<SimTime> {
         self.memory.get(node.index()).and_then(|memory| memory.unneeded_since)
     }
 
-    /// Whether a node is looked at: it was not found irremovable lately.
+    /// Returns whether a node may be checked, because it was not recently found unremovable.
     pub fn may_look(&self, now: SimTime, node: NodeId) -> bool {
         self.memory.get(node.index()).and_then(|memory| memory.held_until).is_none_or(|until| until <= now)
     }
 
-    /// A node cannot be removed now: it is looked at again later.
+    /// Marks a node as unremovable until `until`.
     pub fn hold(&mut self, node: NodeId, until: SimTime) {
         if self.memory.len() <= node.index() {
             self.memory.resize(node.index() + 1, Memory::default());
@@ -104,51 +104,51 @@ impl ScaleIn {
         self.memory[node.index()].held_until = Some(until);
     }
 
-    /// Whether the pauses after a growth, a removal and a failure are over.
+    /// Returns whether the cooldowns after a scale-up, a removal and a failed removal have all passed.
     pub fn may_remove(&self, now: SimTime, parameters: &ClusterAutoscalerParameters) -> bool {
-        let is_over = |at: Option<SimTime>, pause: SimDuration| at.is_none_or(|at| now >= at + pause);
+        let is_over = |at: Option<SimTime>, delay: SimDuration| at.is_none_or(|at| now >= at + delay);
         is_over(self.grown, parameters.scale_down_delay_after_add)
             && is_over(self.removed, parameters.scale_down_delay_after_delete)
             && is_over(self.failed, parameters.scale_down_delay_after_failure)
     }
 
-    /// The nodes on their way out.
+    /// Returns the removals in progress.
     pub fn removals(&self) -> &[Removal] {
         &self.removals
     }
 
-    /// Whether a node is on its way out.
+    /// Returns whether a node is being removed.
     pub fn removes(&self, node: NodeId) -> bool {
         self.removals.iter().any(|removal| removal.node == node)
     }
 
-    /// A node on its way out.
+    /// Returns the removal of a node, if one is in progress.
     pub fn removal(&mut self, node: NodeId) -> Option<&mut Removal> {
         self.removals.iter_mut().find(|removal| removal.node == node)
     }
 
-    /// Nodes of a group on their way out.
+    /// Returns the number of a group's nodes that are being removed.
     pub fn leaving(&self, group: GroupId) -> u32 {
         self.removals.iter().filter(|removal| removal.group == group).count() as u32
     }
 
-    /// A node is to go.
+    /// Starts the removal of a node.
     pub fn starts(&mut self, now: SimTime, node: NodeId, group: GroupId, is_empty: bool) {
         let (phase, drains_since) = (Phase::Tainted, now);
         self.removals.push(Removal { node, group, is_empty, phase, drains_since });
     }
 
-    /// A node on its way out is gone, or was lost meanwhile.
+    /// Ends the removal of a node whose instance is terminated, by the autoscaler or otherwise.
     pub fn ends(&mut self, now: SimTime, node: NodeId) {
         self.removals.retain(|removal| removal.node != node);
         self.removed = Some(now);
     }
 
-    /// A node could not be removed; it is left alone for a while.
-    pub fn fails(&mut self, now: SimTime, node: NodeId, again: SimTime) {
+    /// Cancels a failed removal, and marks the node as unremovable until `recheck_at`.
+    pub fn fails(&mut self, now: SimTime, node: NodeId, recheck_at: SimTime) {
         self.removals.retain(|removal| removal.node != node);
         self.failed = Some(now);
-        self.hold(node, again);
+        self.hold(node, recheck_at);
     }
 }
 
@@ -162,13 +162,13 @@ mod tests {
     }
 
     #[test]
-    fn utilisation_is_the_larger_share_and_that_of_gpus_where_there_are_some() {
+    fn utilization_is_the_larger_of_cpu_and_memory_or_that_of_gpus() {
         assert_eq!(utilisation([2000, 8000, 0, 29], [1500, 2000, 0, 20]), 0.75);
         assert_eq!(utilisation([2000, 8000, 4, 29], [1500, 2000, 3, 20]), 0.25);
     }
 
     #[test]
-    fn a_node_that_is_needed_once_begins_anew() {
+    fn unneeded_timer_resets_when_the_node_is_needed() {
         let (mut scale_in, node) = (ScaleIn::default(), NodeId(4));
         scale_in.sees(at(10), &[node]);
         scale_in.sees(at(20), &[node, NodeId(7)]);
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn it_pauses_ten_minutes_after_a_growth_and_three_after_a_failure_but_not_after_a_removal() {
+    fn cooldown_is_ten_minutes_after_scale_up_three_after_failure_and_none_after_removal() {
         let parameters = Parameters::default().cluster_autoscaler;
         let mut scale_in = ScaleIn::default();
         assert!(scale_in.may_remove(at(0), &parameters), "nothing has happened yet");
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_that_takes_over_has_no_memory() {
+    fn new_leader_starts_with_empty_state() {
         let mut scale_in = ScaleIn::default();
         scale_in.sees(at(10), &[NodeId(2)]);
         scale_in.starts(at(20), NodeId(2), GroupId(0), true);

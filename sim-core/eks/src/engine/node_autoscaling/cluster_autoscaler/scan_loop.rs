@@ -1,47 +1,49 @@
-//! When the Cluster Autoscaler scans: an interval after its last scan. Since 1.35 a pod without room, or a scan that has changed
-//! something, brings the next one forward.
+//! The timing of the Cluster Autoscaler's main loop. A scan starts one interval after the previous one. Since 1.35, an
+//! unschedulable pod or a scan that scaled something triggers the next scan early.
 //!
 //! Source: `kubernetes/autoscaler cluster-autoscaler/loop/trigger.go` and `main.go`.
 
 use sim_kernel::{SimDuration, SimTime};
 
-/// The loop of scans. A scan acts at its end.
+/// The schedule of scans. A scan takes effect when it ends.
 #[derive(Clone, Debug, Default)]
 pub struct ScanLoop {
-    /// When the next scan ends, and how long it takes.
+    /// The end of the next scan. `time` is its duration.
     next: SimTime,
     time: SimDuration,
-    /// Until when a call to AWS holds the loop up.
+    /// The time until which an AWS call blocks the loop.
     busy_until: SimTime,
-    /// Whether something calls for a scan right after the next.
+    /// Whether another scan should follow the next one immediately.
     is_called: bool,
 }
 
 impl ScanLoop {
-    /// The next scan ends then.
+    /// Sets the end of the first scan.
     pub fn begins(&mut self, next: SimTime) {
         self.next = next;
     }
 
-    /// Whether this is the end of a scan, and not of one that was brought forward.
+    /// Returns whether a scan ends at `now`. Returns false for the stale event of a scan that was moved earlier.
     pub fn is_due(&self, now: SimTime) -> bool {
         now == self.next
     }
 
-    /// A scan has changed something: the next follows at once, where scans are frequent.
+    /// Records that a scan scaled something and blocks until `busy_until`. With frequent loops, the next scan follows
+    /// immediately.
     pub fn acts(&mut self, busy_until: SimTime) {
         (self.is_called, self.busy_until) = (true, self.busy_until.max(busy_until));
     }
 
-    /// A scan is over: when the next one ends, which takes `time`.
+    /// Schedules the next scan, which takes `time`, and returns its end.
     pub fn rests(&mut self, now: SimTime, interval: SimDuration, time: SimDuration, is_frequent: bool) -> SimTime {
-        let is_called = std::mem::take(&mut self.is_called) && is_frequent;
-        let pause = if is_called { SimDuration::ZERO } else { interval };
-        (self.next, self.time) = (self.busy_until.max(now) + pause + time, time);
+        let is_triggered = std::mem::take(&mut self.is_called) && is_frequent;
+        let delay = if is_triggered { SimDuration::ZERO } else { interval };
+        (self.next, self.time) = (self.busy_until.max(now) + delay + time, time);
         self.next
     }
 
-    /// A pod finds no room: when the next scan ends, if it comes earlier for it. One that is under way does not see the pod.
+    /// Handles an unschedulable pod. Returns the new end of the next scan if that moves earlier. A scan in progress
+    /// does not see the pod, so another one follows it.
     pub fn hears(&mut self, now: SimTime) -> Option<SimTime> {
         let earliest = self.busy_until.max(now) + self.time;
         if earliest >= self.next {
@@ -65,7 +67,7 @@ mod tests {
     const TIME: SimDuration = SimDuration::from_millis(50);
 
     #[test]
-    fn a_pod_without_room_brings_the_next_scan_forward_and_another_one_during_it_the_one_after() {
+    fn unschedulable_pod_triggers_a_scan_or_queues_one_during_a_scan() {
         let mut scans = ScanLoop::default();
         scans.begins(at(0));
         assert_eq!(scans.rests(at(0), INTERVAL, TIME, true), at(10_050));
@@ -77,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scan_that_changed_something_is_followed_by_another_once_aws_has_answered() {
+    fn productive_scan_is_followed_by_another_after_the_aws_call() {
         let mut scans = ScanLoop::default();
         scans.acts(at(400));
         assert_eq!(scans.clone().rests(at(100), INTERVAL, TIME, true), at(450));

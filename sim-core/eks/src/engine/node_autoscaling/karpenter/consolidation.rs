@@ -1,8 +1,8 @@
-//! Whether a consolidation is worth the pods that it disturbs, as Karpenter weighs it.
+//! Karpenter's scoring of consolidation: whether the savings justify the disruption.
 //!
-//! A node disturbs as much as its pods do and one more. Candidates are tried in the order of what they save for each
-//! disturbance. Where the policy of a NodePool is `Balanced`, a move must save at least half as large a share of the pool's
-//! cost as its share of the pool's disturbance is.
+//! A node's disruption cost is 1 plus the eviction costs of its pods. Candidates are tried by descending savings per
+//! disruption cost. Under the `Balanced` policy, the saved fraction of the NodePool's price must be at least half the
+//! disrupted fraction of its disruption cost.
 //!
 //! Source: `kubernetes-sigs/karpenter designs/balanced-consolidation.md`, `pkg/controllers/disruption/balanced.go` and
 //! `types.go`, `pkg/utils/disruption/disruption.go`.
@@ -14,45 +14,46 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 use std::collections::BTreeMap;
 
-/// The least score of a move under the policy `Balanced`: one over its fixed k, which is 2.
+/// The minimum score under the `Balanced` policy: 1/k, where k is fixed at 2.
 pub const BALANCED_THRESHOLD: f64 = 0.5;
 
-/// How much the eviction of a pod disturbs: 1 for a usual one, 0 to 10 by its priority.
+/// Returns the cost of evicting a pod: 1 at priority 0, and between 0 and 10 in general.
 pub fn eviction_cost(priority: i32) -> f64 {
     (1.0 + f64::from(priority) / f64::from(1 << 25)).clamp(0.0, 10.0)
 }
 
-/// What a node costs, and what it would disturb if it went.
+/// The price and the disruption cost of one or more nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Stakes {
-    /// US dollars an hour; 0 where no price is known.
+    /// US dollars per hour, or 0 if the price is unknown.
     pub price: f64,
-    /// One for the node, and what the eviction of each of its pods adds.
+    /// 1 per node plus the eviction cost of each pod.
     pub disruption: f64,
 }
 
 impl Stakes {
-    /// Of a node with pods of these priorities.
+    /// Returns the costs of a node whose pods have these priorities.
     pub fn of(price: f64, priorities: impl Iterator<Item = i32>) -> Self {
         let price = if price.is_finite() { price } else { 0.0 };
         Stakes { price, disruption: 1.0 + priorities.map(eviction_cost).sum::<f64>() }
     }
 
-    /// What it saves for each disturbance.
+    /// Returns the price per unit of disruption cost.
     pub fn ratio(&self) -> f64 {
         self.price / self.disruption
     }
 
-    /// Both together.
+    /// Returns the sum of both costs.
     pub fn and(self, other: Stakes) -> Self {
         Stakes { price: self.price + other.price, disruption: self.disruption + other.disruption }
     }
 }
 
-/// No node.
+/// The costs of zero nodes.
 pub const NOTHING: Stakes = Stakes { price: 0.0, disruption: 0.0 };
 
-/// The share of a pool's cost that a move saves over the share of its disturbance that it causes.
+/// Returns the `Balanced` score: the saved fraction of a NodePool's price divided by the disrupted fraction of its
+/// disruption cost.
 pub fn score(savings: f64, disruption: f64, pool: Stakes) -> f64 {
     if savings <= 0.0 || pool.price <= 0.0 || pool.disruption <= 0.0 || disruption <= 0.0 {
         return 0.0;
@@ -60,92 +61,91 @@ pub fn score(savings: f64, disruption: f64, pool: Stakes) -> f64 {
     (savings / pool.price) / (disruption / pool.disruption)
 }
 
-/// A node that may go because of what it costs.
+/// A node that may be consolidated.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Candidate {
-    /// Which.
+    /// The node.
     pub node: NodeId,
-    /// Its NodePool.
+    /// The node's NodePool.
     pub group: GroupId,
-    /// What it saves and disturbs.
+    /// The node's price and disruption cost.
     pub stakes: Stakes,
 }
 
-/// Candidates in the order in which they are tried together: those that save most for each disturbance first.
+/// Sorts candidates for multi-node consolidation, by descending price per disruption cost.
 pub fn by_ratio(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
     let order = |a: &Candidate, b: &Candidate| b.stakes.ratio().total_cmp(&a.stakes.ratio()).then(a.node.cmp(&b.node));
     candidates.sort_by(order);
     candidates
 }
 
-/// The order in which they are tried one by one: the first of each NodePool, then the second of each, and so on.
+/// Orders candidates for single-node consolidation, round-robin over the NodePools.
 pub fn interleaved(sorted: &[Candidate]) -> Vec<Candidate> {
-    let mut of_pool: BTreeMap<GroupId, usize> = BTreeMap::new();
-    let turn = |candidate: &Candidate| {
-        let turn = of_pool.entry(candidate.group).or_default();
-        *turn += 1;
-        (*turn, candidate.group, *candidate)
+    let mut counts: BTreeMap<GroupId, usize> = BTreeMap::new();
+    let round = |candidate: &Candidate| {
+        let round = counts.entry(candidate.group).or_default();
+        *round += 1;
+        (*round, candidate.group, *candidate)
     };
-    let mut turns: Vec<(usize, GroupId, Candidate)> = sorted.iter().map(turn).collect();
-    turns.sort_by_key(|(turn, group, _)| (*turn, *group));
-    turns.into_iter().map(|(_, _, candidate)| candidate).collect()
+    let mut rounds: Vec<(usize, GroupId, Candidate)> = sorted.iter().map(round).collect();
+    rounds.sort_by_key(|(round, group, _)| (*round, *group));
+    rounds.into_iter().map(|(_, _, candidate)| candidate).collect()
 }
 
-/// What the policy `Balanced` has refused.
+/// The consolidations that the `Balanced` policy rejected.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Refused {
     nodes: Vec<NodeId>,
-    /// What the best of the refused moves would save in an hour, and since when that is so.
+    /// The savings of the best rejected consolidation in US dollars per hour, and the time since which they apply.
     rate: (f64, SimTime),
     usd: f64,
 }
 
 impl Refused {
-    /// A move is refused that would have taken this node away. Whether it is the first one of that node.
+    /// Records a rejected consolidation of a node. Returns whether it is the first for that node.
     pub fn keeps(&mut self, node: NodeId) -> bool {
-        let place = self.nodes.binary_search(&node);
-        if let Err(at) = place {
+        let position = self.nodes.binary_search(&node);
+        if let Err(at) = position {
             self.nodes.insert(at, node);
         }
-        place.is_err()
+        position.is_err()
     }
 
-    /// From now on the best refused move would save so much an hour. What comes before `counted_from` does not count.
+    /// Sets the current rate of forgone savings. Time before `counted_from` is not counted.
     pub fn would_save(&mut self, now: SimTime, usd_per_hour: f64, counted_from: SimTime) {
         let (rate, since) = self.rate;
         self.usd += rate * now.saturating_since(since.max(counted_from)).as_secs_f64() / 3600.0;
         self.rate = (usd_per_hour, now);
     }
 
-    /// What was refused up to the end, in the order of [`crate::record::BALANCED_MEASURES`].
+    /// Returns the metrics up to `end`, in the order of [`crate::record::BALANCED_MEASURES`].
     pub fn measures(&mut self, end: SimTime, counted_from: SimTime) -> [Measure; 2] {
         self.would_save(end, 0.0, counted_from);
         [count("consolidation.refused", self.nodes.len() as u64), measure("consolidation.unsaved", Some(self.usd))]
     }
 }
 
-/// The state of the cluster at a look that found nothing: while it is the same, the next one finds nothing either.
+/// A fingerprint of the cluster when consolidation last found nothing. The search is skipped while it is unchanged.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settled {
-    /// The turns of the placement.
+    /// The scheduler cache's generation counters.
     pub turns: [u64; 3],
-    /// Nodes that may go, by NodePool.
+    /// The remaining disruption budget, indexed by node group.
     pub budgets: Vec<usize>,
-    /// Nodes to which pods came, or from which they went, too lately.
+    /// The number of nodes that are nominated or still within `consolidateAfter`.
     pub restless: usize,
 }
 
-/// The pods of nodes as they were seen, and since when they are the same.
+/// Tracks the last pod event of each node, for `consolidateAfter`.
 ///
-/// Nodes are left alone for the `consolidateAfter` of their NodePool after a pod came or went. What the first look finds has
-/// been so for long.
+/// The pods of the first observation are assumed to have been unchanged for a long time.
 #[derive(Clone, Debug, Default)]
 pub struct Quiet {
     seen: Vec<Option<Seen>>,
     has_looked: bool,
 }
 
-/// The pods of a node: how many, and the last of them.
+/// A fingerprint of a node's pods: their number and the last one.
 type Pods = (usize, Option<PodId>);
 
 #[derive(Clone, Copy, Debug)]
@@ -155,7 +155,7 @@ struct Seen {
 }
 
 impl Quiet {
-    /// A node is seen with these pods. Whether that has been so for long enough.
+    /// Records a node's current pods, and returns whether they have been unchanged for `time`.
     pub fn is_quiet(&mut self, now: SimTime, node: NodeId, pods: Pods, time: SimDuration) -> bool {
         if self.seen.len() <= node.index() {
             self.seen.resize(node.index() + 1, None);
@@ -168,7 +168,7 @@ impl Quiet {
         since.is_none_or(|since| now >= since + time)
     }
 
-    /// A look is over.
+    /// Marks the first observation of the nodes as complete.
     pub fn has_looked(&mut self) {
         self.has_looked = true;
     }
@@ -178,10 +178,10 @@ impl Quiet {
 mod tests {
     use super::*;
 
-    /// The examples of designs/balanced-consolidation.md: eight nodes of 4.84 USD a day and two of 9.68 with 80 pods, the
-    /// constant of the nodes left out.
+    /// The examples in designs/balanced-consolidation.md: eight nodes at 4.84 USD per day and two at 9.68, with 80
+    /// pods. The cost of 1 per node is left out.
     #[test]
-    fn a_move_must_save_half_as_much_of_its_pool_as_it_disturbs() {
+    fn balanced_score_matches_the_upstream_examples() {
         let pool = Stakes { price: 8.0 * 4.84 + 2.0 * 9.68, disruption: 80.0 };
         let rounded = |savings, pods| (score(savings, pods, pool) * 100.0).round() / 100.0;
         assert_eq!([rounded(7.26, 3.0), rounded(4.84, 4.0), rounded(2.42, 8.0)], [3.33, 1.67, 0.42]);
@@ -193,13 +193,13 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_disturbs_by_its_priority() {
+    fn eviction_cost_grows_with_priority() {
         assert_eq!([0, 1 << 25, 2_000_000_000, i32::MIN].map(eviction_cost), [1.0, 2.0, 10.0, 0.0]);
         assert_eq!(Stakes::of(f64::INFINITY, [0, 0].into_iter()), Stakes { price: 0.0, disruption: 3.0 });
     }
 
     #[test]
-    fn what_saves_most_for_each_disturbance_comes_first_and_pools_take_turns() {
+    fn candidates_are_sorted_by_savings_ratio_and_interleaved_by_pool() {
         let candidate = |(node, group, price, disruption): (u32, u16, f64, f64)| Candidate {
             node: NodeId(node),
             group: GroupId(group),
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn refused_moves_cost_what_the_best_of_them_would_have_saved() {
+    fn forgone_savings_accumulate_after_warm_up() {
         let hour = |hours: u64| SimTime::ZERO + SimDuration::from_mins(60 * hours);
         let mut refused = Refused::default();
         assert!(refused.keeps(NodeId(3)) && !refused.keeps(NodeId(3)) && refused.keeps(NodeId(1)));
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_quiet_once_its_pods_have_been_the_same_for_long_enough() {
+    fn node_is_consolidatable_after_its_pods_stop_changing() {
         let mut quiet = Quiet::default();
         let mut is_quiet = |seconds, pods, last| {
             let now = SimTime::ZERO + SimDuration::from_secs(seconds);

@@ -1,11 +1,10 @@
-//! What Karpenter decides: how many instances, of which types, would take the pods that found no room.
+//! Karpenter's bin packing of pods onto new NodeClaims.
 //!
-//! Pods that come together are a batch. They are packed, the largest first, onto as few nodes as there are types for; each
-//! node keeps all types that still have room for its pods, and EC2 is asked for the cheapest of them. A type that is not to
-//! be had in a zone is left alone there for a while.
+//! The pods of a batch are packed, largest first, onto as few nodes as the instance types allow. Each NodeClaim keeps
+//! all the offerings that still fit its pods, and the cheapest available one is launched.
 //!
 //! Source: `kubernetes-sigs/karpenter pkg/controllers/provisioning`, `aws/karpenter-provider-aws pkg/cache`.
-//! Left out: minimum values of requirements, reserved capacity, the preference of Spot for deep pools over cheap ones.
+//! Left out: `minValues` in requirements, reserved capacity, and Spot's preference for deep pools over cheap ones.
 
 use crate::cause::Cause;
 use crate::engine::node_autoscaling::autoscaler::{Demand, fill};
@@ -16,117 +15,120 @@ use crate::parameters::KarpenterParameters;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// An offering as Karpenter sees it.
+/// An offering that a NodeClaim may be launched as.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Candidate {
-    /// Which.
+    /// The offering.
     pub offering: OfferingId,
-    /// What is free on a new node beside its DaemonSets.
+    /// The free resources of a new node after its DaemonSet pods.
     pub room: Amounts,
-    /// Virtual CPUs, which count for the limit of the pool.
+    /// The vCPUs, which count toward the NodePool's limit.
     pub vcpu: u64,
     /// US dollars per hour.
     pub price: f64,
 }
 
-/// What a NodePool offers.
+/// The offerings and the remaining CPU limit of a NodePool.
 #[derive(Clone, Debug)]
 pub struct Pool {
-    /// The pool.
+    /// The NodePool.
     pub group: GroupId,
-    /// Virtual CPUs by which it may still grow.
+    /// The vCPUs that the NodePool may still add.
     pub vcpu_left: u64,
-    /// The cheapest first.
+    /// The offerings, cheapest first.
     pub candidates: Vec<Candidate>,
 }
 
-/// A node that is to be launched, as one of several offerings.
+/// A node to launch as one of several offerings.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeClaim {
-    /// Its pool.
+    /// The NodePool.
     pub group: GroupId,
-    /// Its zone, if its pods ask for one.
+    /// The zone, if the pods require one.
     pub zone: Option<ZoneId>,
-    /// The offerings that have room for its pods, the cheapest first.
+    /// The offerings that fit the pods, cheapest first.
     pub candidates: Vec<Candidate>,
-    /// What its pods take.
+    /// The total requests of the pods.
     pub used: Amounts,
-    /// How many pods of each demand it takes.
+    /// The number of pods, indexed by demand.
     pub pods: Vec<u32>,
 }
 
 impl NodeClaim {
-    /// Takes as many of so many pods as one of its offerings has room for, and keeps the offerings that do.
-    fn take(&mut self, index: usize, demand: &Demand, most: u32, admits: impl Fn(&Candidate) -> u32) -> u32 {
-        let room_for = |candidate: &Candidate| {
+    /// Adds as many pods of a demand as any offering fits, up to `limit`, and keeps only the offerings that fit them.
+    /// Returns the number added.
+    fn take(&mut self, index: usize, demand: &Demand, limit: u32, admits: impl Fn(&Candidate) -> u32) -> u32 {
+        let pods_that_fit = |candidate: &Candidate| {
             let mut free = candidate.room;
             free.iter_mut().zip(self.used).for_each(|(free, used)| *free -= used);
-            let has_place = free.iter().all(|free| *free >= 0);
-            match if has_place { fill(&mut free, &demand.needs, most) } else { 0 } {
+            let fits_existing_pods = free.iter().all(|free| *free >= 0);
+            match if fits_existing_pods { fill(&mut free, &demand.needs, limit) } else { 0 } {
                 0 => 0,
                 fitting => fitting.min(admits(candidate).saturating_sub(self.pods[index])),
             }
         };
-        let rooms: Vec<u32> = self.candidates.iter().map(room_for).collect();
-        let taken = rooms.iter().copied().max().unwrap_or(0);
+        let counts: Vec<u32> = self.candidates.iter().map(pods_that_fit).collect();
+        let taken = counts.iter().copied().max().unwrap_or(0);
         if taken > 0 {
-            let mut rooms = rooms.into_iter();
-            self.candidates.retain(|_| rooms.next() == Some(taken));
+            let mut counts = counts.into_iter();
+            self.candidates.retain(|_| counts.next() == Some(taken));
             self.used.iter_mut().zip(demand.needs).for_each(|(used, need)| *used += need * i64::from(taken));
             self.pods[index] += taken;
         }
         taken
     }
 
-    /// What is left of it if its node must cost less than all that go for it. `of` tells what an offering is.
+    /// Keeps only the offerings that are cheaper than the `replaced` nodes together. Returns `None` if none remains.
+    /// `describe` gives the type and price of an offering.
     ///
-    /// Spot instances are preferred where there are some, and take the place of others of their kind only if that is wanted;
-    /// that of a single one only where many types are cheaper, so that it does not end on the scarcest. A node that could be
-    /// of a type that goes must be cheaper than that one too: otherwise that one might as well stay.
+    /// Spot offerings are preferred if there are any. They replace Spot nodes only with Spot-to-Spot consolidation
+    /// enabled. A single Spot node also needs many cheaper types, so that it does not end up on the scarcest one. If
+    /// the claim allows the type of a replaced node, it must be cheaper than that node too, which could otherwise just
+    /// stay.
     pub fn cheaper_than<'a>(
         mut self,
-        going: &[Priced<'_>],
-        of: impl Fn(OfferingId) -> Priced<'a>,
+        replaced: &[Priced<'_>],
+        describe: impl Fn(OfferingId) -> Priced<'a>,
         parameters: &KarpenterParameters,
     ) -> Option<Self> {
-        let are_spot = going.iter().all(|node| node.spot);
-        if self.candidates.iter().any(|candidate| of(candidate.offering).spot) {
+        let are_spot = replaced.iter().all(|node| node.spot);
+        if self.candidates.iter().any(|candidate| describe(candidate.offering).spot) {
             if are_spot && !parameters.spot_to_spot {
                 return None;
             }
-            self.candidates.retain(|candidate| of(candidate.offering).spot);
+            self.candidates.retain(|candidate| describe(candidate.offering).spot);
         }
-        let price = going.iter().map(|node| node.price).sum();
+        let price = replaced.iter().map(|node| node.price).sum();
         self.candidates.retain(|candidate| candidate.price < price);
-        if going.len() == 1 && are_spot {
+        if replaced.len() == 1 && are_spot {
             let flexibility = parameters.spot_flexibility as usize;
-            let are_many = self.candidates.len() >= flexibility;
+            let has_enough_types = self.candidates.len() >= flexibility;
             self.candidates.truncate(flexibility);
-            return are_many.then_some(self);
+            return has_enough_types.then_some(self);
         }
-        if going.len() > 1 {
-            let types: Vec<&str> = self.candidates.iter().map(|each| of(each.offering).instance_type).collect();
-            let stays = going.iter().filter(|node| types.contains(&node.instance_type));
-            let price = stays.map(|node| node.price).fold(price, f64::min);
+        if replaced.len() > 1 {
+            let types: Vec<&str> = self.candidates.iter().map(|entry| describe(entry.offering).instance_type).collect();
+            let same_type = replaced.iter().filter(|node| types.contains(&node.instance_type));
+            let price = same_type.map(|node| node.price).fold(price, f64::min);
             self.candidates.retain(|candidate| candidate.price < price);
         }
         (!self.candidates.is_empty()).then_some(self)
     }
 }
 
-/// What an offering is where prices are compared.
+/// An offering's type and price, for comparing replacements.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Priced<'a> {
-    /// Its type.
+    /// The instance type.
     pub instance_type: &'a str,
-    /// Whether it is a Spot instance.
+    /// Whether the capacity type is Spot.
     pub spot: bool,
     /// US dollars per hour.
     pub price: f64,
 }
 
-/// The nodes that would take all pods for which there is an offering. `admits` says how many pods of a demand one node of an
-/// offering may hold, as far as all but room goes. Pools are asked in their order.
+/// Packs all pods that fit an offering onto NodeClaims, trying the NodePools in order. `admits` gives the number of a
+/// demand's pods that one node may run, by all filters except resources.
 pub fn pack(demands: &[Demand], pools: &mut [Pool], admits: impl Fn(&Demand, &Candidate) -> u32) -> Vec<NodeClaim> {
     let mut unlimited = vec![[u64::MAX; 3]; pools.len()];
     pack_within(demands, pools, &mut unlimited, |_| [0; 3], admits)
@@ -135,7 +137,7 @@ pub fn pack(demands: &[Demand], pools: &mut [Pool], admits: impl Fn(&Demand, &Ca
 /// The resources other than CPU that the `limits` of a NodePool bound: memory in MiB, GPUs and nodes.
 pub(crate) type Limited = [u64; 3];
 
-/// The same as [`pack`], with what is left of the other limits of each pool. `size_of` says what a node counts for them.
+/// Packs like [`pack`], but also within each NodePool's `headroom`. `size_of` gives an offering's usage of it.
 pub(crate) fn pack_within(
     demands: &[Demand],
     pools: &mut [Pool],
@@ -150,9 +152,9 @@ pub(crate) fn pack_within(
         let demand = &demands[index];
         let admitted = |candidate: &Candidate| admits(demand, candidate);
         let mut left = demand.pods;
-        let near =
+        let is_zone_compatible =
             |claim: &&mut NodeClaim| demand.zone.is_none() || claim.zone.is_none_or(|_| claim.zone == demand.zone);
-        for claim in claims.iter_mut().filter(near) {
+        for claim in claims.iter_mut().filter(is_zone_compatible) {
             let taken = claim.take(index, demand, left, admitted);
             left -= taken;
             claim.zone = claim.zone.or(demand.zone.filter(|_| taken > 0));
@@ -172,11 +174,11 @@ pub(crate) fn pack_within(
                     break;
                 }
                 left -= taken;
-                // Upstream counts the largest that it may become, until EC2 has said which it is.
+                // Upstream counts the largest possible type until EC2 has chosen one.
                 let largest = claim.candidates.iter().map(|candidate| candidate.vcpu).max().unwrap_or(0);
                 pool.vcpu_left -= largest;
                 for (resource, left) in headroom.iter_mut().enumerate() {
-                    *left -= claim.candidates.iter().map(|each| size_of(each.offering)[resource]).max().unwrap_or(0);
+                    *left -= claim.candidates.iter().map(|entry| size_of(entry.offering)[resource]).max().unwrap_or(0);
                 }
                 claims.push(claim);
             }
@@ -185,145 +187,148 @@ pub(crate) fn pack_within(
     claims
 }
 
-/// Why Karpenter wants nodes to go.
+/// The reason for a consolidation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// No pods are on them.
+    /// The nodes have no pods to reschedule.
     Empty,
-    /// They cost more than they have to.
+    /// The nodes' pods fit on other nodes or on a cheaper one.
     Underutilized,
 }
 
-/// What Karpenter has found to disrupt.
+/// A consolidation command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Disruption {
-    /// The nodes that are to go.
+    /// The nodes to remove.
     pub nodes: Vec<NodeId>,
-    /// Why.
+    /// The reason.
     pub reason: Reason,
-    /// The cheaper node that is to take those of their pods that have no room elsewhere.
+    /// The cheaper node for the pods that do not fit on the remaining nodes.
     pub replacement: Option<NodeClaim>,
 }
 
-/// Nodes that are to take the place of others.
+/// A replacement in progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replacement {
-    /// The nodes that come.
+    /// The new nodes.
     pub new: Vec<NodeId>,
-    /// The nodes that go once all of those take pods.
+    /// The nodes to remove once all new nodes are schedulable.
     pub old: Vec<NodeId>,
-    /// Why they go, and the fact that brought it about.
+    /// The name of the timeline event kind for the removal, and its cause.
     pub why: (&'static str, Cause),
 }
 
-/// What comes of the most that can go together, of so many that are tried in their order: at least two, found by halving.
-pub fn most_together<T>(count: usize, mut first: impl FnMut(usize) -> Option<T>) -> Option<T> {
-    let (mut least, mut most, mut found) = (2, count, None);
-    while least <= most {
-        let middle = (least + most) / 2;
-        match first(middle) {
-            Some(together) => (found, least) = (Some(together), middle + 1),
-            None => most = middle - 1,
+/// Binary-searches for the longest prefix of `count` candidates, at least two, for which `try_prefix` succeeds, and
+/// returns its result. Follows upstream's `firstNConsolidationOption`.
+pub fn most_together<T>(count: usize, mut try_prefix: impl FnMut(usize) -> Option<T>) -> Option<T> {
+    let (mut low, mut high, mut found) = (2, count, None);
+    while low <= high {
+        let middle = (low + high) / 2;
+        match try_prefix(middle) {
+            Some(result) => (found, low) = (Some(result), middle + 1),
+            None => high = middle - 1,
         }
     }
     found
 }
 
-/// Karpenter.
+/// The state of Karpenter.
 #[derive(Clone, Debug, Default)]
 pub struct Karpenter {
-    /// When the first and the last pods of the batch came.
+    /// The arrival times of the first and the last pod of the current batch.
     batch: Option<(SimTime, SimTime)>,
-    /// Pods that no NodePool could take when it last looked.
+    /// The number of pods that no NodePool could fit in the last provisioning run.
     pub homeless: u32,
-    /// Whether pods that are left are looked at again.
+    /// Whether a retry for the remaining pods is scheduled.
     pub looks_again: bool,
-    /// By offering: the zones in which it was not to be had, and until when it is left alone there.
+    /// The unavailable offerings cache, indexed by offering: each zone with its expiry time.
     unavailable: Vec<Vec<(ZoneId, SimTime)>>,
-    /// Nodes that have been launched and have not registered, with the times of their launch.
+    /// The launched nodes that have not registered yet, with their launch times.
     pub launched: Vec<(SimTime, NodeId)>,
-    /// What it has found to disrupt, until that is done or found wrong.
+    /// The consolidation command that is waiting for validation.
     pub disruption: Option<Disruption>,
-    /// Nodes whose pods are evicted, since Karpenter ends them, and since when.
+    /// The nodes that are being drained, with the start of each drain.
     pub leaving: Vec<(NodeId, SimTime)>,
-    /// Nodes that wait for those that take their place.
+    /// The replacements whose new nodes are not ready yet.
     pub replacements: Vec<Replacement>,
-    /// The last look that found nothing that costs too much: what the cluster was like, and when.
+    /// The cluster's fingerprint and the time when consolidation last found nothing.
     pub settled: Option<(Settled, SimTime)>,
-    /// The pods of nodes, as far as their NodePool waits before it consolidates.
+    /// The last pod event of each node, for `consolidateAfter`.
     pub quiet: Quiet,
-    /// Nodes that are left alone, since their pods have changed lately or others are to come to them.
+    /// The nodes that are nominated for pods or still within `consolidateAfter`.
     pub restless: Vec<NodeId>,
-    /// What the policy `Balanced` has refused.
+    /// The consolidations that the `Balanced` policy rejected.
     pub refused: Refused,
-    /// What each offering costs in an hour, US dollars.
+    /// The price in US dollars per hour, indexed by offering.
     pub prices: Vec<f64>,
-    /// How many pods each capacity buffer has room for.
+    /// The number of placeholder pods of each capacity buffer.
     pub buffers: Vec<u32>,
-    /// Nodes on which it counts for that.
+    /// The nodes that hold placeholder pods.
     pub spare_on: Vec<NodeId>,
-    /// The zone away from which the cluster is shifted, as far as it has heard.
+    /// The zone of the zonal shift that Karpenter last observed.
     pub shifted: Option<ZoneId>,
-    /// Nodes that are no longer what their NodePool asks for, in the order in which that was found.
+    /// The drifted nodes, in the order of detection.
     pub drifted: Vec<NodeId>,
-    /// The minor version of Kubernetes whose AMI it has found last, and the fact that brought it about.
+    /// The Kubernetes minor version of the latest AMI, and the timeline event that caused its discovery.
     pub newest_ami: (u32, Cause),
-    /// Nodes that it has launched, and when they are too old.
+    /// The expiration time of each node.
     lives: Vec<(NodeId, SimTime)>,
     provisionings: u64,
-    /// Whether it has found the cluster's endpoint and its AMIs.
+    /// Whether Karpenter has resolved the cluster endpoint and its AMIs.
     pub(crate) has_started: bool,
-    /// Nodes that are not Ready, and since when it has seen so.
+    /// The NotReady nodes, with the time when each was first observed.
     ill: Vec<(NodeId, SimTime)>,
-    /// Instances that have stopped: which life of their node that was, and when EC2's status checks fail.
+    /// The stopped instances, each with its node's generation and the time when its EC2 status checks fail.
     impaired: Vec<(NodeId, u32, SimTime)>,
-    /// Nodes that it ends by force, and when their instances are gone.
+    /// The nodes that are being forcefully terminated, with the time when each instance is gone.
     forced: Vec<(NodeId, SimTime)>,
 }
 
 impl Karpenter {
-    /// A pod without room comes. Whether a batch begins with it.
+    /// Adds an unschedulable pod to the batch. Returns whether this starts a new batch.
     pub fn hears(&mut self, now: SimTime) -> bool {
-        let begins = self.batch.is_none();
+        let is_new_batch = self.batch.is_none();
         let (first, _) = self.batch.unwrap_or((now, now));
         self.batch = Some((first, now));
-        begins
+        is_new_batch
     }
 
-    /// When the batch ends, as far as is known; `None` if there is none.
+    /// Returns when the current batch ends unless more pods arrive, or `None` if there is no batch.
     pub fn batch_ends(&self, parameters: &KarpenterParameters) -> Option<SimTime> {
         let (first, last) = self.batch?;
         Some((last + parameters.batch_idle).min(first + parameters.batch_max))
     }
 
-    /// The batch is over: the number of this provisioning.
+    /// Closes the batch and returns the number of this provisioning run.
     pub fn provisions(&mut self) -> u64 {
         self.batch = None;
         self.provisionings += 1;
         self.provisionings
     }
 
-    /// A look at the nodes finds these not Ready, and no others: which of them have been so for so long.
-    pub fn ill_for(&mut self, now: SimTime, time: SimDuration, ill: &[NodeId]) -> Vec<NodeId> {
-        self.ill.retain(|(node, _)| ill.contains(node));
-        let new = ill.iter().filter(|node| self.ill.iter().all(|(known, _)| known != *node));
+    /// Replaces the set of NotReady nodes, and returns those that have been NotReady for `time`.
+    pub fn ill_for(&mut self, now: SimTime, time: SimDuration, not_ready: &[NodeId]) -> Vec<NodeId> {
+        self.ill.retain(|(node, _)| not_ready.contains(node));
+        let new = not_ready.iter().filter(|node| self.ill.iter().all(|(known, _)| known != *node));
         let new: Vec<_> = new.map(|node| (*node, now)).collect();
         self.ill.extend(new);
         self.ill.iter().filter(|(_, since)| now >= *since + time).map(|(node, _)| *node).collect()
     }
 
-    /// Whether a look finds the cluster as one did that found nothing, and not long ago: what it cannot see may have changed.
+    /// Returns whether consolidation found nothing in the same `state` less than `valid` ago. The limit covers changes
+    /// that the fingerprint misses.
     pub fn is_settled(&self, now: SimTime, state: &Settled, valid: SimDuration) -> bool {
         self.settled.as_ref().is_some_and(|(settled, at)| settled == state && now < *at + valid)
     }
 
-    /// An instance has stopped in this life of its node; EC2's status checks fail from then on.
+    /// Records that an instance stopped in generation `life` of its node, and fails its EC2 status checks from `from`
+    /// on.
     pub fn will_fail_checks(&mut self, node: NodeId, life: u32, from: SimTime) {
         self.impaired.push((node, life, from));
     }
 
-    /// The nodes whose status checks have failed for so long, none twice. `is_dead` says whether an instance has not started
-    /// again.
+    /// Returns each node once whose status checks have failed for `threshold`. `is_dead` says whether an instance is
+    /// still stopped.
     pub fn failed_for(
         &mut self,
         now: SimTime,
@@ -332,22 +337,22 @@ impl Karpenter {
     ) -> Vec<NodeId> {
         self.impaired.retain(|(node, life, _)| is_dead(*node, *life));
         let has_failed = |(_, _, since): &(NodeId, u32, SimTime)| now >= *since + threshold;
-        let found = self.impaired.iter().filter(|each| has_failed(each)).map(|(node, _, _)| *node).collect();
-        self.impaired.retain(|each| !has_failed(each));
+        let found = self.impaired.iter().filter(|entry| has_failed(entry)).map(|(node, _, _)| *node).collect();
+        self.impaired.retain(|entry| !has_failed(entry));
         found
     }
 
-    /// A node is ended by force: its instance is gone by then.
+    /// Records a forceful termination that completes at `ends`.
     pub fn forces(&mut self, node: NodeId, ends: SimTime) {
         self.forced.push((node, ends));
     }
 
-    /// When the instance of a node that is ended by force is gone.
+    /// Returns when the forceful termination of a node completes.
     pub fn forced_end(&self, node: NodeId) -> Option<SimTime> {
         self.forced.iter().find(|(forced, _)| *forced == node).map(|(_, ends)| *ends)
     }
 
-    /// An offering is not to be had in a zone.
+    /// Marks an offering as unavailable in a zone until `until`.
     pub fn is_refused(&mut self, offering: OfferingId, zone: ZoneId, until: SimTime) {
         if self.unavailable.len() <= offering.index() {
             self.unavailable.resize(offering.index() + 1, Vec::new());
@@ -355,35 +360,35 @@ impl Karpenter {
         self.unavailable[offering.index()].push((zone, until));
     }
 
-    /// Whether an offering is asked for in a zone.
+    /// Returns whether an offering is not marked as unavailable in a zone.
     pub fn may_ask(&self, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
-        let mut refusals = self.unavailable.get(offering.index()).into_iter().flatten();
-        !refusals.any(|&(at, until)| at == zone && now < until)
+        let mut entries = self.unavailable.get(offering.index()).into_iter().flatten();
+        !entries.any(|&(at, until)| at == zone && now < until)
     }
 
-    /// A node begins its life, and will be too old at some time.
+    /// Sets the expiration time of a node.
     pub fn expires(&mut self, node: NodeId, at: SimTime) {
         self.lives.push((node, at));
     }
 
-    /// Nodes that are too old, and do not leave yet.
+    /// Returns the expired nodes that are not being drained yet.
     pub fn expired(&self, now: SimTime) -> Vec<NodeId> {
         let old = self.lives.iter().filter(|(node, at)| now >= *at && !self.is_leaving(*node));
         old.map(|(node, _)| *node).collect()
     }
 
-    /// How long a node may still live.
+    /// Returns the time until a node expires.
     pub fn rest_of(&self, now: SimTime, node: NodeId) -> SimDuration {
         let end = self.lives.iter().find(|(known, _)| *known == node).map(|(_, at)| *at);
         end.map_or(SimDuration::ZERO, |end| end.saturating_since(now))
     }
 
-    /// Whether the pods of a node are evicted, since Karpenter ends it.
+    /// Returns whether Karpenter is draining a node.
     pub fn is_leaving(&self, node: NodeId) -> bool {
         self.leaving.iter().any(|(leaving, _)| *leaving == node)
     }
 
-    /// A node is gone.
+    /// Forgets a terminated node.
     pub fn loses(&mut self, node: NodeId) {
         self.leaving.retain(|(leaving, _)| *leaving != node);
         self.lives.retain(|(known, _)| *known != node);
@@ -391,25 +396,25 @@ impl Karpenter {
         self.forced.retain(|(forced, _)| *forced != node);
     }
 
-    /// The nodes that leave, or will as soon as others have come.
+    /// Returns the nodes that are being drained or are waiting for their replacements.
     pub fn going(&self) -> Vec<NodeId> {
         let leaving = self.leaving.iter().map(|(node, _)| *node);
         leaving.chain(self.replacements.iter().flat_map(|replacement| replacement.old.iter().copied())).collect()
     }
 
-    /// Whether a node is to go for others that are on their way.
+    /// Returns whether a node is waiting for its replacements.
     pub fn gives_way(&self, node: NodeId) -> bool {
         self.replacements.iter().any(|replacement| replacement.old.contains(&node))
     }
 
-    /// Whether a node is to go for others, or to come for them.
+    /// Returns whether a node is an old or a new node of a replacement in progress.
     pub fn replaces(&self, node: NodeId) -> bool {
         self.gives_way(node) || self.replacements.iter().any(|replacement| replacement.new.contains(&node))
     }
 
-    /// Refusals that are over are forgotten.
+    /// Drops the expired entries of the unavailable offerings cache.
     pub fn forgets(&mut self, now: SimTime) {
-        self.unavailable.iter_mut().for_each(|refusals| refusals.retain(|(_, until)| now < *until));
+        self.unavailable.iter_mut().for_each(|entries| entries.retain(|(_, until)| now < *until));
     }
 }
 
@@ -423,7 +428,7 @@ mod tests {
         Demand { workload: WorkloadId(workload), zone: None, pods, needs: [milli_cpu, 128, 0, 1] }
     }
 
-    /// Types of 2, 8 and 32 cores, whose price goes with their size.
+    /// Returns a NodePool with types of 2, 8 and 32 vCPUs, priced in proportion.
     fn pool(vcpu_left: u64) -> Pool {
         let candidate = |(index, vcpu): (u32, u64)| Candidate {
             offering: OfferingId(index),
@@ -439,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn pods_are_packed_onto_the_fewest_nodes_and_each_keeps_the_types_that_fit() {
+    fn packing_uses_the_fewest_nodes_and_keeps_all_types_that_fit() {
         let demands = [demand(0, 3, 500), demand(1, 1, 4000)];
         let claims = pack(&demands, &mut [pool(1000)], |_, _| u32::MAX);
         assert_eq!(claims.len(), 1);
@@ -449,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pool_grows_to_its_limit_and_the_next_one_takes_the_rest() {
+    fn packing_moves_to_the_next_pool_at_the_cpu_limit() {
         let claims = pack(&[demand(0, 40, 1000)], &mut [pool(33)], |_, _| u32::MAX);
         assert_eq!(claims.len(), 1, "the second node would be the thirty-fourth core");
         let second = Pool { group: GroupId(1), ..pool(8) };
@@ -458,27 +463,27 @@ mod tests {
     }
 
     #[test]
-    fn pods_that_keep_apart_get_a_node_each() {
+    fn pods_with_anti_affinity_get_a_node_each() {
         let claims = pack(&[demand(0, 3, 500)], &mut [pool(1000)], |_, _| 1);
         assert_eq!(claims.iter().map(offerings).collect::<Vec<_>>(), vec![vec![0, 1, 2]; 3]);
         assert!(pack(&[demand(0, 3, 500)], &mut [pool(1000)], |_, _| 0).is_empty(), "the pool does not admit them");
     }
 
-    /// What is left of a claim for one of many types, the cheapest first, when nodes of these types go for it.
-    fn left_of(going: &[usize], spot: bool, parameters: &KarpenterParameters) -> Option<usize> {
+    /// Returns how many of 38 types, priced 2 to 39, remain as a replacement for nodes with the `replaced` prices.
+    fn left_of(replaced: &[usize], spot: bool, parameters: &KarpenterParameters) -> Option<usize> {
         let names: Vec<String> = (0..40).map(|size| format!("size-{size}")).collect();
         let priced = |index: usize| Priced { instance_type: &names[index], spot, price: index as f64 };
         let candidate =
             |index: u32| Candidate { offering: OfferingId(index), room: [0; 4], vcpu: 1, price: f64::from(index) };
         let candidates = (2..40).map(candidate).collect();
         let claim = NodeClaim { group: GroupId(0), zone: None, candidates, used: [0; 4], pods: Vec::new() };
-        let going: Vec<Priced> = going.iter().map(|index| priced(*index)).collect();
-        let left = claim.cheaper_than(&going, |offering| priced(offering.index()), parameters)?;
+        let replaced: Vec<Priced> = replaced.iter().map(|index| priced(*index)).collect();
+        let left = claim.cheaper_than(&replaced, |offering| priced(offering.index()), parameters)?;
         Some(left.candidates.len())
     }
 
     #[test]
-    fn a_node_that_comes_is_cheaper_than_all_that_go_and_than_any_of_them_that_could_stay() {
+    fn replacement_is_cheaper_than_the_total_and_than_any_node_of_an_allowed_type() {
         let parameters = Parameters::default().karpenter;
         assert_eq!(left_of(&[10], false, &parameters), Some(8), "prices 2 to 9");
         assert_eq!(left_of(&[2], false, &parameters), None);
@@ -488,7 +493,7 @@ mod tests {
     }
 
     #[test]
-    fn spot_instances_give_way_to_others_where_that_is_wanted_and_a_single_one_to_many_types_only() {
+    fn spot_to_spot_needs_the_feature_gate_and_many_types_for_a_single_node() {
         let mut parameters = Parameters::default().karpenter;
         assert_eq!([left_of(&[30], true, &parameters), left_of(&[30, 20], true, &parameters)], [None, None]);
         parameters.spot_to_spot = true;
@@ -497,21 +502,21 @@ mod tests {
     }
 
     #[test]
-    fn the_most_that_can_go_together_are_found_by_halving() {
-        let mut asked = Vec::new();
+    fn multi_node_consolidation_binary_searches_the_longest_prefix() {
+        let mut tried = Vec::new();
         let mut up_to = |limit: usize, count: usize| {
-            asked.clear();
+            tried.clear();
             most_together(count, |first| {
-                asked.push(first);
+                tried.push(first);
                 (first <= limit).then_some(first)
             })
         };
         assert_eq!([up_to(7, 100), up_to(1, 100), up_to(100, 100), up_to(9, 1)], [Some(7), None, Some(100), None]);
-        assert_eq!((up_to(7, 10), asked), (Some(7), vec![6, 8, 7]));
+        assert_eq!((up_to(7, 10), tried), (Some(7), vec![6, 8, 7]));
     }
 
     #[test]
-    fn a_batch_ends_after_a_second_without_pods_and_after_ten_at_most() {
+    fn batch_ends_after_one_idle_second_or_ten_in_total() {
         let parameters = Parameters::default().karpenter;
         let at = |millis| SimTime::ZERO + SimDuration::from_millis(millis);
         let mut karpenter = Karpenter::default();
@@ -524,7 +529,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_too_old_once_until_it_leaves() {
+    fn node_is_reported_as_expired_until_its_drain_starts() {
         let at = |minutes| SimTime::ZERO + SimDuration::from_mins(minutes);
         let mut karpenter = Karpenter::default();
         karpenter.expires(NodeId(3), at(10));
@@ -538,7 +543,7 @@ mod tests {
     }
 
     #[test]
-    fn an_instance_that_fails_its_checks_for_two_minutes_is_found_once_unless_it_starts_again() {
+    fn failed_status_check_is_reported_once_after_two_minutes_unless_the_instance_restarts() {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut karpenter = Karpenter::default();
         (3..5).for_each(|node| karpenter.will_fail_checks(NodeId(node), 1, at(60)));
@@ -548,7 +553,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_to_be_had_is_left_alone_in_its_zone_for_a_while() {
+    fn unavailable_offering_is_skipped_in_its_zone_until_the_entry_expires() {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut karpenter = Karpenter::default();
         karpenter.is_refused(OfferingId(1), ZoneId(0), at(180));

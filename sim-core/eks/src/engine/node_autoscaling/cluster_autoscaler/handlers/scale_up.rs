@@ -1,14 +1,12 @@
-//! The Cluster Autoscaler at work, in a pod on one of the nodes:
+//! The Cluster Autoscaler's main loop and scale-up:
 //!
 //! ```text
-//! a pod finds no room -> scan -> what is free or on its way takes some -> estimate for each group -> expander
-//!     -> call: set the desired size -> SizeSet -> the group launches (node_group.rs, instance.rs) -> nodes -> room
-//! EC2 refuses launches -> seen at the next refresh -> the size is taken back, the group backs off -> another one grows
-//! nodes do not join in time -> their instances are terminated, the group backs off
-//! its pod dead, or without the API, or without AWS -> nothing scales
+//! unschedulable pod -> scan -> existing and upcoming nodes absorb some pods -> estimate per group -> expander
+//!     -> SetDesiredCapacity -> the Auto Scaling group launches instances -> nodes become Ready
+//! EC2 launch fails -> seen at the next refresh -> desired size decreased, group in backoff -> another group scales up
+//! nodes do not register in time -> their instances are terminated, group in backoff
+//! the leader is down, or cannot reach the API server or AWS -> nothing scales
 //! ```
-//!
-//! A pod that begins to act has no memory. Where there are several, one acts by a lease.
 
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node, Ready};
@@ -31,7 +29,7 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const EXPAND: Purpose = Purpose::new("cluster-autoscaler/expander");
 const CALL: Purpose = Purpose::new("cluster-autoscaler/call");
 
-/// The first minor versions whose Cluster Autoscaler scans as soon as it is needed, and counts on no refused instance.
+/// The first minor versions that enable frequent loops, and that stop counting failed launches as upcoming nodes.
 const FREQUENT_SINCE: u32 = 35;
 const SKIPS_REFUSED_SINCE: u32 = 36;
 
@@ -47,7 +45,7 @@ const IGNORED_LABELS: [&str; 7] = [
 ];
 
 impl World {
-    /// The Cluster Autoscaler has come a step further.
+    /// Handles an event of the Cluster Autoscaler.
     #[cold]
     pub(crate) fn cluster_autoscaler(&mut self, now: SimTime, step: ScalerStep, calendar: &mut Calendar) {
         match step {
@@ -56,7 +54,7 @@ impl World {
                 self.scan(now, calendar);
                 self.next_scan(now, calendar);
             }
-            ScalerStep::Scans => {} // It was brought forward.
+            ScalerStep::Scans => {} // The scan was moved earlier.
             ScalerStep::Drains(node) | ScalerStep::DrainEnds(node) | ScalerStep::Removes(node) => {
                 self.removal(now, step, node, calendar);
             }
@@ -73,7 +71,6 @@ impl World {
         calendar.schedule(next, Event::ClusterAutoscaler(ScalerStep::Scans));
     }
 
-    /// A pod finds no room: a scan may come at once.
     pub(crate) fn cluster_autoscaler_hears(&mut self, now: SimTime, calendar: &mut Calendar) {
         if !self.scans_are_frequent() {
             return;
@@ -92,7 +89,7 @@ impl World {
         self.model.parameters.cluster_autoscaler.scan_time_per_node * self.cluster.node_objects().max(1)
     }
 
-    /// A scan.
+    /// Runs one iteration of the main loop, like upstream's `RunOnce`.
     fn scan(&mut self, now: SimTime, calendar: &mut Calendar) {
         let number = self.cluster.scaler.scans();
         self.forget_placed_pods();
@@ -100,16 +97,16 @@ impl World {
             return;
         }
         self.refresh_groups(now);
-        let mut seen = self.groups_seen(now);
-        self.give_up_late_nodes(now, &seen);
-        if seen.iter().any(|group| group.long_unregistered > 0) {
+        let mut readiness = self.groups_seen(now);
+        self.give_up_late_nodes(now, &readiness);
+        if readiness.iter().any(|group| group.long_unregistered > 0) {
             self.remove_unregistered_instances(now, calendar);
-            seen = self.groups_seen(now);
+            readiness = self.groups_seen(now);
         }
-        let total = |of: fn(&Readiness) -> u32| seen.iter().map(of).sum::<u32>();
-        let (joined, unready) = (total(Readiness::nodes), total(|seen| seen.unready));
-        if !is_healthy(&self.model.parameters.cluster_autoscaler, joined, unready) {
-            let note = || format!("Cluster Autoscaler stops scaling: {unready} of {joined} nodes are NotReady");
+        let total = |count: fn(&Readiness) -> u32| readiness.iter().map(count).sum::<u32>();
+        let (registered, unready) = (total(Readiness::nodes), total(|readiness| readiness.unready));
+        if !is_healthy(&self.model.parameters.cluster_autoscaler, registered, unready) {
+            let note = || format!("Cluster Autoscaler stops scaling: {unready} of {registered} nodes are NotReady");
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::AutoscalerUnhealthy, (), note);
             return self.cluster.scaler.scale_in.sees(now, &[]);
         }
@@ -119,49 +116,50 @@ impl World {
         if demands.is_empty() {
             self.cluster.scaling.limits(now, Limit::Size, false);
         }
-        let grows = !demands.is_empty() && self.scale_up(now, number, &seen, demands, calendar);
-        if !grows {
+        let is_scaling_up = !demands.is_empty() && self.scale_up(now, number, &readiness, demands, calendar);
+        if !is_scaling_up {
             self.scale_in(now, calendar);
         }
     }
 
     fn groups_seen(&self, now: SimTime) -> Vec<Readiness> {
-        let mut seen = vec![Readiness::default(); self.cluster.groups.len()];
-        let is_of_group = |node: &&Node| node.group.index() < self.cluster.groups.len(); // and no micro-VM
-        let there = self.cluster.nodes.iter().filter(|node| node.instance() != Instance::Terminated);
-        for node in there.filter(is_of_group).filter(|node| !node.is_cordoned()) {
-            let of = &mut seen[node.group.index()];
-            // A node that is Ready and still bears the taint of its start is not Ready for the Cluster Autoscaler.
+        let mut readiness = vec![Readiness::default(); self.cluster.groups.len()];
+        // Fargate nodes have no node group.
+        let is_in_group = |node: &&Node| node.group.index() < self.cluster.groups.len();
+        let existing = self.cluster.nodes.iter().filter(|node| node.instance() != Instance::Terminated);
+        for node in existing.filter(is_in_group).filter(|node| !node.is_cordoned()) {
+            let counts = &mut readiness[node.group.index()];
+            // A Ready node that still has its startup taint does not count as ready.
             let counter = match (node.ready(), self.takes_long(now, node)) {
-                (Some(Ready::True), _) if !node.is_tainted() => &mut of.ready,
-                (Some(_), true) => &mut of.unready,
-                (Some(_), false) => &mut of.not_started,
-                (None, true) => &mut of.long_unregistered,
-                (None, false) => &mut of.unregistered,
+                (Some(Ready::True), _) if !node.is_tainted() => &mut counts.ready,
+                (Some(_), true) => &mut counts.unready,
+                (Some(_), false) => &mut counts.not_started,
+                (None, true) => &mut counts.long_unregistered,
+                (None, false) => &mut counts.unregistered,
             };
             *counter += 1;
         }
-        seen
+        readiness
     }
 
-    /// Whether a node has had its time to join, and to become Ready.
+    /// Returns whether a node has had `--max-node-provision-time` to register and become Ready.
     fn takes_long(&self, now: SimTime, node: &Node) -> bool {
         let launched = node.launched.unwrap_or(SimTime::ZERO);
         let is_old = now >= launched + self.model.parameters.cluster_autoscaler.max_node_provision_time;
         node.has_been_ready() && node.launched.is_none() || is_old && node.instance() != Instance::Ordered
     }
 
-    /// The nodes of a group that are still to come, as a scan counts them.
-    fn upcoming(&self, now: SimTime, group: usize, seen: &[Readiness]) -> Upcoming {
-        let (minor, wanted) = (self.model.cluster.version.minor, self.cluster.groups[group].wanted());
+    /// Returns the upcoming nodes of a group.
+    fn upcoming(&self, now: SimTime, group: usize, readiness: &[Readiness]) -> Upcoming {
+        let (minor, desired) = (self.model.cluster.version.minor, self.cluster.groups[group].wanted());
         let skips = self.model.parameters.cluster_autoscaler.skips_refused.holds(minor, SKIPS_REFUSED_SINCE);
-        self.cluster.scaler.groups[group].upcoming(now, &seen[group], wanted, skips)
+        self.cluster.scaler.groups[group].upcoming(now, &readiness[group], desired, skips)
     }
 
-    /// Whether the Cluster Autoscaler looks after a group.
+    /// Returns whether the Cluster Autoscaler manages a group.
     pub(crate) fn is_scaled(&self, group: usize) -> bool {
-        let is_own = self.model.cluster.node_groups.get(group).is_some_and(|planned| planned.pool.is_none());
-        is_own && self.cluster.groups[group].max() > self.cluster.groups[group].min()
+        let is_node_group = self.model.cluster.node_groups.get(group).is_some_and(|config| config.pool.is_none());
+        is_node_group && self.cluster.groups[group].max() > self.cluster.groups[group].min()
     }
 
     fn scaled_groups(&self) -> Vec<GroupId> {
@@ -171,7 +169,6 @@ impl World {
             .collect()
     }
 
-    /// Once a minute the groups' scaling activities are read: a growth that EC2 refuses fails by them.
     fn refresh_groups(&mut self, now: SimTime) {
         let interval = self.model.parameters.cluster_autoscaler.refresh_interval;
         if !self.cluster.scaler.refreshes(now, interval) {
@@ -180,20 +177,21 @@ impl World {
         for group in self.scaled_groups() {
             let (state, parameters) = (&self.cluster.groups[group.index()], &self.model.parameters.cluster_autoscaler);
             let lacks = state.wanted().saturating_sub(state.has());
-            let memory = &mut self.cluster.scaler.groups[group.index()];
-            if memory.is_refreshed(now, lacks, state.failed_launch(), parameters) {
+            let group_state = &mut self.cluster.scaler.groups[group.index()];
+            if group_state.is_refreshed(now, lacks, state.failed_launch(), parameters) {
                 let (cause, name) = (state.story, &self.model.cluster.node_groups[group.index()].name);
                 let note =
                     || format!("Cluster Autoscaler backs off node group {name}: EC2 failed to launch its instances");
                 let subject = Involved::from(group);
-                let story =
+                let event =
                     self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerRefused, subject, note);
-                self.cluster.groups[group.index()].story = story.or(cause);
+                self.cluster.groups[group.index()].story = event.or(cause);
             }
         }
     }
 
-    /// A group with refused instances gets the size that it has. AWS takes no size below the group's smallest.
+    /// Decreases the desired size of each group with failed launches to its current size. AWS rejects a size below the
+    /// group's minimum.
     fn lower_refused_groups(&mut self, now: SimTime) {
         for group in self.scaled_groups() {
             let state = &mut self.cluster.groups[group.index()];
@@ -206,12 +204,11 @@ impl World {
         }
     }
 
-    /// Groups whose nodes have taken too long are left alone for a while.
-    fn give_up_late_nodes(&mut self, now: SimTime, seen: &[Readiness]) {
+    fn give_up_late_nodes(&mut self, now: SimTime, readiness: &[Readiness]) {
         for group in self.scaled_groups() {
             let (state, parameters) = (&self.cluster.groups[group.index()], &self.model.parameters.cluster_autoscaler);
-            let memory = &mut self.cluster.scaler.groups[group.index()];
-            if memory.awaits(now, &seen[group.index()], state.wanted(), parameters) {
+            let group_state = &mut self.cluster.scaler.groups[group.index()];
+            if group_state.awaits(now, &readiness[group.index()], state.wanted(), parameters) {
                 let (cause, name) = (state.story, &self.model.cluster.node_groups[group.index()].name);
                 let note = || format!("Cluster Autoscaler's scale-up of node group {name} times out (ScaleUpTimedOut)");
                 self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerGivesUp, group, note);
@@ -219,12 +216,12 @@ impl World {
         }
     }
 
-    /// Instances whose node has not joined in time are terminated, as far as their group may shrink.
+    /// Terminates the instances that did not register in time, while their group is above its minimum size.
     fn remove_unregistered_instances(&mut self, now: SimTime, calendar: &mut Calendar) {
         let is_late = |node: &Node| {
-            let is_own = node.group.index() < self.cluster.groups.len() && self.is_scaled(node.group.index());
-            let is_there = node.instance() != Instance::Terminated && !node.is_cordoned();
-            is_own && is_there && node.ready().is_none() && self.takes_long(now, node)
+            let is_autoscaled = node.group.index() < self.cluster.groups.len() && self.is_scaled(node.group.index());
+            let exists = node.instance() != Instance::Terminated && !node.is_cordoned();
+            is_autoscaled && exists && node.ready().is_none() && self.takes_long(now, node)
         };
         let late: Vec<NodeId> =
             (0..).map(NodeId).zip(&self.cluster.nodes).filter(|(_, node)| is_late(node)).map(|(id, _)| id).collect();
@@ -254,32 +251,32 @@ impl World {
         }
     }
 
-    /// What is free on a new node of a group beside its DaemonSets.
+    /// Returns the free resources of a group's template node, after its DaemonSet pods.
     fn template(&self, group: GroupId) -> Amounts {
         let cluster = &self.model.cluster;
         let (offering, zone) = (cluster.first_offering(group.index()), self.zone_of_new_nodes(group));
         self.cluster.room_on_new_node(offering, cluster.node_groups[group.index()].preferred(), zone)
     }
 
-    /// The zone that new nodes of a group are thought to be in: that of the first node that it has.
+    /// Returns the zone of a group's template node, which is the zone of its first Ready node.
     fn zone_of_new_nodes(&self, group: GroupId) -> ZoneId {
-        let like = self.cluster.nodes.iter().find(|node| node.group == group && node.ready() == Some(Ready::True));
-        like.map_or(self.model.cluster.node_groups[group.index()].zones[0], |node| node.zone)
+        let sample = self.cluster.nodes.iter().find(|node| node.group == group && node.ready() == Some(Ready::True));
+        sample.map_or(self.model.cluster.node_groups[group.index()].zones[0], |node| node.zone)
     }
 
-    /// How many pods of a workload may go to new nodes of a group.
-    fn new_nodes_admit(&self, workload: WorkloadId, pinned: Option<ZoneId>, group: GroupId) -> Admits {
+    /// Returns how many pods of a workload may run on a group's new nodes.
+    fn new_nodes_admit(&self, workload: WorkloadId, required_zone: Option<ZoneId>, group: GroupId) -> Admits {
         let zone = self.zone_of_new_nodes(group);
-        if pinned.is_some_and(|pinned| pinned != zone) {
+        if required_zone.is_some_and(|required_zone| required_zone != zone) {
             return Admits::NONE;
         }
         let offering = self.model.cluster.first_offering(group.index());
         self.cluster.placement.new_nodes_admit(workload, offering, zone)
     }
 
-    /// Takes from the demands what nodes that are there, or on their way, have room for. How many pods are left to instances
-    /// that EC2 refuses.
-    fn absorb_by_nodes(&self, now: SimTime, demands: &mut [Demand], seen: &[Readiness]) -> u32 {
+    /// Reduces the demands by the pods that fit on existing or upcoming nodes. Returns the number of pods that were
+    /// assigned to failed launches, which will never provide a node.
+    fn absorb_by_nodes(&self, now: SimTime, demands: &mut [Demand], readiness: &[Readiness]) -> u32 {
         for (index, node) in self.cluster.nodes.iter().enumerate() {
             let id = NodeId(index as u32);
             if self.cluster.placement.is_open(id) {
@@ -290,9 +287,9 @@ impl World {
                 });
             }
         }
-        self.absorb_by_new_nodes(demands, |group| self.upcoming(now, group, seen).nodes);
+        self.absorb_by_new_nodes(demands, |group| self.upcoming(now, group, readiness).nodes);
         let left = count_pods(demands);
-        self.absorb_by_new_nodes(demands, |group| self.upcoming(now, group, seen).phantoms);
+        self.absorb_by_new_nodes(demands, |group| self.upcoming(now, group, readiness).phantoms);
         left - count_pods(demands)
     }
 
@@ -304,15 +301,15 @@ impl World {
         }
     }
 
-    fn offers(&self, now: SimTime, seen: &[Readiness], priorities: &[i32], demands: &[Demand]) -> Vec<Offer> {
+    fn offers(&self, now: SimTime, readiness: &[Readiness], priorities: &[i32], demands: &[Demand]) -> Vec<Offer> {
         let may_grow = |group: &GroupId| {
-            let (memory, wanted) =
+            let (group_state, desired) =
                 (&self.cluster.scaler.groups[group.index()], self.cluster.groups[group.index()].wanted());
-            memory.may_grow(now, &seen[group.index()], wanted, &self.model.parameters.cluster_autoscaler)
+            group_state.may_grow(now, &readiness[group.index()], desired, &self.model.parameters.cluster_autoscaler)
         };
         let total: u32 = self.cluster.groups.iter().map(|group| group.wanted().max(group.has())).sum();
-        let most = self.model.objects.node_autoscaling.cluster_autoscaler.max_nodes_total;
-        let headroom = most.map_or(u32::MAX, |most| most.saturating_sub(total));
+        let limit = self.model.objects.node_autoscaling.cluster_autoscaler.max_nodes_total;
+        let headroom = limit.map_or(u32::MAX, |limit| limit.saturating_sub(total));
         let offers = self.scaled_groups().into_iter().filter(may_grow).map(|group| {
             let state = &self.cluster.groups[group.index()];
             Offer {
@@ -329,29 +326,29 @@ impl World {
         offers.collect()
     }
 
-    /// Whether all pods without room that nothing is ordered for are so new that more may come.
+    /// Returns whether all unschedulable pods without a requested node are so new that more may follow.
     fn awaits_more_pods(&self, now: SimTime) -> bool {
         let parameters = &self.model.parameters.cluster_autoscaler;
-        let without_order = self.cluster.autoscaler.unschedulable.iter().filter(|(_, _, is_ordered)| !is_ordered);
-        let oldest = without_order.map(|(_, pod, _)| self.cluster.pods[pod.index()].created).min();
+        let unrequested = self.cluster.autoscaler.unschedulable.iter().filter(|(_, _, is_requested)| !is_requested);
+        let oldest = unrequested.map(|(_, pod, _)| self.cluster.pods[pod.index()].created).min();
         oldest.is_some_and(|created| now < created + parameters.new_pods_wait)
     }
 
-    /// The group that helps best is to grow. Whether one does, or is about to.
+    /// Scales up the group that the expander chooses. Returns whether it did, or is waiting for more pods first.
     fn scale_up(
         &mut self,
         now: SimTime,
         number: u64,
-        seen: &[Readiness],
+        readiness: &[Readiness],
         mut demands: Vec<Demand>,
         calendar: &mut Calendar,
     ) -> bool {
-        let kind = self.planned_scaler(Scaler::ClusterAutoscaler).map(|planned| planned.kind.clone());
+        let kind = self.planned_scaler(Scaler::ClusterAutoscaler).map(|config| config.kind.clone());
         let Some(AutoscalerKind::ClusterAutoscaler { expander, priorities }) = kind else {
             return false;
         };
         let pods = count_pods(&demands);
-        if self.absorb_by_nodes(now, &mut demands, seen) > 0 {
+        if self.absorb_by_nodes(now, &mut demands, readiness) > 0 {
             self.note_phantoms(now);
         }
         let left = count_pods(&demands);
@@ -363,12 +360,12 @@ impl World {
         }
         let cause = self.why_no_room();
         let subject = u64::from(pods) << 32 | u64::from(left);
-        let on_their_way =
+        let upcoming =
             if left < pods { format!(", {} of which will fit on upcoming nodes", pods - left) } else { String::new() };
-        let note = || format!("Cluster Autoscaler finds {}{on_their_way}", counted(pods as usize, "unschedulable pod"));
+        let note = || format!("Cluster Autoscaler finds {}{upcoming}", counted(pods as usize, "unschedulable pod"));
         let cause =
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerScan, subject, note).or(cause);
-        let offers = self.offers(now, seen, &priorities, &demands);
+        let offers = self.offers(now, readiness, &priorities, &demands);
         let estimates = offers.iter().filter_map(|offer| estimate(offer, &demands)).collect();
         match choose(expander, estimates, &mut self.key.draw(EXPAND, 0, number)) {
             Some(chosen) => {
@@ -396,7 +393,8 @@ impl World {
         }
     }
 
-    /// Whether a group gets a share of a scale-up: the chosen one does, and with `--balance-similar-node-groups` so do
+    /// Returns whether a group gets a part of a scale-up: the chosen one does, and with `--balance-similar-node-groups`
+    /// so do
     /// those with the same resources and labels that can take the same pods (`ComputeSimilarNodeGroups` upstream).
     fn shares_scale_up(&self, chosen: &Estimate, offer: &Offer) -> bool {
         if offer.group == chosen.group {
@@ -426,26 +424,26 @@ impl World {
         self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::AutoscalerPhantoms, (), note);
     }
 
-    /// AWS is told to set the larger size of a group; the next scan waits for the answer.
+    /// Calls AWS to increase a group's desired size. The next scan waits for the response.
     fn grow(&mut self, now: SimTime, number: u64, chosen: &Estimate, cause: Cause, calendar: &mut Calendar) {
         let group = chosen.group;
         let state = &self.cluster.groups[group.index()];
         let (from, size) = (state.wanted(), state.wanted() + chosen.nodes);
         let (name, helped) = (&self.model.cluster.node_groups[group.index()].name, chosen.helped.iter().sum::<u32>());
-        let about = crate::engine::metrics::timeline::Involved::from(group).with_key(number);
+        let subject = crate::engine::metrics::timeline::Involved::from(group).with_key(number);
         let (nodes, pods) = (counted(size as usize, "node"), counted(helped as usize, "pod"));
         let note = || format!("Cluster Autoscaler scales up {name} from {from} to {nodes} for {pods}");
-        let story = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerDecides, about, note);
-        self.cluster.groups[group.index()].story = story.or(cause);
+        let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerDecides, subject, note);
+        self.cluster.groups[group.index()].story = event.or(cause);
         self.cluster.scaler.grows(now, group, chosen.nodes);
-        let law = &self.model.parameters.cluster_autoscaler.cloud_call_time;
-        let answer = now + law.duration(&mut self.key.draw(CALL, u64::from(group.0), number));
-        self.cluster.scaler.scan_loop.acts(answer);
-        calendar.schedule(answer, Event::ClusterAutoscaler(ScalerStep::SizeSet(group, size)));
+        let distribution = &self.model.parameters.cluster_autoscaler.cloud_call_time;
+        let response_at = now + distribution.duration(&mut self.key.draw(CALL, u64::from(group.0), number));
+        self.cluster.scaler.scan_loop.acts(response_at);
+        calendar.schedule(response_at, Event::ClusterAutoscaler(ScalerStep::SizeSet(group, size)));
     }
 }
 
-/// Whether a group could take some of the pods, if it might have more nodes.
+/// Returns whether a group could fit some of the pods if it were not at its maximum size.
 fn size_is_the_limit(offers: &[Offer], demands: &[Demand]) -> bool {
     let helps = |offer: &Offer| estimate(&Offer { growth: 1, ..offer.clone() }, demands).is_some();
     offers.iter().any(|offer| offer.growth == 0 && helps(offer))

@@ -19,21 +19,20 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const AGE: Purpose = Purpose::new("karpenter/age");
 
 impl World {
-    /// The nodes with which a run begins came one after another, some time ago. A fleet that is older than its nodes may
-    /// become has been replaced meanwhile.
+    /// Sets the expiration times of the initial nodes, which were launched over `fleet_spread`, `fleet_age` ago. A
+    /// fleet older than `expireAfter` has been replaced in the meantime.
     pub(crate) fn fleet_has_an_age(&mut self) {
         let parameters = &self.model.parameters.karpenter;
         let (age, spread) = (parameters.fleet_age.as_nanos(), parameters.fleet_spread);
-        let end_of = |id: NodeId, life: SimDuration| {
-            let rest = SimDuration::from_nanos(life.as_nanos() - age % life.as_nanos());
-            SimTime::ZERO + rest + spread.scaled(self.key.draw(AGE, u64::from(id.0), 0).uniform())
+        let expiration_of = |id: NodeId, lifetime: SimDuration| {
+            let remaining = SimDuration::from_nanos(lifetime.as_nanos() - age % lifetime.as_nanos());
+            SimTime::ZERO + remaining + spread.scaled(self.key.draw(AGE, u64::from(id.0), 0).uniform())
         };
         let nodes = self.pool_nodes().filter_map(|(id, node)| Some((id, self.pool(node.group)?.expire_after)));
-        let ends: Vec<(NodeId, SimTime)> = nodes.map(|(id, life)| (id, end_of(id, life))).collect();
+        let ends: Vec<(NodeId, SimTime)> = nodes.map(|(id, lifetime)| (id, expiration_of(id, lifetime))).collect();
         ends.into_iter().for_each(|(node, at)| self.cluster.karpenter.expires(node, at));
     }
 
-    /// Nodes that are too old are drained.
     pub(crate) fn end_old_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         for node in self.cluster.karpenter.expired(now) {
             self.karpenter_ends(now, node, (EventKind::KarpenterExpired, None), calendar);
@@ -41,8 +40,8 @@ impl World {
         }
     }
 
-    /// Pods that have not left a node in time are deleted, early enough to end in peace; then the node goes. So do nodes that
-    /// are ended by force, and empty ones whose instances could not be terminated before.
+    /// Enforces `terminationGracePeriod`: deletes the remaining pods early enough for their own grace period, then
+    /// terminates the node. Also completes forceful terminations, and retries those of empty nodes.
     pub(crate) fn end_patience(&mut self, now: SimTime, calendar: &mut Calendar) {
         let grace = self.model.parameters.pod.termination_grace;
         for (node, since) in self.cluster.karpenter.leaving.clone() {
@@ -57,32 +56,32 @@ impl World {
                 continue;
             }
             let state = &self.cluster.nodes[node.index()];
-            let Some(patience) = self.pool(state.group).and_then(|pool| pool.termination_grace_period) else {
+            let Some(grace_period) = self.pool(state.group).and_then(|pool| pool.termination_grace_period) else {
                 continue;
             };
-            let (ends, story) = (since + patience, state.story);
+            let (ends, cause) = (since + grace_period, state.story);
             if now >= ends {
                 self.karpenter_finishes(now, node, calendar);
             } else if now + grace >= ends {
                 for pod in state.pods().to_vec() {
                     let state = &self.cluster.pods[pod.index()];
                     if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                        self.order_deletion(now, pod, Controller::Drain, story, calendar);
+                        self.order_deletion(now, pod, Controller::Drain, cause, calendar);
                     }
                 }
             }
         }
     }
 
-    /// Pods that are still to leave nodes, and need room elsewhere; but for those that a disruption budget never lets go. A
-    /// pod of a StatefulSet that is Terminating has its successor only when it is gone: the node for that one comes before.
+    /// Returns the pods on draining nodes that need a new node, except those that can never be evicted. A terminating
+    /// StatefulSet pod counts too, so that its node is launched before the pod is recreated.
     pub(crate) fn pods_on_leaving_nodes(&self) -> impl Iterator<Item = PodId> {
         let nodes = self.cluster.karpenter.leaving.iter().map(|(node, _)| &self.cluster.nodes[node.index()]);
         nodes.flat_map(|node| node.pods()).copied().filter(|pod| {
             let state = &self.cluster.pods[pod.index()];
-            let is_followed =
+            let awaits_recreation =
                 state.object() == Object::Terminating && self.cluster.stateful_index(state.deployment).is_some();
-            (state.is_active() && !state.is_daemon() && !self.is_kept_for_good(*pod)) || is_followed
+            (state.is_active() && !state.is_daemon() && !self.is_kept_for_good(*pod)) || awaits_recreation
         })
     }
 

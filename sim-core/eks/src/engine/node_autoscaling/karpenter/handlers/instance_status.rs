@@ -1,12 +1,12 @@
-//! Instances of NodePools that have died, as Karpenter hears of them from EC2:
+//! Karpenter's handling of failed EC2 status checks:
 //!
 //! ```text
-//! an instance is silent -> its status checks fail -> ChecksInstances, once a minute: they have for two minutes
-//!     -> its pods are deleted, whatever their budgets say; other nodes are launched for them (karpenter.rs)
-//!     -> no kubelet has ended them a minute later: the instance is terminated -> its Node deleted -> pod_gc.rs
+//! an instance stops -> its status checks fail -> a poll, once a minute, finds that they have failed for 2 min
+//!     -> its pods are deleted regardless of their budgets, and new nodes are launched for them
+//!     -> 1 min later the pods are still terminating -> the instance is terminated -> Node deleted -> pod GC
 //! ```
 //!
-//! This needs neither the feature NodeRepair nor an interruption queue, and no share of ill nodes stops it.
+//! This needs neither the NodeRepair feature gate nor an interruption queue, and no limit on unhealthy nodes stops it.
 //! Source: aws/karpenter-provider-aws pkg/controllers/interruption/instancestatus_controller.go and utils.go;
 //! kubernetes-sigs/karpenter pkg/controllers/node/termination.
 
@@ -24,15 +24,15 @@ const CHECK: Purpose = Purpose::new("karpenter/status-check");
 const TERMINATE: Purpose = Purpose::new("karpenter/terminate");
 
 impl World {
-    /// An instance of a NodePool has stopped: EC2's status checks will fail.
+    /// Draws the time when the EC2 status checks of a stopped instance fail.
     pub(crate) fn status_checks_will_fail(&mut self, now: SimTime, node: NodeId) {
         let life = self.cluster.nodes[node.index()].life();
-        let law = &self.model.parameters.karpenter.status_check_failure;
-        let time = law.duration(&mut self.key.draw(CHECK, u64::from(node.0), u64::from(life)));
+        let distribution = &self.model.parameters.karpenter.status_check_failure;
+        let time = distribution.duration(&mut self.key.draw(CHECK, u64::from(node.0), u64::from(life)));
         self.cluster.karpenter.will_fail_checks(node, life, now + time);
     }
 
-    /// Karpenter asks EC2 for instances that fail their status checks, and ends their nodes.
+    /// Polls EC2 for instances with failed status checks, and forcefully terminates their nodes.
     pub(crate) fn check_instances(&mut self, now: SimTime, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.karpenter;
         let threshold = parameters.status_check_threshold;
@@ -49,12 +49,12 @@ impl World {
         }
     }
 
-    /// Its pods are deleted at once. They stay in the API until their Node is gone, since no kubelet ends them: that is
-    /// waited for before the instance is terminated.
+    /// Deletes a node's pods immediately and schedules the termination of its instance. No kubelet confirms the
+    /// deletions, so Karpenter first waits for the stuck pods.
     fn end_dead_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.note_end(now, node, (EventKind::KarpenterStatusCheck, None), "its instance fails EC2 status checks");
-        let story = self.cluster.nodes[node.index()].story;
-        self.order(now, ApiOp::CordonNode(node), story, calendar);
+        let cause = self.cluster.nodes[node.index()].story;
+        self.order(now, ApiOp::CordonNode(node), cause, calendar);
         if !self.cluster.karpenter.is_leaving(node) {
             self.cluster.karpenter.leaving.push((node, now));
         }
@@ -62,14 +62,15 @@ impl World {
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                self.order_deletion(now, pod, Controller::Drain, story, calendar);
+                self.order_deletion(now, pod, Controller::Drain, cause, calendar);
             }
         }
         let parameters = &self.model.parameters;
-        let patience = if is_empty { parameters.karpenter.drain_time_min } else { parameters.karpenter.stuck_pod_time };
-        let law = &parameters.node_group.terminate_time;
-        let terminated = law.duration(&mut self.key.draw(TERMINATE, u64::from(node.0), 0));
-        self.cluster.karpenter.forces(node, now + patience + terminated);
+        let drain_time =
+            if is_empty { parameters.karpenter.drain_time_min } else { parameters.karpenter.stuck_pod_time };
+        let distribution = &parameters.node_group.terminate_time;
+        let terminated = distribution.duration(&mut self.key.draw(TERMINATE, u64::from(node.0), 0));
+        self.cluster.karpenter.forces(node, now + drain_time + terminated);
         self.karpenter_hears(now, calendar);
     }
 }

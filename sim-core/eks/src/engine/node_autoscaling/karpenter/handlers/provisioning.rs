@@ -1,14 +1,10 @@
-//! Karpenter at work, in a pod on one of the nodes, or at the provider where EKS Auto Mode is on:
+//! Karpenter's provisioning:
 //!
 //! ```text
-//! a pod finds no room -> Batched: a second without another, ten at most -> nodes that are there or on their way take some
-//!     -> the others are packed -> CreateFleet: the cheapest type that is to be had -> instance.rs -> Ready -> room
-//! no type to be had, a limit reached -> Requeued: tried again ten seconds later
-//! a node is to go (disruption.rs) -> tainted -> its pods are evicted -> terminated, and its Node deleted
+//! unschedulable pod -> batch: 1 s idle, 10 s at most -> existing and in-flight nodes absorb some pods
+//!     -> the rest are packed onto NodeClaims -> CreateFleet launches the cheapest available offering -> Ready
+//! no offering is available, or a limit is reached -> retried after 10 s
 //! ```
-//!
-//! A node that is not Ready though its instance is well stays, unless nodes are repaired: no Auto Scaling group looks after it.
-//! Dead instances are in instance_status.rs. Who drains stands for its requests, as for all drains.
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
@@ -30,7 +26,7 @@ const LAUNCH: Purpose = Purpose::new("karpenter/launch");
 const ZONE: Purpose = Purpose::new("karpenter/zone");
 const PHASE: Purpose = Purpose::new("karpenter/phase");
 
-/// What EC2 says to a call for a node.
+/// The result of a `CreateFleet` call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Answer {
     Launched(NodeId),
@@ -39,22 +35,22 @@ enum Answer {
 }
 
 impl World {
-    /// Karpenter has run for long: its clocks are somewhere in their rounds.
+    /// Starts each periodic controller at a random phase.
     pub(crate) fn karpenter_begins(&mut self, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.karpenter;
-        let clocks = [
+        let timers = [
             (KarpenterStep::Looks, parameters.disruption_interval, true),
             (KarpenterStep::ChecksInstances, parameters.status_check_interval, true),
             (KarpenterStep::SizesBuffers, parameters.buffer_interval, !self.model.capacity_buffers.is_empty()),
         ];
-        for (ordinal, (step, period, _)) in (0..).zip(clocks).filter(|(_, (_, _, is_there))| *is_there) {
+        for (ordinal, (step, period, _)) in (0..).zip(timers).filter(|(_, (_, _, is_enabled))| *is_enabled) {
             let phase = self.key.draw(PHASE, ordinal, 0).uniform();
             calendar.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
         }
         self.fleet_has_an_age();
     }
 
-    /// A pod without room comes, and is collected with others.
+    /// Opens or extends the provisioning batch.
     pub(crate) fn karpenter_hears(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.cluster.karpenter.hears(now) {
             self.await_batch(calendar);
@@ -67,7 +63,7 @@ impl World {
         }
     }
 
-    /// Karpenter has come a step further.
+    /// Handles an event of Karpenter.
     #[cold]
     pub(crate) fn karpenter(&mut self, now: SimTime, step: KarpenterStep, calendar: &mut Calendar) {
         match step {
@@ -84,8 +80,8 @@ impl World {
                 }
             }
             KarpenterStep::Looks => {
-                let again = now + self.model.parameters.karpenter.disruption_interval;
-                calendar.schedule(again, Event::Karpenter(step));
+                let next = now + self.model.parameters.karpenter.disruption_interval;
+                calendar.schedule(next, Event::Karpenter(step));
                 if self.autoscaler_acts(now, Scaler::Karpenter) {
                     self.end_nodes_that_do_not_join(now, calendar);
                     self.repair_nodes(now, calendar);
@@ -104,25 +100,25 @@ impl World {
         }
     }
 
-    /// The pods of a batch get nodes.
+    /// Closes the batch and provisions nodes for its pods.
     fn provision(&mut self, now: SimTime, calendar: &mut Calendar) {
         let number = self.cluster.karpenter.provisions();
         self.cluster.karpenter.forgets(now);
         self.forget_placed_pods();
-        let none_wait = self.cluster.autoscaler.unschedulable.is_empty() && self.cluster.karpenter.leaving.is_empty();
-        if none_wait && self.model.capacity_buffers.is_empty() {
+        let is_idle = self.cluster.autoscaler.unschedulable.is_empty() && self.cluster.karpenter.leaving.is_empty();
+        if is_idle && self.model.capacity_buffers.is_empty() {
             return;
         }
-        if !none_wait && !std::mem::replace(&mut self.cluster.karpenter.looks_again, true) {
-            let again = now + self.model.parameters.karpenter.requeue;
-            calendar.schedule(again, Event::Karpenter(KarpenterStep::Requeued));
+        if !is_idle && !std::mem::replace(&mut self.cluster.karpenter.looks_again, true) {
+            let next = now + self.model.parameters.karpenter.requeue;
+            calendar.schedule(next, Event::Karpenter(KarpenterStep::Requeued));
         }
         if self.autoscaler_acts(now, Scaler::Karpenter) {
             self.launch_for_pods(now, number, calendar);
         }
     }
 
-    /// Nodes are launched for the pods that have no room, and for what the capacity buffers lack.
+    /// Launches nodes for the pending pods and the capacity buffers.
     fn launch_for_pods(&mut self, now: SimTime, number: u64, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let mut waiting = self.demands(now, SimDuration::ZERO);
@@ -159,10 +155,10 @@ impl World {
                 .record(now, Weight::Step, cause, EventKind::KarpenterCannot, (), || note().to_owned());
             return;
         }
-        let story = self.note_provisioning(now, (number, cause), claims.len(), (placed, helped[own..].iter().sum()));
+        let event = self.note_provisioning(now, (number, cause), claims.len(), (placed, helped[own..].iter().sum()));
         for (nth, claim) in (0..).zip(&claims) {
             let lot = number << 16 | nth;
-            if self.launch_claim(now, claim, (lot, story.or(cause)), calendar) == Answer::Throttled {
+            if self.launch_claim(now, claim, (lot, event.or(cause)), calendar) == Answer::Throttled {
                 break;
             }
         }
@@ -183,7 +179,7 @@ impl World {
         nodes: usize,
         (pods, spare): (u32, u32),
     ) -> Cause {
-        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
+        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |config| config.name());
         let unschedulable = || counted(pods as usize, "unschedulable pod");
         let what = match (pods, spare) {
             (_, 0) => format!("for {}", unschedulable()),
@@ -194,26 +190,26 @@ impl World {
         self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterProvisions, number, note)
     }
 
-    /// Whether an offering may be asked for in one of its pool's zones.
+    /// Returns whether an offering may be launched in any of its NodePool's zones.
     pub(crate) fn may_be_had(&self, now: SimTime, offering: OfferingId) -> bool {
         let cluster = &self.model.cluster;
         let zones = &cluster.node_groups[cluster.group_of(offering)].zones;
         zones.iter().any(|zone| self.may_launch(now, offering, *zone))
     }
 
-    /// Whether an offering may be asked for in a zone: it was not refused there lately, and the cluster has not been shifted
-    /// away from it.
+    /// Returns whether an offering may be launched in a zone: it is not marked as unavailable there, and no zonal shift
+    /// avoids the zone.
     pub(crate) fn may_launch(&self, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
         self.heeded_shift() != Some(zone) && self.cluster.karpenter.may_ask(now, offering, zone)
     }
 
-    /// The zone that Karpenter leaves alone, since the cluster has been shifted away from it.
+    /// Returns the zone that Karpenter avoids because of a zonal shift.
     pub(crate) fn heeded_shift(&self) -> Option<ZoneId> {
-        let heeds = self.model.parameters.karpenter.zonal_shift || self.model.has_auto_mode();
-        self.cluster.karpenter.shifted.filter(|_| heeds)
+        let is_enabled = self.model.parameters.karpenter.zonal_shift || self.model.has_auto_mode();
+        self.cluster.karpenter.shifted.filter(|_| is_enabled)
     }
 
-    /// EC2 is asked for a node: the cheapest type that is to be had in one of the zones.
+    /// Calls `CreateFleet` for a NodeClaim, which launches the cheapest offering that is available in one of its zones.
     fn launch_claim(
         &mut self,
         now: SimTime,
@@ -232,11 +228,11 @@ impl World {
         let mut zones = claim
             .zone
             .map_or_else(|| self.model.cluster.node_groups[claim.group.index()].zones.clone(), |zone| vec![zone]);
-        let lot = self.key.draw(ZONE, entity, 0).below(zones.len() as u64);
-        zones.rotate_left(lot as usize);
+        let offset = self.key.draw(ZONE, entity, 0).below(zones.len() as u64);
+        zones.rotate_left(offset as usize);
         let until = now + self.model.parameters.karpenter.unavailable_time;
-        let most = self.model.parameters.karpenter.types_per_call as usize;
-        for candidate in claim.candidates.iter().take(most) {
+        let limit = self.model.parameters.karpenter.types_per_call as usize;
+        for candidate in claim.candidates.iter().take(limit) {
             for &zone in &zones {
                 if !self.may_launch(now, candidate.offering, zone) {
                     continue;
@@ -249,20 +245,25 @@ impl World {
                 return Answer::Launched(self.launch_for_karpenter(now, launch, cause, calendar));
             }
         }
-        let (why, what) = self.why_no_launch(claim.group, &zones);
+        let (shortage_cause, missing) = self.why_no_launch(claim.group, &zones);
         let name = &self.model.cluster.node_groups[claim.group.index()].name;
         let place = claim.zone.map_or("any of its zones".to_owned(), |zone| self.zone_name(zone));
-        let text =
-            format!("NodePool {name} cannot launch in {place} and temporarily skips these instance types: no {what}");
+        let text = format!(
+            "NodePool {name} cannot launch in {place} and temporarily skips these instance types: no {missing}"
+        );
         let note = self.launch_refusal(claim.group, &zones, text);
         let subject = Involved::from(claim.group);
-        self.metrics
-            .timeline
-            .record(now, Weight::Step, why.or(cause), EventKind::KarpenterNoCapacity, subject, || note);
+        self.metrics.timeline.record(
+            now,
+            Weight::Step,
+            shortage_cause.or(cause),
+            EventKind::KarpenterNoCapacity,
+            subject,
+            || note,
+        );
         Answer::NotToBeHad
     }
 
-    /// EC2 is asked for a node that is to take the place of others; `None` if it is not to be had.
     pub(crate) fn launch_replacement(
         &mut self,
         now: SimTime,
@@ -280,46 +281,46 @@ impl World {
         let (name, zone) = (&self.model.cluster.offering(launch.offering).instance_type, self.zone_name(launch.zone));
         let note = || format!("{name} instance launched in {zone}");
         let subject = Involved::from(launch.zone).with_key(u64::from(launch.offering.0));
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, note);
-        let node = self.order_instance(launch, story.or(cause), false);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, note);
+        let node = self.order_instance(launch, event.or(cause), false);
         self.cluster.karpenter.launched.push((now, node));
-        if let Some(life) = self.pool(launch.group).map(|pool| pool.expire_after) {
-            self.cluster.karpenter.expires(node, now + life);
+        if let Some(lifetime) = self.pool(launch.group).map(|pool| pool.expire_after) {
+            self.cluster.karpenter.expires(node, now + lifetime);
         }
-        let law = self.model.parameters.karpenter.launch_time.clone();
-        self.after(now, node, &law, LAUNCH, InstanceStep::Launched, calendar);
+        let distribution = self.model.parameters.karpenter.launch_time.clone();
+        self.after(now, node, &distribution, LAUNCH, InstanceStep::Launched, calendar);
         node
     }
 
-    /// Launches or removes nodes until each static pool has its `replicas`. The emptiest nodes go first.
+    /// Launches or removes nodes until each static NodePool has its `replicas`. The emptiest nodes are removed first.
     fn keep_static_pools(&mut self, now: SimTime, calendar: &mut Calendar) {
         for group in (0..self.cluster.groups.len() as u16).map(GroupId) {
             let Some(size) = self.model.static_size(group) else { continue };
-            let going = self.cluster.karpenter.going();
-            let own = self.pool_nodes().filter(|(id, node)| node.group == group && !going.contains(id));
-            let mut own: Vec<(usize, NodeId)> = own.map(|(id, node)| (node.pods().len(), id)).collect();
-            for _ in own.len()..size as usize {
-                let (claim, lot) =
+            let disrupting = self.cluster.karpenter.going();
+            let nodes = self.pool_nodes().filter(|(id, node)| node.group == group && !disrupting.contains(id));
+            let mut nodes: Vec<(usize, NodeId)> = nodes.map(|(id, node)| (node.pods().len(), id)).collect();
+            for _ in nodes.len()..size as usize {
+                let (claim, entity) =
                     (self.cluster.static_claim(&self.model, group), 2 << 48 | self.cluster.nodes.len() as u64);
-                if self.launch_replacement(now, &claim, (lot, None), calendar).is_none() {
+                if self.launch_replacement(now, &claim, (entity, None), calendar).is_none() {
                     break;
                 }
             }
-            own.sort_unstable();
-            for (_, node) in &own[..own.len().saturating_sub(size as usize)] {
+            nodes.sort_unstable();
+            for (_, node) in &nodes[..nodes.len().saturating_sub(size as usize)] {
                 self.karpenter_ends(now, *node, (EventKind::KarpenterRemovesSurplus, None), calendar);
             }
         }
     }
 
-    /// Instances that have not joined in time are ended; their pods are looked at again.
+    /// Terminates the instances that did not register in time. Their pods are retried.
     fn end_nodes_that_do_not_join(&mut self, now: SimTime, calendar: &mut Calendar) {
         let timeout = self.model.parameters.karpenter.registration_timeout;
         let nodes = &self.cluster.nodes;
-        let waits = |node: NodeId| {
+        let is_unregistered = |node: NodeId| {
             nodes[node.index()].ready().is_none() && nodes[node.index()].instance() != Instance::Terminated
         };
-        self.cluster.karpenter.launched.retain(|(_, node)| waits(*node));
+        self.cluster.karpenter.launched.retain(|(_, node)| is_unregistered(*node));
         let late = self.cluster.karpenter.launched.iter().filter(|(at, _)| now >= *at + timeout);
         for node in late.map(|(_, node)| *node).collect::<Vec<_>>() {
             self.note_end(now, node, (EventKind::KarpenterNeverJoined, None), "it did not register in time");
@@ -327,20 +328,23 @@ impl World {
         }
     }
 
-    /// Nodes that have not been Ready for long are replaced, where that is on and most of their pool is well.
+    /// Terminates nodes that have been NotReady for too long, if node repair is enabled and most of their NodePool is
+    /// healthy.
     fn repair_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let parameters = &self.model.parameters.karpenter;
         if !parameters.node_repair && !self.model.has_auto_mode() {
             return;
         }
-        let (after, share) = (parameters.repair_after, parameters.repair_share);
-        let is_ill = |node: &Node| node.has_been_ready() && node.ready().is_some_and(|ready| ready != Ready::True);
-        let ill = self.pool_nodes().filter(|(_, node)| is_ill(node)).map(|(id, _)| id).collect::<Vec<_>>();
-        for node in self.cluster.karpenter.ill_for(now, after, &ill) {
+        let (after, max_fraction) = (parameters.repair_after, parameters.repair_share);
+        let is_unhealthy =
+            |node: &Node| node.has_been_ready() && node.ready().is_some_and(|ready| ready != Ready::True);
+        let unhealthy = self.pool_nodes().filter(|(_, node)| is_unhealthy(node)).map(|(id, _)| id).collect::<Vec<_>>();
+        for node in self.cluster.karpenter.ill_for(now, after, &unhealthy) {
             let group = self.cluster.nodes[node.index()].group;
-            let of_pool = |id: &&NodeId| self.cluster.nodes[id.index()].group == group;
-            let (ill, all) = (ill.iter().filter(of_pool).count(), self.cluster.groups[group.index()].has());
-            if ill as f64 <= (share * f64::from(all)).ceil() {
+            let is_in_pool = |id: &&NodeId| self.cluster.nodes[id.index()].group == group;
+            let (unhealthy, all) =
+                (unhealthy.iter().filter(is_in_pool).count(), self.cluster.groups[group.index()].has());
+            if unhealthy as f64 <= (max_fraction * f64::from(all)).ceil() {
                 self.note_end(
                     now,
                     node,
@@ -352,33 +356,33 @@ impl World {
         }
     }
 
-    /// The living nodes of NodePools.
+    /// Returns the nodes of all NodePools, except terminated ones.
     pub(crate) fn pool_nodes(&self) -> impl Iterator<Item = (NodeId, &Node)> {
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
         all.filter(|(_, node)| node.instance() != Instance::Terminated && self.is_of_pool(node.group))
     }
 
-    /// Whether a group is a NodePool.
+    /// Returns whether a group is a NodePool.
     pub(crate) fn is_of_pool(&self, group: GroupId) -> bool {
         self.pool(group).is_some()
     }
 
-    /// The NodePool that a group is.
+    /// Returns a group's NodePool settings, if it is a NodePool.
     pub(crate) fn pool(&self, group: GroupId) -> Option<&NodePool> {
         self.model.cluster.node_groups.get(group.index())?.pool.as_ref()
     }
 
-    pub(crate) fn note_end(&mut self, now: SimTime, node: NodeId, (kind, cause): (EventKind, Cause), why: &str) {
+    pub(crate) fn note_end(&mut self, now: SimTime, node: NodeId, (kind, cause): (EventKind, Cause), reason: &str) {
         let state = &self.cluster.nodes[node.index()];
         let (zone, cause) = (self.zone_name(state.zone), cause.or(state.story));
         let subject = Involved::from(state.zone);
-        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
-        let note = || format!("{name} removes a node in {zone}: {why}");
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, note);
-        self.cluster.nodes[node.index()].story = story.or(cause);
+        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |config| config.name());
+        let note = || format!("{name} removes a node in {zone}: {reason}");
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, note);
+        self.cluster.nodes[node.index()].story = event.or(cause);
     }
 
-    /// A node is to go: it takes no new pods, and those on it are evicted.
+    /// Taints a node and evicts its pods, in order to terminate it.
     pub(crate) fn karpenter_ends(
         &mut self,
         now: SimTime,
@@ -390,7 +394,7 @@ impl World {
         if is_gone || self.cluster.karpenter.is_leaving(node) {
             return;
         }
-        let why = match kind {
+        let reason = match kind {
             EventKind::KarpenterInterrupted => "EC2 is interrupting its Spot Instance",
             EventKind::KarpenterReplacesDrifted => "it has drifted from its NodePool",
             EventKind::KarpenterRemovesEmpty => "it is empty",
@@ -399,7 +403,7 @@ impl World {
             EventKind::KarpenterRemovesSurplus => "its static NodePool has more nodes than replicas",
             _ => "its pods fit on other nodes",
         };
-        self.note_end(now, node, (kind, cause), why);
+        self.note_end(now, node, (kind, cause), reason);
         self.cordon_for_removal(now, node, self.cluster.nodes[node.index()].story, calendar);
         self.cluster.karpenter.leaving.push((node, now));
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
@@ -411,23 +415,22 @@ impl World {
         self.karpenter_node_may_be_empty(now, node, calendar);
     }
 
-    /// Whether Karpenter drains a node.
     pub(crate) fn is_drained_by_karpenter(&self, node: NodeId) -> bool {
         self.cluster.karpenter.is_leaving(node)
     }
 
-    /// A node that Karpenter drains may have lost its last pod.
+    /// Terminates a node that Karpenter is draining, if its last pod is gone.
     pub(crate) fn karpenter_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_empty = || self.is_without_pods(&self.cluster.nodes[node.index()]);
-        let may_end = self.heeded_shift() != Some(self.cluster.zone_of(node));
-        if self.is_drained_by_karpenter(node) && may_end && is_empty() {
+        let can_terminate = self.heeded_shift() != Some(self.cluster.zone_of(node));
+        if self.is_drained_by_karpenter(node) && can_terminate && is_empty() {
             self.cluster.scaling.node_is_removed();
             self.karpenter_finishes(now, node, calendar);
         }
     }
 
-    /// The instance is terminated, and its Node deleted with it. In a zone from which the cluster is shifted Karpenter
-    /// terminates none: it tries again until it is shifted back.
+    /// Terminates the instance and deletes its Node. Does nothing in a zone with a zonal shift, where Karpenter retries
+    /// until the shift ends.
     pub(crate) fn karpenter_finishes(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.heeded_shift() == Some(self.cluster.zone_of(node)) {
             return;
@@ -438,7 +441,7 @@ impl World {
         }
     }
 
-    /// An instance of a NodePool is gone.
+    /// Forgets a terminated instance, and records the end of the drift if it was the last drifted node.
     pub(crate) fn karpenter_loses(&mut self, now: SimTime, node: NodeId) {
         let had_drifted = self.cluster.karpenter.drifted.contains(&node);
         self.cluster.karpenter.loses(node);
