@@ -7,12 +7,12 @@ use super::deployment::{Part, Strategy};
 use crate::objects::{ProgressiveDelivery, RolloutStep};
 use sim_kernel::SimTime;
 
-/// How far a rollout has come.
+/// The progress of a rollout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Progress {
     /// The index of the current step; the number of steps once all are done.
     pub(crate) step: usize,
-    /// When the current pause, or the delay after promotion, ends.
+    /// The end of the current pause, or of the delay after promotion.
     pub(crate) waits_until: Option<SimTime>,
     /// Whether the new ReplicaSet has become the stable one.
     pub(crate) is_promoted: bool,
@@ -25,7 +25,7 @@ struct Targets {
     old: u32,
 }
 
-/// What a sync knows of a Rollout.
+/// The inputs of a Rollout's sync.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Spec<'a> {
     pub(crate) delivery: &'a ProgressiveDelivery,
@@ -36,7 +36,7 @@ pub(crate) struct Spec<'a> {
 }
 
 impl Progress {
-    /// Passes the steps that are complete, and resizes `parts` towards the current one. The new ReplicaSet is last.
+    /// Advances past completed steps, and resizes `parts` towards the current step. The new ReplicaSet is last.
     pub(crate) fn sync(&mut self, now: SimTime, spec: Spec<'_>, parts: &mut [Part]) {
         let Some((new, old)) = parts.split_last_mut() else { return };
         while self.advance(now, spec, *new, old) {}
@@ -49,7 +49,7 @@ impl Progress {
         }
     }
 
-    /// Goes on to the next step if the current one is complete (`completedCurrentCanaryStep`).
+    /// Advances to the next step if the current one is complete (`completedCurrentCanaryStep`).
     fn advance(&mut self, now: SimTime, spec: Spec<'_>, new: Part, old: &[Part]) -> bool {
         let targets = self.targets(now, spec);
         let has_new = new.wanted == targets.new && new.available == targets.new;
@@ -92,8 +92,8 @@ impl Progress {
     }
 }
 
-/// The split whose share of new pods is closest to the weight, with one surge pod if that comes closer. Both sides keep a
-/// pod where they can (`approximateWeightedCanaryStableReplicaCounts`).
+/// Returns the split whose fraction of new pods is closest to the weight, with one surge pod if that is closer. Both
+/// sides keep a pod where they can (`approximateWeightedCanaryStableReplicaCounts`).
 fn split_by_weight(replicas: u32, weight: u32, may_surge: bool) -> Targets {
     if weight == 0 || weight >= 100 || replicas == 0 {
         let new = if weight == 0 { 0 } else { replicas };
@@ -111,14 +111,14 @@ fn split_by_weight(replicas: u32, weight: u32, may_surge: bool) -> Targets {
     best.map_or(Targets { new: replicas, old: 0 }, |(new, total)| Targets { new, old: total - new })
 }
 
-/// One move towards the targets that keeps to `maxSurge` and `maxUnavailable` (`CalculateReplicaCountsForBasicCanary`).
+/// Moves one step towards the targets within `maxSurge` and `maxUnavailable` (`CalculateReplicaCountsForBasicCanary`).
 fn move_within_bounds(spec: Spec<'_>, targets: Targets, new: &mut Part, old: &mut [Part]) {
     let mut old_size = wanted(old);
     // While the canary grows, stable pods count whether they are available or not, so broken ones cannot block it.
     let counted = new.available.min(new.wanted).min(targets.new) + old_size;
     let removable = counted.saturating_sub(spec.replicas.saturating_sub(spec.bounds.max_unavailable));
-    let most = spec.replicas.saturating_add(spec.bounds.max_surge).max(targets.new + targets.old);
-    let mut headroom = most.saturating_sub(new.wanted + old_size);
+    let max_total = spec.replicas.saturating_add(spec.bounds.max_surge).max(targets.new + targets.old);
+    let mut headroom = max_total.saturating_sub(new.wanted + old_size);
     if old_size < targets.old {
         let added = headroom.min(targets.old - old_size);
         (old_size, headroom) = (old_size + added, headroom - added);
@@ -129,15 +129,15 @@ fn move_within_bounds(spec: Spec<'_>, targets: Targets, new: &mut Part, old: &mu
     resize_old(old, spec.stable, old_size);
 }
 
-/// Gives the old ReplicaSets `size` pods in all. The stable one is the one that grows, and the last to shrink.
+/// Resizes the old ReplicaSets to `size` pods in total. Only the stable one grows, and it shrinks last.
 fn resize_old(old: &mut [Part], stable: usize, size: u32) {
     let Some(last) = old.len().checked_sub(1) else { return };
     let stable = stable.min(last);
-    let mut left = size.saturating_sub(old[stable].wanted);
+    let mut remaining = size.saturating_sub(old[stable].wanted);
     let mut others = 0;
     for (_, part) in old.iter_mut().enumerate().filter(|(index, _)| *index != stable) {
-        part.wanted = part.wanted.min(left);
-        left -= part.wanted;
+        part.wanted = part.wanted.min(remaining);
+        remaining -= part.wanted;
         others += part.wanted;
     }
     old[stable].wanted = size - others;

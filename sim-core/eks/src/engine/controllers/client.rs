@@ -1,9 +1,9 @@
-//! A controller's client: the requests that it has still to send, behind its rate limit (client-go's QPS and burst) and
-//! as many at a time as it has workers for.
+//! A controller's API client: its queued requests, behind client-go's rate limiter (QPS and burst) and a limit on
+//! requests in flight.
 //!
-//! Each controller of a controller manager has a client of its own, made from one configuration
-//! (`kubernetes/kubernetes cmd/kube-controller-manager`, `ClientBuilder`): rate and burst hold for each of them. Requests
-//! that belong to no key of a work queue come again after a fixed pause when they fail.
+//! Each controller of a controller manager has its own client, built from a shared configuration (`ClientBuilder` in
+//! `cmd/kube-controller-manager`), so QPS and burst apply to each separately. Failed requests that belong to no work
+//! queue key are retried after a fixed delay.
 
 use crate::engine::conservation::Balance;
 use sim_kernel::stations::TokenBucket;
@@ -28,16 +28,16 @@ pub struct ControllerClient<T> {
 }
 
 impl<T> ControllerClient<T> {
-    /// A client with nothing to send: `rate` requests a second, `burst` at once but `pace` apart, `pause` before a failed
-    /// one is repeated, and no bound to the requests in flight.
-    pub fn new(rate: f64, burst: u64, pause: SimDuration, pace: SimDuration) -> Self {
+    /// Creates an idle client without a limit on requests in flight. It sends `rate` requests per second in bursts of
+    /// up to `burst`, at least `pace` apart, and retries a failed request after `retry_delay`.
+    pub fn new(rate: f64, burst: u64, retry_delay: SimDuration, pace: SimDuration) -> Self {
         let bucket = TokenBucket::per_second(rate, burst);
         let (waiting, failed, not_before) = (VecDeque::new(), VecDeque::new(), SimTime::ZERO);
         let (alarm, in_flight, in_flight_max) = (None, 0, u32::MAX);
         let (pushed, sent, lost) = (0, 0, 0);
         ControllerClient {
             bucket,
-            pause,
+            pause: retry_delay,
             pace,
             waiting,
             failed,
@@ -51,18 +51,18 @@ impl<T> ControllerClient<T> {
         }
     }
 
-    /// The same with so many workers, each of which waits for the answer to its request.
+    /// Limits the requests in flight to `workers`.
     pub fn with_workers(self, workers: u32) -> Self {
         ControllerClient { in_flight_max: workers, ..self }
     }
 
-    /// A request to send.
+    /// Queues a request.
     pub fn push(&mut self, request: T) {
         self.pushed += 1;
         self.waiting.push_back(request);
     }
 
-    /// A request failed: it is to be sent again after the pause.
+    /// Queues a failed request for a retry after the retry delay.
     pub fn repeat(&mut self, now: SimTime, request: T) {
         self.pushed += 1;
         self.failed.push_back((now + self.pause, request));
@@ -70,7 +70,7 @@ impl<T> ControllerClient<T> {
 
     /// Takes the next request if it may be sent now.
     pub fn next(&mut self, now: SimTime) -> Option<T> {
-        while self.failed.front().is_some_and(|(again, _)| *again <= now) {
+        while self.failed.front().is_some_and(|(retry_at, _)| *retry_at <= now) {
             self.waiting.extend(self.failed.pop_front().map(|(_, request)| request));
         }
         if self.waiting.is_empty() || self.is_busy() || now < self.not_before || self.bucket.take(now).is_err() {
@@ -83,35 +83,35 @@ impl<T> ControllerClient<T> {
         next
     }
 
-    /// Whether a new request would be sent at once.
+    /// Returns whether a new request would be sent immediately.
     pub(crate) fn could_send(&self, now: SimTime) -> bool {
         let is_free = self.waiting.is_empty() && self.failed.is_empty() && !self.is_busy();
         is_free && now >= self.not_before && { self.bucket }.take(now).is_ok()
     }
 
-    /// Counts a request that [could be sent](Self::could_send) and has ended at once.
+    /// Counts a request that [could be sent](Self::could_send) and completed immediately.
     pub(crate) fn count_completed(&mut self, now: SimTime) {
         self.bucket.take(now).expect("it has a token");
         (self.pushed, self.sent, self.not_before) = (self.pushed + 1, self.sent + 1, now + self.pace);
     }
 
-    /// A request that it sent has ended.
+    /// Records that a sent request has completed.
     pub fn ended(&mut self) {
         self.in_flight = self.in_flight.saturating_sub(1);
     }
 
-    /// Whether every worker waits for an answer.
+    /// Returns whether all workers are waiting for a response.
     fn is_busy(&self) -> bool {
         self.in_flight >= self.in_flight_max
     }
 
-    /// When the alarm has to be set, since nothing may be sent now and no alarm is set for as early a time.
+    /// Sets the timer for the next request. Returns the time to schedule, or `None` if no new timer is needed.
     pub fn alarm(&mut self, now: SimTime) -> Option<SimTime> {
         let token = { self.bucket }.take(now).err().unwrap_or(now);
         let next = match (self.waiting.is_empty(), self.failed.front()) {
-            _ if self.is_busy() => return None, // The next answer frees a worker.
+            _ if self.is_busy() => return None, // The next response frees a worker.
             (false, _) => token.max(self.not_before),
-            (true, Some((again, _))) => *again,
+            (true, Some((retry_at, _))) => *retry_at,
             (true, None) => return None,
         };
         let must_set = self.alarm.is_none_or(|set| set > next);
@@ -119,7 +119,7 @@ impl<T> ControllerClient<T> {
         must_set.then_some(next)
     }
 
-    /// The alarm of `now` rang. Whether it was the one that is set.
+    /// Clears the timer if it is set for `now`, and returns whether it was.
     pub fn rings(&mut self, now: SimTime) -> bool {
         let is_set = self.alarm == Some(now);
         if is_set {
@@ -128,35 +128,35 @@ impl<T> ControllerClient<T> {
         is_set
     }
 
-    /// The alarm that is set will not ring.
+    /// Cancels the timer.
     pub fn forget_alarm(&mut self) {
         self.alarm = None;
     }
 
-    /// Whoever had the client is gone: what it held is lost. The next one's client has all its tokens.
+    /// Drops all queued requests and refills the rate limiter, as after a change of leader.
     pub fn clear(&mut self, rate: f64, burst: u64) {
         let (pushed, sent, lost) = (self.pushed, self.sent, self.lost + self.len() as u64);
         let new = ControllerClient::new(rate, burst, self.pause, self.pace).with_workers(self.in_flight_max);
         *self = ControllerClient { pushed, sent, lost, ..new };
     }
 
-    /// What was pushed, sent, lost and waits.
+    /// Returns the conservation check of queued, sent and dropped requests.
     pub fn balance(&self, station: String) -> Balance {
         let (arrived, left, inside) = (self.pushed, self.sent, self.len() as u64);
         Balance { station, arrived, left, refused: 0, lost: self.lost, inside }
     }
 
-    /// Requests that were to be sent, repeated ones too.
+    /// Returns the number of requests ever queued, including retries.
     pub fn wanted(&self) -> u64 {
         self.pushed
     }
 
-    /// Requests that wait.
+    /// Returns the number of queued requests.
     pub fn len(&self) -> usize {
         self.waiting.len() + self.failed.len()
     }
 
-    /// Whether none waits.
+    /// Returns whether no request is queued.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_goes_one_after_another_and_the_rest_at_the_rate() {
+    fn client_sends_a_burst_and_then_follows_the_rate_limit() {
         let mut queue = ControllerClient::new(20.0, 2, SimDuration::from_secs(1), PACE);
         (0..4).for_each(|request| queue.push(request));
         let second = at(0) + PACE;
@@ -184,12 +184,12 @@ mod tests {
         assert_eq!(queue.alarm(at(10)), Some(at(50)));
         assert_eq!(queue.next(at(50)), Some(2));
         queue.clear(20.0, 2);
-        let books = queue.balance("queue".to_owned());
-        assert_eq!((books.arrived, books.left, books.lost, books.inside), (4, 3, 1, 0));
+        let balance = queue.balance("queue".to_owned());
+        assert_eq!((balance.arrived, balance.left, balance.lost, balance.inside), (4, 3, 1, 0));
     }
 
     #[test]
-    fn a_worker_waits_for_its_answer() {
+    fn workers_limit_requests_in_flight() {
         let mut client = ControllerClient::new(20.0, 9, SimDuration::from_secs(1), PACE).with_workers(2);
         (0..3).for_each(|request| client.push(request));
         assert_eq!([client.next(at(0)), client.next(at(1)), client.next(at(2))], [Some(0), Some(1), None]);
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_request_comes_again_after_the_pause() {
+    fn failed_request_is_retried_after_the_delay() {
         let mut queue = ControllerClient::new(20.0, 2, SimDuration::from_secs(1), PACE);
         queue.repeat(at(0), 7);
         assert_eq!((queue.next(at(999)), queue.alarm(at(999))), (None, Some(at(1_000))));

@@ -1,7 +1,7 @@
-//! The cloud node lifecycle controller: deletes the Node of an instance that is gone for good.
+//! The cloud node lifecycle controller, which deletes the Nodes of terminated instances.
 //!
-//! It looks at NotReady nodes only, and so does the cost of a look grow with these: a node comes to its attention when
-//! it is NotReady and its instance terminated. Left out: the taint for instances that are merely shut down.
+//! It tracks only nodes that are NotReady with a terminated instance, so a sync costs nothing for the others. Left out:
+//! the taint for instances that are only shut down.
 
 use crate::ids::NodeId;
 
@@ -12,20 +12,20 @@ pub struct CloudNodes {
 }
 
 impl CloudNodes {
-    /// A node that the next look finds NotReady and without its instance.
+    /// Adds a NotReady node whose instance is terminated.
     pub fn notice(&mut self, node: NodeId) {
         if !self.found.contains(&node) {
             self.found.push(node);
         }
     }
 
-    /// One look: the nodes to delete, in their order.
+    /// Removes and returns the nodes to delete, in order of id.
     pub fn look(&mut self) -> Vec<NodeId> {
         self.found.sort_unstable();
         std::mem::take(&mut self.found)
     }
 
-    /// A new leader has no memory; what it finds is told to it anew.
+    /// Resets the state for a new leader. The caller adds the affected nodes again.
     pub fn begins(&mut self) {
         self.found.clear();
     }

@@ -1,49 +1,48 @@
-//! A DaemonSet: on which nodes it has a pod, on which one is missing, and in which batches it creates what is missing.
+//! A DaemonSet's state: which nodes have a pod, which need one, and the progress of the current sync.
 //!
-//! A sync creates pods in batches of 1, 2, 4 and so on, each once the one before has succeeded, and ends with the status,
-//! if that has changed. It sees the nodes that lacked a pod when it began: one that comes meanwhile waits for the next sync
-//! (`kubernetes/kubernetes pkg/controller/daemon/daemon_controller.go`, `manage`). A pod that is Terminating still holds its
-//! place. Which nodes are looked at follows from what happened to them: nobody goes over all nodes at each sync.
+//! A sync creates pods in slow-start batches of 1, 2, 4 and so on, then updates the status if it has changed. It
+//! handles the nodes that needed a pod when it started; later ones wait for the next sync (`manage` in
+//! `pkg/controller/daemon/daemon_controller.go`). A terminating pod still occupies its node. Node events mark the nodes
+//! to check, so a sync does not iterate over all of them.
 //!
-//! A rolling update deletes pods of an old template: those that are not Ready at once, the others as far as no more than
-//! `maxUnavailable` of the nodes are without a Ready pod; the ordinary sync puts new ones in their places. Left out:
-//! `maxSurge`.
+//! A rolling update deletes outdated pods: unready ones immediately, and the others while at most `maxUnavailable`
+//! nodes lack a Ready pod. The regular sync replaces them. Left out: `maxSurge`.
 
 use crate::ids::{NodeId, PodId};
 use sim_kernel::SimTime;
 use std::collections::{BTreeSet, VecDeque};
 
-/// What it has on a node.
+/// The state of a DaemonSet's pod on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Place {
-    /// Nothing, and nothing has happened to the node since it was looked at.
+    /// No pod, and the node has not changed since it was last checked.
     Empty,
-    /// Nothing; the next sync looks at the node.
+    /// No pod; the next sync checks the node.
     Missing,
-    /// Nothing; a pod is ordered.
+    /// No pod yet; its creation is in flight.
     Ordered,
-    /// This pod.
+    /// The node has this pod.
     Holds(PodId),
 }
 
-/// What it says of itself in the API: pods that exist, and those that are Ready.
+/// The DaemonSet's status: the number of pods, and the number of Ready pods.
 type Status = (u32, u32);
 
 /// A DaemonSet.
 #[derive(Clone, Debug)]
 pub struct DaemonSet {
-    /// Whether its object exists.
+    /// Whether the DaemonSet object exists.
     pub exists: bool,
     places: Vec<Place>,
     missing: VecDeque<NodeId>,
-    /// The first so many of `missing` are those that the sync under way sees.
+    /// The number of leading entries of `missing` that the current sync handles.
     in_sight: usize,
-    /// Nodes that it wants a pod on: those that hold one, and those that lack one.
+    /// The number of nodes that should run a pod.
     wanted: u32,
     revision: u32,
     /// Nodes whose pod has an old template and is not deleted yet.
     outdated: BTreeSet<NodeId>,
-    /// Nodes whose pod is to be deleted by it, and is still there.
+    /// Nodes whose outdated pod is being deleted.
     going: BTreeSet<NodeId>,
     rollout_since: Option<SimTime>,
     has: Status,
@@ -57,7 +56,7 @@ pub struct DaemonSet {
 }
 
 impl DaemonSet {
-    /// A DaemonSet without pods.
+    /// Creates a DaemonSet without pods.
     pub fn new(exists: bool) -> Self {
         DaemonSet {
             exists,
@@ -80,12 +79,12 @@ impl DaemonSet {
         }
     }
 
-    /// A node that may come to be used one day; their ids come in order.
+    /// Adds the node with the next id, which need not have registered yet.
     pub fn add_node(&mut self) {
         self.places.push(Place::Empty);
     }
 
-    /// A node may lack its pod: the next sync looks at it.
+    /// Marks a node that may need a pod, for the next sync to check.
     pub fn may_lack(&mut self, node: NodeId) {
         if matches!(self.places[node.index()], Place::Empty | Place::Ordered) {
             self.wanted += u32::from(self.places[node.index()] == Place::Empty);
@@ -94,7 +93,7 @@ impl DaemonSet {
         }
     }
 
-    /// The pod that it has for a node.
+    /// Returns the DaemonSet's pod on a node.
     pub fn pod_on(&self, node: NodeId) -> Option<PodId> {
         match self.places[node.index()] {
             Place::Holds(pod) => Some(pod),
@@ -102,7 +101,7 @@ impl DaemonSet {
         }
     }
 
-    /// Its pods, by node.
+    /// Returns the pods in node order.
     pub(crate) fn pods(&self) -> impl Iterator<Item = PodId> {
         (0..self.places.len() as u32).filter_map(|node| self.pod_on(NodeId(node)))
     }
@@ -111,7 +110,7 @@ impl DaemonSet {
         self.has.1
     }
 
-    /// The number of nodes that should run one of its pods.
+    /// Returns the number of nodes that should run a pod.
     pub(crate) fn desired_pods(&self) -> u32 {
         self.wanted
     }
@@ -120,20 +119,20 @@ impl DaemonSet {
         !self.outdated.is_empty()
     }
 
-    /// The number of its next pod, for its draws.
+    /// Returns the number of the next pod, which keys its random draws.
     pub fn numbers_a_pod(&mut self) -> u32 {
         self.created += 1;
         self.created
     }
 
-    /// A pod for a node exists.
+    /// Records a pod that was created for a node.
     pub fn gains(&mut self, node: NodeId, pod: PodId) {
         self.wanted += u32::from(self.places[node.index()] == Place::Empty);
         self.places[node.index()] = Place::Holds(pod);
         self.has.0 += 1;
     }
 
-    /// The pod of a node is gone.
+    /// Records that the pod on a node was removed.
     pub fn loses(&mut self, node: NodeId) {
         self.places[node.index()] = Place::Empty;
         self.wanted -= 1;
@@ -142,17 +141,17 @@ impl DaemonSet {
         self.has.0 -= 1;
     }
 
-    /// A pod of it became Ready, or ceased to be.
+    /// Records that a pod became Ready or unready.
     pub fn readiness_changes(&mut self, ready: bool) {
         self.has.1 = if ready { self.has.1 + 1 } else { self.has.1 - 1 };
     }
 
-    /// It has said in the API what it has: the steady state.
+    /// Sets the status to the current pod counts, for the initial state.
     pub fn is_settled(&mut self) {
         self.told = self.has;
     }
 
-    /// A new leader has no memory: nothing is ordered, and every node has to be looked at by whoever calls.
+    /// Resets the state for a new leader, without pending creations. The caller marks the nodes that need a pod again.
     pub fn begins(&mut self) {
         self.missing.clear();
         self.in_sight = 0;
@@ -165,16 +164,16 @@ impl DaemonSet {
         }
     }
 
-    /// A sync begins; it orders at most `burst` pods.
+    /// Starts a sync that creates at most `burst` pods.
     pub fn look(&mut self, burst: u32) {
         self.seen = self.has;
         self.in_sight = self.missing.len();
         (self.left, self.batch, self.in_flight, self.failed) = (burst, 1, 0, false);
     }
 
-    /// The nodes for which the next batch of pods is to be created, of those that `wants` them; none once all are
-    /// created or one has failed.
-    pub fn next_batch(&mut self, wants: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
+    /// Returns the nodes for the next batch of pods, among those for which `should_run` holds. The batch is empty once
+    /// all pods are created or a request has failed.
+    pub fn next_batch(&mut self, should_run: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
         let size = if self.failed { 0 } else { self.batch.min(self.left) };
         self.batch = self.batch.saturating_mul(2);
         let mut nodes = Vec::new();
@@ -184,7 +183,7 @@ impl DaemonSet {
             if self.places[node.index()] != Place::Missing {
                 continue;
             }
-            self.places[node.index()] = if wants(node) { Place::Ordered } else { Place::Empty };
+            self.places[node.index()] = if should_run(node) { Place::Ordered } else { Place::Empty };
             if self.places[node.index()] == Place::Ordered {
                 nodes.push(node);
             } else {
@@ -201,12 +200,12 @@ impl DaemonSet {
         self.missing.pop_front()
     }
 
-    /// Which template its new pods have.
+    /// Returns the revision of new pods.
     pub fn revision(&self) -> u32 {
         self.revision
     }
 
-    /// Its template changes: all its pods have an old one.
+    /// Starts an update to a new pod template, which makes all existing pods outdated.
     pub fn wants_another_template(&mut self, now: SimTime) {
         self.revision += 1;
         self.rollout_since = Some(now);
@@ -214,8 +213,8 @@ impl DaemonSet {
         self.outdated = nodes.filter(|(_, place)| matches!(place, Place::Holds(_))).map(|(node, _)| node).collect();
     }
 
-    /// The pods that a rolling update deletes next, if so many may be unavailable: those that are not Ready, and of the
-    /// others as many as the bound leaves.
+    /// Returns the pods that a rolling update deletes next: all unready outdated pods, and as many Ready ones as
+    /// `max_unavailable` allows.
     pub fn next_outdated(&mut self, max_unavailable: u32, is_ready: impl Fn(PodId) -> bool) -> Vec<PodId> {
         if self.outdated.is_empty() {
             return Vec::new();
@@ -227,48 +226,48 @@ impl DaemonSet {
         let mut pods = Vec::new();
         self.outdated.retain(|node| {
             let Place::Holds(pod) = places[node.index()] else { return false };
-            let goes = !is_ready(pod) || left > 0;
-            if goes {
+            let is_deleted = !is_ready(pod) || left > 0;
+            if is_deleted {
                 left -= u32::from(is_ready(pod));
                 pods.push(pod);
                 self.going.insert(*node);
             }
-            !goes
+            !is_deleted
         });
         pods
     }
 
-    /// When its template changed, once every node has a Ready pod of the new one. It is told once.
+    /// Ends the update if every node has a Ready pod of the new revision. Returns its start time, once.
     pub fn rollout_ends(&mut self) -> Option<SimTime> {
         let is_complete = self.outdated.is_empty() && self.going.is_empty() && self.told == (self.wanted, self.wanted);
         if is_complete { self.rollout_since.take() } else { None }
     }
 
-    /// Whether nodes wait for the next sync.
+    /// Returns whether nodes are waiting for the next sync.
     pub fn has_more(&self) -> bool {
         !self.missing.is_empty()
     }
 
-    /// A request of the sync has ended. Whether it was the last that was under way.
+    /// Records a completed request. Returns whether it was the last one in flight.
     pub fn ended(&mut self, succeeded: bool) -> bool {
         self.failed |= !succeeded;
         self.in_flight = self.in_flight.saturating_sub(1);
         self.in_flight == 0
     }
 
-    /// Whether the sync has to write the status; it does so once.
+    /// Returns whether the status has to be updated, and if so counts that request as in flight.
     pub fn must_tell(&mut self) -> bool {
-        let must = self.seen != self.told;
-        self.in_flight += u32::from(must);
-        must
+        let has_changed = self.seen != self.told;
+        self.in_flight += u32::from(has_changed);
+        has_changed
     }
 
-    /// The status is in the API, as of the beginning of the sync.
+    /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
         self.told = self.seen;
     }
 
-    /// Whether no request of the sync has failed.
+    /// Returns whether all requests of the sync have succeeded so far.
     pub fn has_succeeded(&self) -> bool {
         !self.failed
     }
@@ -288,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rolling_update_takes_what_is_not_ready_and_of_the_others_one_at_a_time() {
+    fn rolling_update_deletes_unready_pods_first_and_honors_max_unavailable() {
         let mut set = DaemonSet::new(true);
         for node in 0..4 {
             set.add_node();
@@ -324,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_comes_during_a_sync_waits_for_the_next() {
+    fn node_added_during_a_sync_waits_for_the_next_sync() {
         let mut set = of(2);
         set.look(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
@@ -337,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_it_does_not_want_is_not_looked_at_again_until_something_happens_to_it() {
+    fn ineligible_node_is_not_checked_again_until_it_changes() {
         let mut set = of(2);
         set.look(250);
         assert_eq!(set.next_batch(|node| node.0 == 1), [NodeId(1)]);
@@ -348,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_held_until_its_pod_is_gone_and_a_failure_is_tried_again() {
+    fn failed_creation_is_retried_and_a_node_gets_only_one_pod() {
         let mut set = of(1);
         set.look(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
@@ -365,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_finds_nothing_ordered() {
+    fn new_leader_has_no_pending_creations() {
         let mut set = of(2);
         set.look(250);
         set.next_batch(|_| true);

@@ -1,4 +1,4 @@
-//! The nodes that somebody drains, as `kubectl drain` does: all are cordoned, then one after another is emptied.
+//! The queue of `kubectl drain`, which cordons all selected nodes and then drains them one at a time.
 
 use crate::ids::NodeId;
 use std::collections::VecDeque;
@@ -11,17 +11,17 @@ pub struct Drain {
 }
 
 impl Drain {
-    /// A node is to be drained after those that wait.
+    /// Queues a node for draining.
     pub fn add(&mut self, node: NodeId) {
         self.waiting.push_back(node);
     }
 
-    /// The node that is being emptied.
+    /// Returns the node that is being drained.
     pub fn current(&self) -> Option<NodeId> {
         self.current
     }
 
-    /// The next node to empty, unless one is being emptied.
+    /// Starts draining the next node and returns it, unless a drain is in progress.
     pub fn begin_next(&mut self) -> Option<NodeId> {
         if self.current.is_some() {
             return None;
@@ -30,13 +30,13 @@ impl Drain {
         self.current
     }
 
-    /// A node has no pods left. Whether it was the one that is being emptied.
+    /// Ends the drain of a node that has no pods left. Returns whether that node was being drained.
     pub fn is_empty_now(&mut self, node: NodeId) -> bool {
-        let was = self.current == Some(node);
-        if was {
+        let is_current = self.current == Some(node);
+        if is_current {
             self.current = None;
         }
-        was
+        is_current
     }
 }
 
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_node_is_emptied_after_another() {
+    fn nodes_are_drained_one_at_a_time() {
         let mut drain = Drain::default();
         (0..2).for_each(|node| drain.add(NodeId(node)));
         assert_eq!([drain.begin_next(), drain.begin_next()], [Some(NodeId(0)), None]);

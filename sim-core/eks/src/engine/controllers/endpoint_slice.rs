@@ -1,33 +1,34 @@
-//! The EndpointSlices of a Service: which changes of its pods they do not hold yet.
+//! The EndpointSlices of a Service, and the pod changes that they do not reflect yet.
 //!
-//! Each sync writes every slice that a change falls into, once. A slice holds at most so many endpoints; which slice a
-//! pod is in follows from its number (upstream fills slices and rarely rebalances them).
+//! A sync writes each affected slice once. Slices have a maximum size, and a pod's number determines its slice
+//! (upstream fills slices and rarely rebalances them).
 
 use crate::ids::PodId;
 
 /// The Service in front of a Deployment.
 #[derive(Clone, Debug, Default)]
 pub struct Service {
-    /// Pods whose readiness has changed, or whose object has gone, since the last sync.
+    /// Pods that changed readiness or were removed since the last sync.
     pending: Vec<PodId>,
-    /// What the sync under way writes: the slice, the pod.
+    /// The slices and pods that the current sync writes.
     batch: Vec<(u32, PodId)>,
     in_flight: u32,
     failed: bool,
 }
 
 impl Service {
-    /// A pod has changed.
+    /// Records a pod change for the next sync.
     pub fn changes(&mut self, pod: PodId) {
         self.pending.push(pod);
     }
 
-    /// Whether a sync would find something to write.
+    /// Returns whether changes are waiting for a sync.
     pub fn is_behind(&self) -> bool {
         !self.pending.is_empty()
     }
 
-    /// A sync begins: the slices to write, each once, in their order. `slice_of` says in which one a pod is.
+    /// Starts a sync and returns the slices to write, sorted and without duplicates. `slice_of` maps a pod to its
+    /// slice.
     pub fn look(&mut self, slice_of: impl Fn(PodId) -> u32) -> Vec<u32> {
         self.batch.extend(self.pending.drain(..).map(|pod| (slice_of(pod), pod)));
         let mut slices: Vec<u32> = self.batch.iter().map(|(slice, _)| *slice).collect();
@@ -38,19 +39,19 @@ impl Service {
         slices
     }
 
-    /// A slice is in the API: the changed pods that it holds.
+    /// Records that a slice was written, and returns the changed pods in it.
     pub fn is_written(&mut self, slice: u32) -> Vec<PodId> {
         let mut written = Vec::new();
-        self.batch.retain(|&(of, pod)| {
-            if of == slice {
+        self.batch.retain(|&(pod_slice, pod)| {
+            if pod_slice == slice {
                 written.push(pod);
             }
-            of != slice
+            pod_slice != slice
         });
         written
     }
 
-    /// A request of the sync has ended. Whether it was the last; what failed is left to the next sync.
+    /// Records a completed request. Returns whether it was the last one, which leaves failed writes to the next sync.
     pub fn ended(&mut self, succeeded: bool) -> bool {
         self.failed |= !succeeded;
         self.in_flight = self.in_flight.saturating_sub(1);
@@ -61,12 +62,12 @@ impl Service {
         is_over
     }
 
-    /// Whoever synced it is gone, or is done: what is not written is still to be.
+    /// Ends the sync, and requeues the changes that it has not written.
     pub fn give_up(&mut self) {
         self.pending.extend(self.batch.drain(..).map(|(_, pod)| pod));
     }
 
-    /// Whether no request of the sync has failed.
+    /// Returns whether all requests of the sync have succeeded so far.
     pub fn has_succeeded(&self) -> bool {
         !self.failed
     }

@@ -1,9 +1,8 @@
-//! A Job: how many of its pods have done their work, how many have failed, and how many it has under way.
+//! A Job's state: its active, succeeded and failed pods. Follows `pkg/controller/job`.
 //!
-//! It keeps as many pods as its parallelism allows and its completions still need; after a failure it creates the next ones
-//! only once a pause is over that doubles with each failure in a row; and it gives up once more have failed than its
-//! back-off limit allows. Pods are created in batches of 1, 2, 4 and so on, each once the one before has succeeded. Source:
-//! `kubernetes/kubernetes pkg/controller/job`.
+//! A Job runs as many pods as its parallelism allows and its remaining completions need. After a failure it waits for a
+//! backoff that doubles with each consecutive failure, and it fails once its failures exceed `backoffLimit`. Pods are
+//! created in slow-start batches of 1, 2, 4 and so on.
 //!
 //! Left out: indexed Jobs, success and failure policies, active deadlines.
 
@@ -13,63 +12,63 @@ use crate::plan::Job as Planned;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeSet;
 
-/// How far a Job is.
+/// The phase of a Job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// It is not created yet, or was deleted.
+    /// The Job is not created yet, or was deleted.
     Absent,
-    /// Its work is under way.
+    /// The Job is running.
     Running,
-    /// All its completions have succeeded, since then.
+    /// The Job reached its completions at this time.
     Complete(SimTime),
-    /// Too many of its pods have failed, since then.
+    /// The Job exceeded its backoff limit at this time.
     Failed(SimTime),
 }
 
-/// What a sync does.
+/// The decision of a Job sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Nothing.
+    /// Change nothing.
     Nothing,
-    /// It creates so many pods.
+    /// Create this many pods.
     Create(u32),
-    /// It waits until then, as pods have failed.
+    /// Back off until this time, because pods have failed.
     Wait(SimTime),
-    /// It deletes what still runs.
+    /// Delete these pods, which are still active.
     Delete(Vec<PodId>),
 }
 
-/// The pauses after failures.
+/// The exponential backoff after pod failures.
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
-    /// The first.
+    /// The initial delay.
     pub base: SimDuration,
-    /// The longest.
+    /// The maximum delay.
     pub max: SimDuration,
 }
 
-/// What it says of itself in the API: active, succeeded, failed.
+/// The Job's status: the numbers of active, succeeded and failed pods.
 type Status = (u32, u32, u32);
 
 /// A Job.
 #[derive(Clone, Debug)]
 pub struct Job {
-    /// Its place among the workloads.
+    /// The Job's workload id.
     pub deployment: WorkloadId,
-    /// Why it last lost a pod.
+    /// The timeline event of the Job's creation, which its requests name as their cause.
     pub story: Cause,
-    /// When it was created. A CronJob may create it later than planned.
+    /// The creation time. A CronJob may create the Job later than scheduled.
     pub(crate) created: SimTime,
     phase: Phase,
     completions: u32,
     parallelism: u32,
     backoff_limit: u32,
     active: BTreeSet<PodId>,
-    /// Pods that have ended, and still exist.
+    /// Finished pods whose objects still exist.
     ended: BTreeSet<PodId>,
     succeeded: u32,
     failed: u32,
-    /// Failures since the last success, and the last of them.
+    /// The number of failures since the last success.
     in_a_row: u32,
     last_failure: SimTime,
     seen: Status,
@@ -81,16 +80,16 @@ pub struct Job {
 }
 
 impl Job {
-    /// A Job that is not created yet.
-    pub fn new(deployment: WorkloadId, planned: &Planned) -> Self {
+    /// Returns a Job that is not created yet.
+    pub fn new(deployment: WorkloadId, spec: &Planned) -> Self {
         Job {
             deployment,
             story: None,
-            created: planned.created,
+            created: spec.created,
             phase: Phase::Absent,
-            completions: planned.completions,
-            parallelism: planned.parallelism,
-            backoff_limit: planned.backoff_limit,
+            completions: spec.completions,
+            parallelism: spec.parallelism,
+            backoff_limit: spec.backoff_limit,
             active: BTreeSet::new(),
             ended: BTreeSet::new(),
             succeeded: 0,
@@ -106,45 +105,45 @@ impl Job {
         }
     }
 
-    /// How far it is.
+    /// Returns the Job's phase.
     pub fn phase(&self) -> Phase {
         self.phase
     }
 
-    /// Its pods that have not ended.
+    /// Returns the pods that have not finished.
     pub(crate) fn active_pods(&self) -> impl Iterator<Item = PodId> {
         self.active.iter().copied()
     }
 
-    /// It is created.
+    /// Marks the Job as created and running.
     pub fn begins(&mut self) {
         self.phase = Phase::Running;
     }
 
-    /// It is deleted: its pods are left to whoever clears them away.
+    /// Marks the Job as deleted, and returns its pods for the caller to delete.
     pub fn is_deleted(&mut self) -> Vec<PodId> {
         self.phase = Phase::Absent;
         self.active.iter().chain(&self.ended).copied().collect()
     }
 
-    /// Whether it lacks a pod: another may be created.
+    /// Returns whether the Job needs another pod.
     pub fn lacks(&self) -> bool {
         self.phase == Phase::Running && (self.active.len() as u32) < self.wanted()
     }
 
-    /// A pod of it exists.
+    /// Adds a new pod.
     pub fn gains(&mut self, pod: PodId) {
         self.active.insert(pod);
     }
 
-    /// A pod has ended: it has done its work, or failed, or was deleted before it had. Whether it had not ended before.
+    /// Records that a pod succeeded, failed or was deleted early. Returns `false` if it was already counted.
     pub fn ends(&mut self, now: SimTime, pod: PodId, succeeded: bool) -> bool {
         if !self.active.remove(&pod) {
             return false;
         }
         self.ended.insert(pod);
         if self.phase != Phase::Running {
-            return true; // it does away with what it no longer needs
+            return true; // A finished Job deletes its remaining pods and does not count them.
         }
         if succeeded {
             (self.succeeded, self.in_a_row) = (self.succeeded + 1, 0);
@@ -159,12 +158,12 @@ impl Job {
         true
     }
 
-    /// A pod's object is gone.
+    /// Forgets a pod whose object was removed.
     pub fn forgets(&mut self, pod: PodId) {
         self.ended.remove(&pod);
     }
 
-    /// A sync begins. What it does.
+    /// Starts a sync and returns its decision.
     pub fn sync(&mut self, now: SimTime, backoff: Backoff) -> Action {
         self.seen = (self.active.len() as u32, self.succeeded, self.failed);
         (self.left, self.batch, self.in_flight, self.has_failed) = (0, 1, 0, false);
@@ -187,7 +186,7 @@ impl Job {
         }
     }
 
-    /// Pods that are to be under way.
+    /// Returns the desired number of active pods.
     fn wanted(&self) -> u32 {
         self.parallelism.min(self.completions.saturating_sub(self.succeeded))
     }
@@ -197,7 +196,7 @@ impl Job {
         SimDuration::from_nanos(doubled).min(backoff.max)
     }
 
-    /// The next batch of pods to create; none once all are created or one has failed.
+    /// Returns the size of the next batch of pods, which is 0 once all are created or a request has failed.
     pub fn next_batch(&mut self) -> u32 {
         let batch = if self.has_failed { 0 } else { self.batch.min(self.left) };
         self.left -= batch;
@@ -206,31 +205,31 @@ impl Job {
         batch
     }
 
-    /// So many requests of the sync are under way beside.
+    /// Counts additional requests of the sync as in flight.
     pub fn sends(&mut self, requests: u32) {
         self.in_flight += requests;
     }
 
-    /// A request of the sync has ended. Whether it was the last that was under way.
+    /// Records a completed request. Returns whether it was the last one in flight.
     pub fn answered(&mut self, succeeded: bool) -> bool {
         self.has_failed |= !succeeded;
         self.in_flight = self.in_flight.saturating_sub(1);
         self.in_flight == 0
     }
 
-    /// Whether the sync has to write the status; it does so once.
+    /// Returns whether the status has to be updated, and if so counts that request as in flight.
     pub fn must_tell(&mut self) -> bool {
-        let must = self.seen != self.told;
-        self.in_flight += u32::from(must);
-        must
+        let has_changed = self.seen != self.told;
+        self.in_flight += u32::from(has_changed);
+        has_changed
     }
 
-    /// The status is in the API, as of the beginning of the sync.
+    /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
         self.told = self.seen;
     }
 
-    /// Whether no request of the sync has failed.
+    /// Returns whether all requests of the sync have succeeded so far.
     pub fn has_succeeded(&self) -> bool {
         !self.has_failed
     }
@@ -249,7 +248,7 @@ mod tests {
 
     fn job(completions: u32, parallelism: u32, backoff_limit: u32) -> Job {
         let run_time = Law::constant(60.0);
-        let planned = Planned {
+        let spec = Planned {
             completions,
             parallelism,
             backoff_limit,
@@ -258,14 +257,14 @@ mod tests {
             ttl: None,
             created: SimTime::ZERO,
         };
-        let mut job = Job::new(WorkloadId(0), &planned);
+        let mut job = Job::new(WorkloadId(0), &spec);
         assert_eq!(job.sync(at(0), BACKOFF), Action::Nothing, "it is not created yet");
         job.begins();
         job
     }
 
     #[test]
-    fn it_keeps_as_many_pods_as_its_parallelism_and_what_is_left_allow() {
+    fn active_pods_are_limited_by_parallelism_and_remaining_completions() {
         let mut job = job(5, 3, 6);
         assert_eq!(job.sync(at(0), BACKOFF), Action::Create(3));
         assert_eq!([job.next_batch(), job.next_batch(), job.next_batch()], [1, 2, 0]);
@@ -279,26 +278,26 @@ mod tests {
     }
 
     #[test]
-    fn pauses_double_with_each_failure_in_a_row_up_to_six_minutes() {
+    fn backoff_doubles_with_each_failure_up_to_six_minutes() {
         let mut job = job(1, 1, 100);
         let mut now = 0;
-        let mut pauses = Vec::new();
+        let mut delays = Vec::new();
         for pod in 0..8 {
             job.gains(PodId(pod));
             job.ends(at(now), PodId(pod), false);
             let Action::Wait(until) = job.sync(at(now), BACKOFF) else { panic!("it does not wait") };
-            pauses.push(until.saturating_since(at(now)).as_secs_f64() as u64);
-            now += pauses[pauses.len() - 1];
+            delays.push(until.saturating_since(at(now)).as_secs_f64() as u64);
+            now += delays[delays.len() - 1];
             assert_eq!(job.sync(at(now), BACKOFF), Action::Create(1));
         }
-        assert_eq!(pauses, [10, 20, 40, 80, 160, 320, 360, 360]);
+        assert_eq!(delays, [10, 20, 40, 80, 160, 320, 360, 360]);
         job.gains(PodId(9));
         job.ends(at(now), PodId(9), true);
         assert_eq!(job.phase(), Phase::Complete(at(now)));
     }
 
     #[test]
-    fn one_failure_beyond_the_limit_ends_it_and_what_runs() {
+    fn exceeding_the_backoff_limit_fails_the_job_and_deletes_its_pods() {
         let mut job = job(10, 2, 1);
         (0..2).for_each(|pod| job.gains(PodId(pod)));
         job.ends(at(1), PodId(0), false);

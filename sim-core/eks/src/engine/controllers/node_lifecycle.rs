@@ -1,15 +1,14 @@
-//! The node lifecycle controller: whose heartbeats are too old, how disrupted each zone is, and which node is tainted
-//! next.
+//! The node lifecycle controller's state: expired heartbeats, the disruption state of each zone, and the nodes to
+//! taint.
 //!
-//! It looks every `monitor_period`. A heartbeat counts from the look that first sees it, so a node expires at a look,
-//! the grace period after the one that saw its last heartbeat. What a look costs grows with what has changed, not
-//! with the nodes: heartbeats form a list in the order of their arrival, and a look goes over its front only; the look
-//! that first saw a heartbeat is computed when somebody asks.
+//! A monitor pass (`monitorNodeHealth`) runs every `monitor_period`. A heartbeat's grace period starts at the first
+//! pass that observes it, so nodes expire only at a pass. The cost of a pass grows with the changes, not with the
+//! number of nodes: heartbeats form a linked list in order of arrival, a pass reads only its oldest entries, and the
+//! pass that first observed a heartbeat is computed on demand.
 //!
-//! Zone states, rates, the swap of limiters and the two passes over full disruption follow
-//! `kubernetes/kubernetes pkg/controller/nodelifecycle/node_lifecycle_controller.go`, `handleDisruption`. A look lasts
-//! until its requests are answered; then the zones are judged, and the next look begins a period later. Left out: nodes
-//! excluded from disruption checks.
+//! Zone states, eviction rates, limiter swaps and the handling of full disruption follow `handleDisruption` in
+//! `pkg/controller/nodelifecycle/node_lifecycle_controller.go`. A pass lasts until its requests have completed. It then
+//! updates the zone states, and the next pass starts one period later. Left out: nodes excluded from disruption checks.
 
 use super::zone_taints::ZoneTaints;
 use crate::engine::cluster::node::Ready;
@@ -19,29 +18,29 @@ use crate::parameters::NodeLifecycleParameters;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// How disrupted a zone is.
+/// The disruption state of a zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ZoneState {
     /// Too few nodes are NotReady to matter.
     Normal,
-    /// A large share is NotReady.
+    /// The fraction of NotReady nodes has reached the unhealthy zone threshold.
     Partial,
     /// No node is Ready.
     Full,
 }
 
 impl ZoneState {
-    /// The state of a zone by its nodes: upstream's `ComputeZoneState`.
+    /// Computes the state of a zone from its node counts (`ComputeZoneState`).
     pub fn of(ready: u32, not_ready: u32, threshold: f64) -> Self {
-        let share = f64::from(not_ready) / f64::from(ready + not_ready).max(1.0);
+        let fraction = f64::from(not_ready) / f64::from(ready + not_ready).max(1.0);
         match (ready, not_ready) {
             (0, 1..) => ZoneState::Full,
-            (_, 3..) if share >= threshold => ZoneState::Partial,
+            (_, 3..) if fraction >= threshold => ZoneState::Partial,
             _ => ZoneState::Normal,
         }
     }
 
-    /// What reports call it.
+    /// Returns the name used in reports.
     pub fn name(self) -> &'static str {
         match self {
             ZoneState::Normal => "normal",
@@ -51,21 +50,21 @@ impl ZoneState {
     }
 }
 
-/// What one look found. The caller keeps it, and empties it after each look.
+/// The findings of one monitor pass. The caller owns it and clears it before each pass.
 #[derive(Clone, Debug, Default)]
 pub struct Look {
     /// Nodes whose Ready condition has to become Unknown.
     pub expired: Vec<NodeId>,
-    /// Nodes that are Ready again, or that full disruption of all zones spares: their taints have to go.
+    /// Nodes whose taints have to be removed, because they are Ready again or all zones are fully disrupted.
     pub reachable: Vec<NodeId>,
-    /// Zones whose state changed: before and after.
+    /// Zones whose state changed, with the old and the new state.
     pub zones: Vec<(ZoneId, ZoneState, ZoneState)>,
-    /// Evictions stopped in all zones (`true`) or may go on (`false`). Where there are no nodes, that is nothing to tell.
+    /// `Some(true)` if evictions stopped in all zones, `Some(false)` if they resumed. Always `None` without nodes.
     pub all_dark: Option<bool>,
 }
 
 impl Look {
-    /// Forgets what the last look found.
+    /// Clears the findings.
     pub fn clear(&mut self) {
         self.expired.clear();
         self.reachable.clear();
@@ -76,35 +75,35 @@ impl Look {
 
 const NONE: u32 = u32::MAX;
 
-/// What the controller knows of a node.
+/// The controller's record of a node.
 #[derive(Clone, Copy, Debug)]
 struct Health {
-    /// When its last heartbeat was in etcd: the order of the list.
+    /// The commit time of the last heartbeat, which orders the list.
     beat: SimTime,
-    /// When that was first to be seen by the controller.
+    /// The time at which that heartbeat reached the controller's cache.
     seen: SimTime,
     before: u32,
     after: u32,
     beats: u32,
     zone: ZoneId,
     is_listed: bool,
-    /// It has reported its status, so that the usual grace period holds.
+    /// Whether the node has been Ready, so that the startup grace period no longer applies.
     has_reported: bool,
     is_changed: bool,
     /// The API's Ready condition; `None` without a Node object.
     ready: Option<Ready>,
-    /// What the zone's count holds it for.
+    /// The condition under which the node is counted in its zone.
     counted: Option<Ready>,
 }
 
-/// How far the controller is in its round.
+/// The phase of the monitor loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// It waits for the next look.
+    /// Waiting for the next pass.
     Rests,
-    /// A look works on the nodes that it found.
+    /// The workers are updating the nodes that the pass found.
     Looks,
-    /// The look has judged the zones, and takes back the taints that this spares.
+    /// The zone states are updated, and the workers are removing the taints that this cancels.
     HasJudged,
 }
 
@@ -126,13 +125,13 @@ pub struct NodeLifecycle {
     secondary_rate: f64,
     large_zone: u64,
     poll: SimDuration,
-    /// The looks so far: rows of looks a period apart, the first and the last of each row.
+    /// The passes so far, as runs of passes exactly one period apart: the first and last time of each run.
     looks: Vec<(SimTime, SimTime)>,
     phase: Phase,
-    /// What a look could not carry out: the next one does.
+    /// Work queue keys whose update failed, which the next pass retries.
     unfinished: Vec<u32>,
     first_poll: SimTime,
-    /// No heartbeat counts from before this: the leader's first look, or the end of a disruption of all zones.
+    /// The earliest start of a grace period: the leader's first pass, or the end of a full disruption of all zones.
     floor: SimTime,
     nodes: Vec<Health>,
     oldest: u32,
@@ -141,12 +140,12 @@ pub struct NodeLifecycle {
     zones: Vec<ZoneHealth>,
     taints: Vec<ZoneTaints>,
     is_all_dark: bool,
-    /// Whether that concerned a node.
+    /// Whether the cluster had any nodes when evictions stopped.
     stopped_for_nodes: bool,
 }
 
 impl NodeLifecycle {
-    /// A controller that knows no node yet.
+    /// Creates a controller without nodes.
     pub fn new(parameters: &NodeLifecycleParameters, zones: usize) -> Self {
         let zone = ZoneHealth { ready: 0, not_ready: 0, state: ZoneState::Normal };
         NodeLifecycle {
@@ -174,7 +173,7 @@ impl NodeLifecycle {
         }
     }
 
-    /// A node that may register one day; their ids come in order.
+    /// Adds the node with the next id, which need not have registered yet.
     pub fn add(&mut self, zone: ZoneId) {
         self.nodes.push(Health {
             beat: SimTime::ZERO,
@@ -191,15 +190,15 @@ impl NodeLifecycle {
         });
     }
 
-    /// A new leader begins: it has no memory, will first look at nodes at `first_look`, and at the queues of nodes to
-    /// taint at `first_poll`.
-    pub fn begins(&mut self, first_look: SimTime, first_poll: SimTime) {
+    /// Resets the state for a new leader, whose first monitor pass is at `first_pass` and whose first poll of the taint
+    /// queues is at `first_poll`.
+    pub fn begins(&mut self, first_pass: SimTime, first_poll: SimTime) {
         self.looks.clear();
-        self.looks.push((first_look, first_look));
+        self.looks.push((first_pass, first_pass));
         self.phase = Phase::Rests;
         self.unfinished.clear();
         self.first_poll = first_poll;
-        self.floor = first_look;
+        self.floor = first_pass;
         (self.is_all_dark, self.stopped_for_nodes) = (false, false);
         self.changed.clear();
         for zone in &mut self.zones {
@@ -222,7 +221,7 @@ impl NodeLifecycle {
         }
     }
 
-    /// The number of a node's next heartbeat, for its draws.
+    /// Returns the number of a node's next heartbeat, which keys its random draws.
     #[inline]
     pub fn next_beat(&mut self, node: NodeId) -> u64 {
         let beats = &mut self.nodes[node.index()].beats;
@@ -230,7 +229,7 @@ impl NodeLifecycle {
         u64::from(*beats)
     }
 
-    /// A heartbeat of a node is in etcd, and will be seen at `seen`.
+    /// Records a heartbeat that was committed at `beat` and reaches the controller at `seen`.
     #[inline]
     pub fn heartbeat(&mut self, node: NodeId, beat: SimTime, seen: SimTime) {
         let index = node.0;
@@ -243,12 +242,12 @@ impl NodeLifecycle {
         }
     }
 
-    /// Whether heartbeats of a node are awaited.
+    /// Returns whether the controller expects heartbeats from a node.
     pub fn is_listed(&self, node: NodeId) -> bool {
         self.nodes[node.index()].is_listed
     }
 
-    /// The API's Ready condition of a node has changed, or its object has come or gone (`None`).
+    /// Records a node's Ready condition, or `None` if there is no Node object.
     pub fn condition(&mut self, node: NodeId, ready: Option<Ready>) {
         let health = &mut self.nodes[node.index()];
         health.ready = ready;
@@ -264,67 +263,68 @@ impl NodeLifecycle {
         }
     }
 
-    /// The requests of a look have ended: when the next one is due; `None` if no look is under way.
+    /// Ends the current pass and returns the time of the next one, or `None` if no pass is in progress.
     pub fn look_ends(&mut self, now: SimTime) -> Option<SimTime> {
         let before = std::mem::replace(&mut self.phase, Phase::Rests);
         (before != Phase::Rests).then(|| now + self.period)
     }
 
-    /// The workers are done with the nodes that a look found: it judges the zones by them, once. What is to be untainted by
-    /// that is added to `look.reachable`.
-    pub fn judge_zones(&mut self, now: SimTime, look: &mut Look) {
+    /// Updates the zone states, once per pass, after the workers have updated the nodes. Nodes whose taints this
+    /// cancels are added to `pass.reachable`.
+    pub fn judge_zones(&mut self, now: SimTime, pass: &mut Look) {
         if self.phase == Phase::Looks {
             self.phase = Phase::HasJudged;
-            self.handle_disruption(now, look);
+            self.handle_disruption(now, pass);
         }
     }
 
-    /// The API holds a node for Unknown, and its look queues it for its taint without waiting for the next one.
+    /// Queues a node that was just marked Unknown for its taint, without waiting for the next pass.
     pub fn queue(&mut self, node: NodeId) {
         let zone = self.nodes[node.index()].zone;
         self.taints[zone.index()].add(node);
     }
 
-    /// A look could not carry something out: it is left to the next one.
+    /// Leaves a key whose update failed to the next pass.
     pub fn is_unfinished(&mut self, key: u32) {
         self.unfinished.push(key);
     }
 
-    /// Whether a node that a look found is to be given up still, now that a worker takes it. If its heartbeat has been
-    /// seen since, it is watched again.
+    /// Returns whether an expired node is still expired when a worker takes it. If a heartbeat has arrived since the
+    /// pass started, the node is monitored again.
     pub fn is_given_up(&mut self, node: NodeId, now: SimTime) -> bool {
-        let (_, look) = self.looks.last().expect("a row of looks begins with the leader");
+        let (_, pass) = self.looks.last().expect("a row of looks begins with the leader");
         let health = self.nodes[node.index()];
-        let is_back = health.seen > *look && health.seen <= now;
-        if is_back {
+        let has_recovered = health.seen > *pass && health.seen <= now;
+        if has_recovered {
             self.condition(node, health.ready);
         }
-        !is_back
+        !has_recovered
     }
 
-    /// What earlier looks left to this one.
+    /// Removes and returns the keys that earlier passes left unfinished.
     pub fn take_unfinished(&mut self) -> Vec<u32> {
         std::mem::take(&mut self.unfinished)
     }
 
-    /// One look at all nodes begins. The caller passes on what it finds, and has the zones judged when that is done.
-    pub fn look(&mut self, now: SimTime, look: &mut Look) {
+    /// Starts a monitor pass. The caller acts on its findings, and then calls [`NodeLifecycle::judge_zones`].
+    pub fn look(&mut self, now: SimTime, pass: &mut Look) {
         self.phase = Phase::Looks;
         let (first, last) = self.looks.last_mut().expect("a row of looks begins with the leader");
         if on_grid(*first, self.period, now) == now {
             *last = now;
         } else {
-            self.looks.push((now, now)); // The one before took its time.
+            self.looks.push((now, now)); // The previous pass delayed this one, so a new run starts.
         }
-        self.take_changes(look);
-        self.expire(now, look);
+        self.take_changes(pass);
+        self.expire(now, pass);
     }
 
-    /// Nodes to taint now, one zone after another. Whoever taints them says so if that fails: [`NodeLifecycle::repeat`].
+    /// Appends the nodes to taint now, zone by zone. The caller reports a failed request with
+    /// [`NodeLifecycle::repeat`].
     pub fn taint(&mut self, now: SimTime, nodes: &mut Vec<NodeId>) {
         for zone in &mut self.taints {
             while let Some(node) = zone.next(now) {
-                // A token is spent on a node that is gone or Ready by now, as upstream has it.
+                // As upstream, a node that is deleted or Ready by now still uses up a token.
                 if matches!(self.nodes[node.index()].ready, Some(Ready::Unknown | Ready::False)) {
                     nodes.push(node);
                 }
@@ -332,13 +332,13 @@ impl NodeLifecycle {
         }
     }
 
-    /// When the queues of nodes to taint have to be looked at next; `None` while nothing can come of it.
+    /// Returns the next poll of the taint queues at which a node can be tainted, if any.
     pub fn next_taint(&self, now: SimTime) -> Option<SimTime> {
         let due = self.taints.iter().filter_map(|zone| zone.due(now)).min()?;
         Some(on_grid(self.first_poll, self.poll, due))
     }
 
-    /// The taint of a node failed: it is queued once more.
+    /// Requeues a node whose taint request failed.
     pub fn repeat(&mut self, node: NodeId) {
         let health = self.nodes[node.index()];
         if matches!(health.ready, Some(Ready::Unknown | Ready::False)) {
@@ -346,18 +346,18 @@ impl NodeLifecycle {
         }
     }
 
-    /// The state of a zone, as of the last look.
+    /// Returns the state of a zone as of the last pass.
     pub fn zone_state(&self, zone: ZoneId) -> ZoneState {
         self.zones[zone.index()].state
     }
 
-    /// The books of the queue of a zone's nodes to taint.
+    /// Returns the conservation check of a zone's taint queue.
     pub fn taint_balance(&self, zone: ZoneId, station: String) -> Balance {
         self.taints[zone.index()].balance(station)
     }
 
-    fn take_changes(&mut self, look: &mut Look) {
-        // In the order of the nodes: what etcd commits in one batch has no order among itself.
+    fn take_changes(&mut self, pass: &mut Look) {
+        // Sort by node, because writes that etcd commits in one batch have no meaningful order.
         self.changed.sort_unstable();
         for node in std::mem::take(&mut self.changed) {
             let health = &mut self.nodes[node.index()];
@@ -368,14 +368,14 @@ impl NodeLifecycle {
                 Some(Ready::Unknown | Ready::False) => self.taints[zone.index()].add(node),
                 Some(Ready::True) if counted != Some(Ready::True) => {
                     self.taints[zone.index()].remove(node);
-                    look.reachable.push(node);
+                    pass.reachable.push(node);
                 }
                 _ => {}
             }
         }
     }
 
-    fn expire(&mut self, now: SimTime, look: &mut Look) {
+    fn expire(&mut self, now: SimTime, pass: &mut Look) {
         let mut index = self.oldest;
         while index != NONE {
             let health = self.nodes[index as usize];
@@ -385,24 +385,24 @@ impl NodeLifecycle {
             if self.counts_from(health.seen) + self.grace_of(&health) <= now {
                 self.unlist(index);
                 self.count(NodeId(index), Some(Ready::Unknown));
-                look.expired.push(NodeId(index));
+                pass.expired.push(NodeId(index));
             }
             index = health.after;
         }
-        look.expired.sort_unstable();
+        pass.expired.sort_unstable();
     }
 
-    /// The look from which a heartbeat counts: the first one at which it was to be seen.
+    /// Returns the start of the grace period for a heartbeat observed at `seen`.
     fn counts_from(&self, seen: SimTime) -> SimTime {
         self.look_that_sees(seen).max(self.floor)
     }
 
-    /// The first look at or after a moment.
+    /// Returns the time of the first pass at or after `seen`.
     fn look_that_sees(&self, seen: SimTime) -> SimTime {
-        let row = self.looks.partition_point(|(first, _)| *first <= seen).saturating_sub(1);
-        let (first, last) = self.looks[row];
-        let look = on_grid(first, self.period, seen);
-        self.looks.get(row + 1).map_or(look, |(next, _)| if look > last { *next } else { look })
+        let run = self.looks.partition_point(|(first, _)| *first <= seen).saturating_sub(1);
+        let (first, last) = self.looks[run];
+        let pass = on_grid(first, self.period, seen);
+        self.looks.get(run + 1).map_or(pass, |(next, _)| if pass > last { *next } else { pass })
     }
 
     fn grace_of(&self, health: &Health) -> SimDuration {
@@ -425,32 +425,33 @@ impl NodeLifecycle {
         health.counted = ready;
     }
 
-    fn handle_disruption(&mut self, now: SimTime, look: &mut Look) {
-        let mut all_dark = true;
+    fn handle_disruption(&mut self, now: SimTime, pass: &mut Look) {
+        let mut all_disrupted = true;
         for zone in &self.zones {
             let is_empty = zone.ready + zone.not_ready == 0;
-            all_dark &= is_empty || ZoneState::of(zone.ready, zone.not_ready, self.threshold) == ZoneState::Full;
+            all_disrupted &= is_empty || ZoneState::of(zone.ready, zone.not_ready, self.threshold) == ZoneState::Full;
         }
-        let was_all_dark = std::mem::replace(&mut self.is_all_dark, all_dark);
-        match (was_all_dark, all_dark) {
+        let was_all_disrupted = std::mem::replace(&mut self.is_all_dark, all_disrupted);
+        match (was_all_disrupted, all_disrupted) {
             (true, true) => {}
-            (false, true) => self.stop_evictions(look),
-            (true, false) => self.resume_evictions(now, look),
-            (false, false) => self.follow_zones(false, now, look),
+            (false, true) => self.stop_evictions(pass),
+            (true, false) => self.resume_evictions(now, pass),
+            (false, false) => self.follow_zones(false, now, pass),
         }
     }
 
-    /// All zones are dark, so the controller doubts itself: no node is tainted any more, and taints go.
-    fn stop_evictions(&mut self, look: &mut Look) {
+    /// Stops tainting nodes and removes all taints. With every zone down, the controller assumes that the fault is its
+    /// own.
+    fn stop_evictions(&mut self, pass: &mut Look) {
         self.stopped_for_nodes = self.zones.iter().any(|zone| zone.ready + zone.not_ready > 0);
-        look.all_dark = self.stopped_for_nodes.then_some(true);
+        pass.all_dark = self.stopped_for_nodes.then_some(true);
         for index in 0..self.nodes.len() as u32 {
             let health = &mut self.nodes[index as usize];
             if health.ready.is_none() {
                 continue;
             }
-            look.reachable.push(NodeId(index));
-            // The next look finds it so still, and queues it again, behind a limiter that lets nobody pass.
+            pass.reachable.push(NodeId(index));
+            // The next pass finds the node still unhealthy and queues it again, behind a limiter with a rate of 0.
             let is_queued = health.ready != Some(Ready::True);
             if is_queued && !std::mem::replace(&mut health.is_changed, true) {
                 self.changed.push(NodeId(index));
@@ -460,20 +461,20 @@ impl NodeLifecycle {
             self.taints[index].clear();
             self.taints[index].swap(SimTime::ZERO, 0.0);
             if zone.ready + zone.not_ready > 0 && zone.state != ZoneState::Full {
-                look.zones.push((ZoneId(index as u8), zone.state, ZoneState::Full));
+                pass.zones.push((ZoneId(index as u8), zone.state, ZoneState::Full));
                 zone.state = ZoneState::Full;
             }
         }
     }
 
-    /// Some zone lives after all: every clock starts again from now.
-    fn resume_evictions(&mut self, now: SimTime, look: &mut Look) {
-        look.all_dark = self.stopped_for_nodes.then_some(false);
+    /// Resumes evictions and restarts every grace period, because a zone has Ready nodes again.
+    fn resume_evictions(&mut self, now: SimTime, pass: &mut Look) {
+        pass.all_dark = self.stopped_for_nodes.then_some(false);
         self.floor = now;
-        self.follow_zones(true, now, look);
+        self.follow_zones(true, now, pass);
     }
 
-    fn follow_zones(&mut self, always: bool, now: SimTime, look: &mut Look) {
+    fn follow_zones(&mut self, always: bool, now: SimTime, pass: &mut Look) {
         for index in 0..self.zones.len() {
             let ZoneHealth { ready, not_ready, state } = self.zones[index];
             let new = ZoneState::of(ready, not_ready, self.threshold);
@@ -484,7 +485,7 @@ impl NodeLifecycle {
             let rate = self.rate_of(new, ready + not_ready);
             self.taints[index].swap(now, rate);
             if new != state {
-                look.zones.push((ZoneId(index as u8), state, new));
+                pass.zones.push((ZoneId(index as u8), state, new));
             }
         }
     }
@@ -538,7 +539,7 @@ impl NodeLifecycle {
     }
 }
 
-/// The first point at or after `at` of the grid through `origin` with that `period`; `origin` if `at` lies before it.
+/// Returns the first time `origin + n * period` at or after `at`, or `origin` if `at` is earlier.
 fn on_grid(origin: SimTime, period: SimDuration, at: SimTime) -> SimTime {
     let steps = at.saturating_since(origin).as_nanos().div_ceil(period.as_nanos());
     origin + period * steps
@@ -567,14 +568,14 @@ mod tests {
     }
 
     fn look_at(controller: &mut NodeLifecycle, now: SimTime) -> Look {
-        let mut look = Look::default();
-        controller.look(now, &mut look);
-        controller.judge_zones(now, &mut look);
-        look
+        let mut pass = Look::default();
+        controller.look(now, &mut pass);
+        controller.judge_zones(now, &mut pass);
+        pass
     }
 
     #[test]
-    fn the_state_of_a_zone_is_upstreams() {
+    fn zone_state_matches_upstream() {
         let state = |ready, not_ready| ZoneState::of(ready, not_ready, 0.55);
         assert_eq!(state(0, 0), ZoneState::Normal);
         assert_eq!(state(0, 1), ZoneState::Full);
@@ -585,7 +586,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heartbeat_counts_from_the_look_that_first_sees_it() {
+    fn grace_period_starts_at_the_first_pass_that_observes_the_heartbeat() {
         let mut controller = controller(&[(0, 2)]);
         controller.heartbeat(NodeId(0), at(11_950), at(11_990));
         controller.heartbeat(NodeId(1), at(11_980), at(12_010));
@@ -594,9 +595,9 @@ mod tests {
         assert_eq!(look_at(&mut controller, at(67_000)).expired, [NodeId(1)], "seen at 17 s");
     }
 
-    /// A look that waits for its requests delays the next: what comes meanwhile counts from that one.
+    /// A pass that waits for its requests delays the next one, and so the grace period of heartbeats in between.
     #[test]
-    fn a_look_that_takes_time_delays_what_the_next_one_sees() {
+    fn slow_pass_delays_the_observation_of_heartbeats() {
         let mut controller = controller(&[(0, 2), (1, 1)]);
         controller.heartbeat(NodeId(1), at(6_500), at(6_500));
         controller.heartbeat(NodeId(2), at(40_000), at(40_000));
@@ -611,7 +612,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_says_that_it_is_not_ready_is_queued_too() {
+    fn node_that_reports_not_ready_is_queued_for_its_taint() {
         let mut controller = controller(&[(0, 1), (1, 1)]);
         controller.condition(NodeId(0), Some(Ready::False));
         look_at(&mut controller, at(7_000));
@@ -621,14 +622,14 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_queued_by_its_own_look_passes_before_its_zone_is_judged() {
+    fn immediately_queued_node_is_tainted_before_the_zone_state_changes() {
         let mut controller = controller(&[(0, 5), (1, 1)]);
         controller.heartbeat(NodeId(4), at(50_000), at(50_000));
         controller.heartbeat(NodeId(5), at(50_000), at(50_000));
-        let mut look = Look::default();
-        controller.look(at(52_000), &mut look);
-        assert_eq!(look.expired.len(), 4);
-        for node in look.expired.clone() {
+        let mut pass = Look::default();
+        controller.look(at(52_000), &mut pass);
+        assert_eq!(pass.expired.len(), 4);
+        for node in pass.expired.clone() {
             controller.condition(node, Some(Ready::Unknown));
             controller.queue(node);
         }
@@ -636,16 +637,16 @@ mod tests {
         let mut nodes = Vec::new();
         controller.taint(at(52_100), &mut nodes);
         assert_eq!(nodes, [NodeId(0)]);
-        controller.judge_zones(at(52_200), &mut look);
+        controller.judge_zones(at(52_200), &mut pass);
         assert_eq!(controller.zone_state(ZoneId(0)), ZoneState::Partial);
         assert_eq!(controller.next_taint(at(52_200)), None, "a small zone that is partly disrupted");
         look_at(&mut controller, at(57_200));
         assert_eq!(controller.taint_balance(ZoneId(0), "queue".to_owned()).arrived, 4, "nobody is queued twice");
     }
 
-    /// So it was before Kubernetes 1.34.
+    /// This is the behavior before Kubernetes 1.34.
     #[test]
-    fn a_node_that_is_unknown_in_the_api_is_tainted_after_the_next_look() {
+    fn unknown_node_is_tainted_after_the_next_pass() {
         let mut controller = controller(&[(0, 1), (1, 1)]);
         controller.heartbeat(NodeId(1), at(50_000), at(50_000));
         assert_eq!(look_at(&mut controller, at(52_000)).expired, [NodeId(0)]);
@@ -669,14 +670,14 @@ mod tests {
     }
 
     #[test]
-    fn when_all_zones_are_dark_nobody_is_tainted_and_the_end_of_it_resets_every_clock() {
+    fn full_disruption_stops_taints_and_recovery_restarts_grace_periods() {
         let mut controller = controller(&[(0, 1), (1, 2)]);
         for node in 0..2 {
             controller.condition(NodeId(node), Some(Ready::Unknown));
         }
         controller.heartbeat(NodeId(2), at(3_000), at(3_000));
-        let dark = look_at(&mut controller, at(57_000));
-        assert_eq!((dark.all_dark, dark.expired), (Some(true), vec![NodeId(2)]));
+        let disrupted = look_at(&mut controller, at(57_000));
+        assert_eq!((disrupted.all_dark, disrupted.expired), (Some(true), vec![NodeId(2)]));
         controller.condition(NodeId(2), Some(Ready::Unknown));
         look_at(&mut controller, at(62_000));
         assert_eq!(controller.next_taint(at(62_000)), None);
@@ -691,13 +692,13 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_gives_every_node_the_whole_grace() {
+    fn new_leader_restarts_every_grace_period() {
         let mut controller = controller(&[(0, 2)]);
         controller.heartbeat(NodeId(1), at(30_000), at(30_000));
         assert_eq!(look_at(&mut controller, at(52_000)).expired, [NodeId(0)], "its NotReady never reached the API");
         controller.begins(at(60_000), at(60_000));
-        for look in 12..22 {
-            assert!(look_at(&mut controller, at(look * 5_000)).expired.is_empty());
+        for pass in 12..22 {
+            assert!(look_at(&mut controller, at(pass * 5_000)).expired.is_empty());
         }
         assert_eq!(look_at(&mut controller, at(110_000)).expired, [NodeId(0), NodeId(1)]);
     }

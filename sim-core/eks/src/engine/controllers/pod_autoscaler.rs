@@ -1,4 +1,4 @@
-//! A HorizontalPodAutoscaler: the replicas that its metrics ask for, and how fast it may follow them.
+//! A HorizontalPodAutoscaler: the replicas that its metrics call for, and the limits on its scaling rate.
 //!
 //! The rules are those of `reconcileAutoscaler` in upstream's pkg/controller/podautoscaler/horizontal.go. Left out: the values
 //! of custom and external metrics, and scaling to zero.
@@ -14,18 +14,18 @@ use replica_calculator::{Tolerances, desired_replicas};
 use sim_kernel::{SimDuration, SimTime};
 use std::sync::Arc;
 
-/// A HorizontalPodAutoscaler with what its controller remembers.
+/// A HorizontalPodAutoscaler with its controller's history.
 #[derive(Clone, Debug, Default)]
 pub struct Autoscaler {
     spec: Arc<HorizontalPodAutoscaler>,
-    /// By metric: the request that it is measured against; `None` if it cannot be computed.
+    /// The resource request that each metric is measured against, or `None` if it cannot be computed.
     requests: Vec<Option<u64>>,
     history: History,
-    /// The replicas before and after the change that it has last asked the API for.
+    /// The old and new replicas of the last scale request.
     ordered: Option<(u32, u32)>,
 }
 
-/// The controller's settings, which apply where `behavior` says nothing.
+/// The controller's settings, which apply where `behavior` is unset.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Defaults {
     pub tolerance: f64,
@@ -39,14 +39,14 @@ pub(crate) struct Defaults {
 pub(crate) struct Readings {
     pub cpu: PodGroups,
     pub memory: PodGroups,
-    /// The part of each pod's memory that is not its main container's.
+    /// The memory of each pod's sidecar containers, in MiB.
     pub sidecar_memory: u64,
-    /// The part of the CPU in `cpu` that is not of main containers.
+    /// The sidecars' part of the CPU usage in `cpu`, in millicores.
     pub sidecar_cpu: u64,
 }
 
 impl Readings {
-    /// The samples of whole pods, or of their main containers.
+    /// Returns the samples of whole pods, or of their main containers.
     fn of(self, resource: MetricResource, main_only: bool) -> PodGroups {
         match resource {
             MetricResource::Cpu if main_only => {
@@ -63,20 +63,20 @@ impl Readings {
 }
 
 impl Autoscaler {
-    /// An autoscaler without history. `requests` has an entry for each metric.
+    /// Creates an autoscaler without history. `requests` has an entry for each metric.
     pub(crate) fn new(spec: HorizontalPodAutoscaler, requests: Vec<Option<u64>>) -> Self {
         Autoscaler { spec: Arc::new(spec), requests, ..Autoscaler::default() }
     }
 
-    /// Whether one of its metrics is about a resource.
-    pub(crate) fn follows(&self, wanted: MetricResource) -> bool {
+    /// Returns whether any metric uses a resource.
+    pub(crate) fn follows(&self, metric_resource: MetricResource) -> bool {
         self.spec
             .metrics
             .iter()
-            .any(|metric| matches!(metric, Metric::Resource { resource, .. } if *resource == wanted))
+            .any(|metric| matches!(metric, Metric::Resource { resource, .. } if *resource == metric_resource))
     }
 
-    /// One sync: the replicas to set. A workload that was scaled to zero is left alone.
+    /// Runs one sync and returns the replicas to set. A workload that was scaled to zero is left alone.
     pub(crate) fn sync(&mut self, now: SimTime, current: u32, readings: Readings, defaults: Defaults) -> u32 {
         self.history.start(now, current);
         let bounded = current.min(self.spec.max_replicas).max(self.spec.min_replicas);
@@ -100,7 +100,7 @@ impl Autoscaler {
         }
     }
 
-    /// The largest proposal of the metrics. While one of them is unavailable, the others cannot scale down
+    /// Returns the largest proposal of the metrics. While one metric is unavailable, the others cannot scale down
     /// (`computeReplicasForMetrics`).
     fn desired_replicas(&self, current: u32, readings: Readings, defaults: Defaults) -> Option<u32> {
         let behavior = self.spec.behavior.as_ref();
@@ -122,13 +122,13 @@ impl Autoscaler {
         largest.filter(|largest| all_available || *largest >= current)
     }
 
-    /// Forgets the history, as a new leader of the controllers does.
+    /// Clears the history, as after a change of leader.
     pub fn begins(&mut self) {
         (self.history, self.ordered) = (History::default(), None);
     }
 
-    /// One sync of an autoscaler on CPU utilization with the default `behavior`, whose change takes effect at once.
-    /// Returns the new replicas.
+    /// Runs one sync of an autoscaler on CPU utilization with the default `behavior`, and assumes that its change takes
+    /// effect immediately. Returns the new replicas.
     pub fn look(&mut self, now: SimTime, sample: Sample, rule: Rule) -> u32 {
         let bounds = AutoscalerBounds { min: rule.min, max: rule.max, target: rule.target };
         self.spec = Arc::new(HorizontalPodAutoscaler { behavior: Some(ScalingBehavior::default()), ..bounds.into() });
@@ -165,7 +165,7 @@ pub struct Rule {
     pub max: u32,
     /// Target utilization, as a fraction of the request.
     pub target: f64,
-    /// Deviation from the target that changes nothing, as a fraction of it.
+    /// The relative deviation from the target below which nothing is scaled.
     pub tolerance: f64,
     /// The scale-down stabilization window.
     pub stabilization: SimDuration,
@@ -184,7 +184,7 @@ mod tests {
 
     const DEFAULTS: Defaults = Defaults { tolerance: 0.1, scale_down_window: seconds(300), policy_period: seconds(15) };
 
-    /// 1 to 100 pods that request 100m, at a target of 50 %.
+    /// Returns an autoscaler for 1 to 100 pods that request 100m, with a target of 50 %.
     fn autoscaler(behavior: Option<ScalingBehavior>) -> Autoscaler {
         let bounds = AutoscalerBounds { min: 1, max: 100, target: 0.5 };
         Autoscaler::new(HorizontalPodAutoscaler { behavior, ..bounds.into() }, vec![Some(100)])
@@ -198,7 +198,7 @@ mod tests {
         autoscaler(Some(ScalingBehavior { scale_down, ..ScalingBehavior::default() }))
     }
 
-    /// The second and the new replicas of each change in ten minutes of constant load.
+    /// Returns the time in seconds and the new replicas of each change during ten minutes of constant load.
     fn changes(mut autoscaler: Autoscaler, mut replicas: u32, usage: u64) -> Vec<(u64, u32)> {
         let mut changes = Vec::new();
         for second in (0..600).step_by(15) {

@@ -1,9 +1,8 @@
-//! The pod garbage collector: deletes the pods of nodes that no longer exist, after a quarantine.
+//! The pod garbage collector, which deletes orphaned pods and excess terminated pods. Follows `pkg/controller/podgc`.
 //!
-//! A look that misses a node puts it into quarantine; the first look after the quarantine deletes its pods, and the node
-//! goes into quarantine again as long as it has pods (`kubernetes/kubernetes pkg/controller/podgc`, which lists all pods
-//! at each look). Of the pods that have ended, those that were created first go once there are more of them than a
-//! threshold. A pod without a node is deleted by the API server at once and never left to the collector.
+//! A pass that finds a node missing quarantines it. The first pass after the quarantine deletes the node's pods, and
+//! the node is quarantined again while it has any. Terminated pods beyond a threshold are deleted, oldest first. The
+//! API server removes an unscheduled pod immediately, so the collector never sees one.
 
 use crate::ids::{NodeId, PodId};
 use sim_kernel::{SimDuration, SimTime};
@@ -13,18 +12,18 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug)]
 pub struct PodGc {
     quarantine: SimDuration,
-    /// Nodes that were deleted and may have pods still, with the look that missed each.
+    /// Deleted nodes that may still have pods, with the start of their quarantine.
     missed: Vec<(NodeId, Option<SimTime>)>,
-    /// Pods that have ended, by their creation.
+    /// Terminated pods, ordered by creation time.
     finished: BTreeSet<(SimTime, PodId)>,
     /// Nodes that are tainted out of service.
     out_of_service: BTreeSet<NodeId>,
-    /// Pods whose deletion is ordered and has not come about yet.
+    /// Pods whose deletion has been requested but not committed.
     ordered: BTreeSet<PodId>,
 }
 
 impl PodGc {
-    /// A collector that misses nobody.
+    /// Creates a collector with the given quarantine period.
     pub fn new(quarantine: SimDuration) -> Self {
         PodGc {
             quarantine,
@@ -35,66 +34,66 @@ impl PodGc {
         }
     }
 
-    /// A Node that may have pods was deleted.
+    /// Records a deleted Node that may have pods.
     pub fn is_deleted(&mut self, node: NodeId) {
-        if self.missed.iter().all(|(missed, _)| *missed != node) {
+        if self.missed.iter().all(|(deleted, _)| *deleted != node) {
             self.missed.push((node, None));
         }
     }
 
-    /// A pod that was created then has ended, and its object is there still.
+    /// Records a terminated pod whose object still exists.
     pub fn is_finished(&mut self, pod: PodId, created: SimTime) {
         self.finished.insert((created, pod));
     }
 
-    /// The oldest of the pods that have ended, as far as they are more than so many.
+    /// Returns the oldest terminated pods in excess of `threshold`.
     pub fn finished_beyond(&self, threshold: u64) -> Vec<PodId> {
-        let beyond = (self.finished.len() as u64).saturating_sub(threshold);
-        self.finished.iter().take(beyond as usize).map(|(_, pod)| *pod).collect()
+        let excess = (self.finished.len() as u64).saturating_sub(threshold);
+        self.finished.iter().take(excess as usize).map(|(_, pod)| *pod).collect()
     }
 
-    /// A node is tainted out of service: its Terminating pods are deleted without a quarantine.
+    /// Records that a node is tainted out-of-service, so its terminating pods are deleted without a quarantine.
     pub fn is_out_of_service(&mut self, node: NodeId) {
         self.out_of_service.insert(node);
     }
 
-    /// A node is so no more.
+    /// Records that a node's out-of-service taint was removed.
     pub fn is_in_service(&mut self, node: NodeId) {
         self.out_of_service.remove(&node);
     }
 
-    /// The nodes that are so.
+    /// Returns the nodes that are tainted out-of-service.
     pub fn out_of_service(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.out_of_service.iter().copied()
     }
 
-    /// One look: the nodes whose quarantine is over. Nodes without pods are missed no more.
+    /// Runs one pass and returns the nodes whose quarantine has ended. Nodes without pods are forgotten.
     pub fn look(&mut self, now: SimTime, has_pods: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
-        let mut over = Vec::new();
+        let mut expired = Vec::new();
         self.missed.retain(|(node, _)| has_pods(*node));
         for (node, since) in &mut self.missed {
             if since.is_some_and(|since| now >= since + self.quarantine) {
-                over.push(*node);
+                expired.push(*node);
                 *since = None;
             }
             *since = since.or(Some(now));
         }
-        over.sort_unstable();
-        over
+        expired.sort_unstable();
+        expired
     }
 
-    /// Whether the deletion of a pod has to be ordered: it has not been before.
+    /// Marks a pod's deletion as requested. Returns `false` if it already was.
     pub fn must_delete(&mut self, pod: PodId) -> bool {
         self.ordered.insert(pod)
     }
 
-    /// The object of a pod that was created then is gone.
+    /// Forgets a pod whose object was removed.
     pub fn is_gone(&mut self, pod: PodId, created: SimTime) {
         self.ordered.remove(&pod);
         self.finished.remove(&(created, pod));
     }
 
-    /// A new leader has no memory: every quarantine begins again, and what was ordered is forgotten.
+    /// Resets the state for a new leader: quarantines restart, and pending deletions are forgotten.
     pub fn begins(&mut self) {
         self.ordered.clear();
         for (_, since) in &mut self.missed {
@@ -118,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn pods_go_at_the_first_look_after_the_quarantine() {
+    fn orphaned_pods_are_deleted_at_the_first_pass_after_the_quarantine() {
         let mut collector = collector();
         assert!(collector.look(at(20), |_| true).is_empty());
         assert!(collector.look(at(40), |_| true).is_empty());
@@ -128,14 +127,14 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_missed_as_long_as_it_has_pods() {
+    fn deleted_node_is_quarantined_again_while_it_has_pods() {
         let mut collector = collector();
-        let looks: Vec<u64> = (1..10).filter(|look| !collector.look(at(look * 20), |_| true).is_empty()).collect();
-        assert_eq!(looks, [3, 5, 7, 9], "after each further quarantine");
+        let passes: Vec<u64> = (1..10).filter(|pass| !collector.look(at(pass * 20), |_| true).is_empty()).collect();
+        assert_eq!(passes, [3, 5, 7, 9], "after each further quarantine");
     }
 
     #[test]
-    fn of_too_many_pods_that_have_ended_the_oldest_go() {
+    fn oldest_terminated_pods_beyond_the_threshold_are_deleted() {
         let mut collector = collector();
         for (pod, created) in [(4, 30), (2, 10), (3, 20), (1, 10)] {
             collector.is_finished(PodId(pod), at(created));
@@ -147,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_finds_what_its_predecessor_had_ordered() {
+    fn new_leader_repeats_pending_deletions_after_a_new_quarantine() {
         let mut collector = collector();
         collector.look(at(20), |_| true);
         assert_eq!(collector.look(at(60), |_| true), [NodeId(3)]);

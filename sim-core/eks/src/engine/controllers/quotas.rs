@@ -10,7 +10,7 @@ use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Why a quota refuses a pod.
+/// The reason why a quota refuses a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct QuotaRefusal {
     /// The index in [`crate::objects::Objects::resource_quotas`].
@@ -26,7 +26,7 @@ struct Limit {
     quota: usize,
     resource: QuotaResource,
     hard: u64,
-    /// What one pod of each workload in scope uses; `None` if a container does not specify it.
+    /// The usage of one pod of each workload in scope, or `None` if a container does not specify the resource.
     usage: BTreeMap<WorkloadId, Option<u64>>,
 }
 
@@ -55,12 +55,12 @@ impl Quotas {
         Quotas { limits: limits.into(), released: BTreeMap::new() }
     }
 
-    /// Whether any quota counts the pods of a workload.
+    /// Returns whether any quota counts the pods of a workload.
     pub(crate) fn covers(&self, workload: WorkloadId) -> bool {
         self.limits.iter().any(|limit| limit.usage.contains_key(&workload))
     }
 
-    /// Why one more pod of a workload is refused, given the number of pod objects of each workload.
+    /// Returns the reason to refuse one more pod of a workload, if any. `objects` counts a workload's pod objects.
     pub(crate) fn refusal(
         &self,
         now: SimTime,
@@ -77,13 +77,13 @@ impl Quotas {
         })
     }
 
-    /// A pod has succeeded or failed, and is no longer charged.
+    /// Stops charging a pod that has succeeded or failed.
     pub(crate) fn on_pod_finished(&mut self, now: SimTime, workload: WorkloadId, pod: PodId) {
         self.released.insert((workload, pod), now);
     }
 
-    /// A pod is terminating. If its kubelet never confirms, it is charged until the controller's first full
-    /// recalculation after its grace period (`QuotaV1Pod`).
+    /// Schedules the release of a terminating pod. If its kubelet never confirms, the pod is charged until the
+    /// controller's first full recalculation after its grace period (`QuotaV1Pod`).
     pub(crate) fn on_pod_deleted(&mut self, grace_ends: SimTime, workload: WorkloadId, pod: PodId) {
         let periods = grace_ends.saturating_since(SimTime::ZERO).as_nanos() / QUOTA_SYNC_PERIOD.as_nanos() + 1;
         self.released.entry((workload, pod)).or_insert(SimTime::ZERO + QUOTA_SYNC_PERIOD * periods);
@@ -105,7 +105,7 @@ impl Limit {
 }
 
 impl QuotaRefusal {
-    /// The reason in the API server's words, such as `exceeded quota team: requests.cpu`.
+    /// Returns the API server's message, such as `exceeded quota team: requests.cpu`.
     pub(crate) fn reason(self, model: &Model) -> String {
         let (name, resource) = (&model.objects.resource_quotas[self.quota].name, self.resource.name());
         match self.is_unspecified {
@@ -129,7 +129,8 @@ fn is_in_scope(model: &Model, workload: usize, scope: &QuotaScope) -> bool {
     }
 }
 
-/// What one pod uses of a resource. A quota on CPU or memory needs it from every container (`podEvaluator.Constraints`).
+/// Returns one pod's usage of a resource. A CPU or memory quota requires every container to specify it
+/// (`podEvaluator.Constraints`).
 fn pod_usage(model: &Model, workload: usize, resource: QuotaResource) -> Option<u64> {
     let total = pod_total(model, workload, resource);
     let is_specified = match containers(model, workload) {
@@ -189,8 +190,8 @@ impl Model {
         all.filter_map(|(index, (admitted, refusal))| Some((index, admitted, refusal?.reason(self)))).collect()
     }
 
-    /// Workloads take turns by name, one pod at a time, so that the order of the files does not matter. DaemonSets come
-    /// first, with a pod for each node.
+    /// Admits the initial pods round-robin in order of workload name, so that the order of the files does not matter.
+    /// DaemonSets are charged first, with one pod per node.
     fn admit_replicas(&self) -> Vec<(u32, Option<QuotaRefusal>)> {
         let quotas = Quotas::new(self);
         let mut admitted: Vec<_> = self.deployments.iter().map(|workload| (workload.replicas, None)).collect();

@@ -1,58 +1,57 @@
-//! A ReplicaSet, or a StatefulSet: how many pods it wants, has, and reports, and in which batches it creates what is
-//! missing.
+//! A ReplicaSet's state: its desired, current and reported pods, and the progress of the current sync. Follows
+//! `pkg/controller/replicaset`.
 //!
-//! A sync creates pods in batches of 1, 2, 4 and so on, each once the one before has succeeded, so that a template that
-//! cannot be created costs one request and not five hundred; it deletes all that are too many at once; and it ends with
-//! the status, if that has changed. Source: `kubernetes/kubernetes pkg/controller/replicaset`.
+//! A sync creates pods in slow-start batches of 1, 2, 4 and so on, so that an invalid template costs one request
+//! instead of five hundred. It deletes all excess pods at once, and finally updates the status if it has changed.
 //!
-//! The pods of a StatefulSet are counted, created in batches and told of here too; which ones it creates and deletes is
+//! StatefulSets use this type too, for their counts, batches and status. Which of their pods to create and delete is
 //! decided in [`crate::engine::controllers::stateful_set`].
 
 use crate::ids::{PodId, WorkloadId};
 
-/// What a ReplicaSet does when it looks.
+/// The decision of a ReplicaSet sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reconciliation {
-    /// It has what it wants.
+    /// The ReplicaSet has its desired replicas.
     Content,
-    /// It creates pods, batch by batch.
+    /// Create pods, batch by batch.
     Create,
-    /// It has so many pods to choose and delete.
+    /// Choose and delete this many pods.
     Delete(u32),
 }
 
-/// What it says of itself in the API.
+/// The pod counts in a ReplicaSet's status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Status {
     /// Pods that exist and are not Terminating.
     pub replicas: u32,
-    /// Those of them that are Ready.
+    /// The replicas that are Ready.
     pub ready: u32,
 }
 
 /// A ReplicaSet.
 #[derive(Clone, Debug)]
 pub struct ReplicaSet {
-    /// The Deployment that it belongs to.
+    /// The owning Deployment.
     pub deployment: WorkloadId,
-    /// Which template of the Deployment its pods have.
+    /// The revision of the pod template.
     pub revision: u32,
-    /// Whether it is a StatefulSet.
+    /// Whether this holds the pods of a StatefulSet.
     pub is_stateful: bool,
-    /// Its pods, those among them that are gone by now too.
+    /// The pods, including some that have been removed.
     pods: Vec<PodId>,
-    /// Pods that have a deletion time and still exist.
+    /// The number of terminating pods.
     terminating: u32,
     wanted: u32,
     has: Status,
-    /// What it saw when its sync began.
+    /// The counts at the start of the current sync.
     seen: Status,
-    /// What its status in the API says.
+    /// The status stored in the API.
     told: Status,
-    /// Ready pods that wait out their `minReadySeconds`, as its sync sees them and as its status says.
+    /// Ready pods that are within `minReadySeconds`, at the start of the sync and in the stored status.
     seen_waiting: u32,
     told_waiting: u32,
-    /// Whether its status has changed in something other than the pod counts.
+    /// Whether the status has changed in something other than the pod counts.
     is_status_stale: bool,
     /// Whether the current sync has sent its status.
     is_status_sent: bool,
@@ -63,58 +62,58 @@ pub struct ReplicaSet {
 }
 
 impl ReplicaSet {
-    /// A ReplicaSet without pods.
-    pub fn new(deployment: WorkloadId, revision: u32, wanted: u32) -> Self {
+    /// Creates a ReplicaSet without pods.
+    pub fn new(deployment: WorkloadId, revision: u32, desired: u32) -> Self {
         let none = Status::default();
-        let (seen, told, has) = (none, none, none);
-        let (is_stateful, terminating, left, batch, in_flight, failed) = (false, 0, 0, 0, 0, false);
+        let (observed, status, current) = (none, none, none);
+        let (is_stateful, terminating, remaining, batch, in_flight, failed) = (false, 0, 0, 0, 0, false);
         ReplicaSet {
             deployment,
             revision,
             is_stateful,
             pods: Vec::new(),
             terminating,
-            wanted,
-            has,
-            seen,
-            told,
+            wanted: desired,
+            has: current,
+            seen: observed,
+            told: status,
             seen_waiting: 0,
             told_waiting: 0,
             is_status_stale: false,
             is_status_sent: false,
-            left,
+            left: remaining,
             batch,
             in_flight,
             failed,
         }
     }
 
-    /// Pods that it wants.
+    /// Returns the desired replicas.
     pub fn wanted(&self) -> u32 {
         self.wanted
     }
 
-    /// It wants another number of pods.
-    pub fn want(&mut self, wanted: u32) {
-        self.wanted = wanted;
+    /// Sets the desired replicas.
+    pub fn want(&mut self, desired: u32) {
+        self.wanted = desired;
     }
 
-    /// What it has.
+    /// Returns the current pod counts.
     pub fn has(&self) -> Status {
         self.has
     }
 
-    /// What its status in the API says.
+    /// Returns the status stored in the API.
     pub fn status(&self) -> Status {
         self.told
     }
 
-    /// Its `availableReplicas` in the API.
+    /// Returns the `availableReplicas` stored in the API.
     pub(crate) fn available(&self) -> u32 {
         self.told.ready.saturating_sub(self.told_waiting)
     }
 
-    /// The sync that begins has found `count` Ready pods that are not available yet.
+    /// Sets the number of Ready pods that are not available yet, at the start of a sync.
     pub(crate) fn set_waiting_pods(&mut self, count: u32) {
         self.seen_waiting = count;
     }
@@ -124,77 +123,77 @@ impl ReplicaSet {
         self.is_status_stale = true;
     }
 
-    /// Whether it wants or has any pod, including terminating ones (`oldPodsRunning`).
+    /// Returns whether any pod is desired or exists, including terminating ones (`oldPodsRunning`).
     pub(crate) fn is_in_use(&self) -> bool {
         self.wanted + self.told.replicas + self.has.replicas + self.terminating > 0
     }
 
-    /// A pod of it exists.
+    /// Adds a pod to the list of pods.
     pub fn keeps_in_mind(&mut self, pod: PodId) {
         self.pods.push(pod);
     }
 
-    /// Forgets the pods that are gone, once they are as many as the others. So each pod is looked at a few times at most.
+    /// Prunes removed pods from the list once they outnumber the others, which keeps the amortized cost constant.
     pub fn forgets(&mut self, is_gone: impl Fn(PodId) -> bool) {
         if self.pods.len() > 64 + 2 * (self.has.replicas + self.terminating) as usize {
             self.pods.retain(|pod| !is_gone(*pod));
         }
     }
 
-    /// Its pods, those among them that are gone by now too.
+    /// Returns the pods, including some that have been removed.
     pub fn pods(&self) -> &[PodId] {
         &self.pods
     }
 
-    /// A pod was created.
+    /// Counts a new pod.
     pub fn gains_a_pod(&mut self) {
         self.has.replicas += 1;
     }
 
-    /// A pod got a deletion time, or went without one.
+    /// Stops counting a pod that was deleted or has finished.
     pub fn loses_a_pod(&mut self) {
         self.has.replicas -= 1;
     }
 
-    /// A pod got a deletion time, and stays until its kubelet has confirmed.
+    /// Counts a pod as terminating instead of active.
     pub fn terminates_a_pod(&mut self) {
         self.loses_a_pod();
         self.terminating += 1;
     }
 
-    /// A pod that had a deletion time is gone.
+    /// Records that a terminating pod was removed.
     pub fn is_rid_of_a_pod(&mut self) {
         self.terminating -= 1;
     }
 
-    /// A pod of it became Ready, or ceased to be.
+    /// Records that a pod became Ready or unready.
     pub fn readiness_changes(&mut self, ready: bool) {
         self.has.ready = if ready { self.has.ready + 1 } else { self.has.ready - 1 };
     }
 
-    /// It has said in the API what it has: the steady state.
+    /// Sets the status to the current pod counts, for the initial state.
     pub fn is_settled(&mut self) {
         self.told = self.has;
     }
 
-    /// A sync begins; it orders at most `burst` creations or deletions.
+    /// Starts a sync that creates or deletes at most `burst` pods.
     pub fn look(&mut self, burst: u32) -> Reconciliation {
         self.begins(self.wanted.saturating_sub(self.has.replicas).min(burst));
         match self.has.replicas.saturating_sub(self.wanted).min(burst) {
             0 if self.left == 0 => Reconciliation::Content,
             0 => Reconciliation::Create,
-            too_many => Reconciliation::Delete(too_many),
+            excess => Reconciliation::Delete(excess),
         }
     }
 
-    /// A sync begins that creates so many pods.
-    pub fn begins(&mut self, creates: u32) {
+    /// Starts a sync that creates `count` pods.
+    pub fn begins(&mut self, count: u32) {
         (self.seen, self.is_status_sent) = (self.has, false);
         (self.batch, self.in_flight, self.failed) = (1, 0, false);
-        self.left = creates;
+        self.left = count;
     }
 
-    /// The next batch of pods to create; none once all are created or one has failed.
+    /// Returns the size of the next batch of pods, which is 0 once all are created or a request has failed.
     pub fn next_batch(&mut self) -> u32 {
         let batch = if self.failed { 0 } else { self.batch.min(self.left) };
         self.left -= batch;
@@ -202,35 +201,35 @@ impl ReplicaSet {
         batch
     }
 
-    /// So many requests of the sync are under way.
+    /// Counts requests of the sync as in flight.
     pub fn sends(&mut self, requests: u32) {
         self.in_flight += requests;
     }
 
-    /// A request of the sync has ended. Whether it was the last that was under way.
+    /// Records a completed request. Returns whether it was the last one in flight.
     pub fn ended(&mut self, succeeded: bool) -> bool {
         self.failed |= !succeeded;
         self.in_flight = self.in_flight.saturating_sub(1);
         self.in_flight == 0
     }
 
-    /// Whether the sync has to write the status; it does so once.
+    /// Returns whether the status has to be updated, at most once per sync, and if so counts that request as in flight.
     pub fn must_tell(&mut self) -> bool {
         let has_changed = self.seen != self.told || self.seen_waiting != self.told_waiting || self.is_status_stale;
-        let must = has_changed && !self.is_status_sent;
-        if must {
+        let must_update = has_changed && !self.is_status_sent;
+        if must_update {
             self.is_status_sent = true;
             self.in_flight += 1;
         }
-        must
+        must_update
     }
 
-    /// The status is in the API, as of the beginning of the sync.
+    /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
         (self.told, self.told_waiting, self.is_status_stale) = (self.seen, self.seen_waiting, false);
     }
 
-    /// Whether no request of the sync has failed.
+    /// Returns whether all requests of the sync have succeeded so far.
     pub fn has_succeeded(&self) -> bool {
         !self.failed
     }
@@ -254,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_ends_the_batches() {
+    fn failed_creation_stops_the_slow_start() {
         let mut set = ReplicaSet::new(WorkloadId(0), 0, 100);
         set.look(500);
         let first = set.next_batch();
@@ -267,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn pods_too_many_are_deleted_and_the_status_is_told_once() {
+    fn excess_pods_are_deleted_and_status_reflects_the_start_of_the_sync() {
         let mut set = ReplicaSet::new(WorkloadId(0), 0, 1);
         (0..3).for_each(|_| set.gains_a_pod());
         set.readiness_changes(true);

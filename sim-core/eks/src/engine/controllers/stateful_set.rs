@@ -1,14 +1,13 @@
-//! A StatefulSet: which of its ordinals have a pod, and what it does about those that have none, are too many, or have an
-//! old template.
+//! The StatefulSet controller's decisions: which ordinals need a pod, and which pods to delete in a scale-down or a
+//! rolling update. Follows `pkg/controller/statefulset/stateful_set_control.go`.
 //!
-//! `OrderedReady`: the next ordinal gets its pod once all before it are Ready and none of them is Terminating, and the
-//! highest that is too many goes once the last one is gone. `Parallel` waits for nobody. Either way a pod that stays
-//! Terminating keeps its ordinal: nobody takes its place before its object is gone. A rolling update deletes one pod
-//! after another, from the highest ordinal down, each once all above it are Ready again. Source:
-//! `kubernetes/kubernetes pkg/controller/statefulset/stateful_set_control.go`.
+//! With `OrderedReady`, an ordinal gets its pod once all lower ones are Ready and not terminating, and a scale-down
+//! deletes one pod at a time from the highest ordinal. `Parallel` does not wait. Under both policies a terminating pod
+//! holds its ordinal until its object is removed. A rolling update deletes one pod at a time from the highest ordinal
+//! down, each once all higher ones are Ready again.
 //!
-//! How many it has, and what it says of itself, is with the [`crate::engine::controllers::replica_set::ReplicaSet`] that counts its pods.
-//! Left out: the `maxUnavailable` of a rolling update.
+//! Pod counts and status are kept in a [`crate::engine::controllers::replica_set::ReplicaSet`]. Left out: the
+//! `maxUnavailable` of a rolling update.
 
 use crate::cause::Cause;
 use crate::ids::{PodId, WorkloadId};
@@ -16,14 +15,14 @@ use crate::objects::{Rollout, UpdateStrategy};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
-/// A pod as a sync of its StatefulSet sees it.
+/// The state of a pod that a StatefulSet sync reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Member {
-    /// It is Ready, and has been for its `minReadySeconds`.
+    /// Whether the pod has been Ready for `minReadySeconds`.
     pub is_ready: bool,
-    /// It has a deletion time.
+    /// Whether the pod has a deletion timestamp.
     pub is_terminating: bool,
-    /// Its template.
+    /// The revision of the pod's template.
     pub revision: u32,
 }
 
@@ -33,37 +32,37 @@ impl Member {
     }
 }
 
-/// What a sync does.
+/// The decision of a StatefulSet sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// It waits, or has what it wants.
+    /// Change nothing: the StatefulSet is up to date or has to wait.
     Nothing,
-    /// It creates so many pods, for the lowest ordinals that lack one.
+    /// Create this many pods, for the lowest ordinals without one.
     Create(u32),
-    /// It deletes these pods.
+    /// Delete these pods.
     Delete(Vec<PodId>),
 }
 
-/// Since when a pod of an ordinal is missed, and why.
+/// The loss of an ordinal's pod.
 #[derive(Clone, Copy, Debug)]
 pub struct Loss {
-    /// Since when.
+    /// The time of the loss.
     pub since: SimTime,
-    /// Why.
+    /// The cause of the loss.
     pub cause: Cause,
 }
 
 /// A StatefulSet.
 #[derive(Clone, Debug)]
 pub struct StatefulSet {
-    /// Whose pods they are.
+    /// The workload that its pods belong to.
     pub deployment: WorkloadId,
     is_parallel: bool,
     wanted: u32,
-    /// By ordinal: the pod whose object exists.
+    /// The pod of each ordinal, while its object exists.
     places: Vec<Option<PodId>>,
     ordinals: BTreeMap<PodId, u32>,
-    /// By ordinal: what was lost and is not Ready again.
+    /// The ordinals that lost their pod and have no Ready replacement yet.
     losses: BTreeMap<u32, Loss>,
     revision: u32,
     rollout_since: Option<SimTime>,
@@ -73,13 +72,13 @@ pub struct StatefulSet {
 }
 
 impl StatefulSet {
-    /// A StatefulSet without pods.
-    pub fn new(deployment: WorkloadId, wanted: u32, is_parallel: bool) -> Self {
+    /// Creates a StatefulSet without pods.
+    pub fn new(deployment: WorkloadId, desired: u32, is_parallel: bool) -> Self {
         let (places, ordinals, losses) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
         StatefulSet {
             deployment,
             is_parallel,
-            wanted,
+            wanted: desired,
             places,
             ordinals,
             losses,
@@ -90,133 +89,134 @@ impl StatefulSet {
         }
     }
 
-    /// It wants another number of pods.
-    pub fn want(&mut self, wanted: u32) {
-        self.wanted = wanted;
+    /// Sets the desired replicas.
+    pub fn want(&mut self, desired: u32) {
+        self.wanted = desired;
     }
 
-    /// The template of the pods that it creates.
+    /// Returns the update revision.
     pub fn revision(&self) -> u32 {
         self.revision
     }
 
-    /// The template of a new pod with this ordinal (`newVersionedStatefulSetPod`).
+    /// Returns the revision of a new pod with this ordinal (`newVersionedStatefulSetPod`).
     pub(crate) fn revision_at(&self, ordinal: u32) -> u32 {
         if ordinal < self.partition { 0 } else { self.revision }
     }
 
-    /// Sets its `updateStrategy`.
+    /// Sets the `updateStrategy`.
     pub(crate) fn set_strategy(&mut self, rollout: &Rollout) {
         (self.partition, self.updates_on_delete) = (rollout.partition, rollout.strategy == UpdateStrategy::OnDelete);
     }
 
-    /// When its template last changed, until the update is complete.
+    /// Returns the start time of the update in progress.
     pub(crate) fn updating_since(&self) -> Option<SimTime> {
         self.rollout_since
     }
 
-    /// Its template changes.
+    /// Starts an update to a new pod template.
     pub fn wants_another_template(&mut self, now: SimTime) {
         self.revision += 1;
         self.rollout_since = Some(now);
     }
 
-    /// The lowest ordinal that lacks a pod, if one does.
+    /// Returns the lowest desired ordinal without a pod.
     pub fn lacks(&self) -> Option<u32> {
         (0..self.wanted).find(|ordinal| self.pod_at(*ordinal).is_none())
     }
 
-    /// A pod is created for an ordinal.
+    /// Assigns a new pod to an ordinal.
     pub fn gains(&mut self, ordinal: u32, pod: PodId) {
-        let place = ordinal as usize;
-        if self.places.len() <= place {
-            self.places.resize(place + 1, None);
+        let index = ordinal as usize;
+        if self.places.len() <= index {
+            self.places.resize(index + 1, None);
         }
-        self.places[place] = Some(pod);
+        self.places[index] = Some(pod);
         self.ordinals.insert(pod, ordinal);
     }
 
-    /// The object of a pod is gone: its ordinal is free.
+    /// Frees the ordinal of a pod whose object was removed.
     pub fn loses(&mut self, pod: PodId) {
         if let Some(ordinal) = self.ordinals.remove(&pod) {
             self.places[ordinal as usize] = None;
         }
     }
 
-    /// The ordinal of a pod.
+    /// Returns the ordinal of a pod.
     pub fn ordinal_of(&self, pod: PodId) -> Option<u32> {
         self.ordinals.get(&pod).copied()
     }
 
-    /// Its pods, by ordinal.
+    /// Returns the pods in ordinal order.
     pub fn pods(&self) -> impl Iterator<Item = PodId> + '_ {
         self.places.iter().flatten().copied()
     }
 
-    /// A pod is missed from now on, unless it was before.
+    /// Records the loss of a pod, unless its ordinal already has one recorded.
     pub fn misses(&mut self, pod: PodId, since: SimTime, cause: Cause) {
         if let Some(ordinal) = self.ordinal_of(pod).filter(|ordinal| *ordinal < self.wanted) {
             self.losses.entry(ordinal).or_insert(Loss { since, cause });
         }
     }
 
-    /// The pod of an ordinal is Ready: what it was missed for, if it was.
+    /// Removes and returns the recorded loss of an ordinal whose pod is Ready again.
     pub fn is_back(&mut self, ordinal: u32) -> Option<Loss> {
         self.losses.remove(&ordinal)
     }
 
-    /// When its template changed, once all its pods are Ready and those from the partition on have the new one. It is
-    /// returned once.
-    pub fn rollout_ends(&mut self, of: impl Fn(PodId) -> Member) -> Option<SimTime> {
+    /// Ends the update if all pods are Ready and those from the partition on have the update revision. Returns its
+    /// start time, once.
+    pub fn rollout_ends(&mut self, member_of: impl Fn(PodId) -> Member) -> Option<SimTime> {
         self.rollout_since?;
-        let is_done =
-            |(pod, ordinal): (&PodId, &u32)| of(*pod).is_healthy() && of(*pod).revision >= self.revision_at(*ordinal);
+        let is_done = |(pod, ordinal): (&PodId, &u32)| {
+            member_of(*pod).is_healthy() && member_of(*pod).revision >= self.revision_at(*ordinal)
+        };
         let is_complete = self.lacks().is_none() && self.ordinals.iter().all(is_done);
         if is_complete { self.rollout_since.take() } else { None }
     }
 
-    /// What a sync does now.
-    pub fn sync(&self, of: impl Fn(PodId) -> Member) -> Action {
+    /// Decides what a sync does. `member_of` returns the state of a pod.
+    pub fn sync(&self, member_of: impl Fn(PodId) -> Member) -> Action {
         match self.is_parallel {
-            true => self.sync_in_parallel(&of),
-            false => self.sync_in_order(&of),
+            true => self.sync_in_parallel(&member_of),
+            false => self.sync_in_order(&member_of),
         }
     }
 
-    fn sync_in_parallel(&self, of: &impl Fn(PodId) -> Member) -> Action {
+    fn sync_in_parallel(&self, member_of: &impl Fn(PodId) -> Member) -> Action {
         let missing = (0..self.wanted).filter(|ordinal| self.pod_at(*ordinal).is_none()).count() as u32;
         if missing > 0 {
             return Action::Create(missing);
         }
-        let too_many: Vec<PodId> = self.condemned().filter(|pod| !of(*pod).is_terminating).collect();
-        if too_many.is_empty() { self.update(of) } else { Action::Delete(too_many) }
+        let condemned: Vec<PodId> = self.condemned().filter(|pod| !member_of(*pod).is_terminating).collect();
+        if condemned.is_empty() { self.update(member_of) } else { Action::Delete(condemned) }
     }
 
-    fn sync_in_order(&self, of: &impl Fn(PodId) -> Member) -> Action {
+    fn sync_in_order(&self, member_of: &impl Fn(PodId) -> Member) -> Action {
         for ordinal in 0..self.wanted {
             match self.pod_at(ordinal) {
                 None => return Action::Create(1),
-                Some(pod) if !of(pod).is_healthy() => return Action::Nothing,
+                Some(pod) if !member_of(pod).is_healthy() => return Action::Nothing,
                 Some(_) => {}
             }
         }
-        let lowest_unhealthy = self.condemned().filter(|pod| !of(*pod).is_healthy()).last();
+        let lowest_unhealthy = self.condemned().filter(|pod| !member_of(*pod).is_healthy()).last();
         match self.condemned().next() {
-            None => self.update(of),
-            Some(pod) if of(pod).is_terminating || lowest_unhealthy.is_some_and(|lowest| lowest != pod) => {
+            None => self.update(member_of),
+            Some(pod) if member_of(pod).is_terminating || lowest_unhealthy.is_some_and(|lowest| lowest != pod) => {
                 Action::Nothing
             }
             Some(pod) => Action::Delete(vec![pod]),
         }
     }
 
-    /// The next step of a rolling update.
-    fn update(&self, of: &impl Fn(PodId) -> Member) -> Action {
+    /// Returns the next step of a rolling update.
+    fn update(&self, member_of: &impl Fn(PodId) -> Member) -> Action {
         if self.updates_on_delete {
             return Action::Nothing;
         }
         for pod in (self.partition..self.wanted).rev().filter_map(|ordinal| self.pod_at(ordinal)) {
-            let member = of(pod);
+            let member = member_of(pod);
             if member.revision != self.revision && !member.is_terminating {
                 return Action::Delete(vec![pod]);
             }
@@ -227,7 +227,7 @@ impl StatefulSet {
         Action::Nothing
     }
 
-    /// Pods beyond the wanted number, the highest ordinal first.
+    /// Returns the pods beyond the desired replicas, highest ordinal first.
     fn condemned(&self) -> impl Iterator<Item = PodId> + '_ {
         self.places.iter().skip(self.wanted as usize).rev().flatten().copied()
     }
@@ -245,20 +245,20 @@ mod tests {
     const STARTING: Member = Member { is_ready: false, ..HEALTHY };
     const TERMINATING: Member = Member { is_terminating: true, ..HEALTHY };
 
-    /// With pods 0, 1, ... for the first ordinals.
-    fn with_pods(pods: u32, wanted: u32, is_parallel: bool) -> StatefulSet {
-        let mut set = StatefulSet::new(WorkloadId(0), wanted, is_parallel);
+    /// Returns a StatefulSet whose first ordinals have pods 0, 1 and so on.
+    fn with_pods(pods: u32, desired: u32, is_parallel: bool) -> StatefulSet {
+        let mut set = StatefulSet::new(WorkloadId(0), desired, is_parallel);
         (0..pods).for_each(|ordinal| set.gains(ordinal, PodId(ordinal)));
         set
     }
 
-    /// All healthy, but for one.
-    fn but(odd: u32, member: Member) -> impl Fn(PodId) -> Member {
-        move |pod| if pod == PodId(odd) { member } else { HEALTHY }
+    /// Returns a lookup in which all pods but one are healthy.
+    fn but(exception: u32, member: Member) -> impl Fn(PodId) -> Member {
+        move |pod| if pod == PodId(exception) { member } else { HEALTHY }
     }
 
     #[test]
-    fn in_order_each_ordinal_waits_for_those_before() {
+    fn ordered_ready_waits_for_lower_ordinals() {
         let set = with_pods(2, 4, false);
         assert_eq!(set.sync(|_| HEALTHY), Action::Create(1));
         for waiting in [STARTING, TERMINATING] {
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_terminating_pod_keeps_its_ordinal_until_it_is_gone() {
+    fn terminating_pod_holds_its_ordinal() {
         for is_parallel in [false, true] {
             let mut set = with_pods(3, 3, is_parallel);
             assert_eq!(set.sync(but(1, TERMINATING)), Action::Nothing);
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn the_highest_ordinal_goes_first_and_the_next_once_it_is_gone() {
+    fn scale_down_deletes_highest_ordinal_first() {
         let mut set = with_pods(5, 2, false);
         assert_eq!(set.sync(|_| HEALTHY), Action::Delete(vec![PodId(4)]));
         assert_eq!(set.sync(but(4, TERMINATING)), Action::Nothing);
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rolling_update_goes_from_the_highest_ordinal_down_one_at_a_time() {
+    fn rolling_update_replaces_one_pod_at_a_time_from_highest_ordinal() {
         for is_parallel in [false, true] {
             let mut set = with_pods(3, 3, is_parallel);
             set.wants_another_template(SimTime::ZERO);

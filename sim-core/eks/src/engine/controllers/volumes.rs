@@ -1,14 +1,12 @@
-//! EBS volumes that pods claim: in which zone each is, to which node it is attached, who has it
-//! mounted, and what a node's status says of that.
+//! The EBS volumes that pods claim: their zone, attachment, mount and entries in node status.
 //!
-//! A volume is created in the zone where its pod is placed first (`WaitForFirstConsumer`), and stays there: its pod can
-//! run nowhere else. It is attached to one node at a time. The attach-detach controller takes it from a node that nobody
-//! wants it on only once the node's status no longer calls it in use; from a node that is not Ready, after a wait
-//! (`maxWaitForUnmountDuration`), and from one that is tainted out of service, at once. Source: `kubernetes/kubernetes
-//! pkg/controller/volume/attachdetach/reconciler`.
+//! A volume is created in the zone where its pod is first scheduled (`WaitForFirstConsumer`), which pins the pod to
+//! that zone. It is attached to one node at a time. The attach-detach controller detaches an unneeded volume once the
+//! node's `volumesInUse` no longer lists it. It force-detaches from a NotReady node after `maxWaitForUnmountDuration`,
+//! and from an out-of-service node immediately. Follows `pkg/controller/volume/attachdetach/reconciler`.
 //!
-//! Each ordinal of a StatefulSet has a volume of its own. Other workloads name a claim, which all their pods share: those on
-//! another node than the volume wait for it (`Multi-Attach error`).
+//! Each ordinal of a StatefulSet has its own volume. The pods of other workloads share a named claim, so those on
+//! another node than the volume have to wait (`Multi-Attach error`).
 
 mod claims;
 
@@ -18,61 +16,61 @@ use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where a volume is attached, as the attach-detach controller knows it.
+/// The attachment state of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attachment {
-    /// Nowhere.
+    /// Not attached.
     Detached,
-    /// To this node, soon.
+    /// Being attached to this node.
     Attaching(NodeId),
-    /// To this node.
+    /// Attached to this node.
     Attached(NodeId),
-    /// From this node, soon no more.
+    /// Being detached from this node.
     Detaching(NodeId),
 }
 
-/// What the controller does about a volume.
+/// The attach-detach controller's decision for a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reconciliation {
-    /// Nothing, or nothing yet.
+    /// Do nothing for now.
     Content,
-    /// It attaches it to this node.
+    /// Attach the volume to this node.
     Attach(NodeId),
-    /// It writes into this node's status that it is attached.
+    /// Add the volume to this node's `volumesAttached`.
     Tell(NodeId),
-    /// It takes it from this node; by force, if the node's status calls it in use.
+    /// Detach the volume from this node. The flag means a forced detach of a volume that is still listed as in use.
     Detach(NodeId, bool),
-    /// It waits for this node to unmount it, at most until then.
+    /// Wait for this node to unmount the volume, at most until this time.
     Wait(NodeId, SimTime),
 }
 
-/// A node, as the controller sees it.
+/// The node state that the attach-detach controller reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Host {
-    /// There is a Node, and it is Ready.
+    /// Whether the Node exists and is Ready.
     pub is_ready: bool,
-    /// It is tainted out of service.
+    /// Whether the node is tainted out-of-service.
     pub is_out_of_service: bool,
 }
 
 /// A volume.
 #[derive(Clone, Debug)]
 pub struct Volume {
-    /// The workload whose pods claim it; of several, the first.
+    /// The first workload whose pods claim the volume.
     pub deployment: WorkloadId,
-    /// The ordinal of its pod.
+    /// The StatefulSet ordinal of the claiming pod.
     pub ordinal: u32,
-    /// The newest pod that claims it, if there is one.
+    /// The newest pod that claims the volume, if any.
     pub pod: Option<PodId>,
-    /// Its zone, once its pod was placed for the first time.
+    /// The zone, known once its pod has been scheduled.
     pub zone: Option<ZoneId>,
-    /// Whether EBS has created it.
+    /// Whether EBS has created the volume.
     pub exists: bool,
-    /// Where it is attached.
+    /// The attachment state.
     pub attachment: Attachment,
-    /// Whether the node's status says so.
+    /// Whether the node's `volumesAttached` lists the volume.
     pub is_told: bool,
-    /// The node whose kubelet wants it, or has it.
+    /// The node whose kubelet needs the volume or has it mounted.
     pub kubelet: Option<NodeId>,
     /// Whether that kubelet is mounting or unmounting it.
     pub turns: bool,
@@ -80,13 +78,13 @@ pub struct Volume {
     pub is_mounted: bool,
     /// All pods that claim it, oldest first.
     pods: Vec<PodId>,
-    /// Its size, if it is that of a named claim and not of a StatefulSet's template.
+    /// The size in GiB, for a named claim. `None` for a StatefulSet's claim template.
     shared_gib: Option<u64>,
-    /// The nodes whose status calls it in use: a dead one goes on saying so.
+    /// The nodes whose `volumesInUse` lists the volume. A dead node never clears its entry.
     in_use: Vec<NodeId>,
-    /// What keeps it, or has kept it, from its pod.
+    /// The cause of the latest delay in attaching the volume for its pod.
     pub story: Cause,
-    /// Since when the controller wants to take it from its node.
+    /// The time at which the controller first tried to detach the volume.
     detach_since: Option<SimTime>,
     life: u32,
     draws: u32,
@@ -115,61 +113,62 @@ impl Volume {
         }
     }
 
-    /// It is there from the start: created, attached, mounted, and all of it told.
+    /// Makes the volume attached, mounted and reported on a node, for the initial state.
     pub fn is_used_from_the_start(&mut self, node: NodeId, zone: ZoneId) {
         (self.zone, self.exists) = (Some(zone), true);
         (self.attachment, self.is_told) = (Attachment::Attached(node), true);
         (self.kubelet, self.is_mounted, self.in_use) = (Some(node), true, vec![node]);
     }
 
-    /// The pods that claim it, oldest first.
+    /// Returns the pods that claim the volume, oldest first.
     pub(crate) fn pods(&self) -> &[PodId] {
         &self.pods
     }
 
-    /// Its size in GiB, if it belongs to a named claim.
+    /// Returns the size in GiB, if the volume belongs to a named claim.
     pub(crate) fn shared_gib(&self) -> Option<u64> {
         self.shared_gib
     }
 
-    /// Which life of its mount this is; what an earlier one awaited is stale.
+    /// Returns the generation of the mount. Events of earlier generations are stale.
     pub fn life(&self) -> u32 {
         self.life
     }
 
-    /// The number of its next random draw.
+    /// Returns the ordinal of the volume's next random draw.
     pub fn next_draw(&mut self) -> u64 {
         self.draws += 1;
         u64::from(self.draws)
     }
 
-    /// Whether a node's status calls it in use.
+    /// Returns whether a node's `volumesInUse` lists the volume.
     pub fn is_in_use(&self, node: NodeId) -> bool {
         self.in_use.contains(&node)
     }
 
-    /// Whether a node's kubelet can mount it: it is attached, and the node's status says so and calls it in use.
+    /// Returns whether a node's kubelet can mount the volume, which its status must list as both attached and in use.
     pub fn may_be_mounted(&self, node: NodeId) -> bool {
-        let is_there = self.attachment == Attachment::Attached(node) && self.is_told;
-        is_there && self.is_in_use(node) && self.kubelet == Some(node) && !self.is_mounted && !self.turns
+        let is_attached = self.attachment == Attachment::Attached(node) && self.is_told;
+        is_attached && self.is_in_use(node) && self.kubelet == Some(node) && !self.is_mounted && !self.turns
     }
 
-    /// What the controller does; `desired` is the node that its pod is bound to, `host` the one that it is attached to.
+    /// Decides the controller's next step. `desired` is the node of the volume's pod, and `host` returns a node's
+    /// state.
     pub fn reconcile(
         &mut self,
         now: SimTime,
         desired: Option<NodeId>,
         host: impl Fn(NodeId) -> Host,
-        patience: SimDuration,
+        max_unmount_wait: SimDuration,
     ) -> Reconciliation {
         match (self.attachment, desired) {
             (Attachment::Detached, Some(node)) if self.exists => Reconciliation::Attach(node),
             (Attachment::Attached(node), desired) if desired != Some(node) => {
-                let ends = *self.detach_since.get_or_insert(now) + patience;
+                let deadline = *self.detach_since.get_or_insert(now) + max_unmount_wait;
                 let (is_in_use, host) = (self.is_in_use(node), host(node));
-                let is_overdue = now >= ends && !host.is_ready;
+                let is_overdue = now >= deadline && !host.is_ready;
                 match is_in_use && !is_overdue && !host.is_out_of_service {
-                    true => Reconciliation::Wait(node, ends),
+                    true => Reconciliation::Wait(node, deadline),
                     false => Reconciliation::Detach(node, is_in_use),
                 }
             }
@@ -190,44 +189,44 @@ pub struct Volumes {
     of_claims: BTreeMap<(WorkloadId, u32), VolumeId>,
     /// The volume that all pods of a workload share.
     of_workloads: BTreeMap<WorkloadId, VolumeId>,
-    /// What kubelets have begun or ceased to use and have not told yet.
+    /// Changes of `volumesInUse` that kubelets have not reported yet.
     untold: BTreeSet<(NodeId, VolumeId)>,
 }
 
 impl Volumes {
-    /// Whether there never was one.
+    /// Returns whether there are no volumes.
     pub fn is_empty(&self) -> bool {
         self.table.is_empty()
     }
 
-    /// All of them.
+    /// Returns the ids of all volumes.
     pub fn ids(&self) -> impl Iterator<Item = VolumeId> + use<> {
         (0..self.table.len() as u32).map(VolumeId)
     }
 
-    /// A volume.
+    /// Returns a volume.
     pub fn at(&self, id: VolumeId) -> &Volume {
         &self.table[id.index()]
     }
 
-    /// A volume, to be changed.
+    /// Returns a volume for modification.
     pub fn at_mut(&mut self, id: VolumeId) -> &mut Volume {
         &mut self.table[id.index()]
     }
 
-    /// The volume that a pod claims.
+    /// Returns the volume that a pod claims.
     pub fn of(&self, pod: PodId) -> Option<VolumeId> {
         if self.is_empty() { None } else { self.of_pods.get(&pod).copied() }
     }
 
-    /// The pod of an ordinal comes, and claims the volume that its predecessors had, or a new one.
+    /// Assigns a new StatefulSet pod the volume of its ordinal, which is added if there is none yet.
     pub fn is_claimed(&mut self, deployment: WorkloadId, ordinal: u32, pod: PodId) -> VolumeId {
         let id = self.of_ordinal(deployment, ordinal);
         self.add_pod(id, pod);
         id
     }
 
-    /// A new pod claims the volume that the pods of its workload share, if they have one and it has none of its own.
+    /// Assigns a new pod the volume that its workload shares, unless the pod has its own.
     pub(crate) fn claim_shared(&mut self, workload: WorkloadId, pod: PodId) {
         if let Some(id) = self.of_workloads.get(&workload).copied().filter(|_| self.of(pod).is_none()) {
             self.add_pod(id, pod);
@@ -248,7 +247,7 @@ impl Volumes {
         self.of_pods.insert(pod, id);
     }
 
-    /// A pod is gone: its volume is free for the next one. Which it was.
+    /// Releases the claim of a removed pod, and returns its volume.
     pub fn is_released(&mut self, pod: PodId) -> Option<VolumeId> {
         let id = self.of_pods.remove(&pod)?;
         let volume = &mut self.table[id.index()];
@@ -257,12 +256,12 @@ impl Volumes {
         Some(id)
     }
 
-    /// The zone that a pod's volume binds it to.
+    /// Returns the zone of a pod's volume.
     pub fn zone_of(&self, pod: PodId) -> Option<ZoneId> {
         self.of(pod).and_then(|id| self.at(id).zone)
     }
 
-    /// A kubelet wants a volume from now on. Whether that is new, and so to be told.
+    /// Records that a kubelet needs a volume. Returns whether that is a change that the kubelet has to report.
     pub fn is_wanted(&mut self, id: VolumeId, node: NodeId) -> bool {
         let is_new = self.table[id.index()].kubelet.replace(node) != Some(node);
         if is_new {
@@ -271,7 +270,8 @@ impl Volumes {
         is_new
     }
 
-    /// A kubelet has a volume no more: it has unmounted it, or is dead. Whoever it was will tell, if it can.
+    /// Records that the kubelet has unmounted a volume or died. The change is part of that node's next status report,
+    /// if any.
     pub fn is_let_go(&mut self, id: VolumeId) {
         let volume = &mut self.table[id.index()];
         (volume.is_mounted, volume.turns) = (false, false);
@@ -281,21 +281,21 @@ impl Volumes {
         }
     }
 
-    /// The volumes that a node's kubelet has, or wants.
+    /// Returns the volumes that a node's kubelet needs or has mounted.
     pub fn on(&self, node: NodeId) -> Vec<VolumeId> {
         self.ids().filter(|id| self.at(*id).kubelet == Some(node)).collect()
     }
 
-    /// The volumes that are attached to a node.
+    /// Returns the volumes that are attached to a node.
     pub fn attached_to(&self, node: NodeId) -> Vec<VolumeId> {
         self.ids().filter(|id| self.at(*id).attachment == Attachment::Attached(node)).collect()
     }
 
-    /// A node's status is in the API: it says what its kubelet uses. The volumes of which it says something new.
+    /// Applies the `volumesInUse` of a committed node status, and returns the volumes whose entry changed.
     pub fn are_told(&mut self, node: NodeId) -> Vec<VolumeId> {
         let all = (node, VolumeId(0))..=(node, VolumeId(u32::MAX));
-        let told: Vec<VolumeId> = self.untold.range(all).map(|(_, id)| *id).collect();
-        for id in &told {
+        let changed: Vec<VolumeId> = self.untold.range(all).map(|(_, id)| *id).collect();
+        for id in &changed {
             self.untold.remove(&(node, *id));
             let volume = &mut self.table[id.index()];
             volume.in_use.retain(|other| *other != node);
@@ -303,10 +303,10 @@ impl Volumes {
                 volume.in_use.push(node);
             }
         }
-        told
+        changed
     }
 
-    /// A new leader of the controllers has no memory: every wait for an unmount begins again.
+    /// Resets the state for a new leader, which restarts every wait for an unmount.
     pub fn begin(&mut self) {
         self.table.iter_mut().for_each(|volume| volume.detach_since = None);
     }
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn a_volume_is_taken_once_its_node_says_that_it_is_unmounted() {
+    fn volume_is_detached_once_its_node_reports_the_unmount() {
         let (mut volumes, id) = used();
         assert_eq!(reconcile(&mut volumes, id, 10, READY), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(reconcile(&mut volumes, id, 900, READY), Reconciliation::Wait(NodeId(1), at(370)), "a living node");
@@ -348,9 +348,9 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_node_loses_it_after_the_wait_and_one_out_of_service_at_once() {
+    fn force_detach_waits_for_a_dead_node_unless_it_is_out_of_service() {
         let (mut volumes, id) = used();
-        volumes.is_let_go(id); // the node is dead, and cannot tell
+        volumes.is_let_go(id); // The node is dead and cannot report this.
         assert_eq!(reconcile(&mut volumes, id, 10, DEAD), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(reconcile(&mut volumes, id, 369, DEAD), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(reconcile(&mut volumes, id, 370, DEAD), Reconciliation::Detach(NodeId(1), true));
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_that_comes_back_to_the_node_ends_the_wait() {
+    fn pod_on_the_same_node_cancels_the_detach_timer() {
         let (mut volumes, id) = used();
         reconcile(&mut volumes, id, 10, DEAD);
         let back = volumes.at_mut(id).reconcile(at(20), Some(NodeId(1)), |_| READY, PATIENCE);
@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_pod_of_an_ordinal_gets_its_predecessors_volume() {
+    fn replacement_pod_gets_the_volume_of_its_ordinal() {
         let (mut volumes, id) = used();
         assert_eq!(volumes.is_released(PodId(5)), Some(id));
         assert_eq!((volumes.of(PodId(5)), volumes.at(id).pod), (None, None));
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn a_volume_is_attached_once_it_exists_and_mounted_once_its_node_says_so_twice() {
+    fn mount_requires_node_status_to_list_the_volume_as_attached_and_in_use() {
         let mut volumes = Volumes::default();
         let id = volumes.is_claimed(WorkloadId(0), 0, PodId(5));
         let attach = |volumes: &mut Volumes| volumes.at_mut(id).reconcile(at(0), Some(NodeId(1)), |_| READY, PATIENCE);

@@ -1,32 +1,31 @@
-//! A controller's work queue: keys of objects that somebody has to look at, each at most once in the queue and with at
-//! most one worker at a time (client-go `util/workqueue`).
+//! A controller's work queue, as in client-go's `util/workqueue`: each key is queued at most once and has at most one
+//! worker.
 //!
-//! A key that comes while a worker has it is taken up again as soon as that worker is done. A key whose sync failed comes
-//! again after a back-off that doubles with each failure. Left out: the second limiter, which lets at most ten failed keys
-//! a second back into the queue after the first hundred.
+//! A key that is added during its sync is requeued when the sync ends. A key whose sync failed is retried with
+//! exponential backoff. Left out: the overall limiter, which admits ten retries per second after a burst of 100.
 
 use crate::engine::conservation::Balance;
 use sim_kernel::SimDuration;
 use std::collections::VecDeque;
 
-/// Where a key is.
+/// The state of a key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Phase {
-    /// Nobody has to look at it.
+    /// The key needs no sync.
     #[default]
     Idle,
-    /// It waits for a worker.
+    /// The key waits for a worker.
     Queued,
-    /// A worker has it.
+    /// A worker is syncing the key.
     Synced,
-    /// A worker has it, and it has come again since.
+    /// A worker is syncing the key, and it has been added again since.
     SyncedDirty,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Key {
     phase: Phase,
-    /// The controller is about to hear of it.
+    /// Whether a watch event for the key is in flight.
     is_announced: bool,
     failures: u8,
     draws: u32,
@@ -47,25 +46,25 @@ pub struct WorkQueue {
 }
 
 impl WorkQueue {
-    /// An empty queue for so many workers; the back-off begins at `base` and ends at `max`.
+    /// Creates an empty queue for `workers` workers, with a backoff that doubles from `base` up to `max`.
     pub fn new(workers: u32, base: SimDuration, max: SimDuration) -> Self {
         let (waiting, keys) = (VecDeque::new(), Vec::new());
         WorkQueue { workers, busy: 0, base, max, waiting, keys, queued: 0, synced: 0, lost: 0 }
     }
 
-    /// The controller is to hear of a key: whether that has to be scheduled, since it was not before.
+    /// Marks a watch event for a key as in flight. Returns `false` if one already is.
     pub fn announce(&mut self, key: u32) -> bool {
         !std::mem::replace(&mut self.key(key).is_announced, true)
     }
 
-    /// The number of a key's next random draw.
+    /// Returns the ordinal of a key's next random draw.
     pub fn next_draw(&mut self, key: u32) -> u64 {
         let draws = &mut self.key(key).draws;
         *draws += 1;
         u64::from(*draws)
     }
 
-    /// A key comes.
+    /// Adds a key.
     pub fn add(&mut self, key: u32) {
         let state = self.key(key);
         state.is_announced = false;
@@ -76,7 +75,7 @@ impl WorkQueue {
         }
     }
 
-    /// A worker takes the next key, if there is one and a worker is free.
+    /// Hands the next key to a free worker, if there are both.
     pub fn take(&mut self) -> Option<u32> {
         if self.busy >= self.workers {
             return None;
@@ -88,7 +87,7 @@ impl WorkQueue {
         Some(key)
     }
 
-    /// A worker is done with a key. The pause after which it has to come again, if its sync failed.
+    /// Ends the sync of a key. Returns the backoff before its retry if the sync failed.
     pub fn done(&mut self, key: u32, succeeded: bool) -> Option<SimDuration> {
         self.busy -= 1;
         let (base, max) = (self.base, self.max);
@@ -104,12 +103,12 @@ impl WorkQueue {
         (!succeeded).then(|| SimDuration::from_nanos(doubled).min(max))
     }
 
-    /// Whether no key waits and no worker has one.
+    /// Returns whether no key is queued or being synced.
     pub fn is_idle(&self) -> bool {
         self.busy == 0 && self.waiting.is_empty()
     }
 
-    /// Whoever had the queue is gone, and what it held is lost.
+    /// Drops all keys, as after a change of leader.
     pub fn clear(&mut self) {
         self.lost += self.waiting.len() as u64;
         self.busy = 0;
@@ -119,7 +118,7 @@ impl WorkQueue {
         }
     }
 
-    /// What came, was taken, was lost and waits.
+    /// Returns the conservation check of added, synced and dropped keys.
     pub fn balance(&self, station: String) -> Balance {
         let (arrived, left, inside) = (self.queued, self.synced, self.waiting.len() as u64);
         Balance { station, arrived, left, refused: 0, lost: self.lost, inside }
@@ -149,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_waits_once_and_has_one_worker() {
+    fn key_is_queued_once_and_has_one_worker() {
         let mut queue = queue(2);
         assert!(queue.announce(7) && !queue.announce(7));
         queue.add(7);
@@ -170,21 +169,21 @@ mod tests {
         assert_eq!(queue.take(), Some(2));
         queue.add(9);
         queue.clear();
-        let books = queue.balance("queue".to_owned());
-        assert_eq!((books.arrived, books.left, books.lost, books.inside), (4, 3, 1, 0));
+        let balance = queue.balance("queue".to_owned());
+        assert_eq!((balance.arrived, balance.left, balance.lost, balance.inside), (4, 3, 1, 0));
     }
 
-    /// The item's limiter: 5 ms, doubled by each failure, at most 1000 s; forgotten at the first success.
+    /// The per-item limiter starts at 5 ms, doubles up to 1000 s, and is reset by a success.
     #[test]
-    fn a_key_that_fails_comes_again_later_and_later() {
+    fn failed_key_is_retried_with_exponential_backoff() {
         let mut queue = queue(1);
-        let mut pauses = Vec::new();
+        let mut delays = Vec::new();
         for _ in 0..20 {
             queue.add(3);
             queue.take();
-            pauses.extend(queue.done(3, false));
+            delays.extend(queue.done(3, false));
         }
-        let millis: Vec<u64> = pauses.iter().map(|pause| pause.as_nanos() / 1_000_000).collect();
+        let millis: Vec<u64> = delays.iter().map(|delay| delay.as_nanos() / 1_000_000).collect();
         assert_eq!((&millis[..4], millis[17], millis[18]), (&[5, 10, 20, 40][..], 655_360, 1_000_000));
         queue.add(3);
         queue.take();

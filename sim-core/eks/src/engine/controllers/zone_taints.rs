@@ -7,16 +7,16 @@ use sim_kernel::SimTime;
 use sim_kernel::stations::TokenBucket;
 use std::collections::VecDeque;
 
-/// Tokens that a limiter holds at most: upstream's `EvictionRateLimiterBurst`.
+/// The maximum tokens of a limiter (`EvictionRateLimiterBurst`).
 const BURST: u64 = 1;
-/// Below one token in eleven days a limiter lets nobody pass.
+/// Rates below this, one token in eleven days, count as 0.
 const LOWEST_RATE: f64 = 1e-6;
 
 #[derive(Clone, Copy, Debug)]
 enum Limiter {
-    /// Nobody passes.
+    /// A rate of 0.
     Never,
-    /// So many a second, one at a time.
+    /// A rate in nodes per second, with its token bucket.
     Rate(f64, TokenBucket),
 }
 
@@ -47,12 +47,12 @@ impl Limiter {
     }
 }
 
-/// The queue of a zone.
+/// The rate-limited queue of a zone's nodes to taint.
 #[derive(Clone, Debug)]
 pub struct ZoneTaints {
     limiter: Limiter,
     queue: VecDeque<NodeId>,
-    /// Nodes that were queued and have not been Ready since: they are not queued twice.
+    /// Nodes that were queued and have not been Ready since, which are not queued again.
     known: Vec<NodeId>,
     queued: u64,
     passed: u64,
@@ -60,27 +60,27 @@ pub struct ZoneTaints {
 }
 
 impl ZoneTaints {
-    /// An empty queue whose limiter holds a token.
+    /// Creates an empty queue whose limiter holds a token.
     pub fn new(rate: f64) -> Self {
         let (queue, known) = (VecDeque::new(), Vec::new());
         ZoneTaints { limiter: Limiter::new(rate), queue, known, queued: 0, passed: 0, removed: 0 }
     }
 
-    /// A new leader has no memory: nobody is queued, and the limiter holds a token.
+    /// Resets the state for a new leader: the queue is empty, and the limiter holds a token.
     pub fn begins(&mut self, rate: f64) {
         self.clear();
         self.limiter = Limiter::new(rate);
     }
 
-    /// Queues a node, unless it has been since it was last removed.
+    /// Queues a node, unless it has already been queued since its last removal.
     pub fn add(&mut self, node: NodeId) {
-        if let Err(place) = self.known.binary_search(&node) {
-            self.known.insert(place, node);
+        if let Err(index) = self.known.binary_search(&node) {
+            self.known.insert(index, node);
             self.enqueue(node);
         }
     }
 
-    /// Queues a node again whose turn came to nothing.
+    /// Requeues a node whose taint request failed.
     pub fn repeat(&mut self, node: NodeId) {
         if !self.queue.contains(&node) {
             self.enqueue(node);
@@ -92,25 +92,25 @@ impl ZoneTaints {
         self.queue.push_back(node);
     }
 
-    /// Takes a node out; it may be queued again.
+    /// Removes a node, so that it can be queued again.
     pub fn remove(&mut self, node: NodeId) {
-        if let Ok(place) = self.known.binary_search(&node) {
-            self.known.remove(place);
-            if let Some(place) = self.queue.iter().position(|&waiting| waiting == node) {
-                self.queue.remove(place);
+        if let Ok(index) = self.known.binary_search(&node) {
+            self.known.remove(index);
+            if let Some(index) = self.queue.iter().position(|&waiting| waiting == node) {
+                self.queue.remove(index);
                 self.removed += 1;
             }
         }
     }
 
-    /// Takes all nodes out.
+    /// Removes all nodes.
     pub fn clear(&mut self) {
         self.known.clear();
         self.removed += self.queue.len() as u64;
         self.queue.clear();
     }
 
-    /// Takes the next node if the limiter lets one pass.
+    /// Dequeues the next node if the limiter has a token.
     pub fn next(&mut self, now: SimTime) -> Option<NodeId> {
         if self.queue.is_empty() || !self.limiter.passes(now) {
             return None;
@@ -119,18 +119,18 @@ impl ZoneTaints {
         self.queue.pop_front()
     }
 
-    /// What was queued, passed, was taken out and waits.
+    /// Returns the conservation check of queued, dequeued and removed nodes.
     pub fn balance(&self, station: String) -> Balance {
         let (arrived, left, inside) = (self.queued, self.passed, self.queue.len() as u64);
         Balance { station, arrived, left, refused: 0, lost: self.removed, inside }
     }
 
-    /// When the next node can pass; `None` without a node, or without a rate.
+    /// Returns when the next node can be dequeued, or `None` if the queue is empty or the rate is 0.
     pub fn due(&self, now: SimTime) -> Option<SimTime> {
         if self.queue.is_empty() { None } else { self.limiter.next_token(now) }
     }
 
-    /// Another rate from now on. Saturation stays: if the old limiter has no token, the new one begins without.
+    /// Changes the rate (`SwapLimiter`). If the old limiter has no token, the new one starts without one.
     pub fn swap(&mut self, now: SimTime, rate: f64) {
         if self.limiter.rate() == rate {
             return;
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_passes_at_once_and_the_next_ten_seconds_later() {
+    fn first_node_is_dequeued_immediately_and_the_next_after_ten_seconds() {
         let mut queue = queue(3);
         assert_eq!(queue.next(at(100)), Some(NodeId(0)));
         assert_eq!((queue.next(at(100)), queue.due(at(100))), (None, Some(at(110))));
@@ -167,18 +167,18 @@ mod tests {
     }
 
     #[test]
-    fn a_swap_keeps_saturation() {
+    fn limiter_swap_keeps_saturation() {
         let mut saturated = queue(2);
         saturated.next(at(100));
         saturated.swap(at(105), 0.01);
         assert_eq!(saturated.due(at(105)), Some(at(205)), "the old one had no token, so the new one is drained");
-        let mut rested = queue(2);
-        rested.swap(at(105), 0.01);
-        assert_eq!(rested.due(at(105)), Some(at(105)));
+        let mut unsaturated = queue(2);
+        unsaturated.swap(at(105), 0.01);
+        assert_eq!(unsaturated.due(at(105)), Some(at(105)));
     }
 
     #[test]
-    fn a_limiter_that_lets_nobody_pass_counts_as_saturated() {
+    fn zero_rate_limiter_counts_as_saturated() {
         let mut queue = queue(1);
         queue.swap(at(10), 0.0);
         assert_eq!(queue.due(at(1_000)), None);
@@ -197,7 +197,7 @@ mod tests {
         assert_eq!(queue.due(at(50)), Some(at(50)));
         queue.repeat(NodeId(1));
         queue.begins(0.1);
-        let books = queue.balance("queue".to_owned());
-        assert_eq!((books.arrived, books.left, books.lost, books.inside), (3, 1, 2, 0));
+        let balance = queue.balance("queue".to_owned());
+        assert_eq!((balance.arrived, balance.left, balance.lost, balance.inside), (3, 1, 2, 0));
     }
 }

@@ -1,5 +1,5 @@
-//! What the PodDisruptionBudgets allow now. Drains, node group updates, Fargate patches, both autoscalers and preemption
-//! all ask here.
+//! Access to the PodDisruptionBudgets for drains, node group updates, Fargate patches, both node autoscalers and
+//! preemption.
 
 use crate::api_op::ApiOp;
 use crate::engine::controllers::budgets::{BudgetId, Refusal, Scale, WorkloadCounts};
@@ -10,17 +10,17 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// The budgets that select a workload's pods.
+    /// Returns the budgets that select a workload's pods.
     pub(crate) fn budgets_of(&self, workload: WorkloadId) -> &[BudgetId] {
         self.controllers.budgets.of(workload)
     }
 
-    /// The `disruptionsAllowed` of a budget.
+    /// Returns the `disruptionsAllowed` of a budget.
     pub(crate) fn disruptions_allowed(&self, budget: BudgetId) -> u32 {
         self.controllers.budgets.disruptions_allowed(budget, |workload| self.budget_counts(workload))
     }
 
-    /// Why the Eviction API would refuse to evict a pod now, if it would.
+    /// Returns the reason why the Eviction API would refuse to evict a pod now, if any.
     pub(crate) fn eviction_refusal(&self, pod: PodId) -> Option<Refusal> {
         let state = &self.cluster.pods[pod.index()];
         // `canIgnorePDB`: Pending, terminating and finished pods need no budget.
@@ -30,12 +30,12 @@ impl World {
         self.controllers.budgets.refusal(state.deployment, state.is_ready(), |workload| self.budget_counts(workload))
     }
 
-    /// Whether a request is an eviction that the API server refuses.
+    /// Returns whether a request is an eviction that the API server refuses.
     pub(crate) fn budget_refuses(&self, op: ApiOp) -> bool {
         matches!(op, ApiOp::EvictPod(pod) if self.eviction_refusal(pod).is_some())
     }
 
-    /// Whether evictions of a workload's pods would be refused even with every replica Ready.
+    /// Returns whether evictions of a workload's pods would be refused even with every replica Ready.
     pub(crate) fn is_never_evictable(&self, workload: WorkloadId) -> bool {
         let all_ready = |workload| match self.budget_counts(workload) {
             WorkloadCounts { scale: scale @ Scale::Replicas(replicas), .. } => {
@@ -70,7 +70,7 @@ impl World {
     /// Records a refused eviction with the budget that refuses it.
     pub(crate) fn record_refused_eviction(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
-        // The answer takes a moment, in which the budget may have recovered.
+        // The budget may have recovered while the response was in flight.
         let exhausted = self.budgets_of(state.deployment).first().copied().map(Refusal::Exhausted);
         let Some(refusal) = self.eviction_refusal(pod).or(exhausted) else { return };
         let cause = state.node.and_then(|node| self.cluster.nodes[node.index()].story);

@@ -1,7 +1,7 @@
-//! The end of a Node whose instance is gone, the second and faster clock to rescheduling:
+//! The cloud node lifecycle controller. Deleting a Node reschedules its pods sooner than taint eviction does:
 //!
 //! ```text
-//! instance terminated, Node NotReady -> a look of the cloud controller manager -> DeleteNode -> pod GC
+//! instance terminated, Node NotReady -> periodic sync of the cloud controller manager -> DeleteNode -> pod GC
 //! ```
 
 use crate::api_op::ApiOp;
@@ -17,7 +17,7 @@ use sim_kernel::SimTime;
 const CLOUD: Component = Component::CloudControllerManager;
 
 impl World {
-    /// The cloud controller manager begins, and finds every Node without its instance anew.
+    /// Starts the controller for a new leader, which lists all NotReady Nodes whose instance is terminated.
     pub(crate) fn cloud_nodes_begin(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         self.cluster.cloud_nodes.begins();
         for (index, node) in self.cluster.nodes.iter().enumerate() {
@@ -30,7 +30,7 @@ impl World {
         calendar.schedule(first, Event::CloudNodeTick(generation));
     }
 
-    /// It looks at NotReady nodes.
+    /// Deletes the NotReady Nodes whose instance is terminated, and schedules the next sync.
     #[cold]
     pub(crate) fn cloud_node_tick(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         if !self.acts(CLOUD, generation) {
@@ -43,9 +43,10 @@ impl World {
         }
     }
 
-    /// A Node is deleted: its pods are left to the pod garbage collector, without waiting for taint and toleration.
+    /// Applies the deletion of a Node. Its pods go to the pod garbage collector, without waiting for taints and
+    /// tolerations.
     pub(crate) fn node_is_deleted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
-        let was = self.cluster.nodes[node.index()].ready();
+        let previous = self.cluster.nodes[node.index()].ready();
         if !self.cluster.nodes[node.index()].object_goes() {
             return;
         }
@@ -53,26 +54,26 @@ impl World {
         self.cluster.placement.exists(node, false);
         self.cluster.placement.set_open(node, false);
         self.topology_changes(now, calendar);
-        self.cluster.probe.node_is_deleted(now, was);
+        self.cluster.probe.node_is_deleted(now, previous);
         self.observe_pods_on(now, node);
         let zone = self.cluster.zone_of(node);
         let name = self.zone_name(zone);
         let state = &self.cluster.nodes[node.index()];
-        let is_over = state.is_tainted_no_execute() || state.is_cordoned() || self.is_without_pods(state);
-        let (kind, how) = match is_over {
+        let is_expected = state.is_tainted_no_execute() || state.is_cordoned() || self.is_without_pods(state);
+        let (kind, reason) = match is_expected {
             _ if self.is_micro_vm(node) => (EventKind::NodeFargateDeleted, "its micro-VM has stopped"),
             true => (EventKind::NodeDeleted, "its instance was terminated"),
             false => (EventKind::NodeDeletedEarly, "its instance was terminated before the node was tainted"),
         };
-        let story = self
+        let event = self
             .metrics
             .timeline
-            .record(now, Weight::Step, cause, kind, zone, || format!("Node object in {name} is deleted: {how}"));
-        self.cluster.nodes[node.index()].story = story.or(cause);
+            .record(now, Weight::Step, cause, kind, zone, || format!("Node object in {name} is deleted: {reason}"));
+        self.cluster.nodes[node.index()].story = event.or(cause);
         self.cluster.pod_gc.is_deleted(node);
         self.volumes_of_node_change(now, node, calendar);
         self.daemons_lose_their_node(now, node, calendar);
-        // A zone without Nodes no longer counts for a strict spread.
+        // A zone without Nodes no longer counts for a `DoNotSchedule` topology spread constraint.
         self.room_appears(now, calendar);
     }
 }

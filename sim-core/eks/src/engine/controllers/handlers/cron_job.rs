@@ -15,7 +15,7 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// The planned time of a Job has come. A CronJob decides whether to create it.
+    /// Creates a Job at its scheduled time, or lets its CronJob decide whether to.
     pub(crate) fn job_is_due(&mut self, now: SimTime, job: WorkloadId, calendar: &mut Calendar) {
         let Some(owner) = self.controllers.cron_jobs.owner_of(job) else {
             return self.job_is_created(now, job, calendar);

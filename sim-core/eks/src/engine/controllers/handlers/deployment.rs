@@ -1,7 +1,7 @@
-//! A Deployment and its ReplicaSets:
+//! The Deployment controller:
 //!
 //! ```text
-//! scaled, or a set's status changes -> heard -> a worker syncs it -> ScaleReplicaSet -> its own status -> done
+//! scaled, or a ReplicaSet's status changes -> watch event -> sync -> ScaleReplicaSet -> status update
 //! ```
 
 use super::rollout::NEW;
@@ -22,7 +22,7 @@ use sim_kernel::{SimDuration, SimTime};
 const DEPLOYMENTS: Controller = Controller::Deployment;
 
 impl World {
-    /// A Deployment wants another number of pods.
+    /// Scales a workload by hand, as `kubectl scale` does.
     pub(crate) fn scale_deployment(
         &mut self,
         now: SimTime,
@@ -32,13 +32,14 @@ impl World {
     ) {
         let planned = &self.model.deployments[deployment.index()];
         let (name, before) = (planned.name.clone(), self.cluster.deployments[deployment.index()].wanted());
-        let note = || format!("{name} is scaled from {before} to {}", counted(replicas as usize, "pod"));
+        let message = || format!("{name} is scaled from {before} to {}", counted(replicas as usize, "pod"));
         let subject = Involved::from(deployment).with_key(u64::from(before) << 32 | u64::from(replicas));
-        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentScaled, subject, note);
+        let cause =
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentScaled, subject, message);
         self.deployment_wants(now, deployment, replicas, cause, calendar);
     }
 
-    /// An autoscaler's number of pods is in the API.
+    /// Applies a committed scale request of a HorizontalPodAutoscaler.
     pub(crate) fn deployment_is_scaled(
         &mut self,
         now: SimTime,
@@ -49,13 +50,13 @@ impl World {
     ) {
         let name = &self.model.deployments[deployment.index()].name;
         let before = self.cluster.deployments[deployment.index()].wanted();
-        let note = || {
+        let message = || {
             format!("the HorizontalPodAutoscaler scales {name} from {before} to {}", counted(replicas as usize, "pod"))
         };
         let subject = Involved::from(deployment).with_key(u64::from(replicas)).scaling_in(replicas < before);
-        let story =
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DeploymentAutoscaled, subject, note);
-        self.deployment_wants(now, deployment, replicas, story.or(cause), calendar);
+        let event =
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DeploymentAutoscaled, subject, message);
+        self.deployment_wants(now, deployment, replicas, event.or(cause), calendar);
     }
 
     fn deployment_wants(
@@ -79,7 +80,7 @@ impl World {
         let set = self.cluster.deployments[deployment.index()].set(0);
         let state = &mut self.cluster.replica_sets[set.index()];
         if state.is_stateful {
-            state.want(replicas); // It is the object that was scaled.
+            state.want(replicas); // A StatefulSet has no ReplicaSet in between, so it is scaled directly.
             self.scale_stateful_set(deployment, replicas);
             self.replica_set_hears(now, set, calendar);
         } else {
@@ -87,7 +88,7 @@ impl World {
         }
     }
 
-    /// A Deployment gets another template: a ReplicaSet of its own, and an image that no node has yet.
+    /// Starts a rollout of a new pod template, whose image no node has yet.
     pub(crate) fn update_deployment(
         &mut self,
         now: SimTime,
@@ -97,7 +98,7 @@ impl World {
     ) {
         let name = &self.model.deployments[deployment.index()].name;
         let rollout = self.controllers.rollout(deployment);
-        let note = || match rollout.strategy {
+        let message = || match rollout.strategy {
             _ if rollout.paused => format!("{name} is updated to a new image, but its rollout is paused"),
             UpdateStrategy::OnDelete => {
                 format!("{name} is updated to a new image, but only deleted pods are replaced (OnDelete)")
@@ -105,7 +106,8 @@ impl World {
             _ => format!("{name} is updated to a new image"),
         };
         let involved = Involved::from(deployment).with_key(u64::from(index));
-        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentUpdated, involved, note);
+        let cause =
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentUpdated, involved, message);
         let set = self.cluster.deployments[deployment.index()].set(0);
         if self.cluster.replica_sets[set.index()].is_stateful {
             return self.update_stateful_set(now, deployment, cause, calendar);
@@ -119,7 +121,7 @@ impl World {
         self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
     }
 
-    /// The ReplicaSet of a new template is in the API.
+    /// Adds the ReplicaSet of a new revision once its creation is committed.
     pub(crate) fn replica_set_is_created(
         &mut self,
         now: SimTime,
@@ -130,14 +132,14 @@ impl World {
         let set = ReplicaSetId(self.cluster.replica_sets.len() as u32);
         let state = &mut self.cluster.deployments[deployment.index()];
         if !state.updates(set) {
-            return; // Another try created it.
+            return; // An earlier attempt has already created it.
         }
         self.cluster.replica_sets.push(ReplicaSet::new(deployment, state.revision(), size));
         self.replica_set_hears(now, set, calendar);
         self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
     }
 
-    /// The status of a Deployment is in the API. Its rolling update ends once the new ReplicaSet has all pods.
+    /// Applies a committed status update, and completes the rollout once the new ReplicaSet has all pods.
     pub(crate) fn deployment_is_reported(&mut self, now: SimTime, deployment: WorkloadId) {
         let state = &mut self.cluster.deployments[deployment.index()];
         state.tells();
@@ -154,18 +156,18 @@ impl World {
         }
     }
 
-    /// A rolling update has ended after this time.
-    pub(crate) fn note_rollout(&mut self, now: SimTime, deployment: WorkloadId, took: SimDuration) {
-        self.cluster.probe.rollout_ends(took);
+    /// Records a rolling update that has completed after `duration`.
+    pub(crate) fn note_rollout(&mut self, now: SimTime, deployment: WorkloadId, duration: SimDuration) {
+        self.cluster.probe.rollout_ends(duration);
         let (name, cause) =
             (self.model.workload_name(deployment.index()), self.cluster.deployments[deployment.index()].story);
-        let note = || format!("rolling update of {name} completes after {}", show_elapsed(took));
+        let message = || format!("rolling update of {name} completes after {}", show_elapsed(duration));
         let subject = Involved::from(deployment);
-        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, note);
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, message);
     }
 
-    /// The controllers of Deployments and ReplicaSets begin: they list all of them, and look at each. What their
-    /// predecessors had ordered and not carried out is forgotten.
+    /// Starts the Deployment and ReplicaSet controllers for a new leader, which syncs all objects. Requests that the
+    /// previous leader had not sent are lost.
     pub(crate) fn deployments_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         if now == SimTime::ZERO {
             return self.retry_replicas_over_quota(now, calendar);
@@ -182,7 +184,7 @@ impl World {
         }
     }
 
-    /// A worker looks at a Deployment. Whether it waits for answers.
+    /// Syncs a Deployment. Returns whether requests are in flight.
     pub(crate) fn sync_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let mut parts: Vec<Part> = Vec::new();
         let mut sum = Status::default();
@@ -193,30 +195,30 @@ impl World {
             parts.push(Part { set, wanted: state.wanted(), available: state.available() });
         }
         self.cluster.deployments[deployment.index()].look(sum);
-        let orders = self.resizes(now, deployment, parts, calendar);
+        let resizes = self.resizes(now, deployment, parts, calendar);
         let state = &mut self.cluster.deployments[deployment.index()];
-        state.sends(orders.len() as u32);
+        state.sends(resizes.len() as u32);
         let cause = state.story;
-        for (set, size) in orders {
+        for (set, size) in resizes {
             let create = ApiOp::CreateReplicaSet(deployment, size);
             self.order(now, if set == NEW { create } else { ApiOp::ScaleReplicaSet(set, size) }, cause, calendar);
         }
         self.cluster.deployments[deployment.index()].waits() || self.report_deployment(now, deployment, calendar)
     }
 
-    /// Orders the status of a Deployment, if it has changed. Whether it has.
+    /// Sends a status update if the status has changed, and returns whether it has.
     fn report_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let state = &mut self.cluster.deployments[deployment.index()];
-        let must_tell = state.must_tell();
-        if must_tell {
+        let has_changed = state.must_tell();
+        if has_changed {
             state.sends(1);
             let cause = state.story;
             self.order(now, ApiOp::ReportDeployment(deployment), cause, calendar);
         }
-        must_tell
+        has_changed
     }
 
-    /// A request of a sync has ended: the status follows, then the worker is free.
+    /// Continues a sync after a response: updates the status, then ends the sync.
     pub(crate) fn deployment_answered(
         &mut self,
         now: SimTime,
@@ -235,7 +237,7 @@ impl World {
         }
     }
 
-    /// A controller orders the deletion of a pod.
+    /// Sends a controller's request to delete a pod.
     pub(crate) fn order_deletion(
         &mut self,
         now: SimTime,

@@ -1,11 +1,11 @@
-//! A node that is drained:
+//! Node drains:
 //!
 //! ```text
-//! cordon -> EvictPod for each of its pods -> (the budget refuses: 429, again 5 s later) -> Terminating -> gone
-//! no pod left -> the next node
+//! cordon -> EvictPod for each pod -> (refused by a budget: 429, retried after 5 s) -> Terminating -> removed
+//! no pods left -> the next node
 //! ```
 //!
-//! Who drains is nobody's controller: what it had to send outlives the controllers' leader.
+//! The drain client is not part of the controller manager, so its queued requests survive a change of leader.
 
 use crate::api_op::{ApiOp, Outcome};
 use crate::cause::Cause;
@@ -21,7 +21,7 @@ use sim_kernel::{Purpose, SimTime};
 const RETRY: Purpose = Purpose::new("drain/retry");
 
 impl World {
-    /// The first nodes of a group that are not cordoned yet are cordoned, and drained one after another.
+    /// Cordons the first `count` uncordoned nodes of a group, and drains them one at a time.
     pub(crate) fn drain_nodes(
         &mut self,
         now: SimTime,
@@ -30,13 +30,15 @@ impl World {
         count: u32,
         calendar: &mut Calendar,
     ) {
-        let can = |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
+        let is_drainable =
+            |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
-        let nodes: Vec<NodeId> = all.filter(|(_, node)| can(node)).map(|(id, _)| id).take(count as usize).collect();
+        let nodes: Vec<NodeId> =
+            all.filter(|(_, node)| is_drainable(node)).map(|(id, _)| id).take(count as usize).collect();
         let name = &self.model.cluster.node_groups[group.index()].name;
-        let note = || format!("kubectl drains {} in node group {name}", counted(nodes.len(), "node"));
+        let message = || format!("kubectl drains {} in node group {name}", counted(nodes.len(), "node"));
         let involved = Involved::from(group).with_key(u64::from(index));
-        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeDrain, involved, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeDrain, involved, message);
         for node in nodes {
             self.cluster.drain.add(node);
             self.cluster.nodes[node.index()].story = cause;
@@ -51,7 +53,7 @@ impl World {
         self.order(now, ApiOp::CordonNode(node), cause, calendar);
     }
 
-    /// A node takes no new pods.
+    /// Applies a committed cordon.
     pub(crate) fn node_is_cordoned(&mut self, node: NodeId) {
         self.cluster.nodes[node.index()].is_made_unschedulable();
         self.cluster.placement.set_open(node, false);
@@ -65,7 +67,7 @@ impl World {
         self.node_may_be_empty(now, node, calendar);
     }
 
-    /// A pod of the node that is being emptied is to be evicted, or to be tried again.
+    /// Requests the eviction of a pod, if it is still active and its node is still being drained.
     pub(crate) fn evict(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
@@ -81,7 +83,7 @@ impl World {
         }
     }
 
-    /// An eviction is in etcd, unless another took the last place in the budget meanwhile.
+    /// Applies a committed eviction, unless a concurrent one has used up the disruption budget.
     pub(crate) fn pod_is_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         if !self.budget_refuses(ApiOp::EvictPod(pod)) {
             if self.cluster.pods[pod.index()].is_active() {
@@ -91,7 +93,7 @@ impl World {
         }
     }
 
-    /// The answer to an eviction: a pod that is still there is tried again later.
+    /// Handles the response to an eviction, and schedules a retry if the pod is still active.
     pub(crate) fn eviction_answered(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
         if outcome == Outcome::Withheld {
             self.cluster.probe.eviction_is_refused();
@@ -100,17 +102,17 @@ impl World {
         let scaler_retry = self.model.parameters.cluster_autoscaler.eviction_retry;
         let state = &mut self.cluster.pods[pod.index()];
         if state.is_active() {
-            // Drawn in part, so that pods that are refused together do not come again at one instant.
-            let share = self.key.draw(RETRY, state.entity(), state.next_draw()).uniform();
+            // Add jitter, so that pods that are refused together are not retried at the same instant.
+            let jitter = self.key.draw(RETRY, state.entity(), state.next_draw()).uniform();
             let controllers = &self.model.parameters.controllers;
             let scaler = state.node.filter(|node| self.is_drained_by_autoscaler(*node));
-            let pause = scaler.map_or(controllers.eviction_retry, |_| scaler_retry);
-            let again = now + pause + controllers.wind_up.scaled(share);
-            calendar.schedule(again, Event::Evict(pod));
+            let delay = scaler.map_or(controllers.eviction_retry, |_| scaler_retry);
+            let retry_at = now + delay + controllers.wind_up.scaled(jitter);
+            calendar.schedule(retry_at, Event::Evict(pod));
         }
     }
 
-    /// A node may have lost its last pod.
+    /// Continues every kind of drain after a pod has left a node.
     pub(crate) fn node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.unneeded_node_loses_pod(now, node, calendar);
         self.updated_node_may_be_empty(now, node, calendar);
@@ -125,8 +127,8 @@ impl World {
         let zone = self.cluster.zone_of(node);
         let name = self.zone_name(zone);
         let cause = self.cluster.nodes[node.index()].story;
-        let note = || format!("node in {name} is drained");
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, note);
+        let message = || format!("node in {name} is drained");
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, message);
         self.drain_next(now, calendar);
     }
 }

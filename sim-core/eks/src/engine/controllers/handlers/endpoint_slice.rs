@@ -1,9 +1,10 @@
-//! A change of a Service's pods on its way to the kube-proxies:
+//! The EndpointSlice controller, and the propagation of endpoints to kube-proxy:
 //!
 //! ```text
-//! ready, not ready, gone -> the controller hears -> a worker writes each slice concerned -> all kube-proxies -> they act
-//!                                                            those that do not hear the API keep the rules that they have
+//! pod Ready, unready or removed -> watch event -> sync writes each affected slice -> kube-proxies update their rules
 //! ```
+//!
+//! A kube-proxy that cannot reach the API server keeps its old rules.
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::pod::ZoneSet;
@@ -18,18 +19,18 @@ use sim_kernel::{Purpose, SimTime};
 const ENDPOINT_SLICES: Controller = Controller::EndpointSlice;
 const ENDPOINT: Purpose = Purpose::new("pod/endpoint");
 
-/// Kube-proxies of a zone that are asked whether they hear from the API: behind a cut, all of them or none.
+/// The maximum number of kube-proxies per zone whose API connection is checked. A partition affects all of them alike.
 const ASKED: u32 = 50;
 
 impl World {
-    /// A pod's readiness has changed: the EndpointSlice controller will hear of it.
+    /// Notifies the EndpointSlice controller that a pod's readiness has changed.
     pub(crate) fn service_changes(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let deployment = self.cluster.pods[pod.index()].deployment;
         self.cluster.services[deployment.index()].changes(pod);
         self.controller_hears(now, ENDPOINT_SLICES, deployment.0, calendar);
     }
 
-    /// The controller begins: what its predecessor had not written is still to be.
+    /// Starts the controller for a new leader, which takes over the changes that are not written yet.
     pub(crate) fn endpoint_slices_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.services.len() {
             self.cluster.services[index].give_up();
@@ -39,7 +40,7 @@ impl World {
         }
     }
 
-    /// A worker writes the slices of a Service that are behind. Whether there is one.
+    /// Writes the outdated slices of a Service. Returns whether requests are in flight.
     pub(crate) fn sync_service(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let size = self.model.parameters.controllers.endpoint_slice_size as u32;
         let slices = self.cluster.deployments[deployment.index()].wanted().div_ceil(size).max(1);
@@ -53,7 +54,7 @@ impl World {
         !writes.is_empty()
     }
 
-    /// A slice is in the API: every kube-proxy hears of it, and acts in its next round.
+    /// Applies a committed slice, and schedules the rule update of the kube-proxies for each changed pod.
     pub(crate) fn endpoint_slice_is_written(
         &mut self,
         now: SimTime,
@@ -62,21 +63,21 @@ impl World {
         calendar: &mut Calendar,
     ) {
         for pod in self.cluster.services[deployment.index()].is_written(slice) {
-            let is_left_out = self.is_left_out(pod) || self.is_of_inactive_revision(pod);
+            let is_excluded = self.is_left_out(pod) || self.is_of_inactive_revision(pod);
             let shared_key = self.service_switch_key(deployment);
             let state = &mut self.cluster.pods[pod.index()];
-            state.is_left_out = is_left_out;
-            let step = if state.is_ready() && !is_left_out { PodStep::Published } else { PodStep::Withdrawn };
-            let (entity, ordinal, life) = (state.entity(), state.next_draw(), state.life());
+            state.is_left_out = is_excluded;
+            let step = if state.is_ready() && !is_excluded { PodStep::Published } else { PodStep::Withdrawn };
+            let (entity, ordinal, generation) = (state.entity(), state.next_draw(), state.life());
             let (entity, ordinal) = shared_key.unwrap_or((entity, ordinal));
             let mut draw = self.key.draw(ENDPOINT, entity, ordinal);
             let propagation = self.model.parameters.pod.endpoint_propagation.duration(&mut draw);
-            calendar.schedule(now + propagation, Event::Pod(pod, life, step));
+            calendar.schedule(now + propagation, Event::Pod(pod, generation, step));
             self.traffic_follows_endpoint(now, pod);
         }
     }
 
-    /// A write of a slice has ended.
+    /// Handles the response to a slice update.
     pub(crate) fn endpoint_slice_answered(
         &mut self,
         now: SimTime,
@@ -91,66 +92,69 @@ impl World {
         }
     }
 
-    /// kube-proxies change their rules for a pod. Those of a zone where none hears from the API keep the rules that they have.
+    /// Updates the kube-proxy rules for a pod, except in zones where no kube-proxy receives updates.
     pub(crate) fn rules_change(&mut self, now: SimTime, pod: PodId) {
-        let deaf = self.deaf_zones();
-        if !deaf.is_empty() {
-            self.cluster.unheard.push((deaf, pod));
+        let stale = self.deaf_zones();
+        if !stale.is_empty() {
+            self.cluster.unheard.push((stale, pod));
         }
-        if deaf != ZoneSet::ALL {
-            self.change_pod(now, pod, |pod| pod.is_propagated(deaf));
+        if stale != ZoneSet::ALL {
+            self.change_pod(now, pod, |pod| pod.is_propagated(stale));
             self.cluster.pods.free_if_over(pod);
         }
     }
 
-    /// A kube-proxy hears from the API again: the rules that its zone has not changed meanwhile follow.
+    /// Applies the rule updates that a zone has missed, once one of its kube-proxies receives updates again.
     pub(crate) fn rules_follow(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.unheard.is_empty() || !self.kubelet_hears(node) {
             return;
         }
-        let (zone, mut turn) = (self.cluster.zone_of(node), now);
-        for (_, pod) in self.cluster.unheard.extract_if(.., |(deaf, _)| deaf.contains(zone)) {
-            turn += self.model.parameters.kubelet.pod_pace;
-            calendar.schedule(turn, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Withdrawn));
+        let (zone, mut due) = (self.cluster.zone_of(node), now);
+        for (_, pod) in self.cluster.unheard.extract_if(.., |(stale, _)| stale.contains(zone)) {
+            due += self.model.parameters.kubelet.pod_pace;
+            calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Withdrawn));
         }
     }
 
-    /// Whether a node's kube-proxy gets updates. It shares the fate of the kubelet's watch, but outlives the kubelet itself.
+    /// Returns whether a node's kube-proxy receives updates. It shares the fate of the kubelet's watch, but outlives
+    /// the kubelet itself.
     pub(crate) fn kube_proxy_hears(&self, node: NodeId) -> bool {
         if self.kubelet_runs(node) {
             return self.kubelet_hears(node);
         }
         let zone = self.cluster.zone_of(node);
-        let informs = |id: ApiServerId| {
+        let serves_watches = |id: ApiServerId| {
             let server = &self.api.servers[id.index()];
             server.is_up() && !self.api.deaf_servers.contains(&id) && self.zones.reaches(zone, server.zone)
         };
-        self.cluster.nodes[node.index()].has_network() && !self.is_isolated(node) && self.server_ids().any(informs)
+        self.cluster.nodes[node.index()].has_network()
+            && !self.is_isolated(node)
+            && self.server_ids().any(serves_watches)
     }
 
-    /// The zones whose kube-proxies do not hear from the API. Where no zone is cut off, they hear or not as one.
+    /// Returns the zones whose kube-proxies receive no updates. Without a zone partition, that is all zones or none.
     fn deaf_zones(&self) -> ZoneSet {
         let mut nodes = (0..self.cluster.node_count()).map(NodeId);
         if self.cluster.cut_off.is_empty() {
             return if nodes.any(|node| self.kube_proxy_hears(node)) { ZoneSet::default() } else { ZoneSet::ALL };
         }
-        let (mut deaf, mut heard) = (ZoneSet::default(), ZoneSet::default());
-        let mut asked = vec![0; self.model.cluster.zones.len()];
+        let (mut stale, mut connected) = (ZoneSet::default(), ZoneSet::default());
+        let mut checked = vec![0; self.model.cluster.zones.len()];
         for node in nodes {
             let zone = self.cluster.zone_of(node);
             let runs = self.kubelet_runs(node) || self.cluster.nodes[node.index()].has_network();
-            if heard.contains(zone) || asked[zone.index()] == ASKED || !runs {
+            if connected.contains(zone) || checked[zone.index()] == ASKED || !runs {
                 continue;
             }
-            asked[zone.index()] += 1;
-            let set = if self.kube_proxy_hears(node) { &mut heard } else { &mut deaf };
+            checked[zone.index()] += 1;
+            let set = if self.kube_proxy_hears(node) { &mut connected } else { &mut stale };
             *set = set.with(zone);
         }
-        if heard.is_empty() { ZoneSet::ALL } else { deaf.without(heard) }
+        if connected.is_empty() { ZoneSet::ALL } else { stale.without(connected) }
     }
 
-    /// Other zones reach each other than before, and so do clients and the pods of services. A zone is cut off if users cannot
-    /// reach it, or if it reaches fewer than half of the zones that they can.
+    /// Recomputes which zones are cut off after connectivity between zones has changed. A zone is cut off if users
+    /// cannot reach it, or if it reaches fewer than half of the zones that they can.
     pub(crate) fn zones_part_or_meet(&mut self, now: SimTime) {
         let zones: Vec<ZoneId> = (0..self.model.cluster.zones.len() as u8).map(ZoneId).collect();
         let is_open = |zone: &ZoneId| self.zones.passes((Place::Internet(0), *zone));

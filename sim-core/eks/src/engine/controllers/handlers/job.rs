@@ -1,13 +1,13 @@
-//! A Job, from its creation to the end of its last pod:
+//! The Job controller:
 //!
 //! ```text
-//! created -> a worker syncs it -> CreateJobPod x 1, 2, 4 ... -> its status -> ... the pods are placed, run, and end
-//! a pod has ended -> UntrackPod, ReportJob -> the next pod, after a pause if it has failed
-//! complete, or failed -> (its time to live) -> DeleteJob -> its pods are deleted
+//! created -> sync -> CreateJobPod x 1, 2, 4 ... -> status update -> the pods are scheduled, run and finish
+//! pod finished -> UntrackPod, ReportJob -> the next pod, after a backoff if it failed
+//! complete or failed -> (ttlSecondsAfterFinished) -> DeleteJob -> its pods are deleted
 //! ```
 //!
-//! A pod that has ended keeps its object and takes no room; it goes with its Job, or once there are too many of its kind
-//! (`journeys/pods/pod_gc.rs`). Pods that end within a second of each other are looked at together.
+//! A finished pod uses no node resources. Its object stays until the Job is deleted or the pod garbage collector
+//! removes it. Pods that finish within a second of each other are handled in one sync.
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
@@ -27,7 +27,7 @@ const RUNS: Purpose = Purpose::new("job/run-time");
 const FAILS: Purpose = Purpose::new("job/fails");
 
 impl World {
-    /// The Jobs wait for their creation.
+    /// Schedules the creation of every Job.
     pub(crate) fn jobs_wait(&mut self, calendar: &mut Calendar) {
         for job in &self.cluster.jobs {
             if let Some(planned) = self.planned_job(job.deployment) {
@@ -45,11 +45,11 @@ impl World {
         Some(&mut self.cluster.jobs[at])
     }
 
-    /// A Job is created.
+    /// Creates a Job and notifies its controller.
     pub(crate) fn job_is_created(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let name = self.model.workload_name(id.index());
-        let note = || format!("Job {name} is created");
-        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, note);
+        let message = || format!("Job {name} is created");
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, message);
         if let Some(job) = self.job(id) {
             (job.story, job.created) = (cause, now);
             job.begins();
@@ -57,7 +57,7 @@ impl World {
         self.controller_hears(now, JOBS, id.0, calendar);
     }
 
-    /// The controller begins: it looks at every Job.
+    /// Starts the Job and CronJob controllers for a new leader, which syncs all of them.
     pub(crate) fn jobs_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         if now != SimTime::ZERO {
             for index in 0..self.cluster.jobs.len() {
@@ -69,7 +69,7 @@ impl World {
         }
     }
 
-    /// A worker looks at a Job. Whether it waits for answers.
+    /// Syncs a Job. Returns whether requests are in flight.
     pub(crate) fn sync_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let parameters = &self.model.parameters.jobs;
         let backoff = Backoff { base: parameters.backoff_base, max: parameters.backoff_max };
@@ -93,7 +93,7 @@ impl World {
         }
     }
 
-    /// Orders the next batch of pods. Whether there is one.
+    /// Sends the next batch of pod creations. Returns whether there was one.
     fn create_job_pods(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(job) = self.job(id) else { return false };
         let (batch, cause) = (job.next_batch(), job.story);
@@ -103,17 +103,17 @@ impl World {
         batch > 0
     }
 
-    /// Orders the status of a Job, if it has changed. Whether it has.
+    /// Sends a status update if the status has changed, and returns whether it has.
     fn report_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(job) = self.job(id) else { return false };
-        let (must_tell, cause) = (job.must_tell(), job.story);
-        if must_tell {
+        let (has_changed, cause) = (job.must_tell(), job.story);
+        if has_changed {
             self.order(now, ApiOp::ReportJob(id), cause, calendar);
         }
-        must_tell
+        has_changed
     }
 
-    /// Orders the deletion of a Job that has ended, once it has lived as long after that as it is to. Whether it does.
+    /// Deletes a finished Job whose `ttlSecondsAfterFinished` has expired. Returns whether it sent the request.
     fn delete_job_in_time(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(ttl) = self.planned_job(id).and_then(|planned| planned.ttl) else { return false };
         let Some(job) = self.job(id) else { return false };
@@ -128,7 +128,7 @@ impl World {
         true
     }
 
-    /// A request of a sync has ended: the next batch follows, then the status, then the worker is free.
+    /// Continues a sync after a response: creates the next batch, then updates the status, then ends the sync.
     pub(crate) fn job_answered(&mut self, now: SimTime, id: WorkloadId, succeeded: bool, calendar: &mut Calendar) {
         let Some(job) = self.job(id) else { return };
         if !job.answered(succeeded) || self.create_job_pods(now, id, calendar) {
@@ -140,7 +140,7 @@ impl World {
         }
     }
 
-    /// A pod of a Job is created, unless it has enough, and the scheduler will hear of it.
+    /// Adds a Job's pod once its creation is committed, unless the Job already has enough.
     pub(crate) fn job_pod_is_created(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pod = PodId(self.cluster.pods.len() as u32);
         let Some(job) = self.job(id).filter(|job| job.lacks()) else { return };
@@ -152,7 +152,7 @@ impl World {
         self.scheduler_hears(now, pod, calendar);
     }
 
-    /// The status of a Job is in the API; whether it has ended, its controller sees in its own next look.
+    /// Applies a committed status update, which triggers another sync.
     pub(crate) fn job_is_reported(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         if let Some(job) = self.job(id) {
             job.tells();
@@ -160,7 +160,7 @@ impl World {
         self.controller_hears(now, JOBS, id.0, calendar);
     }
 
-    /// A Job is deleted: its pods follow.
+    /// Applies the deletion of a Job, and deletes its pods.
     pub(crate) fn job_is_deleted(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pods = self.job(id).map(|job| job.is_deleted()).unwrap_or_default();
         for pod in pods {
@@ -171,7 +171,7 @@ impl World {
         }
     }
 
-    /// The containers of a Job's pod run: they end after their time.
+    /// Schedules the exit of a Job pod's containers, which have just started to run.
     pub(crate) fn job_work_begins(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(planned) = self.planned_job(state.deployment) else { return };
@@ -180,7 +180,7 @@ impl World {
         calendar.schedule(done, Event::Pod(pod, state.life(), PodStep::Stopped));
     }
 
-    /// The API knows that a Job's pod has ended.
+    /// Counts a Job's pod that the API reports as finished, and draws whether it succeeded.
     pub(crate) fn job_pod_has_ended(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (id, entity, was_evicted) = (state.deployment, state.entity(), state.has_failed);
@@ -189,7 +189,7 @@ impl World {
         self.job_counts(now, pod, succeeded, calendar);
     }
 
-    /// A Job's pod is deleted, or gone, before it has done its work: that counts as a failure.
+    /// Counts a Job's pod that is deleted before it has finished as a failure.
     pub(crate) fn job_pod_is_lost(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].owner() == Owner::Job {
             self.job_counts(now, pod, false, calendar);
@@ -202,42 +202,43 @@ impl World {
 
     fn job_counts(&mut self, now: SimTime, pod: PodId, succeeded: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
-        let story = self.cluster.pods[pod.index()].story;
+        let pod_cause = self.cluster.pods[pod.index()].story;
         let Some(job) = self.job(id) else { return };
-        let was = job.phase();
+        let previous_phase = job.phase();
         if !job.ends(now, pod, succeeded) {
             return;
         }
         let (phase, cause) = (job.phase(), job.story);
-        if phase != was {
+        if phase != previous_phase {
             self.note_job(now, id, phase, cause);
             if let Some(cron_job) = self.controllers.cron_jobs.owner_of(id) {
                 self.sync_cron_job(now, cron_job, calendar);
             }
         }
-        self.order(now, ApiOp::UntrackPod(pod), story, calendar);
+        self.order(now, ApiOp::UntrackPod(pod), pod_cause, calendar);
         self.job_hears_later(now, id, calendar);
     }
 
-    /// The controller gathers what happens to the pods of a Job for a while.
+    /// Notifies the Job controller after its batch period, so that one sync handles several pod changes.
     fn job_hears_later(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(JOBS.component()) else { return };
         if self.cluster.work[JOBS.index()].announce(id.0) {
-            let heard = now + self.watch_delay(crate::engine::cluster::Watcher::Key(JOBS, id.0));
-            calendar.schedule(heard + self.model.parameters.jobs.batch_period, Event::Work(JOBS, id.0, generation));
+            let observed_at = now + self.watch_delay(crate::engine::cluster::Watcher::Key(JOBS, id.0));
+            calendar
+                .schedule(observed_at + self.model.parameters.jobs.batch_period, Event::Work(JOBS, id.0, generation));
         }
     }
 
     fn note_job(&mut self, now: SimTime, id: WorkloadId, phase: Phase, cause: Cause) {
         let created = self.job(id).map_or(SimTime::ZERO, |job| job.created);
         let name = self.model.workload_name(id.index());
-        let took = show_elapsed(now.saturating_since(created));
+        let duration = show_elapsed(now.saturating_since(created));
         let (kind, text) = match phase {
             Phase::Failed(_) => (
                 EventKind::JobFailed,
-                format!("Job {name} fails after {took}: too many pods failed (BackoffLimitExceeded)"),
+                format!("Job {name} fails after {duration}: too many pods failed (BackoffLimitExceeded)"),
             ),
-            _ => (EventKind::JobComplete, format!("Job {name} completes after {took}")),
+            _ => (EventKind::JobComplete, format!("Job {name} completes after {duration}")),
         };
         self.metrics.timeline.record(now, Weight::Turn, cause, kind, id, || text);
     }

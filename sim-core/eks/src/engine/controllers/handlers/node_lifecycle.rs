@@ -1,14 +1,14 @@
-//! A node's death as the node lifecycle controller lives it:
+//! The node lifecycle controller:
 //!
 //! ```text
-//! last heartbeat -> a look, grace later -> MarkNotReady -> queue of the zone -> token -> TaintNoExecute -> 300 s -> DeletePod
-//!                                              |  (before Kubernetes 1.34: at the next look)
-//!                                              '-> MarkPodNotReady, pod by pod: they leave the endpoints
-//! ready again    -> next look -> RemoveTaints: what was not evicted yet stays
+//! last heartbeat -> grace period -> MarkNotReady -> zone queue -> token -> TaintNoExecute -> 300 s -> DeletePod
+//!                                        |  (before Kubernetes 1.34: queued by the next monitor pass)
+//!                                        '-> MarkPodNotReady, pod by pod: the pods leave the endpoints
+//! Ready again -> next monitor pass -> RemoveTaints: pending evictions are canceled
 //! ```
 //!
-//! A look has its workers, each with one node at a time; the next look begins a period after the last worker is done. So
-//! the loss of many pods at once, at the rate of one client, delays whatever the controller does next.
+//! Each worker of a monitor pass handles one node at a time, and the next pass starts one period after the last worker
+//! is done. All share one client rate limit, so losing many pods at once delays the controller's later steps.
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
@@ -29,22 +29,22 @@ use sim_kernel::SimTime;
 const CONTROLLERS: Component = Component::ControllerManager;
 const LIFECYCLE: Controller = Controller::NodeLifecycle;
 
-/// The bit of a key that says that its node is Ready again; without it, that its heartbeats have ceased.
+/// The low bit of a work queue key: set if the node is Ready again, clear if its heartbeats have expired.
 const REACHABLE: u32 = 1;
 
 impl World {
-    /// The controller begins: no node has been heard of, no taint is queued, and every toleration starts again.
+    /// Starts the controller for a new leader: grace periods and tolerations restart, and the taint queues are empty.
     pub(crate) fn node_lifecycle_begins(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         let periods = &self.model.parameters.node_lifecycle;
-        let (look, poll) = (periods.monitor_period, periods.eviction_poll);
-        let first = self.first_tick(now, look, generation, Clock::NodeMonitor);
+        let (monitor_period, poll) = (periods.monitor_period, periods.eviction_poll);
+        let first = self.first_tick(now, monitor_period, generation, Clock::NodeMonitor);
         self.cluster.lifecycle.begins(first, self.first_tick(now, poll, generation, Clock::TaintPoll));
         self.cluster.taint_alarm = None;
         calendar.schedule(first, Event::NodeLifecycle(generation, NodeLifecycleClock::Monitor));
         self.taint_eviction_begins(now, calendar);
     }
 
-    /// A clock of the controller.
+    /// Handles a timer of the controller.
     #[cold]
     pub(crate) fn node_lifecycle(
         &mut self,
@@ -68,7 +68,7 @@ impl World {
         }
     }
 
-    /// A heartbeat is in etcd.
+    /// Applies a committed heartbeat.
     #[inline]
     pub(crate) fn heartbeat(&mut self, now: SimTime, node: NodeId) {
         let seen = now + self.watch_delay(Watcher::Heartbeat(node));
@@ -76,19 +76,19 @@ impl World {
     }
 
     fn look_at_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let look = &mut self.cluster.look;
-        look.clear();
-        self.cluster.lifecycle.look(now, look);
+        let pass = &mut self.cluster.look;
+        pass.clear();
+        self.cluster.lifecycle.look(now, pass);
         let keys = &mut self.cluster.work[LIFECYCLE.index()];
-        look.expired.iter().for_each(|node| keys.add(node.0 << 1));
-        look.reachable.iter().for_each(|node| keys.add(node.0 << 1 | REACHABLE));
+        pass.expired.iter().for_each(|node| keys.add(node.0 << 1));
+        pass.reachable.iter().for_each(|node| keys.add(node.0 << 1 | REACHABLE));
         self.cluster.lifecycle.take_unfinished().into_iter().for_each(|key| keys.add(key));
         self.work(now, LIFECYCLE, calendar);
         self.await_taints(now, calendar);
         self.look_may_end(now, calendar);
     }
 
-    /// Once the workers are idle, the look judges the zones; it ends when what follows from that is done too.
+    /// Updates the zone states once the workers are idle, and ends the pass once the resulting work is done too.
     fn look_may_end(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CONTROLLERS) else { return };
         if !self.cluster.work[LIFECYCLE.index()].is_idle() {
@@ -103,32 +103,32 @@ impl World {
     }
 
     fn judge_zones(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let mut look = std::mem::take(&mut self.cluster.look);
-        let found = look.reachable.len();
-        self.cluster.lifecycle.judge_zones(now, &mut look);
-        self.note_zones(now, &look);
-        look.zones.clear();
-        look.all_dark = None;
+        let mut pass = std::mem::take(&mut self.cluster.look);
+        let found = pass.reachable.len();
+        self.cluster.lifecycle.judge_zones(now, &mut pass);
+        self.note_zones(now, &pass);
+        pass.zones.clear();
+        pass.all_dark = None;
         let keys = &mut self.cluster.work[LIFECYCLE.index()];
-        look.reachable[found..].iter().for_each(|node| keys.add(node.0 << 1 | REACHABLE));
-        self.cluster.look = look;
+        pass.reachable[found..].iter().for_each(|node| keys.add(node.0 << 1 | REACHABLE));
+        self.cluster.look = pass;
         self.work(now, LIFECYCLE, calendar);
         self.await_taints(now, calendar);
     }
 
-    /// A worker takes a node that a look found. Whether it waits for answers.
+    /// Updates a node that a monitor pass has found. Returns whether requests are in flight.
     pub(crate) fn sync_node(&mut self, now: SimTime, key: u32, calendar: &mut Calendar) -> bool {
         let node = NodeId(key >> 1);
         if key & REACHABLE == 0 && !self.cluster.lifecycle.is_given_up(node, now) {
             return false;
         }
         let state = &self.cluster.nodes[node.index()];
-        let bears_taints = match state.ready() {
+        let has_taints = match state.ready() {
             Some(Ready::True) => state.is_tainted(),
-            _ => state.is_tainted_no_execute(), // the other one stays with its condition
+            _ => state.is_tainted_no_execute(), // The NoSchedule taint stays while the node is not Ready.
         };
         let (op, cause) = match (key & REACHABLE, state.ready()) {
-            (REACHABLE, _) if bears_taints => (ApiOp::RemoveTaints(node), state.story),
+            (REACHABLE, _) if has_taints => (ApiOp::RemoveTaints(node), state.story),
             (0, Some(Ready::True | Ready::False)) => (ApiOp::MarkNotReady(node), self.trouble_of(node)),
             (0, Some(Ready::Unknown)) => return self.mark_pods(now, node, calendar),
             _ => return false,
@@ -137,7 +137,7 @@ impl World {
         true
     }
 
-    /// A worker has an answer about its node: the next pod follows, or it is done.
+    /// Continues the update of a node after a response: marks its next pod unready, or ends the sync.
     pub(crate) fn node_answered(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
         let (node, kind) = match op {
             ApiOp::MarkNotReady(node) | ApiOp::MarkPodNotReady(_, node) => (node, 0),
@@ -145,7 +145,7 @@ impl World {
             _ => unreachable!("only orders of a look come here"),
         };
         let key = node.0 << 1 | kind;
-        let goes_on = succeeded
+        let continues = succeeded
             && match op {
                 ApiOp::MarkNotReady(_) => {
                     self.node_may_be_queued(now, node, calendar);
@@ -154,7 +154,7 @@ impl World {
                 ApiOp::MarkPodNotReady(..) => self.mark_next_pod(now, node, calendar),
                 _ => false,
             };
-        if goes_on {
+        if continues {
             return;
         }
         if !succeeded {
@@ -165,18 +165,18 @@ impl World {
         self.look_may_end(now, calendar);
     }
 
-    /// The API holds a node for Unknown by now. Whether its own look queues it for the taint, or the next one, depends on
-    /// the version of the controller.
+    /// Queues a node that was just marked Unknown for its taint, if the controller's version does not wait for the next
+    /// pass.
     fn node_may_be_queued(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some((server, _)) = self.leader(CONTROLLERS) else { return };
-        let at_once = self.model.parameters.node_lifecycle.taints_at_once;
-        if at_once.holds(self.api.fleet.at(server).kind.minor, 34) {
+        let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
+        if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
             self.cluster.lifecycle.queue(node);
             self.await_taints(now, calendar);
         }
     }
 
-    /// A worker begins to mark the pods of a node not ready that the API calls so. Whether there is one.
+    /// Starts marking a node's Ready pods as unready (`MarkPodsNotReady`). Returns whether there are any.
     fn mark_pods(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         let pods = self.cluster.nodes[node.index()].pods().iter().rev();
         let ready = pods.copied().filter(|pod| self.cluster.pods[pod.index()].is_ready()).collect();
@@ -195,40 +195,40 @@ impl World {
         true
     }
 
-    /// Why a node's heartbeats do not arrive: its own death, or the trouble of its kubelet's connection.
+    /// Returns the cause of a node's missing heartbeats: the node's own failure, or that of its kubelet's connection.
     fn trouble_of(&self, node: NodeId) -> Cause {
         let state = &self.cluster.nodes[node.index()];
         let kubelet = self.clients.kubelets.get(node.index()).filter(|_| state.lives());
         let Some(connection) = kubelet.map(|kubelet| self.connections.at(kubelet.connection)) else {
             return state.story;
         };
-        let on_the_way = match connection.state {
+        let path_cause = match connection.state {
             ConnectionState::Open { silent: Some((_, cause)), .. } => cause,
             ConnectionState::Dialing { address, .. } => self.cause_at(connection.origin, address),
             _ => None,
         };
-        on_the_way.or(connection.cause).or(self.api.sts.cause())
+        path_cause.or(connection.cause).or(self.api.sts.cause())
     }
 
-    fn note_zones(&mut self, now: SimTime, look: &Look) {
+    fn note_zones(&mut self, now: SimTime, pass: &Look) {
         let mut last = None;
-        for &(zone, before, after) in &look.zones {
+        for &(zone, before, after) in &pass.zones {
             let name = self.zone_name(zone);
-            let heals = matches!((before, after), (_, ZoneState::Normal) | (ZoneState::Full, ZoneState::Partial));
-            let relief = if heals { self.relief_of(zone, look) } else { None };
-            let cause = relief.or_else(|| self.trouble_in(zone, look));
+            let is_recovery = matches!((before, after), (_, ZoneState::Normal) | (ZoneState::Full, ZoneState::Partial));
+            let recovery_cause = if is_recovery { self.relief_of(zone, pass) } else { None };
+            let cause = recovery_cause.or_else(|| self.trouble_in(zone, pass));
             let kind = match after {
                 ZoneState::Normal => EventKind::ZoneNormal,
                 ZoneState::Partial => EventKind::ZonePartial,
                 ZoneState::Full => EventKind::ZoneFull,
             };
-            let weight = if self.is_routine(zone, heals) { Weight::Detail } else { Weight::Step };
-            let fact = self.metrics.timeline.record(now, weight, cause, kind, zone, || {
+            let weight = if self.is_routine(zone, is_recovery) { Weight::Detail } else { Weight::Step };
+            let event = self.metrics.timeline.record(now, weight, cause, kind, zone, || {
                 format!("the node lifecycle controller changes zone {name} from {} to {}", before.name(), after.name())
             });
-            last = fact.or(last);
+            last = event.or(last);
         }
-        match look.all_dark {
+        match pass.all_dark {
             Some(true) => {
                 self.metrics.timeline.record(now, Weight::Turn, last, EventKind::EvictionsStop, (), || {
                     "all nodes in all zones are NotReady, so the node lifecycle controller stops evicting pods"
@@ -246,9 +246,10 @@ impl World {
         }
     }
 
-    /// Whether a zone counts as disrupted only since its nodes have yet to start, or are drained and gone; or no longer does.
-    fn is_routine(&self, zone: ZoneId, heals: bool) -> bool {
-        if heals {
+    /// Returns whether a change of zone state is due only to nodes that are still starting or were drained, or ends
+    /// such a state.
+    fn is_routine(&self, zone: ZoneId, is_recovery: bool) -> bool {
+        if is_recovery {
             let disruptions = [EventKind::ZoneFull, EventKind::ZonePartial];
             return self.metrics.timeline.latest_weight(zone, &disruptions) == Some(Weight::Detail);
         }
@@ -257,51 +258,53 @@ impl World {
         missing.all(|node| !node.has_been_ready() || node.is_retired() || node.is_deleted())
     }
 
-    /// Why nodes of a zone are NotReady: the zone's own trouble, that of the nodes which this look found, or that of
-    /// its first unhealthy node.
-    fn trouble_in(&self, zone: ZoneId, look: &Look) -> Cause {
-        let dark = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
-        let mut found = look.expired.iter().filter(|node| self.cluster.zone_of(**node) == zone);
+    /// Returns the cause of a zone's disruption: a zone outage, or else the cause of a node that expired in this pass,
+    /// or else that of the zone's first unhealthy node.
+    fn trouble_in(&self, zone: ZoneId, pass: &Look) -> Cause {
+        let outage = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
+        let mut found = pass.expired.iter().filter(|node| self.cluster.zone_of(**node) == zone);
         let is_unhealthy = |node: &&Node| node.zone == zone && (!node.lives() || node.ready() != Some(Ready::True));
         let mut unhealthy = self.cluster.nodes.iter().filter(is_unhealthy);
-        dark.or_else(|| found.find_map(|node| self.trouble_of(*node))).or_else(|| unhealthy.find_map(|node| node.story))
+        outage
+            .or_else(|| found.find_map(|node| self.trouble_of(*node)))
+            .or_else(|| unhealthy.find_map(|node| node.story))
     }
 
-    /// Why nodes of a zone are Ready again: the story of the first that this look found.
-    fn relief_of(&self, zone: ZoneId, look: &Look) -> Cause {
-        let mut found = look.reachable.iter().filter(|node| self.cluster.zone_of(**node) == zone);
+    /// Returns the cause of a zone's recovery: that of the first recovered node in this pass.
+    fn relief_of(&self, zone: ZoneId, pass: &Look) -> Cause {
+        let mut found = pass.reachable.iter().filter(|node| self.cluster.zone_of(**node) == zone);
         found.find_map(|node| self.cluster.nodes[node.index()].story)
     }
 
-    /// A node's Ready condition is Unknown: it is closed for new pods, and its pods count as not ready.
+    /// Applies a Ready condition of Unknown, which closes the node to new pods.
     pub(crate) fn node_is_given_up(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
-        let was = self.cluster.nodes[node.index()].ready();
+        let previous = self.cluster.nodes[node.index()].ready();
         if !self.cluster.nodes[node.index()].is_given_up() {
             return;
         }
         self.cluster.lifecycle.condition(node, Some(Ready::Unknown));
         self.volumes_of_node_change(now, node, calendar);
         self.cluster.placement.set_open(node, false);
-        let lives = self.cluster.nodes[node.index()].lives();
-        self.cluster.probe.node_is_given_up(now, node, &self.cluster.nodes[node.index()], was);
-        let story = self.note_given_up(now, node, lives, cause);
-        self.cluster.nodes[node.index()].story = story;
+        let is_running = self.cluster.nodes[node.index()].lives();
+        self.cluster.probe.node_is_given_up(now, node, &self.cluster.nodes[node.index()], previous);
+        let event = self.note_given_up(now, node, is_running, cause);
+        self.cluster.nodes[node.index()].story = event;
         self.observe_pods_on(now, node);
         if self.cluster.nodes[node.index()].is_tainted_no_execute() {
             self.sync_condition_taint(now, node, calendar);
         }
         self.node_falls_ill(now, node, calendar);
-        if lives {
-            self.status_differs(now, node, story, calendar);
+        if is_running {
+            self.status_differs(now, node, event, calendar);
         } else if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
             self.cluster.cloud_nodes.notice(node);
         }
     }
 
-    fn note_given_up(&mut self, now: SimTime, node: NodeId, lives: bool, cause: Cause) -> Cause {
+    fn note_given_up(&mut self, now: SimTime, node: NodeId, is_running: bool, cause: Cause) -> Cause {
         let zone = self.cluster.zone_of(node);
         let name = self.zone_name(zone);
-        let (weight, kind, text) = match lives {
+        let (weight, kind, text) = match is_running {
             true => (
                 Weight::Step,
                 EventKind::NodeNotReadyFalsely,
@@ -317,20 +320,20 @@ impl World {
         self.metrics.timeline.record(now, weight, cause, kind, zone, || text).or(cause)
     }
 
-    /// A pod of a node that is not Ready counts as not ready. A living kubelet that learns of it says that it is.
+    /// Marks a pod of a NotReady node as unready. A running kubelet that observes this reports the pod Ready again.
     pub(crate) fn pod_is_marked(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].node != Some(node) {
             return;
         }
         self.readiness_changes(now, pod, false, calendar);
         if self.kubelet_hears(node) && self.cluster.pods[pod.index()].containers() == Containers::Running {
-            let heard = now + self.watch_delay(Watcher::Pod(pod));
-            let life = self.cluster.pods[pod.index()].life();
-            calendar.schedule(heard, Event::Pod(pod, life, PodStep::Seen));
+            let observed_at = now + self.watch_delay(Watcher::Pod(pod));
+            let generation = self.cluster.pods[pod.index()].life();
+            calendar.schedule(observed_at, Event::Pod(pod, generation, PodStep::Seen));
         }
     }
 
-    /// Sets the alarm for the queues of nodes to taint, if something can come of it.
+    /// Sets the timer for the next poll of the taint queues, if a node can be tainted then.
     pub(crate) fn await_taints(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CONTROLLERS) else { return };
         let Some(due) = self.cluster.lifecycle.next_taint(now) else { return };
@@ -353,7 +356,7 @@ impl World {
         self.await_taints(now, calendar);
     }
 
-    /// A node bears the NoExecute taint: its pods' tolerations begin to run.
+    /// Applies a committed NoExecute taint, which starts the toleration timers of the node's pods.
     pub(crate) fn node_is_tainted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         if !self.cluster.nodes[node.index()].is_tainted_now() {
             return;
@@ -376,7 +379,7 @@ impl World {
                 let text = format!("node in {name} is tainted unreachable: {}", self.describe_evictions(UNREACHABLE));
                 (Weight::Step, EventKind::NodeTainted, text)
             }
-            // So begins every node: until its network is ready, it takes only pods that tolerate that.
+            // Every node starts like this: until its network is ready, it takes only pods that tolerate the taint.
             (false, true) => {
                 let text = format!("new node in {name} is tainted not-ready until it becomes Ready");
                 (Weight::Detail, EventKind::NodeNewNotReady, text)
@@ -386,22 +389,22 @@ impl World {
                 (Weight::Step, EventKind::NodeTaintedNotReady, text)
             }
         };
-        let story = self.metrics.timeline.record(now, weight, cause, kind, zone, || text);
-        self.cluster.nodes[node.index()].story = story.or(cause);
+        let event = self.metrics.timeline.record(now, weight, cause, kind, zone, || text);
+        self.cluster.nodes[node.index()].story = event.or(cause);
         self.observe_pods_on(now, node);
         self.sync_condition_taint(now, node, calendar);
     }
 
-    /// When pods leave a node with a built-in taint, for the timeline: after `5m`, or `30s to 5m` where workloads differ.
+    /// Describes when pods are evicted for a built-in taint: after `5m`, or `30s to 5m` if workloads differ.
     fn describe_evictions(&self, key: &str) -> String {
         match self.controllers.taint_eviction.toleration_range(key) {
-            Some((least, most)) if least == most => format!("its pods are evicted after {least}"),
-            Some((least, most)) => format!("its pods are evicted after {least} to {most}"),
+            Some((shortest, longest)) if shortest == longest => format!("its pods are evicted after {shortest}"),
+            Some((shortest, longest)) => format!("its pods are evicted after {shortest} to {longest}"),
             None => "its pods tolerate the taint and are not evicted".to_owned(),
         }
     }
 
-    /// The taints of a node are gone: what had not been evicted stays.
+    /// Applies the removal of a node's taints, which cancels pending evictions.
     pub(crate) fn node_is_untainted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].is_untainted();
         self.observe_pods_on(now, node);
@@ -409,10 +412,10 @@ impl World {
         self.node_may_open(now, node, calendar);
     }
 
-    /// The scheduler may use a node if its condition and taints allow.
+    /// Opens a node to the scheduler if its condition and taints allow, and closes it otherwise.
     pub(crate) fn node_may_open(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_micro_vm(node) {
-            return; // its pod is bound to it by Fargate
+            return; // Fargate binds its own pod to the node.
         }
         let is_open = self.cluster.nodes[node.index()].is_schedulable();
         if self.cluster.placement.set_open(node, is_open) && is_open {

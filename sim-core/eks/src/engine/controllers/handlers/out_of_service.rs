@@ -1,9 +1,9 @@
-//! What people do about nodes that do not come back, so that nobody has to wait for them:
+//! Manual recovery from nodes that do not come back (non-graceful node shutdown):
 //!
 //! ```text
-//! taint out-of-service -> the taint eviction deletes the node's pods at once: Terminating -> the next look of the pod
-//!     garbage collector: gone -> their volumes are detached by force, at once
-//! kubectl delete --force -> a Terminating pod is gone; its volume waits for its unmount as ever
+//! out-of-service taint -> taint eviction deletes the pods immediately -> Terminating
+//!     -> the next pod GC pass removes them -> their volumes are force-detached immediately
+//! kubectl delete --force -> a Terminating pod is removed; its volume still waits for the unmount
 //! ```
 //!
 //! Pods that tolerate the taint stay, as those of aws-node and kube-proxy do.
@@ -23,26 +23,26 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Somebody taints the nodes of a zone that are not Ready as out of service (`true`), or takes that taint away again.
+    /// Adds the out-of-service taint to a zone's NotReady nodes, or removes it if `add` is false.
     pub(crate) fn put_out_of_service(
         &mut self,
         now: SimTime,
         index: u32,
         zone: ZoneId,
-        out: bool,
+        add: bool,
         calendar: &mut Calendar,
     ) {
-        let is_meant = |node: &Node| match out {
+        let is_target = |node: &Node| match add {
             true => node.ready().is_some_and(|ready| ready != Ready::True) && !node.is_out_of_service(),
             false => node.is_out_of_service(),
         };
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
         let nodes: Vec<NodeId> =
-            all.filter(|(_, node)| node.zone == zone && is_meant(node)).map(|(id, _)| id).collect();
+            all.filter(|(_, node)| node.zone == zone && is_target(node)).map(|(id, _)| id).collect();
         let (name, count) = (self.zone_name(zone), nodes.len());
         if count == 0 {
-            // At the end there is nothing to report: the nodes have been replaced meanwhile.
-            if out {
+            // A removal without targets is not reported: the nodes have been replaced by then.
+            if add {
                 self.no_target(
                     now,
                     index,
@@ -51,25 +51,26 @@ impl World {
             }
             return;
         }
-        let what = if out { "adds the out-of-service taint to" } else { "removes the out-of-service taint from" };
-        let note = || format!("an administrator {what} {} in {name}", counted(count, "node"));
-        let subject = u64::from(index) << 1 | u64::from(out);
-        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeOutOfService, subject, note);
+        let action = if add { "adds the out-of-service taint to" } else { "removes the out-of-service taint from" };
+        let message = || format!("an administrator {action} {} in {name}", counted(count, "node"));
+        let subject = u64::from(index) << 1 | u64::from(add);
+        let cause =
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeOutOfService, subject, message);
         for node in nodes {
-            self.order(now, ApiOp::SetOutOfService(node, out), cause, calendar);
+            self.order(now, ApiOp::SetOutOfService(node, add), cause, calendar);
         }
     }
 
-    /// The taint of a node is in the API, or is no more.
+    /// Applies a committed addition or removal of the out-of-service taint.
     pub(crate) fn node_is_put_out(
         &mut self,
         now: SimTime,
         node: NodeId,
-        out: bool,
+        is_tainted: bool,
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.cluster.nodes[node.index()].puts_out_of_service(out);
+        self.cluster.nodes[node.index()].puts_out_of_service(is_tainted);
         self.controllers.taint_eviction.remove_built_in(node, OUT_OF_SERVICE);
         if !self.cluster.nodes[node.index()].is_out_of_service() {
             self.cluster.pod_gc.is_in_service(node);
@@ -84,7 +85,7 @@ impl World {
         self.volumes_of_node_change(now, node, calendar);
     }
 
-    /// The pods that the collector's look finds Terminating on nodes that are out of service and not Ready.
+    /// Returns the terminating pods on NotReady nodes that are out of service, each with its cause.
     pub(crate) fn terminating_out_of_service(&self) -> Vec<(PodId, Cause)> {
         let nodes = self.cluster.pod_gc.out_of_service();
         let nodes = nodes.map(|node| &self.cluster.nodes[node.index()]);
@@ -93,21 +94,23 @@ impl World {
         pods.filter(|(pod, _)| self.cluster.pods[pod.index()].object() == Object::Terminating).collect()
     }
 
-    /// Somebody deletes the pods of a workload by force that are Terminating.
+    /// Force-deletes the terminating pods of a workload.
     pub(crate) fn force_delete(&mut self, now: SimTime, index: u32, workload: WorkloadId, calendar: &mut Calendar) {
         let pods = (0..self.cluster.pods.len() as u32).map(PodId);
-        let is_meant = |pod: &PodId| {
+        let is_target = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
             state.deployment == workload && state.object() == Object::Terminating
         };
-        let pods: Vec<PodId> = pods.filter(is_meant).collect();
+        let pods: Vec<PodId> = pods.filter(is_target).collect();
         if pods.is_empty() {
             return self.no_target(now, index, "force deletion has no effect: no pod is Terminating");
         }
         let (name, count) = (self.model.workload_name(workload.index()), pods.len());
-        let note = || format!("an administrator force-deletes {}", counted(count, &format!("Terminating {name} pod")));
+        let message =
+            || format!("an administrator force-deletes {}", counted(count, &format!("Terminating {name} pod")));
         let involved = Involved::from(workload).with_key(u64::from(index));
-        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::PodForceDeleted, involved, note);
+        let cause =
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::PodForceDeleted, involved, message);
         for pod in pods {
             self.order(now, ApiOp::DeletePodNow(pod), cause, calendar);
         }

@@ -1,7 +1,7 @@
-//! A HorizontalPodAutoscaler at work, every fifteen seconds:
+//! The HorizontalPodAutoscaler controller, which syncs every 15 seconds by default:
 //!
 //! ```text
-//! load -> metrics-server scrapes -> a worker: ReadMetrics -> ratio and policies -> ScaleDeployment -> its controller
+//! load -> metrics-server scrape -> sync: ReadMetrics -> usage ratio and policies -> ScaleDeployment
 //! ```
 
 mod readings;
@@ -19,7 +19,8 @@ const AUTOSCALERS: Controller = Controller::HorizontalPodAutoscaler;
 const PHASE: Purpose = Purpose::new("autoscaler/phase");
 
 impl World {
-    /// The controller begins: it looks at every autoscaler within its first period, and remembers nothing.
+    /// Starts the controller for a new leader, without history. Each autoscaler syncs at a random phase of the first
+    /// period.
     pub(crate) fn autoscalers_begin(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         let period = self.model.parameters.hpa.sync_period;
         for (index, spec) in self.model.pod_autoscalers().into_iter().enumerate() {
@@ -31,33 +32,33 @@ impl World {
         }
     }
 
-    /// The load on a workload changes.
+    /// Sets the CPU load on a workload.
     pub(crate) fn load_changes(&mut self, now: SimTime, index: u32, deployment: WorkloadId, milli_cpu: u64) {
         let name = &self.model.deployments[deployment.index()].name;
-        let note = || format!("CPU load on {name} changes to {milli_cpu}m");
+        let message = || format!("CPU load on {name} changes to {milli_cpu}m");
         let involved = Involved::from(deployment).with_key(u64::from(index));
-        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, message);
         let load = &mut self.cluster.loads[deployment.index()];
         load.changes(now, milli_cpu);
         load.story = cause;
         self.cpu_follows_load(now);
     }
 
-    /// A worker takes an autoscaler: it asks for metrics first. Returns whether it waits for an answer.
+    /// Syncs an autoscaler, starting with its metrics request. Returns whether a request is in flight.
     pub(crate) fn sync_autoscaler(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
-        let Some(answered) = self.read_metrics_at_once(now, deployment) else {
+        let Some(response_time) = self.read_metrics_at_once(now, deployment) else {
             let cause = self.cluster.loads[deployment.index()].story;
             self.order(now, ApiOp::ReadMetrics(deployment), cause, calendar);
             return true;
         };
         let scales = self.scale_by_metrics(now, deployment, true, calendar);
         if !scales {
-            self.await_next_sync(answered, deployment, calendar);
+            self.await_next_sync(response_time, deployment, calendar);
         }
         scales
     }
 
-    /// The metrics have come, or not.
+    /// Continues a sync after its metrics request has succeeded or failed.
     pub(crate) fn metrics_answered(
         &mut self,
         now: SimTime,
@@ -70,16 +71,16 @@ impl World {
         }
     }
 
-    /// The autoscaler orders another number of pods if it wants one. Returns whether it does.
+    /// Sends a scale request if the desired replicas differ from the current ones, and returns whether they do.
     fn scale_by_metrics(
         &mut self,
         now: SimTime,
         deployment: WorkloadId,
-        are_read: bool,
+        has_metrics: bool,
         calendar: &mut Calendar,
     ) -> bool {
         let current = self.cluster.deployments[deployment.index()].wanted();
-        let readings = if are_read { self.autoscaler_readings(now, deployment) } else { Readings::default() };
+        let readings = if has_metrics { self.autoscaler_readings(now, deployment) } else { Readings::default() };
         let defaults = self.autoscaler_defaults();
         let replicas = self.cluster.autoscalers[deployment.index()].sync(now, current, readings, defaults);
         if replicas != current {
@@ -98,18 +99,18 @@ impl World {
         }
     }
 
-    /// A worker is done with an autoscaler.
+    /// Ends the sync of an autoscaler.
     pub(crate) fn autoscaler_answered(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
         self.await_next_sync(now, deployment, calendar);
         self.sync_ends(now, AUTOSCALERS, deployment.0, true, calendar);
     }
 
-    /// A sync ends at a time, and the next one comes a period later.
+    /// Records a sync that ends at `end`, and schedules the next one a period later.
     fn await_next_sync(&mut self, end: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
         let (replicas, defaults) = (self.cluster.deployments[deployment.index()].wanted(), self.autoscaler_defaults());
         self.cluster.autoscalers[deployment.index()].finish_sync(end, replicas, defaults);
         let Some((_, generation)) = self.leader(AUTOSCALERS.component()) else { return };
-        let again = end + self.model.parameters.hpa.sync_period;
-        calendar.schedule(again, Event::Work(AUTOSCALERS, deployment.0, generation));
+        let next_sync = end + self.model.parameters.hpa.sync_period;
+        calendar.schedule(next_sync, Event::Work(AUTOSCALERS, deployment.0, generation));
     }
 }

@@ -1,4 +1,5 @@
-//! The end of pods whose Node is deleted, or out of service: quarantine of the node -> a look of the collector -> ForceDeletePod.
+//! The pod garbage collector, which force-deletes the pods of deleted and out-of-service nodes, and excess terminated
+//! pods.
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::Clock;
@@ -10,7 +11,7 @@ use sim_kernel::SimTime;
 const CONTROLLERS: Component = Component::ControllerManager;
 
 impl World {
-    /// The collector begins; every quarantine starts again.
+    /// Starts the collector for a new leader, which restarts every quarantine.
     pub(crate) fn pod_gc_begins(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         self.cluster.pod_gc.begins();
         let period = self.model.parameters.controllers.pod_gc_period;
@@ -18,8 +19,7 @@ impl World {
         calendar.schedule(first, Event::PodGcTick(generation));
     }
 
-    /// It looks for pods that have ended beyond its threshold, for those of nodes that no longer exist, and for
-    /// Terminating ones of nodes out of service.
+    /// Runs one pass over excess terminated pods, terminating pods on out-of-service nodes, and orphaned pods.
     #[cold]
     pub(crate) fn pod_gc_tick(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         if !self.acts(CONTROLLERS, generation) {

@@ -17,7 +17,7 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Whether a request creates a pod that a quota refuses. A refusal is recorded in the timeline.
+    /// Returns whether a quota refuses the pod that a request creates, and records a refusal in the timeline.
     pub(crate) fn quota_refuses(&mut self, now: SimTime, op: ApiOp, cause: Cause) -> bool {
         let Some(workload) = self.creates_pod_of(op) else { return false };
         let pods = &self.cluster.pods;
@@ -32,7 +32,8 @@ impl World {
         true
     }
 
-    /// Whether concurrent creations took the rest of a quota after this one was admitted. Its controller then tries again.
+    /// Returns whether concurrent creations used up a quota after this request was admitted. If so, its controller
+    /// retries.
     pub(crate) fn quota_was_taken(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) -> bool {
         if !self.quota_refuses(now, op, cause) {
             return false;
@@ -56,7 +57,7 @@ impl World {
         }
     }
 
-    /// Stops charging the pods that end.
+    /// Stops charging a pod that finishes or is deleted.
     pub(crate) fn update_quota_usage(&mut self, now: SimTime, pod: PodId, change: PodChange) {
         let workload: WorkloadId = self.cluster.pods[pod.index()].deployment;
         let quotas = &mut self.controllers.quotas;

@@ -1,8 +1,8 @@
-//! A ReplicaSet that has too few or too many pods:
+//! The ReplicaSet controller:
 //!
 //! ```text
-//! heard -> a worker syncs it -> CreatePod x 1, 2, 4 ... (each batch once the last has succeeded) -> its status -> done
-//!                            -> DeleteReplica, all that are too many                             ->
+//! watch event -> sync -> CreatePod x 1, 2, 4 ... (each batch after the last has succeeded) -> status update
+//!                     -> DeleteReplica for all excess pods                                 -> status update
 //! ```
 
 use crate::api_op::ApiOp;
@@ -18,13 +18,13 @@ use sim_kernel::SimTime;
 const REPLICA_SETS: Controller = Controller::ReplicaSet;
 
 impl World {
-    /// The controller of a set, which a StatefulSet has of its own, will hear of a change of it or of one of its pods.
+    /// Notifies the ReplicaSet or StatefulSet controller that a set or one of its pods has changed.
     pub(crate) fn replica_set_hears(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) {
         let is_stateful = self.cluster.replica_sets[set.index()].is_stateful;
         self.controller_hears(now, if is_stateful { Controller::StatefulSet } else { REPLICA_SETS }, set.0, calendar);
     }
 
-    /// A worker looks at a ReplicaSet. Whether it waits for answers.
+    /// Syncs a ReplicaSet. Returns whether requests are in flight.
     pub(crate) fn sync_replica_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let burst = self.model.parameters.controllers.replica_set_burst as u32;
         let pods = &self.cluster.pods;
@@ -49,7 +49,7 @@ impl World {
         }
     }
 
-    /// Orders the next batch of pods. Whether there is one.
+    /// Sends the next batch of pod creations of a ReplicaSet or StatefulSet. Returns whether there was one.
     fn create_batch(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let cause = self.story_of(set);
         let state = &mut self.cluster.replica_sets[set.index()];
@@ -61,17 +61,18 @@ impl World {
         batch > 0
     }
 
-    /// Orders the status of a ReplicaSet, if it has changed. Whether it has.
+    /// Sends a status update of a ReplicaSet or StatefulSet if the status has changed, and returns whether it has.
     fn report_replica_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
-        let must_tell = self.cluster.replica_sets[set.index()].must_tell();
-        if must_tell {
+        let has_changed = self.cluster.replica_sets[set.index()].must_tell();
+        if has_changed {
             let cause = self.story_of(set);
             self.order(now, ApiOp::ReportReplicaSet(set), cause, calendar);
         }
-        must_tell
+        has_changed
     }
 
-    /// A request of a sync has ended: the next batch follows, then the status, then the worker is free.
+    /// Continues a ReplicaSet or StatefulSet sync after a response: creates the next batch, then updates the status,
+    /// then ends the sync.
     pub(crate) fn replica_set_answered(
         &mut self,
         now: SimTime,
@@ -90,7 +91,7 @@ impl World {
         }
     }
 
-    /// The status of a ReplicaSet is in the API: its Deployment will hear of it.
+    /// Applies a committed status update, and notifies the Deployment controller.
     pub(crate) fn replica_set_is_reported(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) {
         let state = &mut self.cluster.replica_sets[set.index()];
         state.tells();
@@ -98,7 +99,7 @@ impl World {
         self.controller_hears(now, Controller::Deployment, deployment.0, calendar);
     }
 
-    /// The size of a ReplicaSet is in the API.
+    /// Applies a committed change of a ReplicaSet's replicas.
     pub(crate) fn replica_set_is_scaled(
         &mut self,
         now: SimTime,
@@ -113,7 +114,7 @@ impl World {
         self.controller_hears(now, Controller::Deployment, deployment.0, calendar);
     }
 
-    /// A pod is created, and the scheduler will hear of it.
+    /// Adds a ReplicaSet's pod once its creation is committed.
     pub(crate) fn pod_is_created(&mut self, now: SimTime, set: ReplicaSetId, cause: Cause, calendar: &mut Calendar) {
         let pod = PodId(self.cluster.pods.len() as u32);
         let state = &mut self.cluster.replica_sets[set.index()];
@@ -130,7 +131,7 @@ impl World {
         self.replica_set_hears(now, set, calendar);
     }
 
-    /// A pod of a ReplicaSet or a StatefulSet changes.
+    /// Updates the owning ReplicaSet or StatefulSet after a pod has changed.
     pub(crate) fn replica_changes(
         &mut self,
         now: SimTime,
@@ -141,7 +142,7 @@ impl World {
     ) {
         match change {
             PodChange::Runs if self.cluster.pods[pod.index()].is_ready() => {
-                self.stateful_pod_is_ready(now, pod); // the API has held it for ready all the time
+                self.stateful_pod_is_ready(now, pod); // The API never saw the pod as unready.
             }
             PodChange::Readiness(ready) => {
                 let set = self.cluster.set_of(pod);
@@ -162,7 +163,7 @@ impl World {
         }
     }
 
-    /// A set has one pod fewer, and will replace it.
+    /// Stops counting a deleted or finished pod, and triggers its replacement.
     fn replica_is_lost(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.set_of(pod));
         let state = &mut self.cluster.replica_sets[set.index()];
@@ -175,13 +176,13 @@ impl World {
         self.replica_set_hears(now, set, calendar);
     }
 
-    /// A pod that its set no longer counted is gone: a StatefulSet, or a Recreate rollout, goes on only now.
+    /// Handles the removal of a terminating pod, which StatefulSets and Recreate rollouts wait for.
     fn terminated_replica_is_gone(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.set_of(pod));
         self.cluster.replica_sets[set.index()].is_rid_of_a_pod();
         if self.cluster.replica_sets[set.index()].is_stateful {
-            let story = &mut self.cluster.deployments[deployment.index()].story;
-            *story = cause.or(*story);
+            let last_cause = &mut self.cluster.deployments[deployment.index()].story;
+            *last_cause = cause.or(*last_cause);
             self.replica_set_hears(now, set, calendar);
         } else if self.controllers.rollout(deployment).strategy == UpdateStrategy::Recreate {
             self.controller_hears(now, Controller::Deployment, deployment.0, calendar);

@@ -1,13 +1,12 @@
-//! The objects of the cluster: what a committed write changes, what follows when a controller's request has ended, and
-//! how controllers send their requests.
+//! The control loop that all controllers share, and the dispatch of committed writes and responses to their handlers:
 //!
 //! ```text
-//! a change -> the controller hears -> its work queue -> a worker syncs the key -> order -> the client's rate limit
-//!     ^                                   ^---- back-off of the key <- an error <-  answered  <- call
-//!     '---------------------------------------------------------------------------- committed <---'
+//! change -> watch event -> work queue -> a worker syncs the key -> request -> client rate limit
+//!    ^                         ^---- backoff of the key <- error <- response <- API call
+//!    '---------------------------------------------------------- committed <------'
 //! ```
 //!
-//! What belongs to no key of a work queue (taints, evictions, bindings) is ordered again after a pause.
+//! Failed requests that belong to no work queue key (taints, evictions, bindings) are retried after a delay.
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
@@ -25,7 +24,7 @@ use sim_study::{Measure, Series};
 const PHASE: Purpose = Purpose::new("cluster/phase");
 
 impl World {
-    /// What the cluster's half measured.
+    /// Returns the metrics, time series and conservation checks of nodes, pods and controllers.
     pub(crate) fn cluster_measures(&mut self, end: SimTime) -> (Vec<Measure>, Vec<Series>, Vec<Balance>) {
         let stateful = self.cluster.stateful_sets.iter().filter_map(StatefulSet::updating_since);
         let rollout = self.cluster.deployments.iter().filter_map(Deployment::updating_since).chain(stateful).min();
@@ -38,8 +37,8 @@ impl World {
         (measures, series, balances)
     }
 
-    /// A component begins to act, with its lists and without memory. At time 0 it has been acting for long: its clocks
-    /// are somewhere in their rounds.
+    /// Starts the controllers of a component's new leader, from fresh lists and without the previous leader's state. At
+    /// time 0 their periodic timers start at a random phase.
     pub(crate) fn component_acts(&mut self, now: SimTime, component: Component, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(component) else { return };
         self.component_stops(component);
@@ -64,7 +63,7 @@ impl World {
         }
     }
 
-    /// A component ceases to act: what it had still to send is lost.
+    /// Drops the queued requests and keys of a component that has lost its leader.
     pub(crate) fn component_stops(&mut self, component: Component) {
         let is_lost = |of: &Controller| of.component() == component && *of != Controller::Drain;
         let parameters = self.parameters_of(self.kind_of_leader(component));
@@ -78,12 +77,12 @@ impl World {
         }
     }
 
-    /// The kind of the instance that a component's leader runs on; while nobody leads, what the control plane is.
+    /// Returns the instance kind that a component's leader runs on, or the control plane's kind if there is no leader.
     pub(crate) fn kind_of_leader(&self, component: Component) -> Kind {
         self.leader(component).map_or(self.api.fleet.kind(), |(server, _)| self.api.fleet.at(server).kind)
     }
 
-    /// A write of the cluster's half is in etcd.
+    /// Applies a write that etcd has committed to the cluster state.
     pub(crate) fn cluster_committed(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
         match op {
             ApiOp::RenewLease(node) => self.heartbeat(now, node),
@@ -116,7 +115,7 @@ impl World {
             }
             ApiOp::CreatePod(set) => self.pod_is_created(now, set, cause, calendar),
             ApiOp::CreateJobPod(id) => self.job_pod_is_created(now, id, cause, calendar),
-            ApiOp::UntrackPod(_) => {} // its object may go now
+            ApiOp::UntrackPod(_) => {} // This removes the finalizer, which is not modeled.
             ApiOp::ReportJob(id) => self.job_is_reported(now, id, calendar),
             ApiOp::DeleteJob(id) => self.job_is_deleted(now, id, cause, calendar),
             ApiOp::CreateStatefulPod(set) => self.stateful_pod_is_created(now, set, cause, calendar),
@@ -144,7 +143,7 @@ impl World {
             ApiOp::DeleteNode(node) => self.node_is_deleted(now, node, cause, calendar),
             ApiOp::BindPod(pod, node) => self.pod_is_bound(now, pod, node, calendar),
             ApiOp::BindToMicroVm(pod, node) => self.pod_is_bound_to_micro_vm(now, pod, node, calendar),
-            ApiOp::NominatePod(_) => {} // the scheduler knows
+            ApiOp::NominatePod(_) => {} // The scheduler has already recorded the nomination.
             ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) | ApiOp::AcquireLeadership(..) => {}
             ApiOp::ReportPodStarted(pod) => self.start_is_reported(now, pod),
             ApiOp::ReportPodFinished(pod) => self.pod_has_finished(now, pod, calendar),
@@ -161,7 +160,7 @@ impl World {
         }
     }
 
-    /// A request of the cluster's half has ended for its caller.
+    /// Passes the outcome of a request to the controller or kubelet that sent it.
     pub(crate) fn cluster_answered(
         &mut self,
         now: SimTime,
@@ -184,12 +183,12 @@ impl World {
         }
     }
 
-    /// A controller's request has ended.
+    /// Passes the outcome of a controller's request to its sync, or retries the request.
     fn order_answered(&mut self, now: SimTime, op: ApiOp, outcome: Outcome, cause: Cause, calendar: &mut Calendar) {
         let succeeded = outcome == Outcome::Succeeded;
         match op {
             ApiOp::EvictPod(pod) => self.eviction_answered(now, pod, outcome, calendar),
-            _ if outcome == Outcome::Abandoned => {} // Nobody waits for it any more.
+            _ if outcome == Outcome::Abandoned => {} // The caller is no longer waiting.
             ApiOp::CreatePod(set) | ApiOp::DeleteReplica(_, set) | ApiOp::ReportReplicaSet(set) => {
                 self.replica_set_answered(now, set, succeeded, calendar);
             }
@@ -230,7 +229,7 @@ impl World {
         }
     }
 
-    /// A controller has a request to send, as soon as its client lets it. Without a leader it is lost.
+    /// Queues a request in its controller's client. Without a leader the request is dropped.
     pub(crate) fn order(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
         let controller = op.controller().expect("only controllers order");
         if self.leader(controller.component()).is_some() || controller == Controller::Drain {
@@ -246,7 +245,7 @@ impl World {
         }
     }
 
-    /// A controller's next request may be sent.
+    /// Handles the timer of a controller's client, which can send its next request now.
     pub(crate) fn dispatch(&mut self, now: SimTime, controller: Controller, generation: u32, calendar: &mut Calendar) {
         if self.acts(controller.component(), generation) && self.cluster.clients[controller.index()].rings(now) {
             self.send_orders(now, controller, calendar);
@@ -264,16 +263,17 @@ impl World {
         }
     }
 
-    /// A controller will hear of a change, and put the key of its object into its work queue.
+    /// Sends a controller a watch event, which adds the object's key to its work queue after the watch delay.
     pub(crate) fn controller_hears(&mut self, now: SimTime, controller: Controller, key: u32, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(controller.component()) else { return };
         if self.cluster.work[controller.index()].announce(key) {
-            let heard = now + self.watch_delay(Watcher::Key(controller, key));
-            calendar.schedule(heard, Event::Work(controller, key, generation));
+            let observed_at = now + self.watch_delay(Watcher::Key(controller, key));
+            calendar.schedule(observed_at, Event::Work(controller, key, generation));
         }
     }
 
-    /// Puts a key into a controller's work queue at a later time, unless an earlier sync is already set (`AddAfter`).
+    /// Adds a key to a controller's work queue at a later time, unless an earlier sync is already scheduled
+    /// (`AddAfter`).
     pub(crate) fn sync_again_at(
         &mut self,
         now: SimTime,
@@ -290,7 +290,7 @@ impl World {
         }
     }
 
-    /// A key comes into a controller's work queue.
+    /// Adds a key to a controller's work queue, unless the leader has changed.
     pub(crate) fn work_comes(
         &mut self,
         now: SimTime,
@@ -305,10 +305,10 @@ impl World {
         }
     }
 
-    /// A controller's free workers take the keys that wait.
+    /// Lets a controller's free workers sync the queued keys.
     pub(crate) fn work(&mut self, now: SimTime, controller: Controller, calendar: &mut Calendar) {
         while let Some(key) = self.cluster.work[controller.index()].take() {
-            let waits = match controller {
+            let is_in_flight = match controller {
                 Controller::ReplicaSet => self.sync_replica_set(now, ReplicaSetId(key), calendar),
                 Controller::DaemonSet => self.sync_daemon_set(now, WorkloadId(key), calendar),
                 Controller::Job => self.sync_job(now, WorkloadId(key), calendar),
@@ -320,13 +320,13 @@ impl World {
                 Controller::Deployment => self.sync_deployment(now, WorkloadId(key), calendar),
                 _ => unreachable!("no other controller has a work queue"),
             };
-            if !waits {
+            if !is_in_flight {
                 self.cluster.work[controller.index()].done(key, true);
             }
         }
     }
 
-    /// The requests of a sync have ended: its worker is free, and the key comes again later if one of them failed.
+    /// Ends a sync whose requests have completed, and requeues the key with backoff if one of them failed.
     pub(crate) fn sync_ends(
         &mut self,
         now: SimTime,
@@ -338,24 +338,24 @@ impl World {
         if self.leader(controller.component()).is_none() {
             return;
         }
-        if let Some(pause) = self.cluster.work[controller.index()].done(key, succeeded) {
-            // With the time of a watch, so that keys that fail together do not come again at one instant.
-            let again = now + pause + self.watch_delay(Watcher::Key(controller, key));
-            self.sync_again_at(now, controller, key, again, calendar);
+        if let Some(backoff) = self.cluster.work[controller.index()].done(key, succeeded) {
+            // The watch delay acts as jitter, so that keys that fail together are not retried at the same instant.
+            let retry_at = now + backoff + self.watch_delay(Watcher::Key(controller, key));
+            self.sync_again_at(now, controller, key, retry_at, calendar);
         }
         self.work(now, controller, calendar);
     }
 
-    /// Whether the leader of a component with that generation acts.
+    /// Returns whether `generation` identifies a component's current leader.
     pub(crate) fn acts(&self, component: Component, generation: u32) -> bool {
-        self.leader(component).is_some_and(|(_, acting)| acting == generation)
+        self.leader(component).is_some_and(|(_, current)| current == generation)
     }
 
-    /// The first moment of a clock that a component's leader winds up now; at time 0 it has run for long. The clocks
-    /// of one leader are some moments apart, so that no two ever strike together.
+    /// Returns the first tick of a timer that a leader starts at `now`. At time 0 the phase is uniform over the period.
+    /// Later, timers start within a short startup delay, so that they never tick at the same instant.
     pub(crate) fn first_tick(&self, now: SimTime, period: SimDuration, generation: u32, clock: Clock) -> SimTime {
         let phase = self.key.draw(PHASE, clock as u64, u64::from(generation)).uniform();
-        let wind_up = self.model.parameters.controllers.wind_up;
-        now + if now == SimTime::ZERO { period } else { wind_up.min(period) }.scaled(phase)
+        let startup_delay = self.model.parameters.controllers.wind_up;
+        now + if now == SimTime::ZERO { period } else { startup_delay.min(period) }.scaled(phase)
     }
 }

@@ -11,14 +11,15 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 use std::sync::Arc;
 
-/// The ReplicaSet that is still to be created.
+/// The placeholder id of a ReplicaSet that is still to be created.
 pub(crate) const NEW: ReplicaSetId = ReplicaSetId(u32::MAX);
 
 /// ReplicaSets to create or scale, with their sizes.
 type Resizes = Vec<(ReplicaSetId, u32)>;
 
 impl World {
-    /// What a sync of a Deployment changes. Follows `syncDeployment` in `pkg/controller/deployment`.
+    /// Returns the ReplicaSets that a Deployment's sync creates or scales. Follows `syncDeployment` in
+    /// `pkg/controller/deployment`.
     pub(crate) fn resizes(
         &mut self,
         now: SimTime,
@@ -33,8 +34,10 @@ impl World {
         let bounds = Strategy::of_rollout(replicas, rollout);
         if rollout.strategy == UpdateStrategy::RollingUpdate && previous != replicas && state.updating_since().is_some()
         {
-            let most = |replicas: u32| replicas.saturating_add(Strategy::of_rollout(replicas, rollout).max_surge);
-            let scaled = changes(&parts, |parts| scale_proportionally(parts, replicas, most(previous), most(replicas)));
+            let max_total = |replicas: u32| replicas.saturating_add(Strategy::of_rollout(replicas, rollout).max_surge);
+            let scaled = changes(&parts, |parts| {
+                scale_proportionally(parts, replicas, max_total(previous), max_total(replicas))
+            });
             if !scaled.is_empty() {
                 return scaled;
             }
@@ -100,7 +103,7 @@ impl World {
         }
     }
 
-    /// The Service of a blue-green Rollout gets the selector of the promoted revision.
+    /// Points the Service of a blue-green Rollout at the promoted revision.
     fn switch_service(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let newest_first = self.cluster.deployments[id.index()].sets().iter().rev();
         let pods = newest_first.flat_map(|set| self.cluster.replica_sets[set.index()].pods()).copied();
@@ -115,26 +118,28 @@ impl World {
         matches!(strategy, Some(UpdateStrategy::Progressive(delivery)) if delivery.switches_service)
     }
 
-    /// Whether a pod of a blue-green Rollout has a revision that its Service does not select.
+    /// Returns whether a pod of a blue-green Rollout has a revision that its Service does not select.
     pub(crate) fn is_of_inactive_revision(&self, pod: PodId) -> bool {
         let pod = &self.cluster.pods[pod.index()];
         self.is_blue_green(pod.deployment) && pod.revision != self.controllers.stable_revision(pod.deployment)
     }
 
-    /// The key of one draw for all endpoints of a Service that has just switched: a kube-proxy applies them together.
+    /// Returns the random key shared by all endpoints of a Service that has just switched, since a kube-proxy applies
+    /// them together.
     pub(crate) fn service_switch_key(&self, id: WorkloadId) -> Option<(u64, u64)> {
         self.controllers.progress.get(&id).filter(|progress| progress.is_promoted && self.is_blue_green(id))?;
         Some((u64::from(id.0) << 32, u64::from(self.controllers.stable_revision(id))))
     }
 
-    /// When a Ready pod becomes available, if that is still to come (`IsPodAvailable`).
+    /// Returns when a Ready pod becomes available, if that is in the future (`IsPodAvailable`).
     pub(crate) fn becomes_available_at(&self, now: SimTime, pod: PodId) -> Option<SimTime> {
         let pod = &self.cluster.pods[pod.index()];
         let since = pod.ready_since.filter(|_| pod.is_ready())?;
         Some(since + self.controllers.rollout(pod.deployment).min_ready).filter(|at| *at > now)
     }
 
-    /// Counts the Ready pods that wait out their `minReadySeconds`, and has their controller sync when the next is done.
+    /// Counts the Ready pods that are within `minReadySeconds`, and schedules a sync for when the next becomes
+    /// available.
     pub(crate) fn await_min_ready(
         &mut self,
         now: SimTime,
@@ -155,7 +160,7 @@ impl World {
     }
 }
 
-/// The ReplicaSets whose size `resize` changes.
+/// Returns the ReplicaSets whose size `resize` changes.
 fn changes(parts: &[Part], resize: impl FnOnce(&mut [Part])) -> Resizes {
     let mut resized = parts.to_vec();
     resize(&mut resized);

@@ -1,7 +1,8 @@
-//! Which pods a ReplicaSet deletes when it has too many. Follows `getPodsToDelete` in `pkg/controller/replicaset` and
-//! `ActivePodsWithRanks` in `pkg/controller/controller_utils.go`.
+//! The choice of pods that a ReplicaSet deletes in a scale-down. Follows `getPodsToDelete` in
+//! `pkg/controller/replicaset` and `ActivePodsWithRanks` in `pkg/controller/controller_utils.go`.
 //!
-//! The pods are ranked once, so all pods of a crowded node can go together, whatever their topology spread constraints say.
+//! The pods are ranked once, so all pods of a crowded node can be deleted together, regardless of topology spread
+//! constraints.
 
 use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::world::World;
@@ -10,10 +11,10 @@ use sim_kernel::{Purpose, SimTime};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Stands for the UID, by which upstream breaks ties.
+/// Replaces the UID, by which upstream breaks ties.
 const UID: Purpose = Purpose::new("pod/uid");
 
-/// The fields are compared in this order, and the smallest goes first.
+/// The deletion order of a pod. Fields are compared in this order, and the smallest rank is deleted first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_bound: bool,
@@ -21,7 +22,7 @@ struct Rank {
     is_ready: bool,
     /// Active pods of the same Deployment on its node.
     pods_on_node: Reverse<u32>,
-    /// Only unready pods are compared by this: between Ready ones, the time that they have been Ready decides.
+    /// Compared only between unready pods. Ready pods are ordered by how long they have been Ready.
     restarts: Reverse<u32>,
     /// The binary logarithm of how long it has been Ready, or else of its age (`logarithmicRankDiff`).
     age: u32,
@@ -29,7 +30,7 @@ struct Rank {
 }
 
 impl World {
-    /// The `count` pods that a ReplicaSet deletes first.
+    /// Returns the `count` pods that a ReplicaSet deletes first.
     pub(crate) fn pods_to_delete(&self, now: SimTime, set: ReplicaSetId, count: u32) -> Vec<PodId> {
         let active_pods = |set: ReplicaSetId| {
             let pods = self.cluster.replica_sets[set.index()].pods().iter();
@@ -60,7 +61,7 @@ impl World {
     }
 }
 
-/// The node in the pod's spec. The scheduler assumes one earlier.
+/// Returns the node in the pod's spec, ignoring one that the scheduler has only assumed.
 fn bound_node(pod: &Pod) -> Option<NodeId> {
     pod.node.filter(|_| pod.object() == Object::Bound)
 }

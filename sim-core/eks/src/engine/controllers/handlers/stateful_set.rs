@@ -1,11 +1,12 @@
-//! A StatefulSet that lacks a pod, has too many, or has one of an old template:
+//! The StatefulSet controller:
 //!
 //! ```text
-//! heard -> a worker syncs it -> CreateStatefulPod (OrderedReady: one) -> its status -> done
-//!                            -> DeleteStatefulPod, the highest ordinal ->
+//! watch event -> sync -> CreateStatefulPod (OrderedReady: one at a time) -> status update
+//!                     -> DeleteStatefulPod, highest ordinal first        -> status update
 //! ```
 //!
-//! Its pods have names that no two may have: none takes the place of another before that one's object is gone.
+//! Pod names are unique, so a pod is not replaced until its object is removed. Batches and status updates are shared
+//! with the ReplicaSet controller.
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
@@ -22,7 +23,7 @@ use sim_kernel::{SimDuration, SimTime};
 const STATEFUL_SETS: Controller = Controller::StatefulSet;
 
 impl World {
-    /// The StatefulSet that a pod belongs to, if it is one's.
+    /// Returns the StatefulSet that owns a pod, if any.
     pub(crate) fn stateful_set_of(&mut self, pod: PodId) -> Option<&mut StatefulSet> {
         let at = self.cluster.stateful_index(self.cluster.pods[pod.index()].deployment)?;
         Some(&mut self.cluster.stateful_sets[at])
@@ -33,7 +34,7 @@ impl World {
         &mut self.cluster.stateful_sets[at]
     }
 
-    /// A worker looks at a StatefulSet. Whether it waits for answers.
+    /// Syncs a StatefulSet. Returns whether requests are in flight.
     pub(crate) fn sync_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let at = self.cluster.stateful_index(deployment).expect("each StatefulSet of the plan is in the table");
@@ -99,8 +100,8 @@ impl World {
         }
     }
 
-    /// A pod of the lowest ordinal that lacks one is created, with its claim, and the scheduler will hear of it. One that
-    /// exists already, by the order of a former leader, is not created twice.
+    /// Adds the pod of the lowest free ordinal, with its volume claim. Does nothing if a previous leader's request has
+    /// already created it.
     pub(crate) fn stateful_pod_is_created(
         &mut self,
         now: SimTime,
@@ -109,9 +110,9 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let deployment = self.cluster.replica_sets[set.index()].deployment;
-        let own = self.stateful_set(deployment);
-        let Some(ordinal) = own.lacks() else { return };
-        let revision = own.revision_at(ordinal);
+        let stateful_set = self.stateful_set(deployment);
+        let Some(ordinal) = stateful_set.lacks() else { return };
+        let revision = stateful_set.revision_at(ordinal);
         let pod = PodId(self.cluster.pods.len() as u32);
         self.stateful_set(deployment).gains(ordinal, pod);
         if self.claims_volumes(deployment) {
@@ -133,7 +134,7 @@ impl World {
         self.stateful_set(deployment).want(replicas);
     }
 
-    /// A StatefulSet gets another template.
+    /// Starts the update of a StatefulSet to a new pod template.
     pub(crate) fn update_stateful_set(
         &mut self,
         now: SimTime,
@@ -151,7 +152,7 @@ impl World {
         self.replica_set_hears(now, set, calendar);
     }
 
-    /// The status of a StatefulSet is in the API. Its rolling update ends once all pods have the new template.
+    /// Applies a committed status update, and completes the rolling update once all pods have the new revision.
     pub(crate) fn stateful_set_is_reported(&mut self, now: SimTime, set: ReplicaSetId) {
         self.cluster.replica_sets[set.index()].tells();
         let deployment = self.cluster.replica_sets[set.index()].deployment;
@@ -164,7 +165,7 @@ impl World {
         }
     }
 
-    /// The pods of a node that died are missed, if a StatefulSet has them.
+    /// Records the loss of a pod if a StatefulSet owns it.
     pub(crate) fn stateful_pod_is_missed(&mut self, now: SimTime, pod: PodId, cause: Cause) {
         if !self.cluster.stateful_sets.is_empty()
             && let Some(set) = self.stateful_set_of(pod)
@@ -173,7 +174,7 @@ impl World {
         }
     }
 
-    /// A pod of a StatefulSet is Ready: if it was missed, the story of its return is told.
+    /// Records the recovery of a StatefulSet pod that is Ready again after its ordinal lost one.
     pub(crate) fn stateful_pod_is_ready(&mut self, now: SimTime, pod: PodId) {
         if self.cluster.stateful_sets.is_empty() {
             return;
@@ -186,8 +187,8 @@ impl World {
         let cause = volume.max(state.story).or(loss.cause);
         let zone = state.node.map_or_else(String::new, |node| self.zone_name(self.cluster.zone_of(node)).to_string());
         let name = self.model.workload_name(state.deployment.index());
-        let missed = show_elapsed(now.saturating_since(loss.since));
-        let text = || format!("{name}-{ordinal} is Ready again in {zone}, {missed} after it was lost");
+        let downtime = show_elapsed(now.saturating_since(loss.since));
+        let text = || format!("{name}-{ordinal} is Ready again in {zone}, {downtime} after it was lost");
         let subject = Involved::from(state.deployment).with_key(u64::from(ordinal));
         self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::StatefulBack, subject, text);
     }

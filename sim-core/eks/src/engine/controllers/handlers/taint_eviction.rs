@@ -1,7 +1,7 @@
 //! Taints, and the taint eviction controller:
 //!
 //! ```text
-//! tainted -> the scheduler keeps away the pods that do not tolerate it -> removed: pending pods are tried again
+//! tainted -> the scheduler rejects pods that do not tolerate it -> taint removed: pending pods are retried
 //!         -> NoExecute: each pod is deleted when its toleration runs out, whatever its disruption budget says
 //! ```
 //!
@@ -17,6 +17,7 @@ use crate::plan::{Taint, TaintEffect};
 use sim_kernel::{SimDuration, SimTime};
 
 impl World {
+    /// Adds a custom taint to a node, as `kubectl taint` does.
     pub(crate) fn kubectl_taints(
         &mut self,
         now: SimTime,
@@ -30,6 +31,7 @@ impl World {
         self.start_tolerations(now, self.turn_of(now, node), node, calendar);
     }
 
+    /// Removes a taint from a node, and retries the pods that it kept away.
     pub(crate) fn taint_is_removed(&mut self, now: SimTime, node: NodeId, taint: &Taint, calendar: &mut Calendar) {
         self.cluster.placement.untaint(node, taint);
         self.controllers.taint_eviction.remove(node, taint);
@@ -38,8 +40,8 @@ impl World {
         self.daemons_may_come(now, node, calendar);
     }
 
-    /// Gives a node the NoExecute taint of its Ready condition, swaps it, or removes it, as the node lifecycle controller
-    /// has decided (`SwapNodeControllerTaint`).
+    /// Adds, swaps or removes the NoExecute taint for a node's Ready condition, as the node lifecycle controller has
+    /// decided (`SwapNodeControllerTaint`).
     pub(crate) fn sync_condition_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (state, controller) = (&self.cluster.nodes[node.index()], &mut self.controllers.taint_eviction);
         for key in [NOT_READY, UNREACHABLE] {
@@ -52,7 +54,7 @@ impl World {
         self.evict_for_taints(now, node, calendar);
     }
 
-    /// A new leader remembers no timer, so every toleration starts again.
+    /// Starts the controller for a new leader, which restarts every toleration timer.
     pub(crate) fn taint_eviction_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             self.controllers.taint_eviction.cancel_on(node);
@@ -62,18 +64,19 @@ impl World {
         }
     }
 
-    /// The controller handles one node after another, so that no two tolerations end at one instant.
+    /// Returns when the controller reaches a node. It handles nodes in sequence, so that no two tolerations end at the
+    /// same instant.
     fn turn_of(&self, now: SimTime, node: NodeId) -> SimTime {
         now + self.model.parameters.controllers.pace * u64::from(node.0)
     }
 
-    /// The taints or the pods of a node have changed.
+    /// Reevaluates the evictions on a node whose taints or pods have changed.
     pub(crate) fn evict_for_taints(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.start_tolerations(now, now, node, calendar);
     }
 
-    /// Deletes the pods that do not tolerate the node's NoExecute taints, and times those that do for a while, counting
-    /// from `start` (`processPodOnNode`).
+    /// Deletes the pods that do not tolerate the node's NoExecute taints, and starts timers at `start` for those with
+    /// `tolerationSeconds` (`processPodOnNode`).
     fn start_tolerations(&mut self, now: SimTime, start: SimTime, node: NodeId, calendar: &mut Calendar) {
         let taints = self.no_execute_taints(node);
         if taints.is_empty() || self.leader(Controller::TaintEviction.component()).is_none() {

@@ -11,12 +11,12 @@ const SCALE_UP_LIMIT_MINIMUM: u32 = 4;
 /// The default policy of `scaleUp` adds this many pods, or 100 % (`GenerateHPAScaleUpRules`).
 const DEFAULT_SCALE_UP_PODS: u32 = 4;
 
-/// What the controller remembers of an autoscaler.
+/// The recent recommendations and scale events of an autoscaler.
 #[derive(Clone, Debug, Default)]
 pub(super) struct History {
     /// Recommendations, oldest first.
     recommendations: VecDeque<(SimTime, u32)>,
-    /// The changes of the replicas, oldest first.
+    /// Changes of the replicas, oldest first.
     changes: VecDeque<(SimTime, i64)>,
     has_synced: bool,
 }
@@ -38,7 +38,7 @@ impl History {
         self.changes.push_back((now, change));
     }
 
-    /// The replicas to set. `current` is within the bounds.
+    /// Returns the replicas to set. `current` must be within the bounds.
     pub fn normalize(
         &mut self,
         now: SimTime,
@@ -58,7 +58,7 @@ impl History {
         limited.min(spec.max_replicas).max(spec.min_replicas)
     }
 
-    /// `normalizeDesiredReplicasWithBehaviors`
+    /// Applies the stabilization windows and policies of `behavior` (`normalizeDesiredReplicasWithBehaviors`).
     fn limit_by_behavior(
         &mut self,
         now: SimTime,
@@ -74,8 +74,8 @@ impl History {
         let period = defaults.policy_period;
         let all = ScalingPolicy::Percent(100, period);
         if stabilized > current {
-            let usual = [ScalingPolicy::Pods(DEFAULT_SCALE_UP_PODS, period), all];
-            current + self.allowed_change(now, scale_up, &usual, current, true).min(stabilized - current)
+            let default_policies = [ScalingPolicy::Pods(DEFAULT_SCALE_UP_PODS, period), all];
+            current + self.allowed_change(now, scale_up, &default_policies, current, true).min(stabilized - current)
         } else {
             current - self.allowed_change(now, scale_down, &[all], current, false).min(current - stabilized)
         }
@@ -90,7 +90,7 @@ impl History {
             self.recommendations.iter().filter(move |(at, _)| *at + window > now).map(|(_, replicas)| *replicas)
         };
         let range = (within(up).fold(desired, u32::min), within(down).fold(desired, u32::max));
-        // Of equal recommendations in a row only the latest matters, so a steady workload keeps one entry.
+        // Only the latest of consecutive equal recommendations matters, so a steady workload keeps one entry.
         match self.recommendations.back_mut() {
             Some((at, replicas)) if *replicas == desired => *at = now,
             _ => self.recommendations.push_back((now, desired)),
@@ -98,13 +98,13 @@ impl History {
         range
     }
 
-    /// How many pods the policies let come or go now (`calculateScaleUpLimitWithScalingRules`,
+    /// Returns how many pods the policies allow to be added or removed now (`calculateScaleUpLimitWithScalingRules`,
     /// `calculateScaleDownLimitWithBehaviors`).
     fn allowed_change(
         &self,
         now: SimTime,
         rules: &ScalingRules,
-        usual: &[ScalingPolicy],
+        default_policies: &[ScalingPolicy],
         current: u32,
         is_up: bool,
     ) -> u32 {
@@ -124,7 +124,7 @@ impl History {
             };
             change.max(0.0) as u32
         };
-        let policies = if rules.policies.is_empty() { usual } else { &rules.policies };
+        let policies = if rules.policies.is_empty() { default_policies } else { &rules.policies };
         let allowed = policies.iter().map(allowed_by);
         match rules.select_policy {
             SelectPolicy::Max => allowed.max().unwrap_or(0),

@@ -26,7 +26,7 @@ impl PodGroups {
     }
 }
 
-/// How far the ratio of use to target may be from 1 without any scaling.
+/// The largest deviations of the usage ratio from 1 that cause no scaling.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Tolerances {
     pub up: f64,
@@ -39,7 +39,7 @@ impl Tolerances {
     }
 }
 
-/// The replicas that bring a metric to its target; `None` without any sample. `request` is that of one pod.
+/// Returns the replicas that bring a metric to its target, or `None` without samples. `request` is per pod.
 pub(crate) fn desired_replicas(
     current: u32,
     pods: PodGroups,
@@ -61,7 +61,7 @@ pub(crate) fn desired_replicas(
         return Some(if tolerances.contain(ratio) { current } else { replicas_for(ratio, pods.measured) });
     }
 
-    // Pods without a usable sample damp the change: they count as idle on the way up, and as busy on the way down.
+    // Pods without a usable sample damp the change: they count as idle in a scale-up, and as busy in a scale-down.
     let (mut usage, mut count) = (pods.usage as f64, pods.measured);
     if ratio > 1.0 {
         count += pods.missing + pods.unready;
@@ -83,7 +83,7 @@ pub(crate) fn desired_replicas(
 mod tests {
     use super::*;
 
-    /// Pods that request 100, against a target of 50 %.
+    /// Returns the desired replicas for pods that request 100, with a target of 50 %.
     fn desired(current: u32, measured: u32, usage: u64, unready: u32, missing: u32) -> Option<u32> {
         let (pods, tolerances) = (PodGroups { measured, usage, unready, missing }, Tolerances { up: 0.1, down: 0.1 });
         desired_replicas(current, pods, MetricTarget::Utilization(50.0), 100, tolerances)
@@ -97,14 +97,14 @@ mod tests {
     }
 
     #[test]
-    fn unready_pods_are_idle_on_the_way_up_and_absent_on_the_way_down() {
+    fn unready_pods_are_idle_in_scale_up_and_ignored_in_scale_down() {
         assert_eq!(desired(20, 10, 1000, 10, 0), Some(20));
         assert_eq!(desired(20, 10, 700, 10, 0), Some(20), "the direction would reverse");
         assert_eq!(desired(20, 10, 200, 10, 0), Some(4));
     }
 
     #[test]
-    fn missing_pods_are_idle_on_the_way_up_and_busy_on_the_way_down() {
+    fn missing_pods_are_idle_in_scale_up_and_busy_in_scale_down() {
         assert_eq!(desired(4, 2, 400, 0, 2), Some(8));
         assert_eq!(desired(10, 8, 100, 0, 2), Some(6));
     }

@@ -1,5 +1,5 @@
-//! The samples that metrics-server has of a workload's pods, sorted as `groupPods` does in upstream's
-//! pkg/controller/podautoscaler/replica_calculator.go.
+//! The metrics-server samples of a workload's pods, grouped as by `groupPods` in
+//! `pkg/controller/podautoscaler/replica_calculator.go`.
 
 use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::controllers::pod_autoscaler::{PodGroups, Readings};
@@ -10,7 +10,7 @@ use crate::objects::{CPU_INITIALIZATION_PERIOD, MetricResource};
 use sim_kernel::{SimDuration, SimTime};
 
 impl World {
-    /// The samples of the last scrape, for the resources that the workload's autoscaler follows.
+    /// Returns the samples of the last scrape, for the resources that the workload's autoscaler uses.
     pub(super) fn autoscaler_readings(&self, now: SimTime, workload: WorkloadId) -> Readings {
         let period = self.model.parameters.hpa.metrics_period;
         let scrape = last_scrape(now, period, self.scrape_phase());
@@ -27,21 +27,21 @@ impl World {
         readings
     }
 
-    /// The pods of a workload that are neither terminating nor failed.
+    /// Returns the pods of a workload that are neither terminating nor failed.
     fn scaled_pods(&self, workload: WorkloadId) -> impl Iterator<Item = (PodId, &Pod)> {
         let sets = self.cluster.deployments[workload.index()].sets().iter();
         let ids = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
         ids.map(|id| (*id, &self.cluster.pods[id.index()])).filter(|(_, pod)| pod.is_active() && !pod.has_failed)
     }
 
-    /// The CPU that the pods got at the last scrape, and the part of it that their sidecars did.
+    /// Returns the pods' CPU usage at the last scrape, and their sidecars' part of it, in millicores.
     fn cpu_samples(&self, now: SimTime, workload: WorkloadId, scrape: SimTime) -> (PodGroups, u64) {
         let mut groups = PodGroups::default();
         let Some(cpu) = self.cpu.as_deref().filter(|cpu| cpu.profiles[workload.index()].uses_cpu()) else {
             return (groups, 0);
         };
         let window = self.model.parameters.hpa.metrics_period;
-        let (mut total, mut of_sidecars) = (0.0_f64, 0.0_f64);
+        let (mut total, mut sidecar_total) = (0.0_f64, 0.0_f64);
         for (id, pod) in self.scaled_pods(workload) {
             let is_starting = pod.containers() == Containers::Started;
             let sample = cpu.samples.of(id).filter(|_| is_starting || ran_at(pod, cpu.samples.at()));
@@ -50,43 +50,43 @@ impl World {
                 groups.unready += 1;
                 continue;
             }
-            // Rounded so that the samples add up to what the pods use together.
+            // Round the running total, so that the samples add up to the pods' combined usage.
             let before = rounded(total);
             total += sample.map_or(0.0, |sample| sample.main + sample.sidecars);
-            of_sidecars += sample.map_or(0.0, |sample| sample.sidecars);
+            sidecar_total += sample.map_or(0.0, |sample| sample.sidecars);
             groups.add(sampled_at.map(|_| rounded(total) - before));
         }
-        (groups, rounded(of_sidecars))
+        (groups, rounded(sidecar_total))
     }
 
-    /// Readiness does not matter for memory.
+    /// Returns the pods' memory usage in MiB. Readiness does not matter for memory.
     fn memory_samples(&self, workload: WorkloadId, scrape: SimTime) -> PodGroups {
         let planned = &self.model.deployments[workload.index()];
-        let usual = planned.control.memory.used_mib.unwrap_or(planned.requests.memory_mib);
+        let default_usage = planned.control.memory.used_mib.unwrap_or(planned.requests.memory_mib);
         let mut groups = PodGroups::default();
         for (id, pod) in self.scaled_pods(workload) {
             if pod.is_pending() {
                 groups.unready += 1;
                 continue;
             }
-            let own = self.cluster.memory.usage_of(id).map_or(usual, |usage| usage.at(scrape) >> 20);
-            let used = own.saturating_add(self.stress_in(id, scrape).memory_mib);
+            let base = self.cluster.memory.usage_of(id).map_or(default_usage, |usage| usage.at(scrape) >> 20);
+            let used = base.saturating_add(self.stress_in(id, scrape).memory_mib);
             groups.add((ran_at(pod, scrape) || pod.containers() == Containers::Started).then_some(used));
         }
         groups
     }
 }
 
-/// Whether a pod's containers run, and already did at a scrape. Those on a dead node do not.
+/// Returns whether a pod's containers are running and already were at a scrape. Those on a dead node are not.
 fn ran_at(pod: &Pod, scrape: SimTime) -> bool {
     pod.containers() == Containers::Running && pod.way.runs <= scrape
 }
 
-/// Whether a CPU sample may show a start instead of load. An older pod counts although it is unready, unless it has never
-/// been ready: otherwise overload, which fails readiness probes, would hide itself.
+/// Returns whether a CPU sample may reflect startup instead of load. An older unready pod counts unless it has never
+/// been Ready; otherwise overload, which fails readiness probes, would hide itself.
 fn is_initializing(pod: &Pod, now: SimTime, scrape: SimTime, window: SimDuration) -> bool {
     if pod.way.bound == SimTime::ZERO {
-        return false; // it started long before the run
+        return false; // The pod started long before the run.
     }
     if now < pod.way.bound + CPU_INITIALIZATION_PERIOD {
         return !pod.is_ready() || pod.ready_since.is_some_and(|since| scrape < since + window);
@@ -94,7 +94,7 @@ fn is_initializing(pod: &Pod, now: SimTime, scrape: SimTime, window: SimDuration
     !pod.is_ready() && pod.ready_since.is_none()
 }
 
-/// Whole millicores. `f64::round` is a call of some length on processors without SSE 4.1.
+/// Rounds to whole millicores. `f64::round` is a slow library call on processors without SSE 4.1.
 fn rounded(milli_cpu: f64) -> u64 {
     (milli_cpu + 0.5) as u64
 }
