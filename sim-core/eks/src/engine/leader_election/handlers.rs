@@ -1,11 +1,11 @@
-//! Leader election of controller managers and scheduler:
+//! Leader election of the controller managers and the scheduler:
 //!
 //! ```text
-//! holder:  renews every 2 s -> (cannot for 10 s) -> GivesUp -> Restarted as a standby
-//! standby: looks every 2 to 4.4 s -> sees no change for 15 s -> acquires -> makes its first lists -> Synced: it acts
+//! holder:  renews every 2 s -> (fails for 10 s) -> GivesUp -> Restarted as a standby
+//! standby: polls every 2 to 4.4 s -> sees no change for 15 s -> acquires -> initial LISTs -> Synced: active
 //! ```
 //!
-//! Every renewal and every look is a request over the loopback of the instance.
+//! Every renewal and every poll is a request over the instance's loopback connection.
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
@@ -26,12 +26,13 @@ const SYNC: Purpose = Purpose::new("leadership/sync");
 const LISTS: Purpose = Purpose::new("leadership/lists");
 
 impl World {
-    /// Who acts for a component, and in which term; nobody while the lease is vacant or its holder still lists.
+    /// Returns a component's active leader and its term, or `None` while the lease is vacant or its holder is still
+    /// starting.
     pub(crate) fn leader(&self, component: Component) -> Option<(ApiServerId, u32)> {
         self.api.leases[component.index()].acting()
     }
 
-    /// The candidates that exist when the run begins: each somewhere in its rounds.
+    /// Starts the candidates that exist at time zero, each at a random phase.
     pub(crate) fn candidates_run(&mut self, calendar: &mut Calendar) {
         for component in Component::ALL {
             let (holder, _) = self.leader(component).expect("a run begins with leaders");
@@ -45,20 +46,20 @@ impl World {
         }
     }
 
-    /// A standby that has looked at its lease for long, and whose holder renewed `renewed` ago: when it looks next. A
-    /// longer pause is the likelier to be met the longer it is.
+    /// Draws the initial phase of a standby whose holder renewed `renewed` ago, and returns the time until its next
+    /// poll. The interval is length-biased, since time zero is more likely to fall in a long one.
     fn standby_ran(&mut self, component: Component, server: ApiServerId, renewed: SimDuration) -> SimDuration {
         let parameters = &self.model.parameters.leader_election;
         let mut draw = self.key.draw(PHASE, entity(component, server), 0);
         let phase = draw.uniform();
-        let most = 1.0 + parameters.jitter;
-        let pause = parameters.retry_period.scaled((1.0 + draw.uniform() * (most * most - 1.0)).sqrt());
-        let next = pause.scaled(phase);
-        self.api.leases[component.index()].standby_ran(server, next, pause, renewed);
+        let max_factor = 1.0 + parameters.jitter;
+        let delay = parameters.retry_period.scaled((1.0 + draw.uniform() * (max_factor * max_factor - 1.0)).sqrt());
+        let next = delay.scaled(phase);
+        self.api.leases[component.index()].standby_ran(server, next, delay, renewed);
         next
     }
 
-    /// Handles a step of a candidate; one of an earlier life does nothing.
+    /// Handles an event of a candidate. Ignores events of an earlier generation.
     pub(crate) fn candidate(
         &mut self,
         now: SimTime,
@@ -75,7 +76,7 @@ impl World {
         let lease = &mut self.api.leases[component.index()];
         if step == CandidateStep::Tries {
             if lease.gives_up_at(server) == Some(now) {
-                // Failed tries may be in step with the deadline, which then comes first.
+                // A failed attempt may fall exactly on the renew deadline, which then takes precedence.
                 return self.gives_up(now, component, server, calendar);
             }
             lease.tries(server, now);
@@ -105,7 +106,7 @@ impl World {
         }
     }
 
-    /// A request about a lease is committed.
+    /// Applies a committed renewal or acquisition of a lease.
     pub(crate) fn leadership_committed(&mut self, now: SimTime, op: ApiOp, begun: SimTime, calendar: &mut Calendar) {
         match op {
             ApiOp::RenewLeadership(component, server) => self.api.leases[component.index()].renew(server, begun),
@@ -123,16 +124,16 @@ impl World {
         let ordinal = u64::from(generation);
         self.api.components[component.index()][server.index()].start = Start::default();
         self.call(now, Caller::Component(component, server), ApiOp::FillInformers(component, server), None, calendar);
-        let lists = self.model.parameters.leader_election.informer_sync.duration(&mut self.key.draw(
+        let startup_delay = self.model.parameters.leader_election.informer_sync.duration(&mut self.key.draw(
             SYNC,
             entity(component, server),
             ordinal,
         ));
-        calendar.schedule(now + lists, Event::Candidate(component, server, generation, CandidateStep::Synced));
+        calendar.schedule(now + startup_delay, Event::Candidate(component, server, generation, CandidateStep::Synced));
         self.candidate_pauses(now, component, server, calendar);
     }
 
-    /// A new holder's first lists have ended; those that failed are tried again after a pause.
+    /// Handles the outcome of a new holder's initial LISTs. A failure is retried after a backoff.
     pub(crate) fn informers_filled(
         &mut self,
         now: SimTime,
@@ -148,12 +149,12 @@ impl World {
             return self.may_begin_to_act(now, component, server, calendar);
         }
         let ordinal = u64::from(generation) << 32 | start.backoff.failures();
-        let share = self.key.draw(LISTS, entity(component, server), ordinal).uniform();
-        let pause = start.backoff.failed(now, share, &self.model.parameters.informer);
-        calendar.schedule(now + pause, Event::Candidate(component, server, generation, CandidateStep::Lists));
+        let fraction = self.key.draw(LISTS, entity(component, server), ordinal).uniform();
+        let delay = start.backoff.failed(now, fraction, &self.model.parameters.informer);
+        calendar.schedule(now + delay, Event::Candidate(component, server, generation, CandidateStep::Lists));
     }
 
-    /// A new holder acts once it has its lists and its time to start is over.
+    /// Activates a new holder once its initial LISTs have succeeded and its startup delay has ended.
     fn may_begin_to_act(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let generation = Some(self.api.leases[component.index()].generation(server));
         let start = self.api.components[component.index()][server.index()].start;
@@ -189,7 +190,7 @@ impl World {
         self.component_acts(now, component, calendar);
     }
 
-    /// A request about a lease has ended for its candidate.
+    /// Handles the outcome of a candidate's lease request.
     pub(crate) fn leadership_answered(
         &mut self,
         now: SimTime,
@@ -229,7 +230,7 @@ impl World {
         }
     }
 
-    /// A holder that cannot renew polls on, and gives up at its deadline unless a renewal succeeds before.
+    /// Retries a failed renewal. The holder steps down at its renew deadline unless a renewal succeeds first.
     fn renewal_failed(
         &mut self,
         now: SimTime,
@@ -252,11 +253,11 @@ impl World {
     fn gives_up(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &self.api.leases[component.index()];
         if lease.gives_up_at(server).is_some_and(|deadline| now < deadline) {
-            return; // it has renewed since
+            return; // it has renewed in the meantime
         }
         let cause = self.api.leadership_causes[component.index()];
         let zone = self.zone_name(self.api.servers[server.index()].zone);
-        let noted = self.metrics.timeline.record(
+        let recorded = self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -264,7 +265,7 @@ impl World {
             component.index() as u64,
             || format!("{} in {zone} fails to renew its leader lease and restarts", component.name()),
         );
-        self.candidate_stops(now, component, server, noted.or(cause));
+        self.candidate_stops(now, component, server, recorded.or(cause));
         let generation = self.api.leases[component.index()].generation(server);
         let time = self.model.parameters.leader_election.restart_time.duration(&mut self.key.draw(
             RESTART,
@@ -274,7 +275,7 @@ impl World {
         calendar.schedule(now + time, Event::Candidate(component, server, generation, CandidateStep::Restarted));
     }
 
-    /// The instance of a server is shut down in an orderly way: those of its holders that do so give their leases back.
+    /// Releases the leases that an instance holds at a graceful shutdown, for the components that are configured to.
     pub(crate) fn leases_are_given_back(&mut self, server: ApiServerId) {
         let parameters = &self.model.parameters.leader_election;
         for component in Component::ALL {
@@ -288,43 +289,43 @@ impl World {
         }
     }
 
-    /// A candidate stops; what it had in flight is abandoned, and if it acted, nobody does now.
+    /// Stops a candidate and abandons its requests. If it was the active leader, the component stops.
     pub(crate) fn candidate_stops(&mut self, now: SimTime, component: Component, server: ApiServerId, cause: Cause) {
         self.make_skipped_tries(now, component);
-        let acted = self.leader(component).is_some_and(|(leader, _)| leader == server);
+        let was_leader = self.leader(component).is_some_and(|(leader, _)| leader == server);
         self.api.leases[component.index()].stop(server, now, cause);
         let connection = self.api.loopbacks[component.index()][server.index()];
         self.abandon(now, connection);
         self.connect_loopback(connection, server);
-        if acted {
+        if was_leader {
             self.component_stops(component);
         }
     }
 
-    /// Sets the candidate's next try.
+    /// Schedules a candidate's next attempt.
     fn candidate_pauses(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &self.api.leases[component.index()];
         if lease.state(server) != CandidateState::Down {
-            let pause = self.pause_after_try(component, server, lease.last_try(server).0);
-            self.candidate_tries_at(now + pause, component, server, calendar);
+            let delay = self.pause_after_try(component, server, lease.last_try(server).0);
+            self.candidate_tries_at(now + delay, component, server, calendar);
         }
     }
 
-    /// The pause after the answer to a candidate's try of this number: the retry period, with jitter for a standby.
+    /// Returns the delay after the response to attempt number `attempt`: the retry period, with jitter for a standby.
     #[inline]
-    pub(crate) fn pause_after_try(&self, component: Component, server: ApiServerId, tries: u32) -> SimDuration {
+    pub(crate) fn pause_after_try(&self, component: Component, server: ApiServerId, attempt: u32) -> SimDuration {
         let parameters = &self.model.parameters.leader_election;
         if let CandidateState::Holder { .. } = self.api.leases[component.index()].state(server) {
             return parameters.retry_period;
         }
-        let share = self.key.draw(PAUSE, entity(component, server), u64::from(tries)).uniform();
-        parameters.retry_period.scaled(1.0 + parameters.jitter * share)
+        let fraction = self.key.draw(PAUSE, entity(component, server), u64::from(attempt)).uniform();
+        parameters.retry_period.scaled(1.0 + parameters.jitter * fraction)
     }
 
-    /// A holder whose renewal failed polls on: the retry period after the try that failed, or at once if that is past.
+    /// Schedules a holder's retry one retry period after its failed attempt, or immediately if that time has passed.
     fn holder_polls(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
-        let (_, tried) = self.api.leases[component.index()].last_try(server);
-        let next = tried + self.model.parameters.leader_election.retry_period;
+        let (_, last_attempt) = self.api.leases[component.index()].last_try(server);
+        let next = last_attempt + self.model.parameters.leader_election.retry_period;
         self.candidate_tries_at(next.max(now), component, server, calendar);
     }
 

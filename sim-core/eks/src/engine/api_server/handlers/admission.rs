@@ -1,13 +1,13 @@
-//! Admission webhooks: an API server asks them before it stores a write that they match, while the write holds its seat.
+//! Admission webhooks. An API server calls them before it stores a matching write, while the write holds its seats.
 //!
 //! ```text
-//! its CPU is done -> the first webhook -> the next ... -> Reviewed -> etcd
-//!                        |-> does not answer, failurePolicy Ignore: on to the next after the time-out
-//!                        |-> does not answer, failurePolicy Fail -> NotAdmitted: the write is refused
+//! CPU work done -> first webhook -> next webhook ... -> Reviewed -> etcd
+//!                    |-> no response, failurePolicy Ignore: on to the next one after the timeout
+//!                    |-> no response, failurePolicy Fail -> NotAdmitted: the write is rejected
 //! ```
 //!
-//! The way to a webhook's pods leads through the API server's interface in the cluster's subnets; its time lies in the
-//! webhook's own latency.
+//! Calls to a webhook's pods leave through the API server's network interface in the cluster subnets. That network
+//! delay is part of the webhook's latency.
 
 use crate::api_op::{ApiOp, Outcome, Work};
 use crate::cause::Cause;
@@ -26,47 +26,47 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const WEBHOOK: Purpose = Purpose::new("webhook/call");
 
 impl World {
-    /// A request has had its CPU time: a write that webhooks match is reviewed, everything else goes on.
+    /// Calls the webhooks that match a request, and then passes it on to etcd.
     pub(crate) fn admit(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let op = self.requests.at(slot).aim;
-        let mut waits = SimDuration::ZERO;
-        let mut is_asked = false;
+        let mut latency = SimDuration::ZERO;
+        let mut is_called = false;
         for webhook in 0..self.model.webhooks.len() {
             if !self.webhook_matches(webhook, op) {
                 continue;
             }
-            is_asked = true;
+            is_called = true;
             let reply = self.call_webhook(slot, webhook);
-            waits += reply.after;
+            latency += reply.after;
             if reply.answered {
                 continue;
             }
-            let trouble = self.note_webhook_failure(now, webhook);
+            let cause = self.note_webhook_failure(now, webhook);
             let request = self.requests.at_mut(slot);
-            request.trouble = request.trouble.or(trouble); // its client may not wait that long
+            request.trouble = request.trouble.or(cause); // the client may time out first
             if !self.model.webhooks[webhook].ignores_failure && !self.model.parameters.webhook.ignore_failures {
-                return calendar.schedule(now + waits, self.at_step(slot, RequestStep::NotAdmitted));
+                return calendar.schedule(now + latency, self.at_step(slot, RequestStep::NotAdmitted));
             }
         }
-        if is_asked {
-            return calendar.schedule(now + waits, self.at_step(slot, RequestStep::Reviewed));
+        if is_called {
+            return calendar.schedule(now + latency, self.at_step(slot, RequestStep::Reviewed));
         }
         self.ask_etcd(now, slot, calendar);
     }
 
-    /// The run begins with these pods behind the Services of webhooks, and with their selectors compiled.
+    /// Initializes the endpoints and exemptions of each webhook at time zero.
     pub(crate) fn webhooks_are_listed(&mut self) {
         self.api.webhooks.set_exempt(self.model.webhook_exemptions());
         for webhook in &self.model.webhooks {
             let Some(deployment) = webhook.deployment else { continue };
-            let of = (0..).map(PodId).zip(self.cluster.pods.iter());
-            for (id, _) in of.filter(|(_, pod)| pod.deployment.index() == deployment && pod.standing().listed) {
+            let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
+            for (id, _) in pods.filter(|(_, pod)| pod.deployment.index() == deployment && pod.standing().listed) {
                 self.api.webhooks.lists(deployment, id, true);
             }
         }
     }
 
-    /// Whether a webhook reviews a request.
+    /// Whether any webhook matches a request.
     #[inline]
     pub(crate) fn has_webhook_for(&self, op: ApiOp) -> bool {
         (0..self.model.webhooks.len()).any(|webhook| self.webhook_matches(webhook, op))
@@ -83,7 +83,7 @@ impl World {
         }
     }
 
-    /// The Deployment or DaemonSet for which a request creates a pod.
+    /// Returns the workload for which a request creates a pod, if it creates one.
     pub(crate) fn creates_pod_of(&self, op: ApiOp) -> Option<WorkloadId> {
         match op {
             ApiOp::CreatePod(set) | ApiOp::CreateStatefulPod(set) => {
@@ -99,26 +99,26 @@ impl World {
         let mut draw = self.key.draw(WEBHOOK, request.entity, request.ordinal << 8 | webhook as u64);
         let latency =
             self.model.parameters.webhook.latency.duration(&mut draw) + self.faults.delay(Target::Webhook(webhook));
-        let share = draw.uniform();
+        let fraction = draw.uniform();
         let planned = &self.model.webhooks[webhook];
-        let on_the_way = match self.api.webhooks.backend(webhook, share) {
+        let round_trip = match self.api.webhooks.backend(webhook, fraction) {
             Backend::Outside => Some(SimDuration::ZERO),
             Backend::Nobody => return Reply { answered: false, after: SimDuration::ZERO },
             Backend::Pod(pod) if !self.webhook_hears(webhook, request.server, pod) => None,
             Backend::Pod(pod) => self.link_of(pod).round_trip(self.model.parameters.network.rto_min, &mut draw),
         };
-        self.api.webhooks.call(webhook, latency + on_the_way.unwrap_or_default(), planned.timeout, on_the_way.is_some())
+        self.api.webhooks.call(webhook, latency + round_trip.unwrap_or_default(), planned.timeout, round_trip.is_some())
     }
 
-    /// Whether a pod of a webhook answers a call that an API server sends it by its interface.
+    /// Whether a webhook pod is serving, and reachable from an API server.
     fn webhook_hears(&self, webhook: usize, server: ApiServerId, pod: PodId) -> bool {
         let pod = &self.cluster.pods[pod.index()];
         let site = pod.node.map(|node| self.origin_of(node).site);
         pod.standing().serving && site.is_some_and(|site| self.webhook_is_reached(webhook, server, site))
     }
 
-    /// Whether the way of an API server to the pods of a webhook on the nodes of a site is open: its interface, the network
-    /// between the zones, and the security groups' rules.
+    /// Whether an API server can reach a webhook's pods on the nodes of a site. That depends on its network interface,
+    /// the links between the zones, and the security group rules.
     pub(crate) fn webhook_is_reached(&self, webhook: usize, server: ApiServerId, site: SiteId) -> bool {
         let interface =
             self.network.interfaces.of(server).filter(|place| self.network_view().can_interface_reach(*place, site));
@@ -127,14 +127,14 @@ impl World {
 
     fn note_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
         let deployment = self.model.webhooks[webhook].deployment;
-        let behind = deployment.and_then(|index| self.cluster.deployments[index].story);
+        let backend_cause = deployment.and_then(|index| self.cluster.deployments[index].story);
         let slow = self.faults.on(Target::Webhook(webhook)).next();
         let cause = self
             .api
             .webhooks
             .cause(webhook)
             .or(slow.and_then(|fault| fault.cause))
-            .or(behind)
+            .or(backend_cause)
             .or(self.network.vpc_story);
         let name = self.model.webhooks[webhook].name.clone();
         let note = || Message::from(format!("API server call to webhook {name} fails")).with_reason(name.as_str());
@@ -144,24 +144,24 @@ impl World {
             .or(cause)
     }
 
-    /// The webhooks have let a write pass.
+    /// Passes an admitted write on to etcd.
     pub(crate) fn reviewed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if self.requests.at(slot).is_in_hand() {
             self.ask_etcd(now, slot, calendar);
         }
     }
 
-    /// A webhook that must answer has not.
+    /// Fails a write because a webhook with `failurePolicy: Fail` did not respond.
     pub(crate) fn not_admitted(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if self.requests.at(slot).is_in_hand() {
             self.leave_server(now, slot, Outcome::NotAdmitted, calendar);
         }
     }
 
-    /// A fault of a webhook has begun or ended. Silence hides refusals.
+    /// Updates a webhook's state from its active faults. A hang takes precedence over refusals.
     pub(crate) fn webhook_follows_faults(&mut self, webhook: usize) {
-        let troubled = |effect, trouble| Some((trouble, self.faults.find(Target::Webhook(webhook), effect)?.cause));
-        match troubled(Effect::Stop, WebhookTrouble::Silent).or(troubled(Effect::OUTAGE, WebhookTrouble::Refuses)) {
+        let failure = |effect, trouble| Some((trouble, self.faults.find(Target::Webhook(webhook), effect)?.cause));
+        match failure(Effect::Stop, WebhookTrouble::Silent).or(failure(Effect::OUTAGE, WebhookTrouble::Refuses)) {
             Some((trouble, cause)) => self.api.webhooks.fails(webhook, trouble, cause),
             None => self.api.webhooks.recovers(webhook),
         }

@@ -1,15 +1,13 @@
-//! A request reaches an API server: first of all, whose is it?
+//! Authentication, the first step of a request on an API server:
 //!
 //! ```text
-//! Arrives -> a service account, or an identity that the server remembers -> flow control
-//!         -> an IAM token -> token webhook -> STS -> Authenticated: remembered for a while -> flow control
-//!                                                 -> Refused: 401
+//! Arrives -> service account, OIDC or cached token -> flow control
+//!         -> IAM token -> token webhook -> STS -> Authenticated: cached -> flow control
+//!                                              -> Refused: 401
 //! ```
 //!
-//! Whoever logs in by OIDC is known by the signature of the token.
-//!
-//! A look into the server's memory is no event. Kubelets renew their token every 14 min; each command of an administrator
-//! or a CI system brings a token of its own, which no server has seen before.
+//! A cache hit needs no event. Kubelets renew their token every 14 min. Each command of an administrator or a CI system
+//! has a new token, which is never in the cache.
 
 use crate::api_op::{Caller, Outcome};
 use crate::engine::api_server::authentication::Trouble;
@@ -26,7 +24,7 @@ const TOKEN: Purpose = Purpose::new("authentication/token");
 const MEMORY: Purpose = Purpose::new("authentication/memory");
 
 impl World {
-    /// A request is at its API server, which wants to know whose it is.
+    /// Authenticates a request that has arrived at its API server.
     pub(crate) fn authenticate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if self.is_known(now, request.caller, request.server) {
@@ -34,28 +32,29 @@ impl World {
         }
         let parameters = &self.model.parameters.authentication;
         let latency = parameters.sts_latency.duration(&mut self.draw_for(slot, STS));
-        let verdict = self.api.sts.ask(latency, parameters.webhook_timeout);
+        let review = self.api.sts.ask(latency, parameters.webhook_timeout);
         let refusal = self.credentials_are_refused(now, self.requests.at(slot).caller);
         let cause = refusal.unwrap_or(self.api.sts.cause());
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);
-        let step = if verdict.known && refusal.is_none() { RequestStep::Authenticated } else { RequestStep::Refused };
-        calendar.schedule(now + verdict.after, self.at_step(slot, step));
+        let step = if review.known && refusal.is_none() { RequestStep::Authenticated } else { RequestStep::Refused };
+        calendar.schedule(now + review.after, self.at_step(slot, step));
     }
 
-    /// Whether an API server knows a caller without asking STS.
+    /// Whether an API server can authenticate a caller without calling STS.
     #[inline]
     fn is_known(&self, now: SimTime, caller: Caller, server: ApiServerId) -> bool {
         match caller {
-            Caller::Component(..) => true,                                         // by its signature
-            Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true, // a service account, by its signature
+            Caller::Component(..) => true, // verified by signature
+            // a service account, verified by signature
+            Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true,
             Caller::External(_) => !self.etcd.is_runaway(caller) && self.logs_in_by_oidc(caller),
             Caller::Kubelet(node) => self.api.token_caches[server.index()].knows(node, now),
         }
     }
 
-    /// Authenticates a request of the fast path, while STS is healthy. Returns how long that takes after it `arrives`;
-    /// `None`, and nothing has happened, if that is longer than `limit`.
+    /// Authenticates a fast-path request while STS is healthy, and returns the latency after it `arrives`. If that
+    /// would exceed `limit`, returns `None` and changes nothing.
     #[inline]
     pub(crate) fn authenticate_within(
         &mut self,
@@ -76,12 +75,12 @@ impl World {
         Some(latency)
     }
 
-    /// Whether the signature of a client's token is enough.
+    /// Whether a client uses OIDC, whose tokens are verified by signature.
     fn logs_in_by_oidc(&self, caller: Caller) -> bool {
         self.kind_of(caller).is_some_and(|kind| self.model.clients.get(kind).is_some_and(|client| client.oidc))
     }
 
-    /// STS has vouched for a caller.
+    /// Caches a caller that STS has verified, and passes its request on to flow control.
     pub(crate) fn authenticated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         self.remember_caller(now, request.caller, request.server);
@@ -90,13 +89,13 @@ impl World {
 
     fn remember_caller(&mut self, now: SimTime, caller: Caller, server: ApiServerId) {
         if let Caller::Kubelet(node) = caller {
-            let forgotten = now + self.model.parameters.authentication.cache_ttl;
-            let renewed = self.token_renewed(node, now);
-            self.api.token_caches[server.index()].learns(node, renewed, forgotten);
+            let expires_at = now + self.model.parameters.authentication.cache_ttl;
+            let renewed_at = self.token_renewed(node, now);
+            self.api.token_caches[server.index()].learns(node, renewed_at, expires_at);
         }
     }
 
-    /// Nobody vouches for a caller.
+    /// Responds with 401 to a caller whose token could not be verified.
     pub(crate) fn refused(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let cause = self.api.sts.cause();
         let request = self.requests.at_mut(slot);
@@ -104,7 +103,7 @@ impl World {
         self.respond(now, slot, Outcome::Unauthorized, calendar);
     }
 
-    /// When a kubelet renews its present token: each lives for its renewal time, from a phase of the kubelet's own.
+    /// Returns when a kubelet next renews its token. Renewals are periodic, with a random phase for each kubelet.
     fn token_renewed(&self, node: NodeId, now: SimTime) -> SimTime {
         let renewal = self.model.parameters.authentication.token_renewal;
         let phase = renewal.scaled(self.key.draw(TOKEN, u64::from(node.0), 0).uniform());
@@ -112,19 +111,20 @@ impl World {
         SimTime::ZERO + renewal * (tokens + 1) - phase
     }
 
-    /// The servers have known the kubelets that are connected when the run begins for up to the time that they remember.
+    /// Fills the token caches with the kubelets that are connected at time zero, each with a random remaining TTL.
     pub(crate) fn identities_are_known(&mut self) {
         let ttl = self.model.parameters.authentication.cache_ttl;
         for node in (0..self.clients.kubelets.len() as u32).map(NodeId) {
             let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
             let ConnectionState::Open { server, .. } = connection.state else { continue };
-            let left: SimDuration = ttl.scaled(self.key.draw(MEMORY, u64::from(node.0), 0).uniform());
-            let renewed = self.token_renewed(node, SimTime::ZERO);
-            self.api.token_caches[server.index()].learns(node, renewed, SimTime::ZERO + left);
+            let remaining: SimDuration = ttl.scaled(self.key.draw(MEMORY, u64::from(node.0), 0).uniform());
+            let renewed_at = self.token_renewed(node, SimTime::ZERO);
+            self.api.token_caches[server.index()].learns(node, renewed_at, SimTime::ZERO + remaining);
         }
     }
 
-    /// A fault of STS has begun or ended. Silence hides refusals, which hide delays; delays add up.
+    /// Updates STS from its active faults. A hang takes precedence over refusals, and refusals over delays, which add
+    /// up.
     pub(crate) fn sts_follows_faults(&mut self) {
         let silent = self.faults.find(Target::Sts, Effect::Stop).map(|fault| (Trouble::Silent, fault.cause));
         let refuses = self.faults.find(Target::Sts, Effect::OUTAGE).map(|fault| (Trouble::Refuses, fault.cause));

@@ -1,6 +1,8 @@
-//! The most frequent requests: lease renewals, an autoscaler's metrics and the commands of external clients. On the fast
-//! path of `resampling.rs` they need no event of their own. Nothing reacts to them within milliseconds, so a request is
-//! counted and takes effect when it is sent, and its client's next timer counts from when the response would come.
+//! Requests that complete without any event while the fast path of `resampling.rs` is open: lease renewals, HPA metrics
+//! reads and the commands of external clients.
+//!
+//! Nothing reacts to these requests within milliseconds. So each is counted and takes effect when it is sent, and its
+//! client's next timer starts from when the response would arrive.
 
 use super::resampling::PICK;
 use crate::api_op::{ApiOp, Caller, Outcome, Resource, Work};
@@ -16,19 +18,19 @@ use crate::objects::steady_state::{COMMAND_SAMPLES_MIN, LATENCY_MAX, LISTED_PODS
 use sim_kernel::SimTime;
 
 impl World {
-    /// A kubelet's renewal is due.
+    /// Renews a node's lease, inline if possible.
     pub(crate) fn renew_node_lease(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (caller, op) = (Caller::Kubelet(node), ApiOp::RenewLease(node));
         let Some(resampled) = self.resample_at_once(now, caller, op) else {
             return self.call(now, caller, op, None, calendar);
         };
-        let answered = self.complete(now, caller, op, &resampled);
-        let seen = answered - resampled.sample.inbound + self.watch_delay(Watcher::Heartbeat(node));
+        let responded_at = self.complete(now, caller, op, &resampled);
+        let seen = responded_at - resampled.sample.inbound + self.watch_delay(Watcher::Heartbeat(node));
         self.cluster.lifecycle.heartbeat(node, now, seen);
-        self.kubelet_answered(answered, node, op, Outcome::Succeeded, None, calendar);
+        self.kubelet_answered(responded_at, node, op, Outcome::Succeeded, None, calendar);
     }
 
-    /// An autoscaler reads its metrics, if nothing makes it wait. Returns when it has them.
+    /// Reads an HPA's metrics inline, if nothing would delay the request. Returns when the response arrives.
     pub(crate) fn read_metrics_at_once(&mut self, now: SimTime, workload: WorkloadId) -> Option<SimTime> {
         let (controller, op) = (Controller::HorizontalPodAutoscaler, ApiOp::ReadMetrics(workload));
         let (server, _) = self.leader(controller.component())?;
@@ -42,22 +44,22 @@ impl World {
         Some(self.complete(now, caller, op, &resampled))
     }
 
-    /// An external client's command begins.
+    /// Runs an external client's command, inline if possible.
     pub(crate) fn run_command(&mut self, now: SimTime, client: u32, op: ApiOp, calendar: &mut Calendar) {
         let caller = Caller::External(client);
         let Some(resampled) = self.resample_command(now, client, op) else {
             return self.call(now, caller, op, None, calendar);
         };
-        let answered = self.complete(now, caller, op, &resampled);
+        let responded_at = self.complete(now, caller, op, &resampled);
         if op.work() == Work::Write {
             self.book_writes(now, op, 1);
             self.fan_out(now, op, calendar);
         }
-        self.external_answered(answered, client, op, Outcome::Succeeded, None, calendar);
+        self.external_answered(responded_at, client, op, Outcome::Succeeded, None, calendar);
     }
 
-    /// Sends a request on a long-lived connection, if it can be completed at once. Inlined, so that all that depends on
-    /// `op` is constant.
+    /// Picks a sample for a request on a long-lived connection, if it can complete inline. Always inlined, so that
+    /// everything that depends on `op` is constant-folded.
     #[inline(always)]
     pub(crate) fn resample_at_once(&mut self, now: SimTime, caller: Caller, op: ApiOp) -> Option<Resampled> {
         let may_go_away = self.model.parameters.connection.goaway_chance > 0.0;
@@ -76,7 +78,7 @@ impl World {
         Some(resampled)
     }
 
-    /// The same for a command, which dials.
+    /// Picks a sample for a command, which opens its own connection, if it can complete inline.
     fn resample_command(&mut self, now: SimTime, client: u32, op: ApiOp) -> Option<Resampled> {
         let caller = Caller::External(client);
         let is_routine = self.is_steady(now) && self.is_routine_request(caller, op);
@@ -89,38 +91,40 @@ impl World {
         self.authenticate_at_once(now, caller, sample, identity)
     }
 
-    /// Whether a routine command that takes the plain path is to become a sample.
+    /// Whether a routine command on the plain path should be recorded as a sample.
     pub(crate) fn lacks_command_sample(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         self.dials_at_once(now, client, op)
             && (self.is_sampled_time(now)
                 || self.steady_state.clients[client as usize].samples.count(op.verb().0) < COMMAND_SAMPLES_MIN)
     }
 
-    /// Whether a command would be served at once, whichever address and API server it gets. It asks its resolver as it does
-    /// on the plain path, so that the resolver's cache keeps its phase. Samples that no longer fit are forgotten.
+    /// Whether a command would be served immediately, whichever address and API server it gets. Clears outdated
+    /// samples.
+    ///
+    /// It queries the client's resolver as the plain path does, so that the resolver's cache keeps its phase.
     fn dials_at_once(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         let origin = self.clients.externals[client as usize].origin;
         let addresses = self.ask_resolver(now, Owner::External(client), origin);
         let examined = (addresses, self.steady_state.checks);
         if self.steady_state.clients[client as usize].examined != examined {
             let servers = self.servers_behind(origin, addresses);
-            let known = &mut self.steady_state.clients[client as usize];
-            if (known.examined.0, &known.servers) != (addresses, &servers) {
-                known.samples.clear();
+            let state = &mut self.steady_state.clients[client as usize];
+            if (state.examined.0, &state.servers) != (addresses, &servers) {
+                state.samples.clear();
             }
-            (known.examined, known.servers) = (examined, servers);
+            (state.examined, state.servers) = (examined, servers);
         }
-        let (known, pods) = (&mut self.steady_state.clients[client as usize], self.cluster.pod_objects());
-        if op.work() == Work::List && pods.abs_diff(known.listed_pods) as f64 > LISTED_PODS_CHANGE * pods as f64 {
-            known.listed_pods = pods;
-            known.samples.forget(op.verb().0);
+        let (state, pods) = (&mut self.steady_state.clients[client as usize], self.cluster.pod_objects());
+        if op.work() == Work::List && pods.abs_diff(state.listed_pods) as f64 > LISTED_PODS_CHANGE * pods as f64 {
+            state.listed_pods = pods;
+            state.samples.forget(op.verb().0);
         }
         let level = self.level_of(Caller::External(client), op);
         let servers = &self.steady_state.clients[client as usize].servers;
         !servers.is_empty() && servers.iter().all(|server| self.serves_at_once(*server, level))
     }
 
-    /// The last condition of a request. If it holds, the request has used up its identity.
+    /// Authenticates a request, the last condition for completing it inline. On success, consumes its draw ordinal.
     #[inline(always)]
     fn authenticate_at_once(
         &mut self,
@@ -135,14 +139,14 @@ impl World {
         Some(Resampled { sample, authentication })
     }
 
-    /// A request that is sent now succeeds. Returns when its client has the response.
+    /// Records the success of a request that is sent at `now`. Returns when its client has the response.
     #[inline(always)]
     pub(crate) fn complete(&mut self, now: SimTime, caller: Caller, op: ApiOp, resampled: &Resampled) -> SimTime {
-        let answered = now + resampled.latency();
+        let responded_at = now + resampled.latency();
         self.book_load(caller, op, &resampled.sample);
         self.count_successes(now, (now, caller, op), resampled, 1);
-        self.note_outage(answered, now, caller, op, Outcome::Succeeded);
-        answered
+        self.note_outage(responded_at, now, caller, op, Outcome::Succeeded);
+        responded_at
     }
 
     /// Counts `count` successful requests, the last of which began at `begun`.
@@ -162,7 +166,7 @@ impl World {
         self.metrics.requests.succeed_at_once(now, (begun, resampled.latency()), op, count);
     }
 
-    /// What `revision_written` does.
+    /// Records `count` writes in etcd, as the plain path does for each committed revision.
     #[inline(always)]
     fn book_writes(&mut self, now: SimTime, op: ApiOp, count: u64) {
         let parameters = &self.model.parameters;
@@ -171,13 +175,14 @@ impl World {
         self.etcd.database.write((parameters.object_bytes.revision + op.object_bytes(parameters)) * count);
     }
 
-    /// What `fan_out` does. No client resumes a watch of leases, so the watch caches need not know.
+    /// Charges the watch fan-out of `count` lease writes. No client resumes a watch of leases, so the watch caches are
+    /// not updated.
     #[inline(always)]
     fn book_lease_fan_out(&mut self, count: u64) {
-        for (server, known) in self.api.servers.iter_mut().zip(&self.steady_state.servers) {
+        for (server, state) in self.api.servers.iter_mut().zip(&self.steady_state.servers) {
             if server.is_up() {
                 server.cores.wakes(self.model.parameters.api_server.wake_up_cpu * count);
-                server.cores.collects(known.lease_fan_out * count);
+                server.cores.collects(state.lease_fan_out * count);
             }
         }
     }

@@ -1,11 +1,11 @@
-//! The renewals and reads of leader leases on the fast path. In a small cluster they are most of all API requests.
+//! Renewals and reads of leader leases on the fast path. They are most of the API requests in a small cluster.
 //!
 //! ```text
-//! Tries -> completed at once -> the tries up to the end of the window are skipped -> Tries: they are made and counted together
-//!                                              '-> one could fail now: the next has an event again
+//! timer -> completes inline -> attempts up to the end of the window are skipped -> timer: applied and counted together
+//!                                '-> one could fail: the next attempt gets its own event again
 //! ```
 //!
-//! A skipped try has its own time and its own effect on the lease, so a fault meets the timers in their true phase.
+//! A skipped attempt keeps its own time and its effect on the lease, so a fault finds the timers in their true phase.
 
 use super::resampling::PICK;
 use crate::api_op::{ApiOp, Caller, Outcome};
@@ -18,78 +18,80 @@ use crate::objects::steady_state::LATENCY_MAX;
 use sim_kernel::{SimDuration, SimTime};
 
 impl World {
-    /// A candidate's timer rings. Brings its lease up to now, and returns whether the timer still counts.
-    pub(crate) fn catch_up_with_tries(&mut self, now: SimTime, of: Component, server: ApiServerId) -> bool {
-        let Some(known) = self.steady_state.servers.get_mut(server.index()) else { return true };
-        if known.skipped_tries[of.index()].take_canceled(now) {
+    /// Applies the skipped attempts up to `now` when a candidate's timer fires. Returns false if the timer was
+    /// canceled.
+    pub(crate) fn catch_up_with_tries(&mut self, now: SimTime, component: Component, server: ApiServerId) -> bool {
+        let Some(state) = self.steady_state.servers.get_mut(server.index()) else { return true };
+        if state.skipped_tries[component.index()].take_canceled(now) {
             return false;
         }
         if self.steady_state.skips_tries {
-            self.make_skipped_tries(now, of);
-            self.count_made_tries(now, of, server);
+            self.make_skipped_tries(now, component);
+            self.count_made_tries(now, component, server);
         }
         true
     }
 
-    /// A leader's renewal is due.
+    /// Renews a leader lease, inline if possible.
     pub(crate) fn renew_leader_lease(
         &mut self,
         now: SimTime,
-        of: Component,
+        component: Component,
         server: ApiServerId,
         calendar: &mut Calendar,
     ) {
-        let (caller, op) = (Caller::Component(of, server), ApiOp::RenewLeadership(of, server));
+        let (caller, op) = (Caller::Component(component, server), ApiOp::RenewLeadership(component, server));
         let Some(resampled) = self.resample_at_once(now, caller, op) else {
             return self.call(now, caller, op, None, calendar);
         };
-        self.api.leases[of.index()].renew(server, now);
-        self.skip_tries(now, (of, server), op, resampled, calendar);
+        self.api.leases[component.index()].renew(server, now);
+        self.skip_tries(now, (component, server), op, resampled, calendar);
     }
 
-    /// A standby's read is due. One that may lead to a takeover has its events.
+    /// Reads a leader lease for a standby. A read that could lead to a takeover is never completed inline.
     pub(crate) fn read_leader_lease(
         &mut self,
         now: SimTime,
-        of: Component,
+        component: Component,
         server: ApiServerId,
         calendar: &mut Calendar,
     ) {
-        let (caller, op) = (Caller::Component(of, server), ApiOp::ReadLeadership(of, server));
-        let is_held = self.api.leases[of.index()].is_held_at(server, now + LATENCY_MAX);
+        let (caller, op) = (Caller::Component(component, server), ApiOp::ReadLeadership(component, server));
+        let is_held = self.api.leases[component.index()].is_held_at(server, now + LATENCY_MAX);
         let Some(resampled) = is_held.then(|| self.resample_at_once(now, caller, op)).flatten() else {
             return self.call(now, caller, op, None, calendar);
         };
-        self.api.leases[of.index()].look(server, now + resampled.latency());
-        self.skip_tries(now, (of, server), op, resampled, calendar);
+        self.api.leases[component.index()].look(server, now + resampled.latency());
+        self.skip_tries(now, (component, server), op, resampled, calendar);
     }
 
-    /// A try has succeeded. The next event is that of the last try in a window of the time series, or of one to be sampled.
+    /// Skips the attempts that follow a successful one. The next event is for the last attempt in the current window of
+    /// the time series, or for one that is to be sampled.
     #[inline(always)]
     fn skip_tries(
         &mut self,
         now: SimTime,
-        (of, server): (Component, ApiServerId),
+        (component, server): (Component, ApiServerId),
         op: ApiOp,
         resampled: Resampled,
         calendar: &mut Calendar,
     ) {
         let latency = self.steady_state.servers[server.index()].samples.mean_latency(op.verb().0);
-        let (mut tries, _) = self.api.leases[of.index()].last_try(server);
-        let mut next = now + latency + self.pause_after_try(of, server, tries);
-        let end = if self.is_lease_secure(of) { self.end_of_skipping(next) } else { now };
+        let (mut attempts, _) = self.api.leases[component.index()].last_try(server);
+        let mut next = now + latency + self.pause_after_try(component, server, attempts);
+        let end = if self.is_lease_secure(component) { self.end_of_skipping(next) } else { now };
         loop {
-            let after = next + latency + self.pause_after_try(of, server, tries + 1);
+            let after = next + latency + self.pause_after_try(component, server, attempts + 1);
             if after >= end || self.is_sampled_time(next) {
                 break;
             }
-            self.skipped_tries(of, server).skip(next);
-            (next, tries) = (after, tries + 1);
+            self.skipped_tries(component, server).skip(next);
+            (next, attempts) = (after, attempts + 1);
         }
-        let caller = Caller::Component(of, server);
-        if self.skipped_tries(of, server).next().is_some() {
-            let (sample, generation) = (resampled.sample, self.api.leases[of.index()].generation(server));
-            self.skipped_tries(of, server)
+        let caller = Caller::Component(component, server);
+        if self.skipped_tries(component, server).next().is_some() {
+            let (sample, generation) = (resampled.sample, self.api.leases[component.index()].generation(server));
+            self.skipped_tries(component, server)
                 .enclose(MadeTries { aim: op, generation, sample, count: 1, latest: now }, next);
             self.steady_state.skips_tries = true;
             self.book_load(caller, op, &sample);
@@ -97,101 +99,110 @@ impl World {
         } else {
             self.complete(now, caller, op, &resampled);
         }
-        self.candidate_tries_at(next, of, server, calendar);
+        self.candidate_tries_at(next, component, server, calendar);
     }
 
     /// Whether a lease has a holder whose renewals succeed, and come often enough that no standby can find it expired.
-    fn is_lease_secure(&self, of: Component) -> bool {
+    fn is_lease_secure(&self, component: Component) -> bool {
         let timing = &self.model.parameters.leader_election;
-        let longest_pause = timing.retry_period.scaled(1.0 + timing.jitter) + LATENCY_MAX;
+        let longest_interval = timing.retry_period.scaled(1.0 + timing.jitter) + LATENCY_MAX;
         let is_healthy = |(holder, _): (ApiServerId, u32)| {
-            self.steady_state.servers.get(holder.index()).is_some_and(|known| known.is_healthy)
+            self.steady_state.servers.get(holder.index()).is_some_and(|state| state.is_healthy)
         };
-        longest_pause < timing.renew_deadline
-            && longest_pause * 2 < timing.lease_duration
-            && self.leader(of).is_some_and(is_healthy)
+        longest_interval < timing.renew_deadline
+            && longest_interval * 2 < timing.lease_duration
+            && self.leader(component).is_some_and(is_healthy)
     }
 
-    /// The time before which the tries from `first` on must have their next event.
+    /// Returns the time before which the attempts from `first` on must have their next event.
     fn end_of_skipping(&self, first: SimTime) -> SimTime {
         let window = self.model.window();
         let end_of_window = SimTime::ZERO + window * (first.as_nanos() / window.as_nanos() + 1);
         end_of_window.min(self.model.end()).min(self.steady_state.open_until())
     }
 
-    /// A component's requests are numbered together with its tries, so those up to now are made before it sends another.
+    /// Applies a component's skipped attempts before it sends another request, since they share one sequence of
+    /// ordinals.
     #[inline]
     pub(crate) fn make_tries_of_caller(&mut self, now: SimTime, caller: Caller) {
-        if let (true, Caller::Component(of, _)) = (self.steady_state.skips_tries, caller) {
-            self.make_skipped_tries(now, of);
+        if let (true, Caller::Component(component, _)) = (self.steady_state.skips_tries, caller) {
+            self.make_skipped_tries(now, component);
         }
     }
 
-    /// Lets the skipped tries of all candidates up to now take effect on their lease, in order.
-    pub(crate) fn make_skipped_tries(&mut self, now: SimTime, of: Component) {
+    /// Applies the skipped attempts of all candidates up to `now` to their lease, in time order.
+    pub(crate) fn make_skipped_tries(&mut self, now: SimTime, component: Component) {
         let counted_from = SimTime::ZERO + self.model.warm_up;
         loop {
             let all = (0..).zip(&self.steady_state.servers);
-            let due = all.filter_map(|(id, known)| Some((known.skipped_tries[of.index()].next()?, id)));
+            let due = all.filter_map(|(id, state)| Some((state.skipped_tries[component.index()].next()?, id)));
             let Some((at, server)) = due.min().filter(|(at, _)| *at <= now) else { return };
-            let (server, caller) = (ApiServerId(server), Caller::Component(of, ApiServerId(server)));
-            let made = *self.skipped_tries(of, server).made().expect("skipped tries follow one that was made");
-            if made.latest < counted_from && counted_from <= at {
-                self.count_made_tries(now, of, server);
+            let (server, caller) = (ApiServerId(server), Caller::Component(component, ApiServerId(server)));
+            let completed =
+                *self.skipped_tries(component, server).made().expect("skipped tries follow one that was made");
+            if completed.latest < counted_from && counted_from <= at {
+                self.count_made_tries(now, component, server);
             }
-            self.skipped_tries(of, server).make_next();
-            // Each has a load of its own, or the peaks of the load would be too high.
+            self.skipped_tries(component, server).make_next();
+            // Each attempt picks its own sample. Reusing one would exaggerate the peaks of the load.
             let (entity, ordinal) = self.identity(caller);
             let samples = &self.steady_state.servers[server.index()].samples;
-            let sample =
-                *samples.pick(made.aim.verb().0, 1, &mut self.key.draw(PICK, entity, ordinal)).unwrap_or(&made.sample);
-            self.book_load(caller, made.aim, &sample);
-            let lease = &mut self.api.leases[of.index()];
+            let sample = *samples
+                .pick(completed.aim.verb().0, 1, &mut self.key.draw(PICK, entity, ordinal))
+                .unwrap_or(&completed.sample);
+            self.book_load(caller, completed.aim, &sample);
+            let lease = &mut self.api.leases[component.index()];
             lease.tries(server, at);
             lease.renew(server, at);
             lease.look(server, at);
         }
     }
 
-    fn count_made_tries(&mut self, now: SimTime, of: Component, server: ApiServerId) {
-        if let Some(MadeTries { aim: op, sample, count, latest, .. }) = self.skipped_tries(of, server).take_made() {
+    fn count_made_tries(&mut self, now: SimTime, component: Component, server: ApiServerId) {
+        if let Some(MadeTries { aim: op, sample, count, latest, .. }) =
+            self.skipped_tries(component, server).take_made()
+        {
             let resampled = Resampled { sample, authentication: SimDuration::ZERO };
-            self.count_successes(now, (latest, Caller::Component(of, server), op), &resampled, count);
+            self.count_successes(now, (latest, Caller::Component(component, server), op), &resampled, count);
         }
     }
 
-    /// Whether all tries that are still to be skipped would succeed, after an event that may have changed that.
+    /// Whether all remaining skipped attempts would still succeed, after an event that may have changed the control
+    /// plane.
     pub(crate) fn may_go_on_skipping(&self, now: SimTime) -> bool {
-        let is_sound = |of: Component, server: ApiServerId| {
-            let tries = &self.steady_state.servers[server.index()].skipped_tries[of.index()];
-            let Some(made) = tries.made().filter(|_| tries.next().is_some()) else { return true };
-            self.api.leases[of.index()].is_current(server, made.generation)
+        let would_succeed = |component: Component, server: ApiServerId| {
+            let attempts = &self.steady_state.servers[server.index()].skipped_tries[component.index()];
+            let Some(completed) = attempts.made().filter(|_| attempts.next().is_some()) else { return true };
+            self.api.leases[component.index()].is_current(server, completed.generation)
                 && self.is_server_healthy(server)
-                && self.leader(of).is_some_and(|(holder, _)| self.is_server_healthy(holder))
+                && self.leader(component).is_some_and(|(holder, _)| self.is_server_healthy(holder))
         };
         let servers = || (0..self.steady_state.servers.len() as u16).map(ApiServerId);
-        self.is_control_plane_healthy(now) && Component::ALL.into_iter().all(|of| servers().all(|it| is_sound(of, it)))
+        self.is_control_plane_healthy(now)
+            && Component::ALL
+                .into_iter()
+                .all(|component| servers().all(|server_id| would_succeed(component, server_id)))
     }
 
-    /// Every try has its event again.
+    /// Stops skipping, so that every attempt has its own event again.
     #[cold]
     pub(crate) fn stop_skipping_tries(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.steady_state.skips_tries = false;
-        for of in Component::ALL {
-            self.make_skipped_tries(now, of);
+        for component in Component::ALL {
+            self.make_skipped_tries(now, component);
             for server in (0..self.steady_state.servers.len() as u16).map(ApiServerId) {
-                self.count_made_tries(now, of, server);
-                let generation = self.api.leases[of.index()].generation(server);
-                let tries = self.skipped_tries(of, server);
-                let is_current = tries.made().is_some_and(|made| made.generation == generation);
-                if let Some(next) = tries.cancel().filter(|_| is_current) {
-                    self.candidate_tries_at(next, of, server, calendar);
+                self.count_made_tries(now, component, server);
+                let generation = self.api.leases[component.index()].generation(server);
+                let attempts = self.skipped_tries(component, server);
+                let is_current = attempts.made().is_some_and(|completed| completed.generation == generation);
+                if let Some(next) = attempts.cancel().filter(|_| is_current) {
+                    self.candidate_tries_at(next, component, server, calendar);
                 }
             }
         }
     }
 
-    fn skipped_tries(&mut self, of: Component, server: ApiServerId) -> &mut SkippedTries {
-        &mut self.steady_state.servers[server.index()].skipped_tries[of.index()]
+    fn skipped_tries(&mut self, component: Component, server: ApiServerId) -> &mut SkippedTries {
+        &mut self.steady_state.servers[server.index()].skipped_tries[component.index()]
     }
 }

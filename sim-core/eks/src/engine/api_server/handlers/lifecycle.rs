@@ -1,10 +1,10 @@
-//! The life of an API server:
+//! The lifecycle of an API server:
 //!
 //! ```text
-//! launched -> its process starts -> lists from etcd -> Ready -> registered -> passes a check -> gets flows
-//! told to stop: /readyz fails, it serves on -> DelayOver: GOAWAY, it refuses new flows -> Drains -> exits
-//!               -> starts again in its place, or its instance is terminated
-//! machine dies -> FoundDead -> another instance is launched, in another zone if its own is dark
+//! launch -> process starts -> initial LISTs from etcd -> Ready -> registered -> passes a health check -> gets flows
+//! shutdown: /readyz fails, still serving -> DelayOver: GOAWAY, refuses new flows -> Drains -> exits
+//!           -> restarts in place, or its instance is terminated
+//! machine fails -> FoundDead -> a replacement is launched, in another zone if its zone is down
 //! ```
 
 use crate::cause::Cause;
@@ -31,17 +31,17 @@ const RESTART: Purpose = Purpose::new("server/restart");
 const ZONE: Purpose = Purpose::new("server/zone");
 
 impl World {
-    /// Handles a step in the life of an API server; one of an earlier life does nothing.
+    /// Handles a lifecycle event of an API server. Ignores events of an earlier generation.
     #[cold]
     pub(crate) fn server_life(
         &mut self,
         now: SimTime,
         server: ApiServerId,
-        life: u32,
+        generation: u32,
         step: ServerStep,
         calendar: &mut Calendar,
     ) {
-        if self.api.servers[server.index()].life() != life {
+        if self.api.servers[server.index()].life() != generation {
             return;
         }
         match step {
@@ -52,7 +52,7 @@ impl World {
         }
     }
 
-    /// A server whose process has started reads everything from etcd before it is ready.
+    /// Starts the initial LISTs from etcd, which a new API server process must finish before it is ready.
     pub(crate) fn make_first_lists(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         self.api.token_caches[server.index()].forgets_all();
         let objects = self.cluster.pod_objects() + 2 * u64::from(self.cluster.node_count());
@@ -60,7 +60,7 @@ impl World {
         self.run_job(now, server, Job::Start, SimDuration::from_secs_f64(seconds), calendar);
     }
 
-    /// The first lists of a server are there: it is ready. A new one becomes a target.
+    /// Marks an API server as ready after its initial LISTs, and registers a new one with the load balancer.
     pub(crate) fn first_lists_made(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         self.api.servers[server.index()].watch_cache.is_filled_now();
         if !self.api.servers[server.index()].goes(Phase::Starting, Phase::Ready) {
@@ -76,27 +76,28 @@ impl World {
         }
     }
 
-    /// A server is told to stop: its `/readyz` fails from now on, and it serves on for the shutdown delay. One that leaves
-    /// for good is deregistered too.
+    /// Starts a graceful shutdown: `/readyz` fails, but requests are served until the shutdown delay ends. A server
+    /// whose instance will be terminated is also deregistered.
     pub(crate) fn server_stops(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         let process = &mut self.api.servers[server.index()];
         if !process.goes(Phase::Ready, Phase::Stopping) && !process.goes(Phase::Starting, Phase::Stopping) {
             return;
         }
-        let (zone, life) = (process.zone, process.life());
+        let (zone, generation) = (process.zone, process.life());
         let name = self.zone_name(zone);
-        let subject = u64::from(server.0) << 32 | u64::from(life);
-        let noted = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerStopping, subject, || {
-            format!("API server in {name} begins a graceful shutdown: /readyz fails, but it still serves requests")
-        });
-        self.faults.stories[zone.index()] = noted.or(cause);
+        let subject = u64::from(server.0) << 32 | u64::from(generation);
+        let recorded =
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerStopping, subject, || {
+                format!("API server in {name} begins a graceful shutdown: /readyz fails, but it still serves requests")
+            });
+        self.faults.stories[zone.index()] = recorded.or(cause);
         if self.api.fleet.at(server).role == Role::Leaving {
             self.deregister_target(now, server, calendar);
         }
-        self.interfaces_turn(now, noted.or(cause), calendar);
+        self.interfaces_turn(now, recorded.or(cause), calendar);
         let delay = self.model.parameters.control_plane.shutdown_delay;
         self.steady_state.expect_change(now + delay);
-        calendar.schedule(now + delay, Event::Server(server, life, ServerStep::DelayOver));
+        calendar.schedule(now + delay, Event::Server(server, generation, ServerStep::DelayOver));
     }
 
     fn stops_listening(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
@@ -107,52 +108,52 @@ impl World {
         }
     }
 
-    /// A server that no longer listens looks whether requests still run.
+    /// Exits a draining API server if it is idle or its drain timeout has expired. Otherwise schedules the next poll.
     fn drains(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let process = &self.api.servers[server.index()];
         let Phase::Draining { until } = process.phase() else { return };
-        // GOAWAY is on its way: the first look comes after the pause.
-        let began = now + self.model.parameters.control_plane.drain_timeout == until;
-        if !began && process.is_idle() || now >= until {
+        // The GOAWAY frames are still in flight, so wait for at least one poll interval.
+        let has_just_begun = now + self.model.parameters.control_plane.drain_timeout == until;
+        if !has_just_begun && process.is_idle() || now >= until {
             return self.exits(now, server, calendar);
         }
         let next = (now + self.model.parameters.control_plane.drain_poll).min(until).max(now);
         calendar.schedule(next, Event::Server(server, process.life(), ServerStep::Drains));
     }
 
-    /// The process exits. Its instance is terminated, or it starts again there.
+    /// Exits the process, and then terminates the instance or schedules a restart.
     fn exits(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let cause = self.faults.stories[zone.index()];
-        let (name, leaves) = (self.zone_name(zone), self.api.fleet.at(server).role == Role::Leaving);
+        let (name, is_leaving) = (self.zone_name(zone), self.api.fleet.at(server).role == Role::Leaving);
         let subject = u64::from(server.0) << 32 | u64::from(self.api.servers[server.index()].life());
-        let end = if leaves { " and its instance is terminated" } else { "" };
+        let suffix = if is_leaving { " and its instance is terminated" } else { "" };
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerExits, subject, || {
-            format!("API server in {name} exits{end}")
+            format!("API server in {name} exits{suffix}")
         });
-        let had = self.api.servers[server.index()].crash(now, cause);
-        self.drop_all_from_server(had);
+        let dropped = self.api.servers[server.index()].crash(now, cause);
+        self.drop_all_from_server(dropped);
         self.reset_by_the_machine(now, server, cause, calendar);
-        if leaves {
+        if is_leaving {
             self.leases_are_given_back(server);
             return self.instance_goes(now, server, cause, calendar);
         }
-        let life = self.api.servers[server.index()].life();
-        let draw = &mut self.key.draw(RESTART, u64::from(server.0), u64::from(life));
+        let generation = self.api.servers[server.index()].life();
+        let draw = &mut self.key.draw(RESTART, u64::from(server.0), u64::from(generation));
         let time = self.model.parameters.api_server.restart_time.duration(draw);
-        calendar.schedule(now + time, Event::Start(Part::ApiServer(server), life));
+        calendar.schedule(now + time, Event::Start(Part::ApiServer(server), generation));
     }
 
-    /// The server side of these requests is over, unless it was already.
-    pub(crate) fn drop_all_from_server(&mut self, had: Vec<RequestRef>) {
-        for request in had {
+    /// Ends the server side of each of these requests that still exists.
+    pub(crate) fn drop_all_from_server(&mut self, dropped: Vec<RequestRef>) {
+        for request in dropped {
             if self.requests.lives(request) {
                 self.drop_from_server(request.slot);
             }
         }
     }
 
-    /// The components on an instance end with it.
+    /// Stops the control plane components on an instance.
     pub(crate) fn components_end(&mut self, now: SimTime, server: ApiServerId, cause: Cause) {
         for component in Component::ALL {
             self.candidate_stops(now, component, server, cause);
@@ -160,27 +161,27 @@ impl World {
         }
     }
 
-    /// The instance of a server is terminated, with the components on it.
+    /// Terminates the instance of an API server, with the components on it.
     pub(crate) fn instance_goes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         self.components_end(now, server, cause);
-        let had = self.api.servers[server.index()].die(now, cause);
-        self.drop_all_from_server(had);
+        let dropped = self.api.servers[server.index()].die(now, cause);
+        self.drop_all_from_server(dropped);
         self.api.fleet.set_role(server, Role::Gone);
         self.interface_goes(now, server, cause, calendar);
     }
 
-    /// The provider will find out that the machine of a server is dead.
+    /// Schedules the detection of a failed machine by EKS.
     pub(crate) fn will_be_found_dead(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let control_plane = &self.model.parameters.control_plane;
         if control_plane.repair {
-            let life = self.api.servers[server.index()].life();
-            let draw = &mut self.key.draw(DETECTION, u64::from(server.0), u64::from(life));
+            let generation = self.api.servers[server.index()].life();
+            let draw = &mut self.key.draw(DETECTION, u64::from(server.0), u64::from(generation));
             let found = now + control_plane.detection.duration(draw);
-            calendar.schedule(found, Event::Server(server, life, ServerStep::FoundDead));
+            calendar.schedule(found, Event::Server(server, generation, ServerStep::FoundDead));
         }
     }
 
-    /// A dead instance is found: another one takes its place.
+    /// Replaces an instance that EKS has detected as failed.
     fn found_dead(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let process = &self.api.servers[server.index()];
         if !process.is_silent() || process.is_up() {
@@ -195,7 +196,7 @@ impl World {
             {
                 self.replace_server(now, server, kind.kind, cause, calendar);
             }
-            Role::Serving | Role::Launching => self.will_be_found_dead(now, server, calendar), // there is nowhere to go
+            Role::Serving | Role::Launching => self.will_be_found_dead(now, server, calendar), // all zones are down
         }
     }
 
@@ -203,7 +204,7 @@ impl World {
         let old = self.api.servers[server.index()].zone;
         let zone = if self.zones.has_power(old) { old } else { self.zone_for_launch(server) };
         let (from, to) = (self.zone_name(old), self.zone_name(zone));
-        let noted = self.metrics.timeline.record(
+        let recorded = self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -211,27 +212,29 @@ impl World {
             u64::from(server.0),
             || format!("EKS replaces the API server in {from} with a new one in {to}"),
         );
-        if let Some(new) = self.launch_server(now, zone, kind, noted.or(cause), calendar) {
+        if let Some(new) = self.launch_server(now, zone, kind, recorded.or(cause), calendar) {
             self.api.fleet.replace(server, new);
             self.deregister_target(now, server, calendar);
         }
     }
 
-    /// A zone with power that holds the fewest API servers; the dead server's own, if all are dark.
+    /// Picks a zone that is up and has the fewest API servers. If all zones are down, returns the zone of `server`.
     pub(crate) fn zone_for_launch(&self, server: ApiServerId) -> ZoneId {
-        let holds = |zone: &ZoneId| {
-            let here = |role| self.api.fleet.with(role).filter(|id| self.api.servers[id.index()].zone == *zone).count();
-            here(Role::Serving) + here(Role::Launching)
+        let servers_in = |zone: &ZoneId| {
+            let count =
+                |role| self.api.fleet.with(role).filter(|id| self.api.servers[id.index()].zone == *zone).count();
+            count(Role::Serving) + count(Role::Launching)
         };
-        let lit = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| self.zones.has_power(*zone));
-        let Some(fewest) = lit().map(|zone| holds(&zone)).min() else {
+        let healthy_zones = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| self.zones.has_power(*zone));
+        let Some(fewest) = healthy_zones().map(|zone| servers_in(&zone)).min() else {
             return self.api.servers[server.index()].zone;
         };
-        let best: Vec<ZoneId> = lit().filter(|zone| holds(zone) == fewest).collect();
+        let best: Vec<ZoneId> = healthy_zones().filter(|zone| servers_in(zone) == fewest).collect();
         best[self.key.draw(ZONE, u64::from(server.0), 0).below(best.len() as u64) as usize]
     }
 
-    /// An instance for an API server is launched: everything that goes by server grows. `None` if a run's ids are used up.
+    /// Launches an API server instance, and extends every per-server table. Returns `None` if the run has used up its
+    /// server IDs.
     pub(crate) fn launch_server(
         &mut self,
         now: SimTime,
@@ -259,12 +262,12 @@ impl World {
         Some(server)
     }
 
-    /// The parameters of a kind of instance.
+    /// Returns the parameters of an instance of this size and version.
     pub(crate) fn parameters_of(&self, kind: Kind) -> Parameters {
         parameters_of(&self.model, kind)
     }
 
-    /// All API servers restart gracefully in their places, one after another.
+    /// Starts a graceful rolling restart of all API servers.
     pub(crate) fn restarts_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         let text = || "rolling restart of the API servers begins".to_owned();
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ServerRestarts, (), text);
@@ -275,7 +278,7 @@ impl World {
         }
     }
 
-    /// A server of a restart of all begins to stop; one that cannot is passed over.
+    /// Shuts down the next server of a rolling restart, or skips it if it is not ready.
     fn restarts_or_next(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         if self.api.servers[server.index()].is_ready() {
             self.server_stops(now, server, cause, calendar);
@@ -285,9 +288,9 @@ impl World {
     }
 
     fn await_next_restart(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        let life = self.api.servers[server.index()].life();
+        let generation = self.api.servers[server.index()].life();
         let gap = self.model.parameters.control_plane.restart_gap;
-        calendar.schedule(now + gap, Event::Server(server, life, ServerStep::NextRestarts));
+        calendar.schedule(now + gap, Event::Server(server, generation, ServerStep::NextRestarts));
     }
 
     fn next_restarts(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {

@@ -1,13 +1,13 @@
-//! How the load balancer and DNS learn that a zone's address or target is dead, or back:
+//! Health checks of the API endpoint's load balancer, and the routing and DNS updates that follow them:
 //!
 //! ```text
-//! NLB node dies: its address is checked -> AddressDead -> Published without it
-//! each node, each of its targets: CheckBegins -> passed or refused at once, or silence, or etcd is silent -> CheckEnds
-//! failed often enough -> Unhealthy: flows reset -> Routed; without cross-zone Published without its zone
-//! passed often enough -> Healthy -> Routed, Published with it
+//! NLB node fails: its address is checked -> AddressDead -> Published without it
+//! each node, each target: CheckBegins -> passes or is refused at once, or waits for the target or etcd -> CheckEnds
+//! enough failures -> unhealthy: flows are reset -> Routed; without cross-zone, Published without its zone
+//! enough successes -> healthy -> Routed, Published with its zone
 //! ```
 //!
-//! What is published is what the verdicts say at that moment; resolvers follow within the record's time to live.
+//! Each DNS update publishes the health status at that moment. Resolvers follow within the record's TTL.
 
 use crate::engine::api_server::server::LinkState;
 use crate::engine::etcd::raft::View;
@@ -31,33 +31,33 @@ const REGISTRATION: Purpose = Purpose::new("nlb/registration");
 const DEREGISTRATION: Purpose = Purpose::new("nlb/deregistration");
 const CHECK_ETCD: Purpose = Purpose::new("nlb/check-etcd");
 
-/// What a target answers to a health check.
+/// A target's response to a health check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Answer {
     Passes,
     Refuses,
-    /// Nothing comes from it.
+    /// The target does not respond.
     Silent,
-    /// It waits for etcd.
+    /// `/readyz` is blocked on etcd.
     Waits,
 }
 
 impl World {
-    /// The health checks that go on when the run begins, each somewhere in its interval.
+    /// Starts all health checks at time zero, each at a random phase.
     pub(crate) fn checks_run(&mut self, calendar: &mut Calendar) {
         for node in self.api.nlb.zones().collect::<Vec<_>>() {
             self.node_checks(SimTime::ZERO, node, calendar);
         }
     }
 
-    /// The node of a zone begins to check its targets.
+    /// Starts a node's health checks of all its targets.
     fn node_checks(&mut self, now: SimTime, node: ZoneId, calendar: &mut Calendar) {
         for server in self.api.nlb.targets_of(node).collect::<Vec<_>>() {
             self.checks_begin(now, node, server, calendar);
         }
     }
 
-    /// A node begins to check a target: for the first time somewhere within the interval.
+    /// Starts a node's health checks of one target, at a random phase of the interval.
     fn checks_begin(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, calendar: &mut Calendar) {
         let round = self.api.nlb.begin_round(node, server);
         let phase = self.key.draw(CHECK_PHASE, check_entity(node, server), u64::from(round)).uniform();
@@ -65,8 +65,8 @@ impl World {
         calendar.schedule(first, Event::Target(server, node, round, TargetStep::CheckBegins));
     }
 
-    /// An API server becomes a target. Each node that may send to it begins to check it after a while; a node that is new
-    /// with it checks the others too.
+    /// Registers an API server as a target. Each node that may route to it starts to check it after the registration
+    /// delay. A node that is created for it checks the other targets too.
     pub(crate) fn register_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let is_new = !self.api.nlb.has_node(zone);
@@ -89,8 +89,8 @@ impl World {
         }
     }
 
-    /// An API server is no target any more: new flows end after a lag, and the open ones are reset after the delay, where
-    /// that is wanted.
+    /// Deregisters an API server. New flows stop after a lag. If connection termination is enabled, open flows are
+    /// reset after the deregistration delay.
     pub(crate) fn deregister_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let nlb = &self.model.parameters.nlb;
         let zone = self.api.servers[server.index()].zone;
@@ -101,7 +101,7 @@ impl World {
         }
     }
 
-    /// The provider shifts traffic away from a zone, or back: its address leaves DNS, or returns.
+    /// Starts or ends a zonal shift of the control plane, which removes the zone's address from DNS.
     pub(crate) fn shift_zone(&mut self, now: SimTime, zone: ZoneId, away: bool, calendar: &mut Calendar) {
         let name = self.zone_name(zone);
         match self.api.nlb.shifted() {
@@ -112,23 +112,23 @@ impl World {
                 });
                 return;
             }
-            shifted if !away && shifted != Some(zone) => return, // that shift was refused
+            shifted if !away && shifted != Some(zone) => return, // that shift was rejected
             _ => {}
         }
         let (kind, text) =
             if away { (EventKind::NlbShifted, "away from") } else { (EventKind::NlbShiftEnds, "back to") };
-        let noted = self
+        let recorded = self
             .metrics
             .timeline
             .record(now, Weight::Turn, None, kind, zone, || format!("EKS shifts control plane traffic {text} {name}"));
-        self.faults.stories[zone.index()] = noted;
+        self.faults.stories[zone.index()] = recorded;
         self.api.nlb.shift(zone, away);
         if self.api.nlb.has_node(zone) {
             self.publish_later(now, zone, calendar);
         }
     }
 
-    /// An NLB node is dead: a check of its address will find out.
+    /// Schedules the DNS health check that detects a failed NLB node.
     pub(crate) fn address_dies(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let outages = self.zones.outages(zone);
         let mut draw = self.key.draw(ADDRESS_CHECK, u64::from(zone.0), u64::from(outages));
@@ -136,7 +136,7 @@ impl World {
         calendar.schedule(now + check, Event::Nlb(zone, outages, NlbStep::AddressDead));
     }
 
-    /// An NLB node is dead or cut off no more, and checks its targets anew.
+    /// Restarts the health checks of an NLB node that is reachable again, and schedules a DNS update.
     pub(crate) fn address_lives(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         if !self.zones.answers_outside(zone) {
             return;
@@ -153,7 +153,7 @@ impl World {
         calendar.schedule(now + time, Event::Nlb(zone, 0, NlbStep::Published));
     }
 
-    /// Handles something around a node; what comes for an earlier state does nothing.
+    /// Handles an event of an NLB node. Ignores stale events.
     #[cold]
     pub(crate) fn balancing(
         &mut self,
@@ -174,7 +174,7 @@ impl World {
         }
     }
 
-    /// Handles something around a target; what comes for an earlier round or verdict does nothing.
+    /// Handles an event of an NLB target. Ignores stale events.
     #[cold]
     pub(crate) fn target(
         &mut self,
@@ -191,7 +191,7 @@ impl World {
             TargetStep::Closed => {
                 self.api.nlb.close(server);
                 if self.api.nlb.has_node(node) {
-                    self.publish_later(now, node, calendar); // one that never served may have been the first of its zone
+                    self.publish_later(now, node, calendar); // it may have been the zone's only target
                 }
             }
             TargetStep::Removed => {
@@ -205,7 +205,9 @@ impl World {
                 let timeout = self.model.parameters.nlb.health_check_timeout;
                 let begun = SimTime::ZERO + now.saturating_since(SimTime::ZERO + timeout);
                 let is_late = self.check_is_late(begun, node, server);
-                let passed = !is_late && self.answer(now, node, server) == Answer::Passes; // a SYN is repeated, and so is `/readyz`'s question
+                // The target may have recovered during the check: the SYN and the etcd call of `/readyz` are both
+                // retried.
+                let passed = !is_late && self.answer(now, node, server) == Answer::Passes;
                 self.check_ends(now, server, node, number, passed, calendar);
             }
         }
@@ -215,22 +217,21 @@ impl World {
         let nlb = &self.model.parameters.nlb;
         let (interval, timeout, from_end) =
             (nlb.health_check_interval, nlb.health_check_timeout, nlb.interval_from_end);
-        let patience = timeout.min(self.model.parameters.api_server.readyz_etcd_timeout);
+        let etcd_timeout = timeout.min(self.model.parameters.api_server.readyz_etcd_timeout);
         if !from_end {
             calendar.schedule(now + interval, Event::Target(server, node, round, TargetStep::CheckBegins));
         }
-        let waits = match self.answer(now, node, server) {
+        let duration = match self.answer(now, node, server) {
             _ if self.check_is_late(now, node, server) => timeout,
             Answer::Passes => return self.check_ends(now, server, node, round, true, calendar),
             Answer::Refuses => return self.check_ends(now, server, node, round, false, calendar),
             Answer::Silent => timeout,
-            Answer::Waits => patience,
+            Answer::Waits => etcd_timeout,
         };
-        calendar.schedule(now + waits, Event::Target(server, node, round, TargetStep::CheckEnds));
+        calendar.schedule(now + duration, Event::Target(server, node, round, TargetStep::CheckEnds));
     }
 
-    /// Whether the network between a node and its target is so slow and lossy that a check that begins now takes longer
-    /// than it may.
+    /// Whether latency and packet loss between a node and its target make a check that starts at `begun` time out.
     fn check_is_late(&self, begun: SimTime, node: ZoneId, server: ApiServerId) -> bool {
         if !self.zones.is_impaired() {
             return false;
@@ -239,31 +240,31 @@ impl World {
         let legs = [(Place::Zone(node), to)];
         let draw = &mut self.key.draw(CHECK_WAY, check_entity(node, server), begun.as_nanos());
         let handshakes = self.handshake_over(&legs, self.zones.mean(node, to), draw);
-        let question = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
-        let answer = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
-        handshakes + question + answer > self.model.parameters.nlb.health_check_timeout
+        let request = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
+        let response = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
+        handshakes + request + response > self.model.parameters.nlb.health_check_timeout
     }
 
-    /// What a target answers to a health check of a node that comes now.
+    /// Returns a target's response to a health check from a node at `now`.
     fn answer(&self, now: SimTime, node: ZoneId, server: ApiServerId) -> Answer {
         let process = &self.api.servers[server.index()];
         if process.is_silent() || !self.zones.reaches(node, process.zone) {
             return Answer::Silent;
         }
-        let asks = self.model.parameters.nlb.check_readyz;
-        match (process.listens(), asks && !process.is_ready()) {
+        let checks_readyz = self.model.parameters.nlb.check_readyz;
+        match (process.listens(), checks_readyz && !process.is_ready()) {
             (false, _) | (true, true) => Answer::Refuses,
-            (true, false) if asks && !self.etcd_answers(now, server) => Answer::Waits,
+            (true, false) if checks_readyz && !self.etcd_answers(now, server) => Answer::Waits,
             _ => Answer::Passes,
         }
     }
 
-    /// How many members of etcd live.
+    /// Returns the number of etcd members that are up.
     pub(crate) fn living_members(&self) -> usize {
         self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member)).count()
     }
 
-    /// Whether a read of `/readyz` reaches a member of etcd that answers it.
+    /// Whether the etcd check of an API server's `/readyz` succeeds.
     fn etcd_answers(&self, now: SimTime, server: ApiServerId) -> bool {
         let process = &self.api.servers[server.index()];
         let draw = &mut self.key.draw(CHECK_ETCD, u64::from(server.0), now.as_nanos());
@@ -273,8 +274,8 @@ impl World {
             return passes && self.etcd.raft.is_up(member);
         }
         let alive = self.living_members();
-        let led = matches!(self.etcd.raft.view(member), View::Leads | View::Follows(_));
-        passes && led && 2 * alive > self.etcd.raft.ids().count()
+        let has_leader = matches!(self.etcd.raft.view(member), View::Leads | View::Follows(_));
+        passes && has_leader && 2 * alive > self.etcd.raft.ids().count()
     }
 
     fn check_ends(
@@ -306,7 +307,7 @@ impl World {
         let down = self.api.servers[server.index()].down_since();
         let cause = down.or(self.etcd.raft.vacant_since()).and_then(|(_, cause)| cause);
         let name = self.zone_name(zone);
-        let noted = self.metrics.timeline.record(
+        let recorded = self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -317,25 +318,30 @@ impl World {
         let healthy = self.api.nlb.targets_of(node).any(|target| self.api.nlb.is_healthy(node, target));
         if !healthy && self.api.nlb.targets_of(node).count() > 1 {
             let name = self.zone_name(node);
-            let because = noted.or(cause);
-            self.metrics.timeline.record(now, Weight::Turn, because, EventKind::NlbFailOpen, u64::from(node.0), || {
-                format!("the NLB node in {name} has no healthy target and fails open: it routes to all API servers")
-            });
+            let fail_open_cause = recorded.or(cause);
+            self.metrics.timeline.record(
+                now,
+                Weight::Turn,
+                fail_open_cause,
+                EventKind::NlbFailOpen,
+                u64::from(node.0),
+                || format!("the NLB node in {name} has no healthy target and fails open: it routes to all API servers"),
+            );
         }
         if self.model.parameters.nlb.reset_unhealthy_flows {
-            self.reset_flows(now, node, server, noted.or(cause), calendar);
+            self.reset_flows(now, node, server, recorded.or(cause), calendar);
         }
     }
 
     fn publish(&mut self, now: SimTime) {
-        let (gone, back) = self.network.dns.publish(DnsView::Public, self.api.nlb.answer());
-        for zone in balancers(gone) {
+        let (removed, added) = self.network.dns.publish(DnsView::Public, self.api.nlb.answer());
+        for zone in balancers(removed) {
             let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsWithdrawn, zone, || {
                 format!("the NLB address in {name} is removed from DNS (cached until the TTL expires)")
             });
         }
-        for zone in balancers(back) {
+        for zone in balancers(added) {
             let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsListed, zone, || {
                 format!("the NLB address in {name} is added to DNS")
@@ -344,7 +350,7 @@ impl World {
     }
 }
 
-/// The zones of the load balancer's addresses in an answer.
+/// Returns the zones of the NLB addresses in a DNS answer.
 fn balancers(answer: Addresses) -> impl Iterator<Item = ZoneId> {
     answer.iter().filter_map(|address| match address.of() {
         Addressed::Balancer(zone) => Some(zone),
@@ -352,7 +358,7 @@ fn balancers(answer: Addresses) -> impl Iterator<Item = ZoneId> {
     })
 }
 
-/// The entity of the draws of a node's checks of a target.
+/// Returns the entity of the draws for a node's checks of a target.
 fn check_entity(node: ZoneId, server: ApiServerId) -> u64 {
     u64::from(server.0) << 8 | u64::from(node.0)
 }

@@ -1,4 +1,4 @@
-//! An API request:
+//! An API request between its client and the API server:
 //!
 //! ```text
 //! client -> connection -> NLB node -> Arrives -> (429 | queue) -> a core -> etcd member -> AtMember
@@ -6,7 +6,7 @@
 //! client <- Answered <- NLB node <---------------------------------- Committed <- disk and quorum
 //! ```
 //!
-//! Whatever dies on the way leaves the request where it was: its client learns of it only through its own timers.
+//! If anything on this path fails, the request stays where it is. Its client finds out only through its own timeouts.
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
@@ -29,7 +29,8 @@ const WAY_BACK: Purpose = Purpose::new("request/way-back");
 const REPEATED: Purpose = Purpose::new("request/way-back-repeated");
 
 impl World {
-    /// Sends a request for `caller`. Its write takes effect through `committed`, its caller learns through `answered`.
+    /// Sends a request for `caller`. [`World::committed`] applies its write, and [`World::answered`] delivers its
+    /// outcome.
     pub(crate) fn call(&mut self, now: SimTime, caller: Caller, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
         self.make_tries_of_caller(now, caller);
         let connection = self.connection_of(caller);
@@ -50,9 +51,9 @@ impl World {
     /// Sends a request step by step through the network, an API server and etcd.
     pub(crate) fn take_plain_path(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let Request { caller, aim: op, connection, .. } = *self.requests.at(slot);
-        let patience = self.clients.lanes.patience(caller, op);
-        if patience.is_clients {
-            calendar.schedule_in_lane(patience.lane, Event::RequestDeadline(self.requests.life(slot)));
+        let timeouts = self.clients.lanes.patience(caller, op);
+        if timeouts.is_clients {
+            calendar.schedule_in_lane(timeouts.lane, Event::RequestDeadline(self.requests.life(slot)));
         }
         match self.connections.at(connection).state {
             ConnectionState::Open { .. } => self.send(now, slot, calendar),
@@ -61,8 +62,8 @@ impl World {
         }
     }
 
-    /// Handles a step of a request; one of an earlier life does nothing, and one that its server or its try has not
-    /// survived neither. What etcd commits is committed, though nobody may wait for it any more.
+    /// Handles a step of a request. Ignores steps of an earlier request, API server generation or etcd attempt. An etcd
+    /// commit always takes effect, even if nothing waits for it.
     pub(crate) fn api_request(
         &mut self,
         now: SimTime,
@@ -76,11 +77,11 @@ impl World {
         let slot = request.slot;
         match step {
             RequestStep::Answered => return self.answer_arrives(now, slot, calendar),
-            RequestStep::Committed(of) => return self.request_committed(now, slot, of, calendar),
+            RequestStep::Committed(attempt) => return self.request_committed(now, slot, attempt, calendar),
             _ => {}
         }
         if !self.server_lives_on(slot) {
-            return self.drop_from_server(slot); // it died with its server
+            return self.drop_from_server(slot); // its API server has failed
         }
         let current = self.requests.at(slot).etcd_try;
         match step {
@@ -94,10 +95,10 @@ impl World {
             RequestStep::NotAdmitted => self.not_admitted(now, slot, calendar),
             RequestStep::StreamOpens(node) => self.stream_opens(now, slot, node, calendar),
             RequestStep::StreamFails => self.stream_fails(now, slot, calendar),
-            RequestStep::AtMember(of) if of == current => self.request_at_member(now, slot, calendar),
-            RequestStep::AtLeader(of) if of == current => self.request_at_leader(now, slot, calendar),
-            RequestStep::Read(of) if of == current => self.request_read(now, slot, calendar),
-            RequestStep::EtcdFailed(of) if of == current => self.etcd_failed(now, slot, calendar),
+            RequestStep::AtMember(attempt) if attempt == current => self.request_at_member(now, slot, calendar),
+            RequestStep::AtLeader(attempt) if attempt == current => self.request_at_leader(now, slot, calendar),
+            RequestStep::Read(attempt) if attempt == current => self.request_read(now, slot, calendar),
+            RequestStep::EtcdFailed(attempt) if attempt == current => self.etcd_failed(now, slot, calendar),
             _ => {}
         }
     }
@@ -112,7 +113,7 @@ impl World {
         Event::Request(self.requests.life(slot), step)
     }
 
-    /// Puts a request on its open connection. Where the path is silent it goes nowhere.
+    /// Sends a request on its open connection. If the path drops all packets, the request stays with its client.
     pub(crate) fn send(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(self.requests.at(slot).connection);
         let ConnectionState::Open { through, server, silent } = connection.state else {
@@ -133,23 +134,23 @@ impl World {
         (request.passage, request.standing) = (Passage::Sent, Standing::Arriving);
         request.server = server;
         request.server_life = self.api.servers[server.index()].life();
-        let way = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
-        calendar.schedule(now + way, self.at_step(slot, RequestStep::Arrives));
+        let delay = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
+        calendar.schedule(now + delay, self.at_step(slot, RequestStep::Arrives));
     }
 
-    /// Whether the load balancer has forgotten the flow that a request goes out on, because it was silent for too long.
+    /// Records a send on a request's connection. Returns whether the load balancer had dropped the flow as idle.
     fn flow_is_forgotten(&mut self, now: SimTime, slot: u32) -> bool {
         let connection = self.connections.at_mut(self.requests.at(slot).connection);
         let parameters = &self.model.parameters;
-        let silent = connection.silent_for(now, parameters.connection.read_idle);
+        let idle = connection.silent_for(now, parameters.connection.read_idle);
         connection.last_sent = now;
         let ConnectionState::Open { through, .. } = connection.state else { return false };
-        let balanced =
+        let is_through_nlb =
             matches!(through.of(), Addressed::Balancer(_)) && !matches!(connection.owner, Owner::Component(..));
-        balanced && silent > parameters.nlb.idle_timeout
+        is_through_nlb && idle > parameters.nlb.idle_timeout
     }
 
-    /// A packet on a forgotten flow gets a reset from the load balancer.
+    /// Resets a connection whose flow the load balancer has dropped as idle.
     fn forgotten_flow_resets(
         &mut self,
         now: SimTime,
@@ -160,15 +161,15 @@ impl World {
     ) {
         let (caller, connection) = (self.requests.at(slot).caller, self.requests.at(slot).connection);
         let origin = self.connections.at(connection).origin;
-        let way = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
+        let delay = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
         self.metrics.timeline.record(now, Weight::Step, None, EventKind::NlbIdle, (), || {
             "the control plane's NLB resets a connection after its idle timeout".to_owned()
         });
-        let life = self.connections.life(connection);
-        calendar.schedule(now + way * 2, Event::Connection(life, ConnectionStep::Reset));
+        let reference = self.connections.life(connection);
+        calendar.schedule(now + delay * 2, Event::Connection(reference, ConnectionStep::Reset));
     }
 
-    /// Delay of one message between a client and an API server, through an address or over a loopback.
+    /// Draws the one-way delay between a client and an API server, through an address or over loopback.
     fn way(
         &self,
         caller: Caller,
@@ -181,18 +182,18 @@ impl World {
             return self.model.parameters.network.loopback.duration(draw);
         }
         let legs = self.network_view().legs(origin, through, server);
-        let way = self.over(&legs, through, draw);
-        self.zones.impaired(way, &legs, draw)
+        let delay = self.over(&legs, through, draw);
+        self.zones.impaired(delay, &legs, draw)
     }
 
-    /// The answer goes out; nobody hears it if the client has given up or the path is silent.
-    pub(crate) fn respond(&mut self, now: SimTime, slot: u32, answer: Outcome, calendar: &mut Calendar) {
+    /// Sends the response. It is lost if the client has stopped waiting, and held if the path drops all packets.
+    pub(crate) fn respond(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         if request.standing == Standing::Arriving {
-            request.standing = Standing::Outside; // refused at the door
+            request.standing = Standing::Outside; // rejected before it got a seat
         }
         request.next_try();
-        request.answer = answer;
+        request.answer = outcome;
         self.metrics.slo.answered(now, request.arrived, request.aim);
         if !request.is_awaited() {
             return self.requests.free_if_over(slot);
@@ -204,11 +205,12 @@ impl World {
             return self.hold_answer(now, slot);
         }
         request.passage = Passage::AnswerSent;
-        let way = self.way(caller, connection.origin, through, server, &mut self.draw_for(slot, WAY_BACK));
-        calendar.schedule(now + way, self.at_step(slot, RequestStep::Answered));
+        let delay = self.way(caller, connection.origin, through, server, &mut self.draw_for(slot, WAY_BACK));
+        calendar.schedule(now + delay, self.at_step(slot, RequestStep::Answered));
     }
 
-    /// How long the response to a request takes to its client; `None` unless that waits on an open connection.
+    /// Returns the network delay of a request's response, or `None` unless its client is waiting on a working
+    /// connection.
     pub(crate) fn way_back(&self, slot: u32) -> Option<SimDuration> {
         let Request { caller, server, connection, .. } = *Some(self.requests.at(slot)).filter(|it| it.is_awaited())?;
         let connection = self.connections.at(connection);
@@ -216,14 +218,15 @@ impl World {
         Some(self.way(caller, connection.origin, through, server, &mut self.draw_for(slot, WAY_BACK)))
     }
 
-    /// An answer goes into a silence: TCP repeats it until it gets through or the connection is given up.
+    /// Holds a response whose path drops all packets. TCP retransmits it until it gets through or the connection
+    /// closes.
     fn hold_answer(&mut self, now: SimTime, slot: u32) {
         let request = self.requests.at_mut(slot);
         request.passage = Passage::AnswerHeld;
         self.connections.at_mut(request.connection).unheard.get_or_insert(now);
     }
 
-    /// A held answer is repeated at `at`, and gets through.
+    /// Delivers a held response whose retransmission at `at` gets through.
     pub(crate) fn answer_again(
         &mut self,
         at: SimTime,
@@ -235,26 +238,26 @@ impl World {
         let request = self.requests.at_mut(slot);
         request.passage = Passage::AnswerSent;
         let (caller, server) = (request.caller, request.server);
-        let way = self.way(caller, origin, through, server, &mut self.draw_for(slot, REPEATED));
-        calendar.schedule(at + way, self.at_step(slot, RequestStep::Answered));
+        let delay = self.way(caller, origin, through, server, &mut self.draw_for(slot, REPEATED));
+        calendar.schedule(at + delay, self.at_step(slot, RequestStep::Answered));
     }
 
     pub(crate) fn answer_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        let answer = request.answer;
+        let outcome = request.answer;
         let connection = self.connections.at_mut(request.connection);
         let silent = matches!(connection.state, ConnectionState::Open { silent: Some(_), .. });
         if !request.is_awaited() {
-            return; // too late
+            return; // the client has stopped waiting
         }
         if silent {
-            return self.hold_answer(now, slot); // lost on the way
+            return self.hold_answer(now, slot); // the path failed while the response was in flight
         }
         connection.last_read = now;
-        let (of, goes_away) = (request.connection, self.server_goes_away(slot));
-        self.finish(now, slot, answer, calendar);
-        if goes_away {
-            self.goes_away(now, of, calendar);
+        let (connection_slot, has_goaway) = (request.connection, self.server_goes_away(slot));
+        self.finish(now, slot, outcome, calendar);
+        if has_goaway {
+            self.goes_away(now, connection_slot, calendar);
         }
     }
 
@@ -264,7 +267,7 @@ impl World {
         chance > 0.0 && self.draw_for(slot, GOAWAY).chance(chance)
     }
 
-    /// A client's patience with a request ends. The server, which was told of it, gives it up too.
+    /// Times a request out at its client. The API server knows the deadline, and cancels the request too.
     pub(crate) fn request_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if self.requests.lives(request) && self.requests.at(request.slot).is_awaited() {
             self.cancel(now, request.slot, calendar);
@@ -272,22 +275,22 @@ impl World {
         }
     }
 
-    /// The request ends for its client, which goes on from there.
+    /// Ends a request for its client, and runs the client's handler for the outcome.
     pub(crate) fn finish(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
         self.clients.retry_after = self.requests.at(slot).retry_after;
         let (caller, op, cause) = self.end_for_client(now, slot, outcome);
         self.answered(now, caller, op, outcome, cause, calendar);
     }
 
-    /// The request ends for its client: it leaves its connection and is counted.
+    /// Removes a request from its connection, and records its outcome in the metrics.
     pub(crate) fn end_for_client(&mut self, now: SimTime, slot: u32, outcome: Outcome) -> (Caller, ApiOp, Cause) {
         self.take_off_connection(slot);
         let request = self.requests.at_mut(slot);
         request.passage = Passage::Over;
         let (caller, op, begun, cause) = (request.caller, request.aim, request.begun, request.cause);
         let connection = request.connection;
-        let of = self.connections.at(connection);
-        let (trouble, place) = (request.trouble.or(of.cause).or(cause), of.origin.place);
+        let entry = self.connections.at(connection);
+        let (trouble, place) = (request.trouble.or(entry.cause).or(cause), entry.origin.place);
         if outcome.is_error() {
             self.count_api_failure(now, slot, outcome, trouble);
             if self.steady_state.is_sampled(self.requests.life(slot)) {
@@ -296,7 +299,7 @@ impl World {
         }
         self.requests.free_if_over(slot);
         if matches!(caller, Caller::External(_)) || self.connections.is_over(connection) {
-            self.connections.remove(connection); // the command's process ends, or a retired connection
+            self.connections.remove(connection); // the command has exited, or the connection was retired
         }
         if self.etcd.is_runaway(caller) {
             return (caller, op, cause);
@@ -316,13 +319,13 @@ impl World {
         (caller, op, cause.or(trouble.filter(|_| outcome.is_error())))
     }
 
-    /// Whether the API server of a request has lived on since it was sent.
+    /// Whether a request's API server process is still the one that it was sent to.
     pub(crate) fn server_lives_on(&self, slot: u32) -> bool {
         let request = self.requests.at(slot);
         self.api.servers[request.server.index()].life() == request.server_life
     }
 
-    /// The server side of a request is over because its server died.
+    /// Ends the server side of a request without a response.
     pub(crate) fn drop_from_server(&mut self, slot: u32) {
         self.requests.at_mut(slot).standing = Standing::Outside;
         self.requests.free_if_over(slot);
@@ -352,7 +355,7 @@ impl World {
         }
     }
 
-    /// The requests on a connection, in the order in which they were made.
+    /// Returns the slots of the requests on a connection, oldest first.
     pub(crate) fn requests_on(&self, connection: u32) -> Vec<u32> {
         let mut slots = Vec::new();
         let mut slot = self.connections.at(connection).first;

@@ -1,14 +1,14 @@
-//! The fast path of routine API requests. A request takes the times and costs of a recent one of its kind:
+//! The fast path for routine API requests. A request reuses the latency and CPU cost of a recent one of its kind:
 //!
 //! ```text
-//! call -> (not routine, or not steady) -> the plain path
-//!      -> (a sampled slice of time, or too few samples) -> the plain path -> becomes a sample
-//!      -> picks a sample -> Resampled: its costs are booked, its write takes effect -> answered
+//! request -> (not routine, or not steady) -> plain path
+//!         -> (in a sampled time slice, or too few samples) -> plain path -> becomes a sample
+//!         -> picks a sample -> Resampled: its load is recorded, its write takes effect -> response
 //! ```
 //!
-//! Only the part between a client and etcd is replaced. The client, its timers, its authentication and the effect of its
-//! write are the same code on both paths. `steady_state.rs` decides when the fast path is open, and `at_once.rs` has the
-//! requests that need no event at all.
+//! Only the part between a client and etcd is replaced. The client, its timers, its authentication and the effect of
+//! its write use the same code on both paths. `steady_state.rs` decides when the fast path is open, and
+//! `inline_requests.rs` has the requests that need no event at all.
 
 use crate::api_op::{ApiOp, Caller, Level, Resource, Work};
 use crate::engine::api_server::fast_path::Resampled;
@@ -30,23 +30,23 @@ const SLICES: Purpose = Purpose::new("resampling/slices");
 pub(crate) const PICK: Purpose = Purpose::new("request/sample");
 
 impl World {
-    /// Puts a new request on the fast path, if it may take that. Returns whether it did.
+    /// Puts a new request on the fast path if it is eligible. Returns whether it did.
     #[inline]
     pub(crate) fn resample(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> bool {
         let Request { caller, aim: op, connection, entity, ordinal, .. } = *self.requests.at(slot);
         if self.steady_state.is_closed(now) || !self.is_routine_request(caller, op) || !self.is_steady(now) {
             return false;
         }
-        let life = self.requests.life(slot);
+        let reference = self.requests.life(slot);
         if let Caller::External(client) = caller {
             if self.lacks_command_sample(now, client, op) {
-                self.steady_state.mark_sampled(life);
+                self.steady_state.mark_sampled(reference);
             }
             return false;
         }
         let Some(server) = self.connected_server(now, connection, self.level_of(caller, op)) else { return false };
         let Some(sample) = self.pick(now, server, op, (entity, ordinal)) else {
-            self.steady_state.mark_sampled(life);
+            self.steady_state.mark_sampled(reference);
             return false;
         };
         if self.server_goes_away(slot) {
@@ -63,11 +63,11 @@ impl World {
         self.steady_state.set_resampled(slot, Resampled { sample, authentication });
         let served = arrives + authentication + sample.service;
         let due = if has_prompt_watchers(op) { served } else { served + sample.inbound };
-        calendar.schedule(due, Event::Resampled(life));
+        calendar.schedule(due, Event::Resampled(reference));
         true
     }
 
-    /// The sample for a request on a connection to an API server, which its own draw decides; `None` if it should become one.
+    /// Picks a sample for a request with the request's own draw. Returns `None` if the request should become a sample.
     #[inline]
     pub(crate) fn pick(
         &mut self,
@@ -80,8 +80,8 @@ impl World {
             return None;
         }
         let samples = &self.steady_state.servers[server.index()].samples;
-        let least = if op.work() == Work::Cached { CACHED_SAMPLES_MIN } else { SAMPLES_MIN };
-        samples.pick(op.verb().0, least, &mut self.key.draw(PICK, entity, ordinal)).copied()
+        let min_samples = if op.work() == Work::Cached { CACHED_SAMPLES_MIN } else { SAMPLES_MIN };
+        samples.pick(op.verb().0, min_samples, &mut self.key.draw(PICK, entity, ordinal)).copied()
     }
 
     /// Whether all requests that begin at this time take the plain path, to become samples.
@@ -89,7 +89,7 @@ impl World {
     pub(crate) fn is_sampled_time(&mut self, at: SimTime) -> bool {
         let slice = at.as_nanos() / SLICE.as_nanos();
         let (_, rank) = match self.steady_state.slice {
-            Some(known) if known.0 == slice => known,
+            Some(cached) if cached.0 == slice => cached,
             _ => *self.steady_state.slice.insert((slice, self.key.draw(SLICES, 0, slice).uniform())),
         };
         rank < self.steady_state.sampled_share()
@@ -114,7 +114,7 @@ impl World {
         is_listed && (op.work() != Work::Write || !self.etcd.database.is_nearly_full() && !self.has_webhook_for(op))
     }
 
-    /// The API server of a long-lived connection, if a request on it would be served at once.
+    /// Returns the API server of a long-lived connection, if a request on it would be served immediately.
     #[inline]
     pub(crate) fn connected_server(&mut self, now: SimTime, slot: u32, level: Level) -> Option<ApiServerId> {
         let connection = self.connections.at(slot);
@@ -131,7 +131,7 @@ impl World {
         (!is_crowded && !is_burst).then_some(server)
     }
 
-    /// A request on the fast path is done at its API server.
+    /// Completes the server side of a request on the fast path.
     pub(crate) fn resampled_request_is_served(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return; // it ended with its client or its connection
@@ -160,7 +160,7 @@ impl World {
         }
     }
 
-    /// Whether a request is unaffected by a change that came without notice while it was in flight.
+    /// Whether a request is unaffected by an unscheduled change that happened while it was in flight.
     #[cold]
     fn could_still_succeed(&self, now: SimTime, slot: u32) -> bool {
         let Request { server, connection, .. } = *self.requests.at(slot);
@@ -168,7 +168,7 @@ impl World {
         !is_silent && self.server_lives_on(slot) && self.is_control_plane_healthy(now) && self.is_server_healthy(server)
     }
 
-    /// Books the seats and the CPU time that the plain path would have taken.
+    /// Records the seats and the CPU time that the plain path would have used.
     #[inline(always)]
     pub(crate) fn book_load(&mut self, caller: Caller, op: ApiOp, sample: &RequestSample) {
         self.steady_state.requests += 1;
@@ -188,7 +188,7 @@ impl World {
         }
     }
 
-    /// Counts what the plain path counts between the arrival of a request and its response, for `count` such requests.
+    /// Records the server-side metrics of `count` requests, as the plain path would.
     #[inline(always)]
     pub(crate) fn count_served(
         &mut self,
@@ -212,7 +212,7 @@ impl World {
         }
     }
 
-    /// A DELETE has read its object, and goes on to write.
+    /// Records the etcd read of a sampled DELETE, before it writes.
     pub(crate) fn sample_first_read(&mut self, now: SimTime, slot: u32) {
         if self.steady_state.is_sampled(self.requests.life(slot)) {
             let Request { member, leader, at_member, .. } = *self.requests.at(slot);
@@ -221,7 +221,7 @@ impl World {
         }
     }
 
-    /// A request that was marked as a sample has been served, and leaves its seat.
+    /// Records a sample from a marked request that has been served.
     #[cold]
     pub(crate) fn take_sample(&mut self, now: SimTime, slot: u32, seat: Seat) {
         let Request { caller, aim: op, server, begun, arrived, at_member, member, leader, connection, .. } =
@@ -254,16 +254,17 @@ impl World {
         }
     }
 
-    /// `None` if the API server is no longer one that the caller's requests reach.
+    /// Returns the samples for a caller's requests, or `None` if they no longer reach this API server.
     fn samples_of(&mut self, caller: Caller, server: ApiServerId) -> Option<&mut RequestSamples> {
         let Caller::External(client) = caller else {
-            return self.steady_state.servers.get_mut(server.index()).map(|known| &mut known.samples);
+            return self.steady_state.servers.get_mut(server.index()).map(|state| &mut state.samples);
         };
-        let known = &mut self.steady_state.clients[client as usize];
-        known.servers.contains(&server).then_some(&mut known.samples)
+        let state = &mut self.steady_state.clients[client as usize];
+        state.servers.contains(&server).then_some(&mut state.samples)
     }
 
-    /// A sample has failed, queued or been slow, although all checks passed.
+    /// Closes the fast path and clears its samples, because a sampled request failed, queued or was slow although all
+    /// checks passed.
     #[cold]
     pub(crate) fn distrust_samples(&mut self, now: SimTime) {
         self.steady_state.close(now);

@@ -1,7 +1,7 @@
-//! A standard control plane grows and shrinks with its load:
+//! Automatic scaling of a standard control plane:
 //!
 //! ```text
-//! Scaling: a look at cores, seats and nodes -> too small, or too large for long -> a rolling replacement by another size
+//! Scaling: evaluate CPU, seats and node count -> too small, or too large for long -> rolling update to another size
 //! ```
 
 use crate::engine::api_server::fleet::{Kind, Reason, Role};
@@ -15,7 +15,7 @@ use sim_kernel::{Purpose, SimTime};
 const PHASE: Purpose = Purpose::new("scaling/phase");
 
 impl World {
-    /// The provider looks from time to time.
+    /// Schedules the first evaluation at a random phase.
     pub(crate) fn scaling_runs(&mut self, calendar: &mut Calendar) {
         let scaling = &self.model.parameters.scaling;
         if scaling.enabled {
@@ -24,7 +24,7 @@ impl World {
         }
     }
 
-    /// The provider looks at the load, unless an update is under way or the tier is provisioned.
+    /// Evaluates the load and scales the control plane, unless an update is in progress or the tier is provisioned.
     #[cold]
     pub(crate) fn scaling_looks(&mut self, now: SimTime, calendar: &mut Calendar) {
         calendar.schedule(now + self.model.parameters.scaling.period, Event::Scaling);
@@ -37,32 +37,32 @@ impl World {
         let Some(step) = self.api.scaling.look(used, demanded, kind.step, &self.model.parameters.scaling) else {
             return;
         };
-        let (what, size) = if step > kind.step { ("up", "larger") } else { ("down", "smaller") };
+        let (direction, size) = if step > kind.step { ("up", "larger") } else { ("down", "smaller") };
         let subject = u64::from(self.api.fleet.rolls());
         let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneScales, subject, || {
                 format!(
-                    "EKS scales the standard control plane {what} to match its load and launches {size} API servers"
+                    "EKS scales the standard control plane {direction} to match its load and launches {size} API servers"
                 )
             });
         self.roll_begins(now, Reason::Scaling, Kind { step, ..kind }, cause, calendar);
     }
 
-    /// The larger share of the cores, since the last look, and of the seats that is in use.
+    /// Returns the higher of the CPU utilization since the last evaluation and the current seat utilization.
     fn share_in_use(&mut self) -> f64 {
         let period = self.model.parameters.scaling.period.as_secs_f64();
         let serving: Vec<usize> = self.api.fleet.with(Role::Serving).map(|server| server.index()).collect();
-        let (mut cpu, mut cores, mut inside, mut seats) = (0.0, 0.0, 0.0, 0.0);
+        let (mut cpu, mut cores, mut in_flight, mut seats) = (0.0, 0.0, 0.0, 0.0);
         for server in serving {
             let process = &mut self.api.servers[server];
             cpu += process.cpu_since_asked().as_secs_f64();
             cores += process.cores.count() as f64;
-            inside += process.flow_control.inside() as f64;
+            in_flight += process.flow_control.inside() as f64;
             seats += process.seats as f64;
         }
         if cores == 0.0 {
             return 0.0;
         }
-        (cpu / (cores * period)).max(inside / seats)
+        (cpu / (cores * period)).max(in_flight / seats)
     }
 }

@@ -1,9 +1,9 @@
-//! What an API server does with a request: admission by priority level, a core, and the seats that go to the next one.
+//! Request processing in an API server: flow control, CPU time, memory, and the fan-out of changes to watchers.
 //!
 //! ```text
-//! Arrives -> (429 | queue -> QueueDeadline: 429) -> seated -> a core, slice by slice -> etcd -> leaves its seats
+//! Arrives -> (429 | queue -> QueueDeadline: 429) -> seated -> a core, slice by slice -> etcd -> releases its seats
 //!               |                                     |                                 |
-//!               '------- its client gives up, or the server's own deadline passes: it is cancelled
+//!               '------- the client's or the server's timeout expires: the request is canceled
 //! ```
 
 use crate::api_op::{ApiOp, Call, Caller, Level, Outcome, Resource, Verb, Work};
@@ -21,31 +21,31 @@ const CPU: Purpose = Purpose::new("request/cpu");
 const FLOW: Purpose = Purpose::new("flow-control/flow");
 
 impl World {
-    /// A request whose caller is known asks for admission.
+    /// Passes an authenticated request to API Priority and Fairness.
     pub(crate) fn request_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if !self.requests.at(slot).is_awaited() {
-            return self.drop_from_server(slot); // its client has given it up on the way
+            return self.drop_from_server(slot); // the client has already timed out
         }
-        let life = self.requests.life(slot);
+        let reference = self.requests.life(slot);
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let level = self.level_of(caller, op);
         let (flow, width) = (self.flow_of(slot), self.width_of(slot, level));
-        let patience = self.clients.lanes.patience(caller, op);
-        if !patience.is_clients {
-            calendar.schedule_in_lane(patience.lane, Event::ServerDeadline(life));
+        let timeouts = self.clients.lanes.patience(caller, op);
+        if !timeouts.is_clients {
+            calendar.schedule_in_lane(timeouts.lane, Event::ServerDeadline(reference));
         }
-        match self.api.servers[server.index()].flow_control.arrive(now, level, flow, life, width) {
+        match self.api.servers[server.index()].flow_control.arrive(now, level, flow, reference, width) {
             Admission::Seated(seat) => self.seated(now, slot, seat, calendar),
             Admission::Queued(queue) => {
                 self.requests.at_mut(slot).standing = Standing::Queued(level, queue);
-                calendar.schedule_in_lane(patience.in_queue, Event::QueueDeadline(life));
+                calendar.schedule_in_lane(timeouts.in_queue, Event::QueueDeadline(reference));
             }
             Admission::Rejected => self.reject(now, slot, level, calendar),
         }
         self.seats_change(now, server, calendar);
     }
 
-    /// The priority level of a request.
+    /// Returns the priority level of a request.
     #[inline]
     pub(crate) fn level_of(&self, caller: Caller, op: ApiOp) -> Level {
         match op.flow_schema(caller).level() {
@@ -55,7 +55,7 @@ impl World {
         }
     }
 
-    /// The flow of a request: its flow schema, and who sends it or what namespace it is about.
+    /// Returns the hash of a request's flow: its flow schema, and its user or namespace.
     fn flow_of(&self, slot: u32) -> u64 {
         let Request { caller, aim: op, .. } = *self.requests.at(slot);
         let schema = op.flow_schema(caller);
@@ -66,7 +66,7 @@ impl World {
     fn width_of(&self, slot: u32, level: Level) -> Width {
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let parameters = &self.model.parameters;
-        let most = self.api.servers[server.index()].flow_control.widest(level);
+        let max_seats = self.api.servers[server.index()].flow_control.widest(level);
         match op.work() {
             _ if !parameters.flow_control.enabled => Width::ONE,
             Work::QuorumRead | Work::Stream => Width::ONE,
@@ -75,28 +75,28 @@ impl World {
                 let flow_control = &parameters.flow_control;
                 let by_bytes = flow_control.list_seats_by_bytes.holds(self.api.fleet.at(server).kind.minor, 34);
                 let objects = match op {
-                    ApiOp::Workload(Call::List, _) => self.cluster.pod_objects(), // whatever it selects
+                    ApiOp::Workload(Call::List, _) => self.cluster.pod_objects(), // regardless of its selector
                     _ => self.answer_objects(caller, op),
                 };
                 let bytes = objects * op.object_bytes(parameters);
-                Width::of_list(Listed { objects, bytes, streamed: true, by_bytes }, most, flow_control)
+                Width::of_list(Listed { objects, bytes, streamed: true, by_bytes }, max_seats, flow_control)
             }
-            Work::Write => Width::of_write(self.audience(op.resource(), server), most, &parameters.flow_control),
+            Work::Write => Width::of_write(self.audience(op.resource(), server), max_seats, &parameters.flow_control),
         }
     }
 
-    /// Who watches the object of a write on an API server, as flow control counts: the components that act there, the
-    /// kube-proxies that watch there, and workload clients. Kubelets' watches of their own pods, which are indexed by
-    /// node, do not count.
+    /// Returns the number of watchers of a resource on an API server, as APF counts them: the components that lead
+    /// there, kube-proxies and workload clients. Kubelets' watches of their own pods are indexed by node, and do not
+    /// count.
     pub(crate) fn audience(&self, resource: Resource, server: ApiServerId) -> u64 {
-        let who: &[Component] = match resource {
+        let watching: &[Component] = match resource {
             Resource::Pods => &[Component::ControllerManager, Component::Scheduler],
             Resource::Nodes => &Component::ALL,
             Resource::Leases | Resource::Workloads | Resource::EndpointSlices => &[Component::ControllerManager],
             Resource::Applied => &[],
         };
-        let acts_here = |component: &&Component| self.leader(**component).is_some_and(|(leader, _)| leader == server);
-        let components = who.iter().filter(acts_here).count() as u64;
+        let leads_here = |component: &&Component| self.leader(**component).is_some_and(|(leader, _)| leader == server);
+        let components = watching.iter().filter(leads_here).count() as u64;
         let audience = &self.api.audiences[server.index()];
         match resource {
             Resource::Pods => components + u64::from(audience.workloads),
@@ -105,7 +105,7 @@ impl World {
         }
     }
 
-    /// The namespace that a controller's request is about, as a number.
+    /// Returns the index of the namespace that a controller's request acts on.
     fn namespace_of(&self, op: ApiOp) -> u64 {
         let deployment = match op {
             ApiOp::DeletePod(pod, _)
@@ -125,12 +125,12 @@ impl World {
             | ApiOp::ReportDeployment(deployment)
             | ApiOp::CreateJobPod(deployment)
             | ApiOp::ReportJob(deployment) => deployment,
-            _ => return u64::MAX, // what has no namespace, and what no Deployment owns
+            _ => return u64::MAX, // cluster-scoped, or not owned by a workload
         };
         self.api.namespaces.get(deployment.index()).map_or(u64::MAX, |first| u64::from(*first))
     }
 
-    /// 429, and when to come again.
+    /// Rejects a request with 429 and `Retry-After`.
     fn reject(&mut self, now: SimTime, slot: u32, level: Level, calendar: &mut Calendar) {
         let server = self.requests.at(slot).server;
         let seconds = self.api.servers[server.index()].flow_control.retry_after(now, level);
@@ -139,7 +139,7 @@ impl World {
         self.respond(now, slot, Outcome::TooManyRequests, calendar);
     }
 
-    /// A request has waited in its queue for too long: 429.
+    /// Rejects a request that has waited in its queue for too long.
     pub(crate) fn queue_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return;
@@ -152,7 +152,7 @@ impl World {
         self.seats_change(now, server, calendar);
     }
 
-    /// The server's own deadline for a request passes, queue and all: its client gets an error.
+    /// Fails a request whose server-side timeout, which includes queuing, has expired.
     pub(crate) fn server_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if self.requests.lives(request) && self.requests.at(request.slot).standing != Standing::Outside {
             self.cancel(now, request.slot, calendar);
@@ -160,18 +160,19 @@ impl World {
         }
     }
 
-    /// Nobody wants the answer of a request any more. What runs on a core runs on, and keeps its seats.
+    /// Cancels a request on its API server. CPU work that was already submitted runs to completion, and keeps its
+    /// seats.
     pub(crate) fn cancel(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.life(slot);
         let Request { standing, server, server_life, .. } = *self.requests.at(slot);
-        let station = &mut self.api.servers[server.index()];
-        if station.life() != server_life {
+        let process = &mut self.api.servers[server.index()];
+        if process.life() != server_life {
             return self.drop_from_server(slot);
         }
         match standing {
             Standing::Outside | Standing::Arriving | Standing::Cancelled(_) => return,
             Standing::Queued(level, queue) => {
-                station.flow_control.give_up(now, level, queue, request);
+                process.flow_control.give_up(now, level, queue, request);
                 self.requests.at_mut(slot).standing = Standing::Outside;
             }
             Standing::OnCores(seat) => self.requests.at_mut(slot).standing = Standing::Cancelled(seat),
@@ -184,7 +185,7 @@ impl World {
         self.seats_change(now, server, calendar);
     }
 
-    /// The request has its seats: it wants CPU.
+    /// Starts to execute a request that has got its seats.
     fn seated(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
         self.metrics.flow.seated(seat.since, seat.level, seat.waited);
         self.requests.at_mut(slot).standing = Standing::OnCores(seat);
@@ -202,8 +203,8 @@ impl World {
         self.run_job(now, server, job, cpu, calendar);
     }
 
-    /// Whether a LIST or a watch needs a watch cache that its server has yet to fill. The pages of `kubectl get` do not:
-    /// etcd answers them.
+    /// Whether a LIST or a watch needs a watch cache that is not initialized yet. The paginated LISTs of `kubectl get`
+    /// do not, because etcd serves them.
     fn awaits_watch_cache(&self, slot: u32) -> bool {
         let Request { aim: op, server, .. } = *self.requests.at(slot);
         let cached = matches!(op.verb_kind(), Verb::List | Verb::Watch) && !matches!(op, ApiOp::List(_));
@@ -212,29 +213,30 @@ impl World {
         cached && !cache.is_filled() && refuses.holds(self.api.fleet.at(server).kind.minor, 31)
     }
 
-    /// A LIST takes memory for its answer. Beyond what the server has, its process is killed.
+    /// Allocates memory for the response to a LIST, and schedules an OOM kill if it does not fit.
     fn takes_memory(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         if op.verb_kind() != Verb::List || self.is_streamed(op, server) {
             return;
         }
         let parameters = &self.model.parameters;
-        let answer = self.answer_objects(caller, op) * op.object_bytes(parameters);
-        let bytes = (answer as f64 * parameters.api_server.list_memory_factor) as u64;
+        let response_bytes = self.answer_objects(caller, op) * op.object_bytes(parameters);
+        let bytes = (response_bytes as f64 * parameters.api_server.list_memory_factor) as u64;
         let cache = self.cache_memory();
         self.requests.at_mut(slot).memory = bytes;
         if !self.api.servers[server.index()].memory.takes(bytes, cache) {
-            let after_this_instant = now + SimDuration::from_nanos(1); // whatever else happens in it
+            let after_this_instant = now + SimDuration::from_nanos(1); // after all other events at `now`
             calendar.schedule(after_this_instant, Event::OutOfMemory(server, self.api.servers[server.index()].life()));
         }
     }
 
-    /// Whether an informer gets all objects as a stream, which its server sends one by one, in place of a LIST's answer.
+    /// Whether an informer gets its initial objects as a stream (WatchList) instead of a LIST response.
     fn is_streamed(&self, op: ApiOp, server: ApiServerId) -> bool {
         let client = match op {
             ApiOp::ListWatched(node) => {
                 let group = self.cluster.groups.get(self.cluster.nodes[node.index()].group.index());
-                group.map_or(self.api.fleet.at(server).kind.minor, |group| group.kubelet) // Fargate's are as new
+                // Fargate kubelets match the API server
+                group.map_or(self.api.fleet.at(server).kind.minor, |group| group.kubelet)
             }
             ApiOp::FillInformers(..) => self.api.fleet.at(server).kind.minor,
             _ => return false,
@@ -242,12 +244,12 @@ impl World {
         self.model.parameters.informer.streams.holds(client, 35)
     }
 
-    /// What the watch cache of an API server takes of its memory, bytes.
+    /// Returns the memory that an API server's watch cache uses, in bytes.
     pub(crate) fn cache_memory(&self) -> u64 {
         (self.cached_bytes() as f64 * self.model.parameters.api_server.cache_memory_factor) as u64
     }
 
-    /// 429 to a request that has its seats. Whoever seated it goes on with those who get them.
+    /// Rejects a seated request with 429. The caller dispatches the requests that get its seats.
     fn refuse_seated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let wait = self.model.parameters.watch_cache.retry_after;
         let request = self.requests.at_mut(slot);
@@ -258,20 +260,26 @@ impl World {
         self.respond(now, slot, Outcome::TooManyRequests, calendar);
     }
 
-    /// Bytes of all objects that a watch cache holds.
+    /// Returns the total size of the objects in a watch cache, in bytes.
     fn cached_bytes(&self) -> u64 {
         let (bytes, nodes) = (&self.model.parameters.object_bytes, u64::from(self.cluster.node_count()));
         self.cluster.pod_objects() * bytes.pod + nodes * (bytes.node + bytes.lease)
     }
 
-    /// The kernel kills an API server's process for its memory.
+    /// OOM-kills an API server's process.
     #[cold]
-    pub(crate) fn out_of_memory(&mut self, now: SimTime, server: ApiServerId, life: u32, calendar: &mut Calendar) {
-        let station = &self.api.servers[server.index()];
-        if station.life() != life || !station.is_up() {
+    pub(crate) fn out_of_memory(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        generation: u32,
+        calendar: &mut Calendar,
+    ) {
+        let process = &self.api.servers[server.index()];
+        if process.life() != generation || !process.is_up() {
             return;
         }
-        let name = self.zone_name(station.zone);
+        let name = self.zone_name(process.zone);
         let cause = self.metrics.timeline.record(
             now,
             Weight::Turn,
@@ -283,39 +291,43 @@ impl World {
         self.server_crashes(now, server, cause, calendar);
     }
 
-    /// A write has taken effect: every server decodes it for its watch cache, and encodes it for who watches.
+    /// Delivers a committed write to every API server, which decodes it for its watch cache and encodes it for its
+    /// watchers.
     pub(crate) fn fan_out(&mut self, now: SimTime, op: ApiOp, calendar: &mut Calendar) {
         let parameters = &self.model.parameters;
         let decoding = op.caching_cpu(op.object_bytes(parameters), parameters);
         let parameters = &parameters.api_server;
-        let (each, batch, wakes) = (parameters.watch_event_cpu, parameters.watch_batch_cpu, parameters.wake_up_cpu);
-        let tells_kubelet = self.tells_kubelet(op);
+        let (per_watcher, batch, wake_up) =
+            (parameters.watch_event_cpu, parameters.watch_batch_cpu, parameters.wake_up_cpu);
+        let kubelet_server = self.tells_kubelet(op);
         for server in self.server_ids() {
             if !self.api.servers[server.index()].is_up() {
                 continue;
             }
-            let watchers = self.audience(op.resource(), server) + u64::from(tells_kubelet == Some(server));
-            let station = &mut self.api.servers[server.index()];
-            station.watch_cache.changes(now, op.resource());
-            let cpu = decoding + each * watchers;
-            station.fan_out += cpu;
-            station.cores.wakes(wakes);
-            station.cores.collects(cpu);
-            if station.fan_out >= batch {
-                let cpu = std::mem::take(&mut station.fan_out);
+            let watchers = self.audience(op.resource(), server) + u64::from(kubelet_server == Some(server));
+            let process = &mut self.api.servers[server.index()];
+            process.watch_cache.changes(now, op.resource());
+            let cpu = decoding + per_watcher * watchers;
+            process.fan_out += cpu;
+            process.cores.wakes(wake_up);
+            process.cores.collects(cpu);
+            if process.fan_out >= batch {
+                let cpu = std::mem::take(&mut process.fan_out);
                 self.run_job(now, server, Job::FanOut, cpu, calendar);
             }
         }
     }
 
-    /// The CPU time of [`World::fan_out`] on one API server for the write of a lease.
+    /// Returns one API server's CPU time in [`World::fan_out`] for the write of a lease.
     pub(crate) fn lease_fan_out(&self, server: ApiServerId) -> SimDuration {
-        let (parameters, any) = (&self.model.parameters, ApiOp::RenewLease(NodeId(0)));
+        let (parameters, renewal) = (&self.model.parameters, ApiOp::RenewLease(NodeId(0)));
         let watchers = self.audience(Resource::Leases, server);
-        any.caching_cpu(any.object_bytes(parameters), parameters) + parameters.api_server.watch_event_cpu * watchers
+        renewal.caching_cpu(renewal.object_bytes(parameters), parameters)
+            + parameters.api_server.watch_event_cpu * watchers
     }
 
-    /// The API server that sends a change to the kubelet whose node or pod it is, besides those that flow control counts.
+    /// Returns the API server that sends a change to the kubelet of the affected node or pod. APF does not count this
+    /// watcher.
     fn tells_kubelet(&self, op: ApiOp) -> Option<ApiServerId> {
         let node = match op {
             ApiOp::ReportPodStarted(pod)
@@ -343,7 +355,7 @@ impl World {
         self.clients.kubelets.get(node?.index())?.informer.server()
     }
 
-    /// Seats have changed hands: whoever waited and has them now goes on.
+    /// Starts the queued requests that have got seats, and sets the borrowing timer if requests are still queued.
     fn seats_change(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         while let Some((request, seat)) = self.api.servers[server.index()].flow_control.next_seated() {
             self.seated(now, request.slot, seat, calendar);
@@ -353,25 +365,25 @@ impl World {
         }
     }
 
-    /// A server's levels share their seats out anew while requests wait.
+    /// Redistributes an API server's seats at the end of a borrowing period in which requests are queued.
     pub(crate) fn seats_shared(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         self.api.servers[server.index()].flow_control.period_ends(now);
         self.seats_change(now, server, calendar);
     }
 
-    /// A served request leaves its seats, save those for its watchers.
+    /// Releases the memory and seats of a finished request, and schedules the release of its final seats.
     fn leave_seats(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         let (server, memory) = (request.server, std::mem::take(&mut request.memory));
-        let station = &mut self.api.servers[server.index()];
-        station.memory.frees(memory);
-        if let Some(after) = station.flow_control.leave(now, seat) {
-            let event = Event::LastSeats(server, seat.level, seat.width.last, station.life());
+        let process = &mut self.api.servers[server.index()];
+        process.memory.frees(memory);
+        if let Some(after) = process.flow_control.leave(now, seat) {
+            let event = Event::LastSeats(server, seat.level, seat.width.last, process.life());
             calendar.schedule(now + after, event);
         }
     }
 
-    /// The work for the watchers of a write is done.
+    /// Releases the final seats of a write, once its watchers have been notified.
     #[cold]
     pub(crate) fn last_seats(
         &mut self,
@@ -379,16 +391,16 @@ impl World {
         server: ApiServerId,
         level: Level,
         seats: u16,
-        life: u32,
+        generation: u32,
         calendar: &mut Calendar,
     ) {
-        if self.api.servers[server.index()].life() == life {
+        if self.api.servers[server.index()].life() == generation {
             self.api.servers[server.index()].flow_control.last_seats_free(now, level, seats.into());
             self.seats_change(now, server, calendar);
         }
     }
 
-    /// Something wants CPU time of an API server; `job_done` when it has had it.
+    /// Submits a job to an API server's cores. [`World::core`] continues it when it has finished.
     pub(crate) fn run_job(
         &mut self,
         now: SimTime,
@@ -401,7 +413,7 @@ impl World {
         self.await_cores(server, calendar);
     }
 
-    /// A core of an API server is to be asked.
+    /// Handles the timer of a core: the end of a job or of a time slice.
     pub(crate) fn core(
         &mut self,
         now: SimTime,
@@ -421,8 +433,8 @@ impl World {
     }
 
     fn await_cores(&mut self, server: ApiServerId, calendar: &mut Calendar) {
-        while let Some(ring) = self.api.servers[server.index()].cores.next_ring() {
-            calendar.schedule(ring.at, Event::Core(server, ring.core, ring.generation));
+        while let Some(timer) = self.api.servers[server.index()].cores.next_ring() {
+            calendar.schedule(timer.at, Event::Core(server, timer.core, timer.generation));
         }
     }
 
@@ -476,7 +488,7 @@ impl World {
         }
     }
 
-    /// Bytes that etcd reads for a consistent LIST, where the watch cache does not answer those.
+    /// Returns the bytes that etcd reads for a consistent LIST, unless the watch cache serves such LISTs.
     pub(crate) fn listed_by_etcd(&self, slot: u32) -> Option<u64> {
         let Request { aim: op, caller, .. } = *self.requests.at(slot);
         if self.model.parameters.api_server.lists_from_cache || op.work() != Work::List {
@@ -490,18 +502,18 @@ impl World {
         Some(objects * op.object_bytes(&self.model.parameters))
     }
 
-    /// A seated request is done: whoever waits gets its seats, and the answer goes out.
-    pub(crate) fn leave_server(&mut self, now: SimTime, slot: u32, answer: Outcome, calendar: &mut Calendar) {
+    /// Finishes a seated request: passes its seats on and sends the response.
+    pub(crate) fn leave_server(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         let server = request.server;
         let standing = std::mem::replace(&mut request.standing, Standing::Outside);
         if let Standing::OnCores(seat) | Standing::InEtcd(seat) = standing {
-            if answer == Outcome::Succeeded && self.steady_state.is_sampled(self.requests.life(slot)) {
+            if outcome == Outcome::Succeeded && self.steady_state.is_sampled(self.requests.life(slot)) {
                 self.take_sample(now, slot, seat);
             }
             self.leave_seats(now, slot, seat, calendar);
             self.seats_change(now, server, calendar);
         }
-        self.respond(now, slot, answer, calendar);
+        self.respond(now, slot, outcome, calendar);
     }
 }

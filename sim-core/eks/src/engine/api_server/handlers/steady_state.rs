@@ -1,7 +1,8 @@
 //! Whether the control plane is so healthy and lightly loaded that a routine request can only succeed, and quickly.
 //!
 //! The default is no. An event that [`leaves_control_plane_alone`] does not list forces a new check, and a fault that
-//! [`acts_through_state`] does not list closes the fast path while it is active. `resampling.rs` is the fast path itself.
+//! [`acts_through_state`] does not list closes the fast path while it is active. The fast path itself is in
+//! `resampling.rs`.
 
 use crate::api_op::Level;
 use crate::collection::is_api_latency;
@@ -24,15 +25,16 @@ use sim_kernel::{Law, SimTime};
 use sim_study::Objective;
 
 impl World {
-    /// The run begins on the plain path, until its load is known. It stays there with `--exact`, with `--no-jitter`, whose
-    /// times are to be checked by hand, with an objective that samples could meet falsely, and with parameters under which a
-    /// request may fail by chance.
+    /// Closes the fast path at time zero, until the load has been measured.
+    ///
+    /// It stays closed with `--exact`, with `--no-jitter` (whose times are meant to be checked by hand), with an
+    /// objective that samples could meet falsely, and with parameters under which a request may fail by chance.
     pub(crate) fn steady_state_begins(&mut self) {
         let parameters = &self.model.parameters;
         let has_fast_disks = self.etcd.raft.ids().all(|member| is_short(self.etcd.volumes.law(member)));
         let can_only_succeed = has_fast_disks && has_short_steps(parameters) && has_long_timeouts(parameters);
-        let is_judged = self.model.objectives.iter().any(could_be_met_falsely);
-        let is_exact = self.model.objects.exact || is_judged || parameters.network.jitter == 0.0;
+        let needs_exact_metrics = self.model.objectives.iter().any(could_be_met_falsely);
+        let is_exact = self.model.objects.exact || needs_exact_metrics || parameters.network.jitter == 0.0;
         match !is_exact && can_only_succeed && !self.etcd.has_journal() {
             true => self.steady_state.close(SimTime::ZERO),
             false => self.steady_state.close_forever(),
@@ -40,7 +42,8 @@ impl World {
         self.steady_state.clients.resize_with(self.clients.externals.len(), Default::default);
     }
 
-    /// A step begins or ends at a time. The requests that are in flight then take the plain path, unless it spares them.
+    /// Registers the start or end of a plan step at `at`, so that requests in flight then take the plain path if it
+    /// could affect them.
     pub(crate) fn expect_step(&mut self, at: SimTime, step: u32) {
         let is_harmless = match &self.faults.step(step).action {
             Action::Fault(fault) => spares_requests(&fault.target, &fault.effect),
@@ -51,7 +54,7 @@ impl World {
         }
     }
 
-    /// Sees every event before it is handled. Returns whether it may change the control plane.
+    /// Runs before every event. Returns whether the event may change the control plane.
     #[inline]
     pub(crate) fn before_event(&mut self, now: SimTime, event: &Event) -> bool {
         let may_change = !leaves_control_plane_alone(event);
@@ -61,7 +64,8 @@ impl World {
         may_change
     }
 
-    /// Follows every event. One that has changed nothing after all leaves no trace, so that it could as well be left out.
+    /// Runs after every event. An event that changed nothing leaves no trace here, so eliding it does not change the
+    /// results.
     #[inline]
     pub(crate) fn after_event(&mut self, now: SimTime, may_have_changed: bool, calendar: &mut Calendar) {
         if self.steady_state.skips_tries
@@ -91,11 +95,12 @@ impl World {
         }
         for server in self.server_ids() {
             let (is_healthy, lease_fan_out) = (self.is_server_healthy(server), self.lease_fan_out(server));
-            let known = &mut self.steady_state.servers[server.index()];
-            // Only a periodic check sees a recovery, so that its time does not depend on which events come in between.
-            known.is_healthy &= is_healthy;
+            let server_state = &mut self.steady_state.servers[server.index()];
+            // Only a periodic check detects a recovery, so that its time does not depend on which events come in
+            // between.
+            server_state.is_healthy &= is_healthy;
             if is_periodic {
-                (known.is_healthy, known.lease_fan_out) = (is_healthy, lease_fan_out);
+                (server_state.is_healthy, server_state.lease_fan_out) = (is_healthy, lease_fan_out);
             }
         }
         let zone = |member| self.is_member_healthy(member).then(|| self.etcd.zone_of(member));
@@ -104,19 +109,19 @@ impl World {
         self.steady_state.set_etcd(EtcdLayout { leader: self.etcd.raft.leader(), members, routes });
     }
 
-    /// Measures the load since the last time, that of the fast path included. Returns whether it is light.
+    /// Measures the load since the last measurement, including that of the fast path. Returns whether it is light.
     fn measure_load(&mut self, now: SimTime) -> bool {
         let state = &mut self.steady_state;
         let seconds = now.saturating_since(std::mem::replace(&mut state.measured_at, now)).as_secs_f64();
         let mut is_light = true;
-        for (server, known) in self.api.servers.iter().zip(&mut state.servers) {
+        for (server, server_state) in self.api.servers.iter().zip(&mut state.servers) {
             let cpu = server.cores.busy_time();
-            let used = cpu.as_secs_f64() - std::mem::replace(&mut known.cpu, cpu).as_secs_f64();
+            let used = cpu.as_secs_f64() - std::mem::replace(&mut server_state.cpu, cpu).as_secs_f64();
             is_light &= used <= UTILIZATION_MAX * seconds * server.cores.count() as f64;
             for level in Level::ALL {
-                let (seats, wanted) = (server.flow_control.seats(level), server.flow_control.seats_wanted(level));
-                let used = wanted - std::mem::replace(&mut known.seats[level.index()], wanted);
-                known.is_busy[level.index()] = used > SEATS_USED_MAX * seconds * seats as f64;
+                let (seats, demand) = (server.flow_control.seats(level), server.flow_control.seats_wanted(level));
+                let used = demand - std::mem::replace(&mut server_state.seats[level.index()], demand);
+                server_state.is_busy[level.index()] = used > SEATS_USED_MAX * seconds * seats as f64;
             }
         }
         state.etcd_cpu.resize(self.etcd.raft.ids().count(), 0.0);
@@ -126,7 +131,7 @@ impl World {
         is_light
     }
 
-    /// Whether nothing is wrong that concerns all API servers.
+    /// Whether no fault or etcd problem affects all API servers.
     pub(crate) fn is_control_plane_healthy(&self, now: SimTime) -> bool {
         self.faults.active().all(acts_through_state)
             && self.etcd.repairing.is_none()
@@ -158,13 +163,13 @@ impl World {
     #[inline]
     pub(crate) fn serves_at_once(&self, id: ApiServerId, level: Level) -> bool {
         let server = &self.api.servers[id.index()];
-        let known = self.steady_state.servers.get(id.index());
-        known.is_some_and(|known| known.is_healthy && !known.is_busy[level.index()])
+        let server_state = self.steady_state.servers.get(id.index());
+        server_state.is_some_and(|server_state| server_state.is_healthy && !server_state.is_busy[level.index()])
             && server.flow_control.has_free_seats(level, SEATS_FREE_MIN)
             && server.cores.has_idle_core()
     }
 
-    /// The API servers that a dial to these addresses may reach; none unless every such dial succeeds.
+    /// Returns the API servers that a dial to these addresses may reach, or an empty list if any such dial could fail.
     pub(crate) fn servers_behind(&self, origin: Origin, addresses: Addresses) -> Vec<ApiServerId> {
         let mut servers = Vec::new();
         for address in addresses.iter() {
@@ -232,8 +237,8 @@ fn leaves_control_plane_alone(event: &Event) -> bool {
     )
 }
 
-/// Whether a fault is known to affect API requests not at all, or only through what is checked: processes that are down,
-/// paths that are closed, connections that are silent.
+/// Whether a fault is known to affect API requests either not at all, or only through state that is checked: stopped
+/// processes, blocked paths and unresponsive connections.
 fn acts_through_state(fault: &ActiveFault) -> bool {
     use Effect::*;
     let is_checked = match fault.target {
@@ -290,10 +295,10 @@ fn is_short(step: &Law) -> bool {
 /// Whether no step that is drawn for each request has a long tail. The distance of a client is drawn once for a run.
 fn has_short_steps(parameters: &Parameters) -> bool {
     let Parameters { api_server: server, connection, .. } = parameters;
-    let on_the_way =
+    let network =
         [&parameters.network.loopback, &parameters.nlb.added_latency, &parameters.dns.lookup_time, &connection.tls_cpu];
     let cpu = [&server.get_cpu, &server.watch_cpu, &server.create_cpu, &server.update_cpu, &server.patch_cpu];
-    on_the_way.into_iter().chain(cpu).chain([&parameters.etcd.overhead]).all(is_short)
+    network.into_iter().chain(cpu).chain([&parameters.etcd.overhead]).all(is_short)
 }
 
 /// Whether no timeout can end a request that is as quick as a sample must be.

@@ -1,12 +1,12 @@
-//! A rolling replacement of the API servers: a new version, another tier, larger or smaller instances.
+//! Rolling updates of the API servers: a version upgrade, a tier change, or scaling to another instance size.
 //!
 //! ```text
-//! all new ones are launched -> healthy for the load balancer -> Roll: an old one is told to stop, and so on -> over
-//!                           -> not healthy for too long: the old kind returns
+//! launch all new servers -> healthy in the load balancer -> Roll: shut down the old ones one by one -> done
+//!                        -> not healthy in time: roll back
 //! ```
 //!
-//! A version that is out of support is upgraded by EKS itself, to the next one, at a time that nobody is told. Nodes stay
-//! on their version until somebody updates their group; kubelets may be three minor versions older than the API servers.
+//! EKS upgrades a version that has reached end of support to the next one, at an unannounced time. Nodes keep their
+//! version until their node group is updated. Kubelets may be up to three minor versions older than the API servers.
 
 use crate::cause::Cause;
 use crate::control_plane_placement::CONTROL_PLANE_ZONES;
@@ -32,8 +32,8 @@ fn allowed_skew(kubelet: u32) -> u32 {
 }
 
 impl World {
-    /// The support of the plan's version may end in this run. A control plane that should have been upgraded before it
-    /// is left as the user has it.
+    /// Schedules the forced upgrade, if support for the plan's version ends during the run. A control plane that was
+    /// due for one before the run keeps its version.
     pub(crate) fn support_runs_out(&mut self, calendar: &mut Calendar) {
         let (version, parameters) = (self.model.cluster.version, &self.model.parameters);
         let from = Support::forced_from(version, parameters.control_plane.extended_support);
@@ -44,14 +44,14 @@ impl World {
         }
     }
 
-    fn forced_upgrade_delay(&self, tries: u32) -> SimDuration {
-        let law = &self.model.parameters.control_plane.forced_upgrade_delay;
-        law.duration(&mut self.key.draw(FORCED, u64::from(tries), 0))
+    fn forced_upgrade_delay(&self, attempt: u32) -> SimDuration {
+        let distribution = &self.model.parameters.control_plane.forced_upgrade_delay;
+        distribution.duration(&mut self.key.draw(FORCED, u64::from(attempt), 0))
     }
 
-    /// EKS upgrades the control plane by force, unless somebody has upgraded it in time. If it cannot, it comes back.
+    /// Runs the forced upgrade, unless the cluster has already been upgraded. Retries later if the update is rejected.
     #[cold]
-    pub(crate) fn forced_upgrade(&mut self, now: SimTime, tries: u32, calendar: &mut Calendar) {
+    pub(crate) fn forced_upgrade(&mut self, now: SimTime, attempt: u32, calendar: &mut Calendar) {
         let old = self.api.fleet.kind();
         if old.minor != self.model.cluster.version.minor {
             return;
@@ -62,12 +62,12 @@ impl World {
             old.minor, kind.minor
         );
         if !self.update_begins(now, Reason::Upgrade, kind, text, calendar) {
-            let again = now + self.forced_upgrade_delay(tries + 1);
-            calendar.schedule(again, Event::SupportEnded(tries + 1));
+            let retry_at = now + self.forced_upgrade_delay(attempt + 1);
+            calendar.schedule(retry_at, Event::SupportEnded(attempt + 1));
         }
     }
 
-    /// Somebody upgrades the control plane to the next minor version.
+    /// Starts an upgrade of the control plane to the next minor version, unless the version skew forbids it.
     pub(crate) fn upgrade_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         let kind = Kind { minor: self.api.fleet.kind().minor + 1, ..self.api.fleet.kind() };
         if let Some((group, kubelet)) = self.too_old_for(kind.minor) {
@@ -85,21 +85,21 @@ impl World {
         self.update_begins(now, Reason::Upgrade, kind, text, calendar);
     }
 
-    /// Somebody moves the control plane to another tier.
+    /// Starts a change of the control plane's tier.
     pub(crate) fn tier_change_begins(&mut self, now: SimTime, tier: Tier, calendar: &mut Calendar) {
         if self.api.fleet.kind().tier == tier {
             self.update_is_refused(now, Some("the control plane is already on this tier"));
             return;
         }
-        let (size, most) = (
+        let (size, limit) = (
             self.etcd.database.largest_file() as f64 / GIGABYTE,
             self.model.parameters.control_plane.standard_database_gb,
         );
-        if tier == Tier::Standard && size > most {
+        if tier == Tier::Standard && size > limit {
             let text = || {
                 format!(
                     "change to tier {tier} is rejected: the etcd database is {size:.2} GB, above the limit \
-                     of {most:.0} GB"
+                     of {limit:.0} GB"
                 )
             };
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneTooLarge, (), text);
@@ -111,7 +111,8 @@ impl World {
         self.update_begins(now, Reason::Tier, kind, text, calendar);
     }
 
-    /// The managed node group, and its version, whose kubelets would be too old for API servers of a version.
+    /// Returns the index and minor version of a managed node group whose kubelets would be too old for API servers at
+    /// `minor`.
     fn too_old_for(&self, minor: u32) -> Option<(usize, u32)> {
         let groups = self.cluster.groups.iter().zip(&self.model.cluster.node_groups);
         let is_too_old = |group: &NodeGroup| group.has() > 0 && group.kubelet + allowed_skew(group.kubelet) < minor;
@@ -119,13 +120,13 @@ impl World {
         Some((at, self.cluster.groups[at].kubelet))
     }
 
-    /// Minor versions by which the oldest kubelet is older than the API servers.
+    /// Returns the number of minor versions by which the oldest kubelet lags the API servers.
     pub(crate) fn versions_behind(&self) -> u32 {
         let groups = self.cluster.groups.iter().filter(|group| group.has() > 0);
         groups.map(|group| self.api.fleet.kind().minor - group.kubelet).max().unwrap_or(0)
     }
 
-    /// An update begins, unless one is under way: EKS refuses parallel ones. Whether it does.
+    /// Starts an update, unless EKS rejects it. Returns whether it has started.
     fn update_begins(
         &mut self,
         now: SimTime,
@@ -142,22 +143,22 @@ impl World {
         true
     }
 
-    /// Whether EKS refuses an update: nothing would change, another one is under way, or the subnets of the control plane lack addresses for the
-    /// interfaces of new API servers.
+    /// Whether EKS rejects an update, which is then recorded in the timeline. It does if nothing would change, another
+    /// update is in progress, or the cluster subnets lack free addresses for the new API servers' interfaces.
     pub(crate) fn update_is_refused(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
         let (free, needed) = (self.free_control_plane_addresses(), self.model.parameters.endpoint.addresses_for_update);
         let is_rolling = self.api.fleet.roll().is_some();
-        let why = match (is_rolling || self.vpc.update().is_some(), no_change) {
+        let reason = match (is_rolling || self.vpc.update().is_some(), no_change) {
             (true, _) if self.vpc.update().is_none() => "another update is still replacing the API servers".to_owned(),
             (true, _) => "an endpoint access update is in progress".to_owned(),
-            (false, Some(same)) => same.to_owned(),
+            (false, Some(no_change_reason)) => no_change_reason.to_owned(),
             (false, None) if free < needed => {
                 format!("the cluster subnets have {free} free IP addresses, but {needed} are required")
             }
             (false, None) => return false,
         };
         let subject = u64::from(self.api.fleet.rolls()) + 1;
-        let text = || format!("control plane update is rejected: {why}");
+        let text = || format!("control plane update is rejected: {reason}");
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
         true
     }
@@ -167,19 +168,19 @@ impl World {
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
     }
 
-    /// How long the next replacement takes by the provider's plan.
+    /// Draws the planned duration of the next rolling update.
     pub(crate) fn roll_time(&self, reason: Reason) -> SimDuration {
         let control_plane = &self.model.parameters.control_plane;
-        let law = match reason {
+        let distribution = match reason {
             Reason::Upgrade => &control_plane.upgrade_time,
             Reason::Tier => &control_plane.tier_time,
             Reason::Scaling => &self.model.parameters.scaling.delay,
             Reason::Access => &self.model.parameters.endpoint.update_time,
         };
-        law.duration(&mut self.key.draw(TIME, u64::from(self.api.fleet.rolls()), 0))
+        distribution.duration(&mut self.key.draw(TIME, u64::from(self.api.fleet.rolls()), 0))
     }
 
-    /// All new instances are launched; the old ones will go one by one.
+    /// Starts a rolling update by launching all new instances.
     pub(crate) fn roll_begins(
         &mut self,
         now: SimTime,
@@ -188,7 +189,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        let lasts = self.roll_time(reason);
+        let duration = self.roll_time(reason);
         let old: Vec<ApiServerId> =
             self.api.fleet.with(Role::Serving).chain(self.api.fleet.with(Role::Launching)).collect();
         let count = match kind.tier == self.api.fleet.kind().tier {
@@ -206,35 +207,37 @@ impl World {
             return new.into_iter().for_each(|server| self.api.fleet.set_role(server, Role::Gone));
         }
         self.set_rolling(
-            Roll { reason, kind, began: now, lasts, old, new, removed: 0, returning: false, cause },
+            Roll { reason, kind, began: now, lasts: duration, old, new, removed: 0, returning: false, cause },
             count,
             calendar,
         );
     }
 
-    /// A replacement is under way, after which `wanted` instances will be there.
-    fn set_rolling(&mut self, roll: Roll, wanted: usize, calendar: &mut Calendar) {
+    /// Registers a rolling update that ends with `desired` instances, and schedules its first removal.
+    fn set_rolling(&mut self, roll: Roll, desired: usize, calendar: &mut Calendar) {
         let next = roll.next_removal();
-        let generation = self.api.fleet.begin_roll(roll, wanted);
+        let generation = self.api.fleet.begin_roll(roll, desired);
         calendar.schedule(next, Event::Roll(generation));
     }
 
-    /// Zones for `count` new instances: those of the old ones in turn, another one instead of a dark one.
+    /// Returns the zones for `count` new instances: those of the old ones, except that a zone that is down is replaced.
     fn zones_like(&self, old: &[ApiServerId], count: usize) -> Vec<ZoneId> {
         let mut zones: Vec<ZoneId> = Vec::new();
-        for place in 0..count {
-            let like = old.get(place).copied();
-            let same =
-                like.map(|server| self.api.servers[server.index()].zone).filter(|zone| self.zones.has_power(*zone));
-            let holds = |zone: &ZoneId| zones.iter().filter(|taken| *taken == zone).count();
-            let lit = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| self.zones.has_power(*zone));
-            let fewest = lit.min_by_key(|zone| (holds(zone), zone.0));
-            zones.push(same.or(fewest).unwrap_or(ZoneId(0)));
+        for index in 0..count {
+            let predecessor = old.get(index).copied();
+            let no_change_reason = predecessor
+                .map(|server| self.api.servers[server.index()].zone)
+                .filter(|zone| self.zones.has_power(*zone));
+            let servers_in = |zone: &ZoneId| zones.iter().filter(|taken| *taken == zone).count();
+            let healthy_zones = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| self.zones.has_power(*zone));
+            let fewest = healthy_zones.min_by_key(|zone| (servers_in(zone), zone.0));
+            zones.push(no_change_reason.or(fewest).unwrap_or(ZoneId(0)));
         }
         zones
     }
 
-    /// The replacement under way looks whether the next old instance can go; one of an earlier replacement does nothing.
+    /// Advances the rolling update: removes the next old instance, completes, rolls back or waits. Ignores stale
+    /// events.
     #[cold]
     pub(crate) fn roll_goes_on(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         if generation != self.api.fleet.rolls() {
@@ -243,14 +246,14 @@ impl World {
         let Some(roll) = self.api.fleet.roll() else { return };
         let healthy = roll.new.iter().all(|server| self.api.nlb.is_healthy_everywhere(*server));
         let next = roll.old.get(roll.removed).copied();
-        let gone = roll.old.iter().all(|server| self.api.fleet.at(*server).role == Role::Gone);
-        let patience = self.model.parameters.control_plane.roll_patience;
-        let (late, cause) = (now >= roll.began + roll.lasts + patience, roll.cause);
+        let all_terminated = roll.old.iter().all(|server| self.api.fleet.at(*server).role == Role::Gone);
+        let grace = self.model.parameters.control_plane.roll_patience;
+        let (is_overdue, cause) = (now >= roll.began + roll.lasts + grace, roll.cause);
         let poll = now + self.model.parameters.control_plane.roll_poll;
         match next {
             Some(old) if healthy => self.remove_old(now, old, cause, generation, calendar),
-            Some(_) if late => self.roll_returns(now, calendar),
-            None if gone => self.roll_ends(now, calendar),
+            Some(_) if is_overdue => self.roll_returns(now, calendar),
+            None if all_terminated => self.roll_ends(now, calendar),
             _ => calendar.schedule(poll, Event::Roll(generation)),
         }
     }
@@ -279,23 +282,22 @@ impl World {
             let parameters = self.parameters_of(self.api.fleet.kind());
             self.etcd.database.set_quota((parameters.etcd.quota_gb * GIGABYTE) as u64);
         }
-        let what = match roll.reason {
+        let summary = match roll.reason {
             Reason::Upgrade => format!("control plane upgrade to 1.{} completes", roll.kind.minor),
             Reason::Tier => format!("control plane change to tier {} completes", roll.kind.tier),
             Reason::Scaling => "control plane scaling completes".to_owned(),
             Reason::Access => "API server replacement for the endpoint access update completes".to_owned(),
         };
         let cause = self.note_roll(now, roll.cause, EventKind::ControlPlaneUpdated, move || {
-            format!("{what} after {}", show_elapsed(took))
+            format!("{summary} after {}", show_elapsed(took))
         });
         if roll.reason == Reason::Upgrade {
             self.pools_follow_upgrade(now, cause, calendar);
         }
-        let behind = self.versions_behind();
-        if roll.reason == Reason::Upgrade && behind > 0 {
-            let note = || {
-                format!("nodes stay on Kubernetes 1.{} until their node groups are updated", roll.kind.minor - behind)
-            };
+        let skew = self.versions_behind();
+        if roll.reason == Reason::Upgrade && skew > 0 {
+            let note =
+                || format!("nodes stay on Kubernetes 1.{} until their node groups are updated", roll.kind.minor - skew);
             self.metrics.timeline.record(
                 now,
                 Weight::Turn,
@@ -307,7 +309,7 @@ impl World {
         }
     }
 
-    /// The new instances do not come up: the provider returns to the old kind.
+    /// Rolls back an update whose new instances did not become healthy.
     fn roll_returns(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.api.fleet.roll_mut().expect("it goes on").returning = true;
         let Some(roll) = self.api.fleet.end_roll() else { return };
@@ -322,8 +324,8 @@ impl World {
         let zones = self.zones_like(&roll.old[..roll.removed], roll.removed);
         let kind = self.api.fleet.kind();
         let new = zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, calendar)).collect();
-        let back = Roll { kind, began: now, old: serving, new, removed: 0, returning: false, cause, ..roll };
-        self.set_rolling(back, self.api.fleet.wanted(), calendar);
+        let rollback = Roll { kind, began: now, old: serving, new, removed: 0, returning: false, cause, ..roll };
+        self.set_rolling(rollback, self.api.fleet.wanted(), calendar);
     }
 
     fn note_roll(&mut self, now: SimTime, cause: Cause, kind: EventKind, text: impl FnOnce() -> String) -> Cause {

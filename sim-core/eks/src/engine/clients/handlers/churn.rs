@@ -1,11 +1,10 @@
-//! The churn of a load test: a client deletes pods of the Deployments at a steady rate, and their ReplicaSets create
-//! others in their place.
+//! Pod churn for load tests: a client deletes Deployment pods at a steady rate, and their ReplicaSets replace them.
 //!
 //! ```text
-//! its turn -> a pod that runs -> DeleteAnyPod -> Terminating -> its ReplicaSet creates another
+//! timer -> pick a running pod -> DeleteAnyPod -> Terminating -> its ReplicaSet creates a replacement
 //! ```
 //!
-//! As the Kubernetes service levels count it, a deleted pod and the one in its place are a churn of two.
+//! As in the Kubernetes scalability SLOs, a deletion and its replacement count as a churn of two.
 
 use crate::api_op::{ApiOp, Caller};
 use crate::engine::clients::connections::Owner;
@@ -18,11 +17,11 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const TURN: Purpose = Purpose::new("churn/turn");
 const VICTIM: Purpose = Purpose::new("churn/victim");
 
-/// Draws of a pod before a turn is given up: there is hardly one that runs.
+/// The number of random picks after which a deletion is skipped, because hardly any pod is running.
 const DRAWS: u32 = 1_000;
 
 impl World {
-    /// The client waits for its first turn.
+    /// Connects the client and schedules its first deletion.
     pub(crate) fn churn_begins(&mut self, calendar: &mut Calendar) {
         if self.model.churn > 0.0 {
             if self.model.pod_trace.is_none() {
@@ -33,24 +32,26 @@ impl World {
         }
     }
 
-    /// When a turn comes: somewhere in its part of the time.
-    fn turn_of_churn(&self, turn: u32) -> SimTime {
-        let part = SimDuration::from_secs_f64(2.0 / self.model.churn);
-        SimTime::ZERO + part * u64::from(turn) + part.scaled(self.key.draw(TURN, u64::from(turn), 0).uniform())
+    /// Returns the time of deletion `number`, which is uniformly random within its interval.
+    fn turn_of_churn(&self, number: u32) -> SimTime {
+        let interval = SimDuration::from_secs_f64(2.0 / self.model.churn);
+        SimTime::ZERO
+            + interval * u64::from(number)
+            + interval.scaled(self.key.draw(TURN, u64::from(number), 0).uniform())
     }
 
-    /// The client's turn has come: it deletes one of the pods that run.
-    pub(crate) fn churn(&mut self, now: SimTime, turn: u32, calendar: &mut Calendar) {
-        calendar.schedule(self.turn_of_churn(turn + 1).max(now), Event::Churn(turn + 1));
+    /// Deletes a random running pod, and schedules the next deletion.
+    pub(crate) fn churn(&mut self, now: SimTime, number: u32, calendar: &mut Calendar) {
+        calendar.schedule(self.turn_of_churn(number + 1).max(now), Event::Churn(number + 1));
         let pods = self.cluster.pods.len() as u64;
-        let mut draw = self.key.draw(VICTIM, u64::from(turn), 0);
-        let any = (0..DRAWS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
-        let runs = |pod: &PodId| {
+        let mut draw = self.key.draw(VICTIM, u64::from(number), 0);
+        let picks = (0..DRAWS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
+        let is_running = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
             state.object() == Object::Bound && state.is_served()
         };
-        if let Some(pod) = { any }.find(runs) {
-            self.call(now, Caller::Churn(turn), ApiOp::DeleteAnyPod(pod), None, calendar);
+        if let Some(pod) = { picks }.find(is_running) {
+            self.call(now, Caller::Churn(number), ApiOp::DeleteAnyPod(pod), None, calendar);
         }
     }
 }

@@ -1,11 +1,12 @@
-//! A connection of a client to the API:
+//! The lifecycle of a client's connection to the API:
 //!
 //! ```text
-//! Closed -> Resolved -> an address -> (silent, refused: the next one) -> Opened -> requests -> (silent path) -> GivenUp | Reset
+//! Closed -> Resolved -> dial an address -> (timeout or refusal: the next one) -> Opened -> requests
+//!                                                                    (the path fails) -> GivenUp | Reset
 //! ```
 //!
-//! A dial asks the resolver, tries the addresses in random order, and gives each a share of the dial time. Read-idle
-//! timers on healthy paths are not events: a fault that silences a path schedules what they would have found.
+//! A dial queries the resolver, and tries the addresses in random order, each for a part of the dial timeout. Read-idle
+//! timers on healthy paths have no events: a fault that breaks a path schedules the timeout that they would lead to.
 
 use crate::api_op::{Caller, Outcome};
 use crate::cause::Cause;
@@ -28,17 +29,17 @@ use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
 const DIAL: Purpose = Purpose::new("connection/dial");
 const TARGET: Purpose = Purpose::new("connection/target");
 const FIRST: Purpose = Purpose::new("connection/first");
-/// The part of a dial's draws that its server's GOAWAY takes.
+/// The sub-stream of a dial's draws for the server's GOAWAY.
 const GOAWAY_PART: u64 = 127;
-/// The part that a reset takes.
+/// The sub-stream for a reset.
 const RESET_PART: u64 = 125;
-/// The part that the choice of an endpoint of the service `kubernetes` takes.
+/// The sub-stream for the choice of an endpoint of the `kubernetes` Service.
 const ENDPOINT_PART: u64 = 124;
-/// The part that the server's CPU time takes.
+/// The sub-stream for the server's CPU time in the TLS handshake.
 const HANDSHAKE_PART: u64 = 126;
 
 impl World {
-    /// The connection that a caller's next request goes on; an external client opens one for each.
+    /// Returns the connection for a caller's next request. An external client gets a new one each time.
     #[inline]
     pub(crate) fn connection_of(&mut self, caller: Caller) -> u32 {
         match caller {
@@ -58,8 +59,7 @@ impl World {
         }
     }
 
-    /// A connection that is open from the beginning of the run, as all long-lived ones are.
-    /// One that has no way to the API is closed.
+    /// Adds a long-lived connection that is already open at time zero, or closed if its client cannot reach the API.
     pub(crate) fn open_from_start(&mut self, owner: Owner, origin: Origin, calendar: &mut Calendar) -> u32 {
         let slot = self.connections.add(owner, origin);
         let mut draw = self.key.draw(FIRST, entity_of(owner), 0);
@@ -69,12 +69,13 @@ impl World {
             return slot;
         };
         let Far::Answers(server) = self.behind(origin, through, &mut draw) else { return slot };
-        let life = self.connections.open(slot, through, server, (0, 0));
-        self.watch_for_silence(SimTime::ZERO, life, calendar);
+        let reference = self.connections.open(slot, through, server, (0, 0));
+        self.watch_for_silence(SimTime::ZERO, reference, calendar);
         slot
     }
 
-    /// The published addresses by which a client dials the API: pods use the service `kubernetes`, all others its name.
+    /// Returns the published addresses that a client dials: pods use the `kubernetes` Service, and all others the
+    /// endpoint's DNS name.
     fn addresses_for(&self, owner: Owner, origin: Origin) -> Addresses {
         match owner {
             Owner::Workload(_) => self.network.interfaces.endpoints(),
@@ -82,7 +83,7 @@ impl World {
         }
     }
 
-    /// The loopback of a component on an API server instance.
+    /// Opens the loopback connection of a component on an API server instance.
     pub(crate) fn open_loopback(&mut self, component: Component, server: ApiServerId) -> u32 {
         let zone = self.api.servers[server.index()].zone;
         let slot = self.connections.add(Owner::Component(component, server), on_control_plane(zone));
@@ -91,36 +92,37 @@ impl World {
         slot
     }
 
-    /// The client begins to open the connection: it asks its resolver. A component needs none for its loopback.
+    /// Starts to open a connection, with a DNS lookup unless it is a loopback.
     pub(crate) fn dial(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if let Owner::Component(_, server) = self.connections.at(slot).owner {
             return self.dial_loopback(now, slot, server, calendar);
         }
-        let life = self.connections.turn(slot, ConnectionState::Resolving { since: now });
+        let reference = self.connections.turn(slot, ConnectionState::Resolving { since: now });
         self.connections.at_mut(slot).dials += 1;
         let lookup = self.lookup(now, slot);
-        calendar.schedule(now + lookup, Event::Connection(life, ConnectionStep::Resolved));
+        calendar.schedule(now + lookup, Event::Connection(reference, ConnectionStep::Resolved));
     }
 
-    /// Time of a look-up. Where a zone's resolver must ask beyond an impaired border, a lost question is repeated.
+    /// Draws the duration of a DNS lookup. If a zone's resolver must query over an impaired link, lost queries are
+    /// retried.
     fn lookup(&self, now: SimTime, slot: u32) -> SimDuration {
         let dns = &self.model.parameters.dns;
         let mut draw = self.dial_draw(slot, 0);
         let time = dns.lookup_time.duration(&mut draw);
         let connection = self.connections.at(slot);
         if matches!(connection.owner, Owner::Workload(_)) {
-            return self.model.parameters.network.loopback.duration(&mut draw); // the service's address is at hand
+            return self.model.parameters.network.loopback.duration(&mut draw); // the Service's address needs no lookup
         }
         let Place::Zone(zone) = connection.origin.place else { return time };
         if !self.zones.is_impaired() || !self.network.dns.is_stale(zone.index(), now + time) {
             return time;
         }
-        let border = [(Place::Internet(0), zone); 2]; // there and back
-        let ways = time + self.zones.added_latency(&border, &mut draw);
-        ways + self.zones.repeats(self.zones.loss(&border), dns.retry, &mut draw)
+        let border = [(Place::Internet(0), zone); 2]; // query and response
+        let round_trip = time + self.zones.added_latency(&border, &mut draw);
+        round_trip + self.zones.repeats(self.zones.loss(&border), dns.retry, &mut draw)
     }
 
-    /// Handles a step of a connection; one of an earlier life does nothing.
+    /// Handles a step of a connection. Ignores steps of an earlier generation.
     pub(crate) fn connection(
         &mut self,
         now: SimTime,
@@ -155,7 +157,7 @@ impl World {
         }
     }
 
-    /// The addresses that a dial finds. A pod finds one: the node's rules for the service `kubernetes` choose it.
+    /// Returns the addresses to dial. A pod gets one, which its node's rules for the `kubernetes` Service pick.
     fn resolve(&mut self, now: SimTime, slot: u32) -> Addresses {
         let connection = self.connections.at(slot);
         if matches!(connection.owner, Owner::Workload(_)) {
@@ -167,14 +169,14 @@ impl World {
         self.ask_resolver(now, connection.owner, connection.origin)
     }
 
-    /// The addresses of the endpoint's name, as a client's resolver answers now.
+    /// Resolves the endpoint's DNS name with a client's resolver.
     pub(crate) fn ask_resolver(&mut self, now: SimTime, owner: Owner, Origin { place, site, .. }: Origin) -> Addresses {
         let is_cut_off = matches!(place, Place::Zone(zone) if !self.zones.passes((Place::Internet(0), zone)));
         let (resolver, view) = (self.resolver_of(owner, place), self.vpc.view(site));
         self.network.dns.resolve(resolver, now, view, is_cut_off)
     }
 
-    /// Draws of a dial: the order of the addresses, the ways, the target of each.
+    /// Returns a sub-stream of the draws for a connection's latest dial.
     fn dial_draw(&self, slot: u32, part: u64) -> Draw {
         let connection = self.connections.at(slot);
         let dial = u64::from(connection.dials);
@@ -192,7 +194,7 @@ impl World {
         }
     }
 
-    /// Tries one of the addresses that are left; with none left the dial has failed as the last one did.
+    /// Dials one of the remaining addresses. If none is left, the dial fails with the outcome of the last attempt.
     fn try_next_address(
         &mut self,
         now: SimTime,
@@ -207,14 +209,15 @@ impl World {
             return self.dial_failed(now, slot, failed, calendar);
         };
         let origin = self.connections.at(slot).origin;
-        let far = self.behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
+        let peer = self.behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
         let ends = since + self.model.parameters.connection.dial_timeout;
         let until = now + ends.saturating_since(now) / rest.len();
-        let state = ConnectionState::Dialing { since, address, rest: rest.without(address), far, tried: now, until };
+        let state =
+            ConnectionState::Dialing { since, address, rest: rest.without(address), far: peer, tried: now, until };
         self.address_tried(now, slot, state, &mut draw, calendar);
     }
 
-    /// An address is tried: it answers, refuses, or its share of the dial time will pass.
+    /// Schedules the result of dialing an address: success, a refusal or a timeout.
     fn address_tried(
         &mut self,
         now: SimTime,
@@ -223,10 +226,10 @@ impl World {
         draw: &mut Draw,
         calendar: &mut Calendar,
     ) {
-        let ConnectionState::Dialing { address, far, until, .. } = state else { return };
-        let life = self.connections.turn(slot, state);
+        let ConnectionState::Dialing { address, far: peer, until, .. } = state else { return };
+        let reference = self.connections.turn(slot, state);
         let origin = self.connections.at(slot).origin;
-        let (at, step) = match far {
+        let (at, step) = match peer {
             Far::Answers(server) => {
                 let opens = now + self.handshake(origin, address, server, draw);
                 let in_time = opens < until.max(now);
@@ -237,18 +240,18 @@ impl World {
             }
             Far::Silent => (until.max(now), ConnectionStep::AddressSilent),
         };
-        calendar.schedule(at, Event::Connection(life, step));
+        calendar.schedule(at, Event::Connection(reference, step));
     }
 
-    /// A component dials the API server of its instance.
+    /// Dials a component's own API server over loopback.
     fn dial_loopback(&mut self, now: SimTime, slot: u32, server: ApiServerId, calendar: &mut Calendar) {
         self.connections.at_mut(slot).dials += 1;
         let process = &self.api.servers[server.index()];
         let (address, up) = (Address::balancer(process.zone), process.listens());
-        let far = if up { Far::Answers(server) } else { Far::Refuses(server) };
+        let peer = if up { Far::Answers(server) } else { Far::Refuses(server) };
         let rest = Addresses::default();
-        let state = ConnectionState::Dialing { since: now, address, rest, far, tried: now, until: now };
-        let life = self.connections.turn(slot, state);
+        let state = ConnectionState::Dialing { since: now, address, rest, far: peer, tried: now, until: now };
+        let reference = self.connections.turn(slot, state);
         let parameters = &self.model.parameters;
         let mut draw = self.dial_draw(slot, 0);
         let round_trip = parameters.network.loopback.duration(&mut draw) * 2;
@@ -256,10 +259,11 @@ impl World {
             true => (round_trip * (1 + parameters.connection.tls_round_trips), ConnectionStep::Opened),
             false => (round_trip, ConnectionStep::AddressRefused),
         };
-        calendar.schedule(now + time, Event::Connection(life, step));
+        calendar.schedule(now + time, Event::Connection(reference, step));
     }
 
-    /// Something answers again: the dials to its address hear of it when their SYN is repeated, if they still wait then.
+    /// Lets hanging dials reach addresses that have recovered, at their next SYN retransmission if that is before their
+    /// timeout.
     pub(crate) fn dials_hear(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.streams_look(now, None, calendar);
         for slot in 0..self.connections.slots() {
@@ -270,28 +274,28 @@ impl World {
             };
             let mut draw = self.dial_draw(slot, 128 + rest.len());
             let origin = self.connections.at(slot).origin;
-            let far = self.behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
-            let repeated = self.next_syn(tried, now);
-            if far != Far::Silent && repeated < until {
-                let state = ConnectionState::Dialing { since, address, rest, far, tried, until };
-                self.address_tried(repeated, slot, state, &mut draw, calendar);
+            let peer = self.behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
+            let retransmitted_at = self.next_syn(tried, now);
+            if peer != Far::Silent && retransmitted_at < until {
+                let state = ConnectionState::Dialing { since, address, rest, far: peer, tried, until };
+                self.address_tried(retransmitted_at, slot, state, &mut draw, calendar);
             }
         }
     }
 
-    /// When a SYN that was first sent at `tried` is repeated next: its pause doubles each time.
-    fn next_syn(&self, tried: SimTime, now: SimTime) -> SimTime {
-        let mut pause = self.model.parameters.connection.syn_retry;
-        let mut next = tried + pause;
+    /// Returns the next retransmission of a SYN that was first sent at `first_sent`. The interval doubles each time.
+    fn next_syn(&self, first_sent: SimTime, now: SimTime) -> SimTime {
+        let mut interval = self.model.parameters.connection.syn_retry;
+        let mut next = first_sent + interval;
         while next < now {
-            pause = pause * 2;
-            next += pause;
+            interval = interval * 2;
+            next += interval;
         }
         next
     }
 
-    /// What a client finds behind an address: nothing if rules or routes close its way, or if something on it is dead or
-    /// cut off.
+    /// Returns the peer that a client finds behind an address. It gets no response if rules or routes block the path,
+    /// or if anything on it is down or partitioned.
     pub(crate) fn behind(&self, origin: Origin, address: Address, draw: &mut Draw) -> Far {
         let target = self.vpc.admits(origin.site, address).then(|| self.target_of(address, draw)).flatten();
         let Some(server) = target.filter(|server| self.network_view().is_path_up(origin, address, *server)) else {
@@ -300,7 +304,7 @@ impl World {
         if self.api.servers[server.index()].listens() { Far::Answers(server) } else { Far::Refuses(server) }
     }
 
-    /// The API server that a new flow to an address is sent to.
+    /// Picks the API server that gets a new flow to an address.
     fn target_of(&self, address: Address, draw: &mut Draw) -> Option<ApiServerId> {
         match address.of() {
             Addressed::Balancer(zone) => self.zones.has_power(zone).then(|| self.api.nlb.choose(zone, draw)).flatten(),
@@ -312,38 +316,38 @@ impl World {
         }
     }
 
-    /// One way of a dial's messages to an API server behind an address.
+    /// Draws the one-way delay to an API server behind an address, without impairments.
     fn one_way(&self, origin: Origin, address: Address, server: ApiServerId, draw: &mut Draw) -> SimDuration {
         let legs = self.network_view().legs(origin, address, server);
         self.over(&legs, address, draw)
     }
 
-    /// Delay of one message over these legs, where nothing is impaired; the load balancer adds its own.
+    /// Draws the delay of one message over these legs, including the load balancer's latency but no impairments.
     pub(crate) fn over(&self, legs: &[Leg], address: Address, draw: &mut Draw) -> SimDuration {
         let to_node = self.zones.clear_delay(legs[0], draw);
         let in_node = match address.of() {
             Addressed::Balancer(_) => self.model.parameters.nlb.added_latency.duration(draw),
             Addressed::Interface(_) => SimDuration::ZERO,
         };
-        legs[1..].iter().fold(to_node + in_node, |way, leg| way + self.zones.clear_delay(*leg, draw))
+        legs[1..].iter().fold(to_node + in_node, |delay, leg| delay + self.zones.clear_delay(*leg, draw))
     }
 
-    /// Time of TCP's and TLS's round trips.
+    /// Draws the duration of the TCP and TLS handshakes.
     fn handshake(&self, origin: Origin, address: Address, server: ApiServerId, draw: &mut Draw) -> SimDuration {
         let legs = self.network_view().legs(origin, address, server);
         let one_way = self.over(&legs, address, draw);
         self.handshake_over(&legs, one_way, draw)
     }
 
-    /// Time of TCP's and TLS's round trips over these legs, on which a message takes `one_way` if nothing is impaired.
+    /// Draws the duration of the TCP and TLS handshakes over these legs, whose delay without impairments is `one_way`.
     pub(crate) fn handshake_over(&self, legs: &[Leg], one_way: SimDuration, draw: &mut Draw) -> SimDuration {
         let parameters = &self.model.parameters.connection;
         let messages = 2 * parameters.tls_round_trips;
         if !self.zones.is_impaired() {
             return one_way * (2 + messages);
         }
-        let through = 1.0 - self.zones.loss(legs); // a SYN is repeated as long as it or its answer is lost
-        let syn = self.zones.repeats(1.0 - through * through, parameters.syn_retry, draw);
+        let delivery_rate = 1.0 - self.zones.loss(legs); // the SYN is retransmitted if it or the SYN-ACK is lost
+        let syn = self.zones.repeats(1.0 - delivery_rate * delivery_rate, parameters.syn_retry, draw);
         let tcp = one_way * 2 + self.zones.added_latency(legs, draw) + self.zones.added_latency(legs, draw);
         syn + tcp + (0..messages).map(|_| self.zones.impaired(one_way, legs, draw)).sum()
     }
@@ -360,7 +364,7 @@ impl World {
             true => (EventKind::DialClosed, u64::from(origin.site.0)),
             false => (EventKind::DialSilent, address.number()),
         };
-        // Most are repeats, which need no text.
+        // Most records are repeats, which need no text.
         let mut timeline = std::mem::take(&mut self.metrics.timeline);
         timeline.record(now, Weight::Step, cause, kind, subject, || {
             let text = if is_closed {
@@ -382,66 +386,68 @@ impl World {
         let process = &self.api.servers[server.index()];
         let (zone, cause) = (process.zone, process.down_since().and_then(|(_, cause)| cause));
         self.connections.at_mut(slot).cause = cause;
-        let (name, beside) = (self.zone_name(zone), matches!(self.connections.at(slot).owner, Owner::Component(..)));
-        let (kind, what) = match beside {
+        let (name, is_loopback) =
+            (self.zone_name(zone), matches!(self.connections.at(slot).owner, Owner::Component(..)));
+        let (kind, problem) = match is_loopback {
             true => (EventKind::LoopbackRefused, "refuses connections from the controllers on its instance"),
             false => (EventKind::DialRefused, "refuses new connections"),
         };
         self.metrics
             .timeline
-            .record(now, Weight::Step, cause, kind, u64::from(server.0), || format!("API server in {name} {what}"));
+            .record(now, Weight::Step, cause, kind, u64::from(server.0), || format!("API server in {name} {problem}"));
         self.try_next_address(now, slot, since, rest, Outcome::Refused, calendar);
     }
 
-    /// Why an address, or the API server behind it, does not answer a client.
+    /// Returns the timeline event that explains why a client gets no response from an address.
     pub(crate) fn cause_at(&self, origin: Origin, address: Address) -> Cause {
         if let Some(partition) = self.partition_of_nodes().filter(|_| origin.is_isolated) {
             return partition.cause;
         }
         let nat = self.vpc.ways(origin.site).public_nat.filter(|_| matches!(address.of(), Addressed::Balancer(_)));
-        let dark_gateway = |nat| self.zones.dark_since(self.vpc.zone_of_nat(nat));
+        let gateway_outage = |nat| self.zones.dark_since(self.vpc.zone_of_nat(nat));
         let gateway = nat.filter(|nat| !self.network_view().is_nat_up(*nat));
-        let gateway = gateway.and_then(|nat| dark_gateway(nat).map_or(self.network.vpc_story, |(_, cause)| cause));
+        let gateway = gateway.and_then(|nat| gateway_outage(nat).map_or(self.network.vpc_story, |(_, cause)| cause));
         let zone = self.network.zone_of_address(address);
-        let dark = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
+        let zone_outage = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
         let lost = match address.of() {
             Addressed::Interface(_) => self.network.interfaces.struck(zone).and_then(|(_, cause)| cause),
             Addressed::Balancer(_) => None,
         };
-        let behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
+        let is_behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
         let dead =
-            || self.api.servers.iter().filter(behind).find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
+            || self.api.servers.iter().filter(is_behind).find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
         let own = self.vpc.zone_of(origin.site).and_then(|own| self.faults.stories[own.index()]);
-        gateway.or(lost).or(dark).or_else(dead).or(self.faults.stories[zone.index()]).or(own) // it may be back by now
+        // It may have recovered by now, so fall back on the latest events in the two zones.
+        gateway.or(lost).or(zone_outage).or_else(dead).or(self.faults.stories[zone.index()]).or(own)
     }
 
-    /// All of the handshake is said; the server's cores have to follow. If it died meanwhile the address was silent after
-    /// all, or refuses.
+    /// Submits the CPU work of a handshake whose round trips are done. If the server has failed in the meantime, the
+    /// dial times out or is refused instead.
     fn opened(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let state = self.connections.at(slot).state;
         let ConnectionState::Dialing { since, address, rest, far: Far::Answers(server), tried, until } = state else {
             return;
         };
-        let whole = self.network_view().is_path_up(self.connections.at(slot).origin, address, server);
-        if !whole || !self.api.servers[server.index()].listens() {
-            let far = if whole { Far::Refuses(server) } else { Far::Silent };
-            let state = ConnectionState::Dialing { since, address, rest, far, tried, until };
+        let is_reachable = self.network_view().is_path_up(self.connections.at(slot).origin, address, server);
+        if !is_reachable || !self.api.servers[server.index()].listens() {
+            let peer = if is_reachable { Far::Refuses(server) } else { Far::Silent };
+            let state = ConnectionState::Dialing { since, address, rest, far: peer, tried, until };
             let mut draw = self.dial_draw(slot, 0);
             return self.address_tried(now, slot, state, &mut draw, calendar);
         }
-        let life = self.connections.life(slot);
+        let reference = self.connections.life(slot);
         let parameters = &self.model.parameters.connection;
         let cpu = self.handshake_cpu(slot);
-        calendar.schedule(now + parameters.tls_timeout, Event::Connection(life, ConnectionStep::HandshakeSilent));
-        self.run_job(now, server, Job::Handshake(life), cpu, calendar);
+        calendar.schedule(now + parameters.tls_timeout, Event::Connection(reference, ConnectionStep::HandshakeSilent));
+        self.run_job(now, server, Job::Handshake(reference), cpu, calendar);
     }
 
-    /// The API server's CPU time for the TLS handshake of a connection's latest dial.
+    /// Returns the API server's CPU time for the TLS handshake of a connection's latest dial.
     pub(crate) fn handshake_cpu(&self, slot: u32) -> SimDuration {
         self.model.parameters.connection.tls_cpu.duration(&mut self.dial_draw(slot, HANDSHAKE_PART))
     }
 
-    /// The server's cores are done with a handshake; one that its client has given up was in vain.
+    /// Opens a connection after the CPU work of its handshake, unless its client has timed out, and sends its requests.
     pub(crate) fn established(&mut self, now: SimTime, connection: ConnectionRef, calendar: &mut Calendar) {
         let slot = connection.slot;
         if !self.connections.lives(connection) {
@@ -451,17 +457,17 @@ impl World {
         else {
             return;
         };
-        let life = self.connections.open(slot, address, server, self.lives_on(address, server));
+        let reference = self.connections.open(slot, address, server, self.lives_on(address, server));
         let connection = self.connections.at_mut(slot);
         connection.last_read = now;
         connection.cause = None;
-        self.watch_for_silence(now, life, calendar);
+        self.watch_for_silence(now, reference, calendar);
         for request in self.requests_on(slot) {
             self.send(now, request, calendar);
         }
     }
 
-    /// The server has not ended the handshake in time: the client gives up, though other addresses may be left.
+    /// Fails a dial whose TLS handshake has timed out. The remaining addresses are not tried.
     fn handshake_silent(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let ConnectionState::Dialing { far: Far::Answers(server), .. } = self.connections.at(slot).state else {
             return;
@@ -483,16 +489,16 @@ impl World {
         }
     }
 
-    /// The client knows that the connection is dead: its requests fail, and the next one opens another.
-    fn broken(&mut self, now: SimTime, slot: u32, kind: EventKind, how: &str, calendar: &mut Calendar) {
+    /// Closes a connection that its client has found to be dead, and fails its requests and watches.
+    fn broken(&mut self, now: SimTime, slot: u32, kind: EventKind, description: &str, calendar: &mut Calendar) {
         let connection = self.connections.at_mut(slot);
         let ConnectionState::Open { silent, .. } = connection.state else { return };
         let cause = silent.and_then(|(_, cause)| cause).or(connection.cause);
         let owner = connection.owner;
         let class = class_name(owner);
-        self.metrics
-            .timeline
-            .record(now, Weight::Step, cause, kind, class.1, || format!("API connection from {} {how}", class.0));
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, class.1, || {
+            format!("API connection from {} {description}", class.0)
+        });
         self.connections.turn(slot, ConnectionState::Closed);
         self.connections.at_mut(slot).cause = cause;
         for request in self.requests_on(slot) {
@@ -502,12 +508,12 @@ impl World {
         self.watches_break(now, owner, silent.map(|(since, _)| since), reset, calendar);
     }
 
-    /// The present lives of what has an address, and of an API server.
+    /// Returns the current generations of an address's zone and of an API server.
     pub(crate) fn lives_on(&self, through: Address, server: ApiServerId) -> (u32, u32) {
         (self.zones.losses(self.network.zone_of_address(through)), self.api.servers[server.index()].life())
     }
 
-    /// Every open connection whose way is no longer whole falls silent: its client will find out by its timers alone.
+    /// Marks every open connection whose path has failed as unresponsive. Its client finds out only through its timers.
     pub(crate) fn silence_broken(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         self.streams_look(now, cause, calendar);
         for slot in 0..self.connections.slots() {
@@ -516,7 +522,7 @@ impl World {
             if matches!(connection.owner, Owner::Component(..))
                 || self.network_view().is_path_up(connection.origin, through, server)
             {
-                continue; // a component dies with its server
+                continue; // a loopback fails only with its server
             }
             let connection = self.connections.at_mut(slot);
             connection.state = ConnectionState::Open { through, server, silent: Some((now, cause)) };
@@ -529,23 +535,23 @@ impl World {
         }
     }
 
-    /// The other end of silent connections answers again, but knows nothing of them: they are reset.
+    /// Resets unresponsive connections whose remote end is reachable again, but has lost their state.
     pub(crate) fn reset_silent(
         &mut self,
         now: SimTime,
-        back: impl Fn(Address, ApiServerId) -> bool,
+        has_recovered: impl Fn(Address, ApiServerId) -> bool,
         calendar: &mut Calendar,
     ) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: Some(_) } = connection.state else { continue };
-            if back(through, server) && self.network_view().is_path_up(connection.origin, through, server) {
+            if has_recovered(through, server) && self.network_view().is_path_up(connection.origin, through, server) {
                 calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
         }
     }
 
-    /// The node of a zone resets the open flows to a target.
+    /// Resets the open flows from a zone's NLB node to a target.
     pub(crate) fn reset_flows(
         &mut self,
         now: SimTime,
@@ -557,37 +563,38 @@ impl World {
         self.reset(now, cause, |through, server| through == Address::balancer(node) && server == target, calendar);
     }
 
-    /// The kernel of an API server's machine resets the connections of its dead process, as far as it reaches them.
+    /// Resets the connections of an API server process that has exited, as its kernel does, where the path allows.
     pub(crate) fn reset_by_the_machine(
         &mut self,
         now: SimTime,
-        of: ApiServerId,
+        target: ApiServerId,
         cause: Cause,
         calendar: &mut Calendar,
     ) {
         self.streams_look(now, cause, calendar);
-        let zone = self.api.servers[of.index()].zone;
+        let zone = self.api.servers[target.index()].zone;
         let reached = |node: ZoneId| self.zones.has_power(node) && self.zones.reaches(node, zone);
         let nodes: Vec<bool> = (0..self.model.cluster.zones.len() as u8).map(|node| reached(ZoneId(node))).collect();
-        let places: Vec<ZoneId> = self.network.interfaces.all().map(|(_, interface)| interface.zone).collect();
+        let interface_zones: Vec<ZoneId> = self.network.interfaces.all().map(|(_, interface)| interface.zone).collect();
         let zone_of = |address: Address| match address.of() {
             Addressed::Balancer(zone) => zone,
-            Addressed::Interface(place) => places[place],
+            Addressed::Interface(place) => interface_zones[place],
         };
-        self.reset(now, cause, |through, server| server == of && nodes[zone_of(through).index()], calendar);
+        self.reset(now, cause, |through, server| server == target && nodes[zone_of(through).index()], calendar);
         for slot in 0..self.connections.slots() {
-            let ConnectionState::Dialing { since, address, rest, far, tried, until } = self.connections.at(slot).state
+            let ConnectionState::Dialing { since, address, rest, far: peer, tried, until } =
+                self.connections.at(slot).state
             else {
                 continue;
             };
-            if far == Far::Answers(of) && nodes[zone_of(address).index()] {
-                let state = ConnectionState::Dialing { since, address, rest, far: Far::Refuses(of), tried, until };
-                let life = self.connections.turn(slot, state);
-                calendar.schedule(now, Event::Connection(life, ConnectionStep::AddressRefused));
+            if peer == Far::Answers(target) && nodes[zone_of(address).index()] {
+                let state = ConnectionState::Dialing { since, address, rest, far: Far::Refuses(target), tried, until };
+                let reference = self.connections.turn(slot, state);
+                calendar.schedule(now, Event::Connection(reference, ConnectionStep::AddressRefused));
             }
         }
         for component in Component::ALL {
-            let slot = self.api.loopbacks[component.index()][of.index()];
+            let slot = self.api.loopbacks[component.index()][target.index()];
             if matches!(self.connections.at(slot).state, ConnectionState::Open { .. }) {
                 self.connections.at_mut(slot).cause = cause;
                 calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
@@ -595,45 +602,46 @@ impl World {
         }
     }
 
-    /// The resets of some connections are on their way to their clients, each as long as its own takes.
+    /// Sends a reset on the selected connections. Each arrives after the delay of its own path.
     fn reset(
         &mut self,
         now: SimTime,
         cause: Cause,
-        which: impl Fn(Address, ApiServerId) -> bool,
+        is_selected: impl Fn(Address, ApiServerId) -> bool,
         calendar: &mut Calendar,
     ) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, .. } = connection.state else { continue };
-            if matches!(connection.owner, Owner::Component(..)) || !which(through, server) {
+            if matches!(connection.owner, Owner::Component(..)) || !is_selected(through, server) {
                 continue;
             }
             let origin = connection.origin;
-            let way = self.one_way(origin, through, server, &mut self.dial_draw(slot, RESET_PART));
+            let delay = self.one_way(origin, through, server, &mut self.dial_draw(slot, RESET_PART));
             let passes = self.network_view().can_reach_address(origin, through);
             let connection = self.connections.at_mut(slot);
             (connection.cause, connection.is_forgotten) = (cause, true);
             if passes {
-                calendar.schedule(now + way, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now + delay, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
         }
     }
 
-    /// An API server that no longer listens says GOAWAY on the connections that it has.
-    pub(crate) fn say_goaway(&mut self, now: SimTime, of: ApiServerId, calendar: &mut Calendar) {
+    /// Sends GOAWAY on all connections of an API server that has stopped listening.
+    pub(crate) fn say_goaway(&mut self, now: SimTime, target: ApiServerId, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: None } = connection.state else { continue };
-            if matches!(connection.owner, Owner::Component(..)) || server != of {
+            if matches!(connection.owner, Owner::Component(..)) || server != target {
                 continue;
             }
-            let way = self.one_way(connection.origin, through, server, &mut self.dial_draw(slot, GOAWAY_PART));
-            calendar.schedule(now + way, Event::Connection(self.connections.life(slot), ConnectionStep::GoAway));
+            let delay = self.one_way(connection.origin, through, server, &mut self.dial_draw(slot, GOAWAY_PART));
+            calendar.schedule(now + delay, Event::Connection(self.connections.life(slot), ConnectionStep::GoAway));
         }
     }
 
-    /// A client opens another connection, at once as its watches end with this one; what runs on this one may end.
+    /// Handles a GOAWAY. The client dials again immediately, because its watches end. Requests in flight finish on the
+    /// old connection.
     pub(crate) fn goes_away(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let open = matches!(connection.state, ConnectionState::Open { .. });
@@ -648,33 +656,34 @@ impl World {
         self.dial(now, next, calendar);
     }
 
-    /// In runs that elide nothing, every open connection has a read-idle timer.
-    pub(crate) fn watch_for_silence(&mut self, now: SimTime, life: ConnectionRef, calendar: &mut Calendar) {
+    /// Starts the read-idle timer of a connection, in runs that do not elide these timers.
+    pub(crate) fn watch_for_silence(&mut self, now: SimTime, reference: ConnectionRef, calendar: &mut Calendar) {
         if self.model.modes.explicit_read_idle {
             calendar.schedule(
                 now + self.model.parameters.connection.read_idle,
-                Event::Connection(life, ConnectionStep::ReadIdle),
+                Event::Connection(reference, ConnectionStep::ReadIdle),
             );
         }
     }
 
     fn read_idle(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let timers = &self.model.parameters.connection;
-        let life = self.connections.life(slot);
+        let reference = self.connections.life(slot);
         let connection = self.connections.at_mut(slot);
         let ConnectionState::Open { silent, .. } = connection.state else { return };
         if now < connection.last_read + timers.read_idle {
             let next = connection.last_read + timers.read_idle;
-            return calendar.schedule(next, Event::Connection(life, ConnectionStep::ReadIdle));
+            return calendar.schedule(next, Event::Connection(reference, ConnectionStep::ReadIdle));
         }
         if silent.is_some() {
-            return calendar.schedule(now + timers.ping_timeout, Event::Connection(life, ConnectionStep::GivenUp));
+            return calendar.schedule(now + timers.ping_timeout, Event::Connection(reference, ConnectionStep::GivenUp));
         }
-        connection.last_read = now; // the ping is answered
-        calendar.schedule(now + timers.read_idle, Event::Connection(life, ConnectionStep::ReadIdle));
+        connection.last_read = now; // the ping succeeds
+        calendar.schedule(now + timers.read_idle, Event::Connection(reference, ConnectionStep::ReadIdle));
     }
 
-    /// The open connections of a class of clients, by what they go through: the load balancer, or interfaces.
+    /// Returns the numbers of a client class's open connections through the load balancer and through network
+    /// interfaces.
     pub(crate) fn open_connections(&self, class: &str) -> (usize, usize) {
         let mut through = (0, 0);
         for slot in 0..self.connections.slots() {
@@ -690,7 +699,8 @@ impl World {
         through
     }
 
-    /// The client of a connection dies: its requests are abandoned, those on a retired one too.
+    /// Closes the connection of a client that has died and abandons its requests, including those on a retired
+    /// connection.
     pub(crate) fn abandon(&mut self, now: SimTime, slot: u32) {
         let before = self.connections.at_mut(slot).before.take();
         self.connections.turn(slot, ConnectionState::Closed);
@@ -703,12 +713,12 @@ impl World {
     }
 }
 
-/// Where a component is: on the instance of an API server.
+/// Returns the location of a component on an API server instance.
 fn on_control_plane(zone: ZoneId) -> Origin {
     Origin::new(Place::Zone(zone), SiteId::CONTROL_PLANE)
 }
 
-/// The entity of a connection's random draws.
+/// Returns the entity of a connection's random draws.
 fn entity_of(owner: Owner) -> u64 {
     match owner {
         Owner::Kubelet(node) => u64::from(node.0),

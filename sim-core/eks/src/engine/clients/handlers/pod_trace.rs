@@ -1,13 +1,13 @@
-//! The pods of a trace, as one client in the cluster submits them:
+//! The replay of a pod trace by one client in the cluster:
 //!
 //! ```text
-//! its time -> SubmitPod -> created -> scheduled -> started -> (its duration) -> Stopped -> ReportPodFinished: its room
-//!                ^-- a pause -- an error                                                     is free
-//!          the client hears -> DeleteFinishedPod: gone
+//! arrival -> SubmitPod -> created -> scheduled -> started -> (its duration) -> Stopped -> ReportPodFinished
+//!               ^-- backoff -- error
+//! the client observes the finished pod -> DeleteFinishedPod: removed
 //! ```
 //!
-//! The pods are bare: nobody replaces one that is lost, no service stands in front of them, and they have no readiness
-//! probe. The client has one connection for all its requests, and does not hold back.
+//! The pods are bare: they have no controller, Service or readiness probe. The client uses one connection for all its
+//! requests, and has no rate limit.
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
@@ -22,7 +22,7 @@ use sim_kernel::{Purpose, SimTime};
 const RETRY: Purpose = Purpose::new("submitter/retry");
 
 impl World {
-    /// The client waits for the time of the first pod.
+    /// Connects the client and schedules the arrival of the first pod.
     pub(crate) fn pod_trace_begins(&mut self, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let Some(first) = plan.pod_trace.as_ref().and_then(|trace| trace.rows.first()) else { return };
@@ -31,7 +31,7 @@ impl World {
         calendar.schedule(first.arrival, Event::PodArrives(0));
     }
 
-    /// The time of a row of the trace has come.
+    /// Submits the pod of a trace row, and schedules the next arrival.
     pub(crate) fn pod_arrives(&mut self, now: SimTime, row: u32, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let rows = plan.pod_trace.as_ref().map_or(&[][..], |trace| &trace.rows);
@@ -41,12 +41,12 @@ impl World {
         self.submit(now, row, None, calendar);
     }
 
-    /// The client submits the pod of a row, for the first time or again.
+    /// Sends the request that creates the pod of a row.
     pub(crate) fn submit(&mut self, now: SimTime, row: u32, cause: Cause, calendar: &mut Calendar) {
         self.call(now, Caller::Submitter(row), ApiOp::SubmitPod(row), cause, calendar);
     }
 
-    /// The pod of a row is created, unless an earlier try that seemed to fail has created it.
+    /// Creates the pod of a row, unless an earlier attempt that seemed to fail has already created it.
     pub(crate) fn pod_is_submitted(&mut self, now: SimTime, row: u32, cause: Cause, calendar: &mut Calendar) {
         if !self.clients.submitter.creates(row) {
             return;
@@ -61,7 +61,7 @@ impl World {
         self.scheduler_hears(now, pod, calendar);
     }
 
-    /// A bare pod runs, or a Job's: it will have done its work after its duration.
+    /// Schedules the completion of a bare pod or Job pod that has started.
     pub(crate) fn work_begins(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.owner() == PodOwner::Job {
@@ -73,28 +73,28 @@ impl World {
         calendar.schedule(done, Event::Pod(pod, state.life(), PodStep::Stopped));
     }
 
-    /// The API knows that a pod has done its work, or that its kubelet has evicted it: its room is free, and whoever made it
-    /// will hear of it. A StatefulSet and a DaemonSet delete a pod that has failed before they make another.
+    /// Applies the status of a pod that has completed or was evicted by its kubelet: its resources are freed and its
+    /// owner is notified. A StatefulSet or DaemonSet deletes a failed pod before it creates another.
     pub(crate) fn pod_has_finished(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
-        let (deployment, story) = (state.deployment, state.story);
+        let (deployment, cause) = (state.deployment, state.story);
         if state.object() != Object::Bound {
             return;
         }
         if state.is_daemon() || self.cluster.stateful_index(deployment).is_some() {
-            return self.pod_is_deleted(now, pod, story, calendar);
+            return self.pod_is_deleted(now, pod, cause, calendar);
         }
-        self.pod_changes(now, pod, PodChange::Finished, story, calendar);
+        self.pod_changes(now, pod, PodChange::Finished, cause, calendar);
     }
 
-    /// The client has heard that a pod of its is done, or tries again: it deletes it.
+    /// Deletes a trace pod that the client has seen finish. Also handles retries of that deletion.
     pub(crate) fn finish_is_seen(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (Object::Finished, Some(row)) = (state.object(), state.row()) else { return };
         self.call(now, Caller::Submitter(row), ApiOp::DeleteFinishedPod(pod), None, calendar);
     }
 
-    /// A request of the client has ended; one that failed is sent again after a pause.
+    /// Handles the outcome of the client's request. A failed request is retried after a backoff.
     pub(crate) fn submitter_answered(
         &mut self,
         now: SimTime,
@@ -104,16 +104,16 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if !outcome.is_error() || matches!(caller, Caller::Churn(_)) {
-            return; // a load test goes on with the next pod
+            return; // a load test does not retry
         }
         let (entity, ordinal) = self.identity(caller);
-        let share = self.key.draw(RETRY, entity, ordinal).uniform();
-        let again = now + self.model.parameters.pod_trace.retry_backoff.scaled(1.0 + share);
+        let jitter = self.key.draw(RETRY, entity, ordinal).uniform();
+        let retry_at = now + self.model.parameters.pod_trace.retry_backoff.scaled(1.0 + jitter);
         match op {
-            ApiOp::SubmitPod(row) => calendar.schedule(again, Event::SubmitAgain(row)),
+            ApiOp::SubmitPod(row) => calendar.schedule(retry_at, Event::SubmitAgain(row)),
             ApiOp::DeleteFinishedPod(pod) => {
-                let life = self.cluster.pods[pod.index()].life();
-                calendar.schedule(again, Event::Pod(pod, life, PodStep::FinishSeen));
+                let generation = self.cluster.pods[pod.index()].life();
+                calendar.schedule(retry_at, Event::Pod(pod, generation, PodStep::FinishSeen));
             }
             _ => {}
         }

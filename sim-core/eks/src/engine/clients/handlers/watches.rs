@@ -1,13 +1,13 @@
-//! The watches of a kubelet, through which it learns of its pods, and what they cost the API servers:
+//! A kubelet's watches, and the delay with which watchers observe changes:
 //!
 //! ```text
-//! starts -> ListWatched -> BeginWatches -> watches -> Ended after 5 to 10 min -> BeginWatches
-//!               ^                |  too old               | its connection is reset -> BeginWatches over a new one
-//!               |----- pause ----|<---------------------- | its connection is given up
+//! start -> ListWatched -> BeginWatches -> watching -> Ended after 5 to 10 min -> BeginWatches
+//!              ^                |  too old               | connection reset -> BeginWatches over a new one
+//!              |---- backoff ---|<---------------------- | connection timed out
 //! ```
 //!
-//! One traveller stands for all informers of a node, its kube-proxy's too: its request costs the CPU time of all of them,
-//! on one seat after another. Upstream each informer has a seat, a pause and an end of its own.
+//! One request represents all informers of a node, including kube-proxy's. It costs their combined CPU time, on one
+//! seat. Upstream, each informer has its own seat, backoff and watch timeout.
 
 use crate::api_op::{ApiOp, Call, Caller, Outcome, Resource};
 use crate::engine::clients::connections::{ConnectionState, Owner};
@@ -27,11 +27,11 @@ const PHASE: Purpose = Purpose::new("watches/phase");
 const PAUSE: Purpose = Purpose::new("watches/pause");
 const BOOKMARK: Purpose = Purpose::new("watches/bookmark");
 
-/// What a kubelet and the kube-proxy beside it watch.
+/// The resources that a kubelet and its node's kube-proxy watch.
 const WATCHED: [Resource; 3] = [Resource::Pods, Resource::Nodes, Resource::EndpointSlices];
 
 impl World {
-    /// The watches of a kubelet that has run for long when the run begins: each is somewhere in its time.
+    /// Starts a kubelet's watches at time zero, at a random point of their timeout.
     pub(crate) fn watches_run(&mut self, node: NodeId, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
@@ -39,11 +39,11 @@ impl World {
         let generation = kubelet.informer.watches(server);
         self.api.audiences[server.index()].kubelets += 1;
         let time = self.watch_time(u64::from(node.0), generation);
-        let left = time.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform());
-        calendar.schedule(SimTime::ZERO + left, Event::Watches(node, generation, WatchStep::Ended));
+        let remaining = time.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform());
+        calendar.schedule(SimTime::ZERO + remaining, Event::Watches(node, generation, WatchStep::Ended));
     }
 
-    /// How long a server lets a watch last, by its client and which of its watches it is.
+    /// Draws the time after which the API server ends a client's watch of this generation.
     pub(crate) fn watch_time(&self, entity: u64, generation: u32) -> SimDuration {
         self.model.parameters.informer.watch_time.duration(&mut self.key.draw(
             WATCH_TIME,
@@ -52,7 +52,7 @@ impl World {
         ))
     }
 
-    /// A kubelet asks for what its informers need next.
+    /// Sends the next LIST or watch request of a kubelet's informers.
     pub(crate) fn kubelet_asks(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let op = match self.clients.kubelets[node.index()].informer.next() {
             Next::List => ApiOp::ListWatched(node),
@@ -61,7 +61,7 @@ impl World {
         self.call(now, Caller::Kubelet(node), op, None, calendar);
     }
 
-    /// Something has happened to a kubelet's watches; what belongs to earlier ones does nothing.
+    /// Handles an event of a kubelet's watches. Ignores events of an earlier generation.
     pub(crate) fn watches(
         &mut self,
         now: SimTime,
@@ -83,14 +83,14 @@ impl World {
         if step == WatchStep::Ended {
             let connection = self.connections.at(kubelet.connection);
             if !matches!(connection.state, ConnectionState::Open { silent: None, .. }) {
-                return; // nobody hears that they have ended; they break with their connection
+                return; // the client cannot see them end, so they fail with the connection
             }
             self.kubelet_hears_no_more(node, Some(now));
         }
         self.kubelet_asks(now, node, calendar);
     }
 
-    /// A kubelet's list or watch request has ended.
+    /// Handles the outcome of a kubelet's LIST or watch request.
     pub(crate) fn kubelet_watch_answered(
         &mut self,
         now: SimTime,
@@ -109,8 +109,8 @@ impl World {
             (Outcome::Succeeded, _) => self.kubelet_watch_begins(now, node, calendar),
             (Outcome::TooManyRequests, _) if kubelet.informer.may_retry(self.model.parameters.informer.retries) => {
                 let generation = kubelet.informer.generation();
-                let again = now + self.clients.retry_after;
-                calendar.schedule(again, Event::Watches(node, generation, WatchStep::Again));
+                let retry_at = now + self.clients.retry_after;
+                calendar.schedule(retry_at, Event::Watches(node, generation, WatchStep::Again));
             }
             _ => self.kubelet_pauses(now, node, calendar),
         }
@@ -122,7 +122,7 @@ impl World {
         let seen = kubelet.informer.seen().unwrap_or(SimTime::ZERO);
         let cache = &self.api.servers[server.index()].watch_cache;
         if !WATCHED.iter().all(|resource| cache.can_resume(*resource, seen)) {
-            kubelet.informer.breaks(None); // too old
+            kubelet.informer.breaks(None); // the resource version is too old
             return self.kubelet_pauses(now, node, calendar);
         }
         let generation = kubelet.informer.watches(server);
@@ -134,21 +134,21 @@ impl World {
 
     fn kubelet_pauses(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let informer = &mut self.clients.kubelets[node.index()].informer;
-        let share = self.key.draw(PAUSE, u64::from(node.0), informer.backoff.failures()).uniform();
-        let pause = informer.backoff.failed(now, share, &self.model.parameters.informer);
+        let fraction = self.key.draw(PAUSE, u64::from(node.0), informer.backoff.failures()).uniform();
+        let delay = informer.backoff.failed(now, fraction, &self.model.parameters.informer);
         let generation = informer.generation();
-        calendar.schedule(now + pause, Event::Watches(node, generation, WatchStep::Again));
+        calendar.schedule(now + delay, Event::Watches(node, generation, WatchStep::Again));
     }
 
-    /// Nothing comes to a kubelet any more; it has seen everything up to `seen`, or must list again.
+    /// Stops a kubelet's watches. It has seen all changes up to `seen`, or must relist if that is `None`.
     pub(crate) fn kubelet_hears_no_more(&mut self, node: NodeId, seen: Option<SimTime>) {
         if let Some(server) = self.clients.kubelets[node.index()].informer.breaks(seen) {
             self.api.audiences[server.index()].kubelets -= 1;
         }
     }
 
-    /// A client knows that its connection is lost, and its watches with it. One that was reset ends them as if their time
-    /// were over; one that was given up for its silence makes the client list again.
+    /// Ends the watches on a lost connection. After a reset the client resumes them, and after a health check timeout
+    /// it relists.
     pub(crate) fn watches_break(
         &mut self,
         now: SimTime,
@@ -160,7 +160,7 @@ impl World {
         match owner {
             Owner::Kubelet(node) if self.clients.kubelets[node.index()].is_running() => {
                 if self.clients.kubelets[node.index()].informer.server().is_none() {
-                    return; // it asks, or pauses
+                    return; // it is already retrying or backing off
                 }
                 let seen = reset.then(|| self.last_seen(now, u64::from(node.0), silent_since));
                 self.kubelet_hears_no_more(node, seen);
@@ -175,15 +175,15 @@ impl World {
         }
     }
 
-    /// The newest change or bookmark that came over a connection before it fell silent.
+    /// Returns the time of the last change or bookmark that a client received before its connection failed.
     pub(crate) fn last_seen(&self, now: SimTime, entity: u64, silent_since: Option<SimTime>) -> SimTime {
         let until = silent_since.unwrap_or(now);
-        let share = self.key.draw(BOOKMARK, entity, until.as_nanos()).uniform();
-        let behind = self.model.parameters.informer.bookmark_period.scaled(share);
-        SimTime::ZERO + until.saturating_since(SimTime::ZERO + behind)
+        let fraction = self.key.draw(BOOKMARK, entity, until.as_nanos()).uniform();
+        let age = self.model.parameters.informer.bookmark_period.scaled(fraction);
+        SimTime::ZERO + until.saturating_since(SimTime::ZERO + age)
     }
 
-    /// Time from a change that is committed now to its watcher's knowledge.
+    /// Draws the time from a change that is committed now until its watcher observes it.
     pub(crate) fn watch_delay(&mut self, watcher: Watcher) -> SimDuration {
         let (purpose, entity, ordinal) = match watcher {
             Watcher::Heartbeat(node) => (WATCH_HEARTBEAT, u64::from(node.0), self.cluster.lifecycle.next_beat(node)),
@@ -197,36 +197,37 @@ impl World {
             }
         };
         let mut draw = self.key.draw(purpose, entity, ordinal);
-        let way = self.model.parameters.api_server.watch_delay.duration(&mut draw);
-        let lag = way + self.wait_of_watcher(watcher, draw.uniform());
+        let latency = self.model.parameters.api_server.watch_delay.duration(&mut draw);
+        let lag = latency + self.wait_of_watcher(watcher, draw.uniform());
         if !matches!(watcher, Watcher::Heartbeat(_)) {
             self.metrics.inner.watcher_hears(lag);
         }
         lag
     }
 
-    /// How long a change waits at the API server that sends it to its watcher: for the cores, and for its turn among the
-    /// watchers, of which a `share` comes before it.
-    fn wait_of_watcher(&self, watcher: Watcher, share: f64) -> SimDuration {
-        let of = |component| self.leader(component).map(|(server, _)| server);
+    /// Returns how long a change waits in the API server: for a core, and for the `fraction` of watchers that is served
+    /// first.
+    fn wait_of_watcher(&self, watcher: Watcher, fraction: f64) -> SimDuration {
+        let leader_of = |component| self.leader(component).map(|(server, _)| server);
         let (server, resource) = match watcher {
-            Watcher::Heartbeat(_) => (of(Component::ControllerManager), Resource::Leases),
-            Watcher::Key(controller, _) => (of(controller.component()), Resource::Pods), // most keys come from pods
+            Watcher::Heartbeat(_) => (leader_of(Component::ControllerManager), Resource::Leases),
+            // most keys come from pod events
+            Watcher::Key(controller, _) => (leader_of(controller.component()), Resource::Pods),
             Watcher::Pod(pod) => {
                 let node = self.cluster.pods[pod.index()].node;
                 let kubelet = node.and_then(|node| self.clients.kubelets.get(node.index()));
                 let server = kubelet.and_then(|kubelet| kubelet.informer.server());
-                (server.or_else(|| of(Component::Scheduler)), Resource::Pods)
+                (server.or_else(|| leader_of(Component::Scheduler)), Resource::Pods)
             }
         };
         server.map_or(SimDuration::ZERO, |server| {
             let event = self.model.parameters.api_server.watch_event_cpu;
             let cores = &self.api.servers[server.index()].cores;
-            cores.wait() + cores.turn(event, self.audience(resource, server), share)
+            cores.wait() + cores.turn(event, self.audience(resource, server), fraction)
         })
     }
 
-    /// How many objects a list answers with, or how many watches begin together.
+    /// Returns the number of objects in a LIST response, or the number of watches that start together.
     pub(crate) fn answer_objects(&self, caller: Caller, op: ApiOp) -> u64 {
         let services = self.model.deployments.len() as u64;
         let informer = &self.model.parameters.informer;
@@ -236,7 +237,7 @@ impl World {
             ApiOp::Workload(Call::Watch, _) => 1,
             ApiOp::ListWatched(node) => {
                 let pods = self.cluster.nodes[node.index()].pods().len() as u64;
-                pods + 2 * services + informer.kubelet_objects // services, and their EndpointSlices
+                pods + 2 * services + informer.kubelet_objects // Services and their EndpointSlices
             }
             ApiOp::FillInformers(..) => {
                 self.cluster.pod_objects() + u64::from(self.cluster.node_count()) + 3 * services

@@ -1,9 +1,9 @@
-//! Workload clients: programs on the nodes that use the API by a service account.
+//! Workload clients: programs on the nodes that use the API with a service account.
 //!
 //! ```text
-//! starts -> Due -> the rate limit -> Turn -> call -> answered -> interval -> Due ...
-//!                                             |-> 429: when the server says; failed: a pause, or none (a hot loop)
-//! an informer: fills its store -> watches -> WatchEnded -> watches on; lost: fills its store again
+//! start -> Due -> rate limiter -> Turn -> request -> response -> interval -> Due ...
+//!                                           |-> 429: wait for Retry-After; other errors: backoff, or a hot loop
+//! informer: LIST -> watch -> WatchEnded -> resume; connection lost: LIST again
 //! ```
 
 use crate::api_op::{ApiOp, Call, Caller, Outcome, Resource, User};
@@ -19,11 +19,11 @@ use crate::plan::{Change, WorkloadCall};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
-/// What a LIST of pods goes through.
+/// The pods that a LIST examines.
 pub(crate) struct Listed {
-    /// Pods that it answers with.
+    /// The number of pods in the response.
     pub(crate) answered: u64,
-    /// Pods that it looks at and leaves out.
+    /// The number of pods that were examined but did not match.
     pub(crate) skipped: u64,
 }
 
@@ -33,7 +33,7 @@ const PACE: Purpose = Purpose::new("workload/pace");
 const PAUSE: Purpose = Purpose::new("workload/pause");
 
 impl World {
-    /// The workload clients that have run for long when the run begins: each worker somewhere in its rounds.
+    /// Starts the workload clients that are running at time zero, each worker at a random phase.
     pub(crate) fn workloads_run(&mut self, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let nodes = self.cluster.node_count();
@@ -73,35 +73,36 @@ impl World {
     }
 
     fn workers_of(&self, process: u32) -> std::ops::Range<u32> {
-        let of = &self.clients.processes[process as usize];
-        of.worker..of.worker + self.model.workloads[of.client as usize].workers
+        let state = &self.clients.processes[process as usize];
+        state.worker..state.worker + self.model.workloads[state.client as usize].workers
     }
 
     fn worker_runs(&mut self, worker: u32, calendar: &mut Calendar) {
-        let share = self.key.draw(PHASE, u64::from(worker), 0).uniform();
+        let fraction = self.key.draw(PHASE, u64::from(worker), 0).uniform();
         let process = self.clients.workers[worker as usize].process;
-        let of = &self.clients.processes[process as usize];
-        let workload = &self.model.workloads[of.client as usize];
+        let state = &self.clients.processes[process as usize];
+        let workload = &self.model.workloads[state.client as usize];
         if workload.does != WorkloadCall::Watch {
-            let first = SimTime::ZERO + workload.interval.scaled(share) + self.pace(worker);
-            return calendar.schedule(first, Event::Workload(worker, of.generation(), WorkloadStep::Due));
+            let first = SimTime::ZERO + workload.interval.scaled(fraction) + self.pace(worker);
+            return calendar.schedule(first, Event::Workload(worker, state.generation(), WorkloadStep::Due));
         }
-        let ConnectionState::Open { server, .. } = self.connections.at(of.connection).state else { return };
+        let ConnectionState::Open { server, .. } = self.connections.at(state.connection).state else { return };
         let informer = &mut self.clients.workers[worker as usize].informer;
         informer.lists(SimTime::ZERO);
         let generation = informer.watches(server);
         self.api.audiences[server.index()].workloads += 1;
-        let ends = SimTime::ZERO + self.watch_time(worker_entity(worker), generation).scaled(share);
+        let ends = SimTime::ZERO + self.watch_time(worker_entity(worker), generation).scaled(fraction);
         calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
     }
 
-    /// A node's network is ready: the agents that belong on it start, and what ran on it before.
+    /// Starts the workload clients of a node whose network has become ready: per-node agents, and those that ran there
+    /// before.
     pub(crate) fn workloads_start_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let known = self.clients.processes_on.get(node.index()).is_some_and(|processes| !processes.is_empty());
-        if !known {
+        let has_processes = self.clients.processes_on.get(node.index()).is_some_and(|processes| !processes.is_empty());
+        if !has_processes {
             for client in 0..self.model.workloads.len() as u32 {
                 if self.model.workloads[client as usize].replicas.is_some() {
-                    continue; // it runs where it ran
+                    continue; // a fixed set of replicas stays on its original nodes
                 }
                 let process = self.add_process(client, node);
                 let origin = self.origin_of(node);
@@ -111,46 +112,46 @@ impl World {
         }
         for index in 0..self.clients.processes_on.get(node.index()).map_or(0, Vec::len) {
             let process = self.clients.processes_on[node.index()][index];
-            let of = &self.clients.processes[process as usize];
-            if !of.is_running() && self.is_deployed(now, of.client) {
+            let state = &self.clients.processes[process as usize];
+            if !state.is_running() && self.is_deployed(now, state.client) {
                 self.process_starts(now, process, calendar);
             }
         }
     }
 
-    /// A node dies, and the workload clients on it.
+    /// Stops the workload clients on a node that has failed.
     pub(crate) fn workloads_end_on(&mut self, now: SimTime, node: NodeId) {
         for index in 0..self.clients.processes_on.get(node.index()).map_or(0, Vec::len) {
             self.process_ends(now, self.clients.processes_on[node.index()][index]);
         }
     }
 
-    /// Whether a workload client is there: one that a step of the plan starts is not before.
+    /// Whether a workload client is deployed at `now`. One that a plan step starts is not deployed before that step.
     fn is_deployed(&self, now: SimTime, client: u32) -> bool {
         let starts = |change: &Change| *change == Change::StartWorkload { workload: client as usize };
         self.model.steps.iter().all(|step| step.at <= now || !starts(&step.change))
     }
 
-    /// A workload client is deployed, on every node that is up.
+    /// Deploys a workload client on its nodes that are up.
     pub(crate) fn workload_is_deployed(&mut self, now: SimTime, index: u32, client: u32, calendar: &mut Calendar) {
         let text = self.model.describe(&Change::StartWorkload { workload: client as usize });
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadStart, u64::from(index), || text);
         for process in 0..self.clients.processes.len() as u32 {
-            let of = &self.clients.processes[process as usize];
-            if of.client == client && !of.is_running() && self.cluster.nodes[of.node.index()].has_network() {
+            let state = &self.clients.processes[process as usize];
+            if state.client == client && !state.is_running() && self.cluster.nodes[state.node.index()].has_network() {
                 self.process_starts(now, process, calendar);
             }
         }
     }
 
-    /// Every living process of a workload client is started anew.
+    /// Restarts every running process of a workload client.
     pub(crate) fn workload_restarts(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
         let name = self.model.workloads[client as usize].name.clone();
         let note = || format!("all {name} processes restart");
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadRestart, u64::from(client), note);
         for process in 0..self.clients.processes.len() as u32 {
-            let of = &self.clients.processes[process as usize];
-            if of.client == client && of.is_running() {
+            let state = &self.clients.processes[process as usize];
+            if state.client == client && state.is_running() {
                 self.process_ends(now, process);
                 self.process_starts(now, process, calendar);
             }
@@ -178,7 +179,7 @@ impl World {
         self.clients.processes[process as usize].outage.ends(now);
     }
 
-    /// A worker has come a step further; what belongs to an earlier life does nothing.
+    /// Handles a timer of a worker. Ignores timers of an earlier generation.
     pub(crate) fn workload(
         &mut self,
         now: SimTime,
@@ -197,11 +198,11 @@ impl World {
         }
         match step {
             WorkloadStep::Due => {
-                let turn = self.clients.processes[process].turn(now);
-                if turn <= now {
+                let send_at = self.clients.processes[process].turn(now);
+                if send_at <= now {
                     return self.worker_calls(now, worker, calendar);
                 }
-                calendar.schedule(turn, Event::Workload(worker, generation, WorkloadStep::Turn));
+                calendar.schedule(send_at, Event::Workload(worker, generation, WorkloadStep::Turn));
             }
             WorkloadStep::Turn => self.worker_calls(now, worker, calendar),
             WorkloadStep::WatchEnded => {
@@ -231,17 +232,18 @@ impl World {
         self.call(now, Caller::Workload(worker), ApiOp::Workload(call, account), None, calendar);
     }
 
-    /// The pods that a worker's LIST goes through. The watch cache finds those of a node or of a namespace by an index;
-    /// labels it compares one by one.
+    /// Counts the pods that a worker's LIST examines. The watch cache has indexes for nodes and namespaces, but
+    /// compares labels pod by pod.
     pub(crate) fn pods_listed(&self, caller: Caller) -> Listed {
         let Caller::Workload(worker) = caller else { unreachable!("workers list by selection") };
         let process = &self.clients.processes[self.clients.workers[worker as usize].process as usize];
         let selection = &self.model.workloads[process.client as usize].selection;
         let mut listed = Listed { answered: 0, skipped: 0 };
-        let mut look = |workload: WorkloadId, pods: u64| {
+        let mut examine = |workload: WorkloadId, pods: u64| {
             let planned = self.model.deployments.get(workload.index()); // DaemonSets are in kube-system, without labels
-            let is_in_namespace = selection.is_in_namespace(planned.map_or("kube-system", |of| &of.namespace));
-            let has_labels = planned.map_or(selection.labels.is_empty(), |of| selection.has_labels(&of.control.labels));
+            let is_in_namespace = selection.is_in_namespace(planned.map_or("kube-system", |spec| &spec.namespace));
+            let has_labels =
+                planned.map_or(selection.labels.is_empty(), |spec| selection.has_labels(&spec.control.labels));
             if is_in_namespace && has_labels {
                 listed.answered += pods;
             } else if is_in_namespace || selection.own_node {
@@ -250,15 +252,15 @@ impl World {
         };
         if selection.own_node {
             let pods = self.cluster.nodes[process.node.index()].pods().iter();
-            pods.for_each(|pod| look(self.cluster.pods[pod.index()].deployment, 1));
+            pods.for_each(|pod| examine(self.cluster.pods[pod.index()].deployment, 1));
         } else {
             let workloads = self.model.deployments.len() + self.cluster.daemon_sets.len();
-            (0..workloads as u32).map(WorkloadId).for_each(|id| look(id, self.cluster.pods.objects_of(id)));
+            (0..workloads as u32).map(WorkloadId).for_each(|id| examine(id, self.cluster.pods.objects_of(id)));
         }
         listed
     }
 
-    /// A worker's request has ended.
+    /// Handles the outcome of a worker's request.
     pub(crate) fn workload_answered(
         &mut self,
         now: SimTime,
@@ -293,7 +295,7 @@ impl World {
         let informer = &mut self.clients.workers[worker as usize].informer;
         let seen = informer.seen().unwrap_or(SimTime::ZERO);
         if !self.api.servers[server.index()].watch_cache.can_resume(Resource::Pods, seen) {
-            informer.breaks(None); // too old
+            informer.breaks(None); // the resource version is too old
             return self.worker_fails(now, worker, calendar);
         }
         let generation = informer.watches(server);
@@ -302,16 +304,16 @@ impl World {
         calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
     }
 
-    /// A worker's request has failed: it pauses, or tries again at once.
+    /// Schedules the retry of a failed request, after a backoff or immediately.
     fn worker_fails(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
         if !self.model.workloads[self.clients.processes[process].client as usize].back_off {
             return self.worker_is_due(now, worker, calendar);
         }
         let backoff = &mut self.clients.workers[worker as usize].informer.backoff;
-        let share = self.key.draw(PAUSE, u64::from(worker), backoff.failures()).uniform();
-        let pause = backoff.failed(now, share, &self.model.parameters.informer);
-        self.worker_is_due(now + pause, worker, calendar);
+        let fraction = self.key.draw(PAUSE, u64::from(worker), backoff.failures()).uniform();
+        let delay = backoff.failed(now, fraction, &self.model.parameters.informer);
+        self.worker_is_due(now + delay, worker, calendar);
     }
 
     fn worker_is_due(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
@@ -319,10 +321,10 @@ impl World {
         calendar.schedule(at + self.pace(worker), Event::Workload(worker, generation, WorkloadStep::Due));
     }
 
-    /// What a worker does between two requests.
+    /// Draws a worker's processing time between two requests.
     fn pace(&self, worker: u32) -> sim_kernel::SimDuration {
-        let round = u64::from(self.clients.workers[worker as usize].requests);
-        self.model.parameters.workload.pace.duration(&mut self.key.draw(PACE, u64::from(worker), round))
+        let ordinal = u64::from(self.clients.workers[worker as usize].requests);
+        self.model.parameters.workload.pace.duration(&mut self.key.draw(PACE, u64::from(worker), ordinal))
     }
 
     fn worker_hears_no_more(&mut self, worker: u32, seen: Option<SimTime>) {
@@ -331,7 +333,7 @@ impl World {
         }
     }
 
-    /// The connection of a process is lost, and with it the watches of its workers.
+    /// Ends the watches of a process's workers when its connection is lost.
     pub(crate) fn workload_watch_breaks(
         &mut self,
         now: SimTime,
