@@ -44,7 +44,7 @@ fn main() -> io::Result<ExitCode> {
     out.flush().map(|()| ExitCode::SUCCESS)
 }
 
-/// Scatters consecutive numbers, and gives different numbers different results.
+/// Hashes a number. The hash is a bijection, so different inputs never collide.
 fn scattered(number: u64) -> u64 {
     number.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(32)
 }

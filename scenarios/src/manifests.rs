@@ -1,4 +1,4 @@
-//! The user's Kubernetes objects with all their fields, which an ordinary import does not keep.
+//! Keeps the user's Kubernetes objects with all their fields, which a normal import discards.
 
 pub(crate) mod value;
 
@@ -11,11 +11,11 @@ use value::Value;
 #[derive(Clone, Debug, Default)]
 pub struct Manifests {
     pub(crate) objects: Vec<Manifest>,
-    /// The numbers of the files that hold any, from 1.
+    /// The 1-based numbers of the files that contain Kubernetes objects.
     files: Vec<u32>,
 }
 
-/// An object, and where it begins.
+/// A Kubernetes object and its first line.
 #[derive(Clone, Debug)]
 pub(crate) struct Manifest {
     pub(crate) line: Line,
@@ -23,11 +23,11 @@ pub(crate) struct Manifest {
 }
 
 impl Manifest {
-    /// Copies an object of a file; `None` for an output of the AWS CLI.
+    /// Copies an object from a file. Returns `None` for AWS CLI output.
     pub(crate) fn new(file: u32, node: &Node) -> Option<Manifest> {
         node.peek("kind")?;
         let mut object = Value::from(node);
-        // Both repeat the object, and the second one its secret values.
+        // Both fields duplicate the object, and the second includes its secret values.
         object.remove(&["metadata", "managedFields"]);
         object.remove(&["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"]);
         Some(Manifest { line: Line { file, ..Line::from(node.line) }, object })
@@ -35,7 +35,8 @@ impl Manifest {
 }
 
 impl Manifests {
-    /// Of an object that is defined twice the last definition counts, as with `kubectl apply`. Kustomize would refuse both.
+    /// Collects the objects. If one is defined twice, the last definition wins, as with `kubectl apply`. Kustomize
+    /// would reject duplicates.
     pub(crate) fn new(all: Vec<Manifest>) -> Manifests {
         let mut files: Vec<u32> = all.iter().map(|manifest| manifest.line.file).collect();
         files.dedup();
@@ -44,10 +45,10 @@ impl Manifests {
             [object.group(), object.kind(), object.namespace(), object.name()].map(str::to_owned)
         };
         let last: BTreeMap<_, usize> = all.iter().map(identity).zip(0..).collect();
-        let counts = |(index, manifest): &(usize, Manifest)| {
+        let is_kept = |(index, manifest): &(usize, Manifest)| {
             manifest.object.name().is_empty() || last[&identity(manifest)] == *index
         };
-        Manifests { objects: all.into_iter().enumerate().filter(counts).map(|(_, manifest)| manifest).collect(), files }
+        Manifests { objects: all.into_iter().enumerate().filter(is_kept).map(|(_, manifest)| manifest).collect(), files }
     }
 
     /// Whether the file with this index in [`crate::Imported::files`] holds a Kubernetes object.
@@ -56,13 +57,13 @@ impl Manifests {
     }
 }
 
-/// The parts of a Kubernetes object.
+/// Accessors for the parts of a Kubernetes object.
 impl Value {
     pub fn kind(&self) -> &str {
         self.get("kind").text()
     }
 
-    /// Its API group; empty for the core group.
+    /// Returns the API group, which is empty for the core group.
     pub fn group(&self) -> &str {
         self.get("apiVersion").text().split_once('/').map_or("", |(group, _)| group)
     }
@@ -71,24 +72,24 @@ impl Value {
         self.at(&["metadata", "name"]).text()
     }
 
-    /// Its namespace, as the import and kustomize assume it.
+    /// Returns the namespace, or `default` if there is none, as the importer and kustomize assume.
     pub fn namespace(&self) -> &str {
         Some(self.at(&["metadata", "namespace"]).text()).filter(|name| !name.is_empty()).unwrap_or("default")
     }
 
-    /// Whether a controller has created it, and would undo a change.
+    /// Whether a controller owns the object and would undo a change.
     pub fn is_owned(&self) -> bool {
         self.at(&["metadata", "ownerReferences"]).items().iter().any(|owner| owner.get("controller").text() == "true")
     }
 
-    /// Whether Helm or Argo CD runs it only during a release or a test.
+    /// Whether the object is a Helm or Argo CD hook, which runs only during a release or a test.
     pub fn is_hook(&self) -> bool {
         ["helm.sh/hook", "argocd.argoproj.io/hook"]
             .iter()
             .any(|key| self.at(&["metadata", "annotations", key]).exists())
     }
 
-    /// The labels of its pods, if it is a pod or has a template of them.
+    /// Returns the labels of a pod, or of a workload's pod template.
     pub fn pod_labels(&self) -> &Value {
         match self.kind() {
             "Pod" => self.at(&["metadata", "labels"]),
@@ -97,9 +98,9 @@ impl Value {
         }
     }
 
-    /// Whether these labels have all of `wanted`.
-    pub fn has_labels(&self, wanted: &Value) -> bool {
-        wanted.entries().iter().all(|(key, value)| self.get(key).exists() && self.get(key).text() == value.text())
+    /// Whether these labels include all of `required`.
+    pub fn has_labels(&self, required: &Value) -> bool {
+        required.entries().iter().all(|(key, value)| self.get(key).exists() && self.get(key).text() == value.text())
     }
 
     /// Whether this label selector matches `labels`.

@@ -1,4 +1,4 @@
-//! Sets a model to the load that was measured in the real cluster: to its mean, or to its peak.
+//! Adjusts a model to the mean or peak load measured in the real cluster.
 //!
 //! The measurements are in [`sim_eks::objects::Objects::measured`]. They come from telemetry files, or from the
 //! `[[measured]]` tables of a scenario.
@@ -19,15 +19,15 @@ use sim_eks::objects::MeasuredWorkload;
 
 /// The setting that raises a model's load to the measured peaks.
 pub const AT_PEAK: &str = "measured_load=peak";
-/// The setting that leaves it as it is written.
+/// The setting that leaves the load as written in the scenario.
 pub const AS_WRITTEN: &str = "measured_load=as-written";
 
-/// The measurements of the workload with this index.
+/// Returns the measurements of the workload with this index.
 fn of_workload(model: &Model, workload: usize) -> Option<&MeasuredWorkload> {
     model.objects.measured.workloads.get(&model.workload_full_name(workload))
 }
 
-/// Each workload that has measurements, by its index.
+/// Returns the index and measurements of each measured workload.
 fn workloads(model: &Model) -> impl Iterator<Item = (usize, &MeasuredWorkload)> {
     (0..model.workload_count()).filter_map(|workload| Some((workload, of_workload(model, workload)?)))
 }

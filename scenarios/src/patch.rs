@@ -1,4 +1,4 @@
-//! Turns changes of a model, which are arguments of `--set`, into changes of the user's own files.
+//! Translates model changes, given as `--set` arguments, into changes to the user's own files.
 //!
 //! ```text
 //!   --set --editor--> edited copies of the manifests --kustomize--> patches and new resources
@@ -6,7 +6,7 @@
 //!             `-----> a manual step
 //! ```
 //!
-//! Every argument takes exactly one of these ways. Nothing here writes a file.
+//! Every argument takes exactly one of these paths. This module writes no files.
 
 mod autoscaling;
 mod budgets;
@@ -29,54 +29,55 @@ pub use kustomize::ObjectPatch;
 use sim_eks::Model;
 use std::path::PathBuf;
 
-/// The first line of every file that is written, after the file's comment marker.
+/// The first line of every generated file, after the comment marker.
 pub const SIGNATURE: &str = "Written by ekssim advise --patch.";
-/// The folder of the kustomize Component.
+/// The directory of the kustomize Component.
 pub const COMPONENT: &str = "changes";
-/// The diff of the eksctl file.
+/// The file name of the diff of the eksctl file.
 pub const EKSCTL_DIFF: &str = "eksctl.diff";
-/// The copy of the user's manifests.
+/// The file name of the copy of the user's manifests.
 pub const COPY: &str = "manifests.yaml";
 
-/// The changes as files and manual steps.
+/// A set of changes, expressed as files and manual steps.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Patches {
-    /// The text of each file, by its path in the output folder.
+    /// The path in the output directory and the text of each file.
     pub files: Vec<(String, String)>,
     /// The patched and new Kubernetes objects.
     pub objects: Vec<ObjectPatch>,
     /// The eksctl file, if [`EKSCTL_DIFF`] changes it.
     pub eksctl_file: Option<PathBuf>,
-    /// How to give a running cluster the changes in [`EKSCTL_DIFF`].
+    /// The steps that apply the changes in [`EKSCTL_DIFF`] to a running cluster.
     pub cluster_steps: Vec<ManualStep>,
-    /// What no file can express.
+    /// The changes that no file can express.
     pub manual_steps: Vec<ManualStep>,
-    /// Arguments of `--set` that keep what the import assumed of the old manifests, and would assume otherwise of the new ones.
+    /// The `--set` arguments that pin the values assumed for the old manifests. The importer would assume different
+    /// values for the patched ones.
     pub kept_assumptions: Vec<String>,
-    /// What to know before applying the patches, in sentences.
+    /// Notes to read before applying the patches, as sentences.
     pub notes: Vec<String>,
-    /// The Secrets and secret values that [`COPY`] lacks.
+    /// The number of Secrets and secret values omitted from [`COPY`].
     pub secrets_left_out: usize,
 }
 
-/// Something that the user has to do by hand.
+/// A step that the user has to perform by hand.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ManualStep {
-    /// The name of the change that it belongs to.
+    /// The name of the change that the step belongs to.
     pub change: String,
-    /// What to do, in sentences.
+    /// The instructions, as sentences.
     pub text: String,
-    /// The words of a command that does it; empty if there is none.
+    /// The arguments of a command that performs the step. Empty if there is no such command.
     pub command: Vec<String>,
-    /// The arguments of `--set` that simulate it.
+    /// The `--set` arguments that simulate the step.
     pub sets: Vec<String>,
 }
 
 impl Patches {
-    /// Translates `changes`, each a name and its arguments of `--set`, in their order. `after` is the model with all of them, and
-    /// `manifests` were read together with the import in `extras`.
+    /// Translates `changes` in order. Each change is a name and its `--set` arguments. `after` is the model with all
+    /// changes applied. `manifests` must come from the same import as `extras`.
     pub fn new(
         request: &Request<'_>,
         extras: Extras<'_>,
@@ -109,7 +110,7 @@ impl Patches {
     }
 }
 
-/// Adds a step, or joins it to one that says the same.
+/// Adds a step, or merges it into an existing step with the same text and command.
 fn add_step(steps: &mut Vec<ManualStep>, step: ManualStep) {
     match steps.iter_mut().find(|known| known.text == step.text && known.command == step.command) {
         Some(known) => known.sets.extend(step.sets),

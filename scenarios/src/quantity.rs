@@ -1,10 +1,10 @@
-//! Amounts of CPU and memory as Kubernetes writes them, `500m`, `0.5`, `2Gi`, in exact integers.
+//! Parses and formats Kubernetes CPU and memory quantities, such as `500m`, `0.5` and `2Gi`, using exact integers.
 
 use std::str::FromStr;
 
 const MIB: u128 = 1 << 20;
 
-/// Suffixes and what they multiply by, in thousandths.
+/// The suffixes and their multipliers, in thousandths.
 const SUFFIXES: [(&str, u128); 14] = [
     ("", 1_000),
     ("m", 1),
@@ -22,10 +22,10 @@ const SUFFIXES: [(&str, u128); 14] = [
     ("Ei", 1_000 << 60),
 ];
 
-/// Reads an amount of CPU, in thousandths of a core: `250m`, `0.5`, `2`.
+/// Parses a CPU quantity into millicores: `250m`, `0.5`, `2`.
 ///
 /// # Errors
-/// A phrase that says what may be written.
+/// Returns a phrase that describes the valid formats.
 pub fn parse_cpu(text: &str) -> Result<u64, String> {
     let allowed = "a CPU quantity such as 250m, 0.5 or 2 (precision 1m)";
     let (amount, exact) = parse(text).ok_or(allowed)?;
@@ -33,21 +33,21 @@ pub fn parse_cpu(text: &str) -> Result<u64, String> {
     Ok(milli)
 }
 
-/// Reads an amount of memory, in MiB, rounded up: `256Mi`, `2Gi`, `1500M`, or a number of bytes.
+/// Parses a memory quantity into MiB, rounded up: `256Mi`, `2Gi`, `1500M`, or a number of bytes.
 ///
 /// # Errors
-/// A phrase that says what may be written.
+/// Returns a phrase that describes the valid formats.
 pub fn parse_memory(text: &str) -> Result<u64, String> {
     let (amount, _) = parse(text).ok_or("a memory quantity such as 256Mi, 2Gi or 1500M")?;
     u64::try_from(amount.div_ceil(1_000 * MIB)).map_err(|_| "less than 16 exbibytes".to_owned())
 }
 
-/// Shows an amount of CPU so that [`parse_cpu`] reads the same one.
+/// Formats a CPU quantity so that it round-trips through [`parse_cpu`].
 pub fn show_cpu(milli_cpu: u64) -> String {
     if milli_cpu.is_multiple_of(1_000) { (milli_cpu / 1_000).to_string() } else { format!("{milli_cpu}m") }
 }
 
-/// Shows an amount of memory so that [`parse_memory`] reads the same one.
+/// Formats a memory quantity so that it round-trips through [`parse_memory`].
 pub fn show_memory(memory_mib: u64) -> String {
     if memory_mib > 0 && memory_mib.is_multiple_of(1_024) {
         format!("{}Gi", memory_mib / 1_024)
@@ -56,7 +56,8 @@ pub fn show_memory(memory_mib: u64) -> String {
     }
 }
 
-/// An amount in thousandths, rounded up, and whether that is exact; `None` if it is no amount or beyond 128 bits.
+/// Parses a quantity into thousandths, rounded up, and returns whether the result is exact. Returns `None` if the text
+/// is invalid or overflows 128 bits.
 pub(crate) fn parse(text: &str) -> Option<(u128, bool)> {
     let text = text.trim();
     let text = text.strip_prefix('+').unwrap_or(text);
@@ -80,7 +81,7 @@ pub(crate) fn parse(text: &str) -> Option<(u128, bool)> {
     Some((scaled.div_ceil(below), scaled.is_multiple_of(below)))
 }
 
-/// The power of ten of `e3` or `E-2`, and of the metrics server's `n` and `u`.
+/// Returns the power of ten for a suffix such as `e3` or `E-2`, or for the metrics server's `n` and `u`.
 fn exponent(suffix: &str) -> Option<i32> {
     match suffix {
         "n" => Some(-9),
@@ -95,7 +96,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn amounts_are_read_as_kubernetes_writes_them() {
+    fn kubernetes_quantities_are_parsed() {
         for (text, milli) in [
             ("250m", 250),
             ("0.5", 500),
@@ -126,20 +127,20 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_shown_amount_reads_back_as_itself(amount in 0u64..1 << 40) {
+        fn formatted_quantities_round_trip(amount in 0u64..1 << 40) {
             prop_assert_eq!(parse_cpu(&show_cpu(amount)), Ok(amount));
             prop_assert_eq!(parse_memory(&show_memory(amount)), Ok(amount));
         }
 
         #[test]
-        fn spellings_of_one_amount_agree(cores in 0u64..1_000_000, gib in 0u64..1_000_000) {
+        fn equivalent_spellings_parse_equally(cores in 0u64..1_000_000, gib in 0u64..1_000_000) {
             prop_assert_eq!(parse_cpu(&format!("{cores}")), parse_cpu(&format!("{}m", cores * 1_000)));
             prop_assert_eq!(parse_cpu(&format!("{cores}e3")), parse_cpu(&format!("{cores}k")));
             prop_assert_eq!(parse_memory(&format!("{gib}Gi")), parse_memory(&format!("{}Ki", gib << 20)));
         }
 
         #[test]
-        fn no_text_makes_it_panic(text in "\\PC{0,40}") {
+        fn parsing_never_panics(text in "\\PC{0,40}") {
             let _ = (parse_cpu(&text), parse_memory(&text));
         }
     }

@@ -1,4 +1,5 @@
-//! Writes what `kubectl get nodes,pods -A -o json` (or `yaml`) prints of a large cluster, to measure how such a dump is read:
+//! Generates the output of `kubectl get nodes,pods -A -o json` (or `yaml`) for a large cluster, to benchmark the
+//! importer:
 //!
 //! ```text
 //! cargo run --release -p scenarios --example dump -- json 5000 50000 > dump.json
@@ -13,7 +14,7 @@ use std::io::{self, BufWriter, Write};
 
 const POD: &str = include_str!("pod.json");
 const NODE: &str = include_str!("node.json");
-/// Deployments over which the pods are spread.
+/// The number of Deployments over which the pods are spread.
 const APPS: usize = 400;
 const PODS: [(&str, &str); 5] =
     [("100m", "256Mi"), ("250m", "512Mi"), ("500m", "1Gi"), ("1", "2Gi"), ("1500m", "3000Mi")];
@@ -58,7 +59,7 @@ fn yaml_list(out: &mut impl Write, nodes: usize, pods: usize) -> io::Result<()> 
     writeln!(out, "kind: List\nmetadata:\n  resourceVersion: \"\"")
 }
 
-/// An object as kubectl indents it inside of a list.
+/// Formats an object with the indentation that kubectl uses inside a list.
 fn json_item(object: &Value) -> String {
     let mut bytes = Vec::new();
     let mut serializer = Serializer::with_formatter(&mut bytes, PrettyFormatter::with_indent(b"    "));
@@ -66,7 +67,7 @@ fn json_item(object: &Value) -> String {
     String::from_utf8(bytes).expect("JSON is UTF-8").replace('\n', "\n        ")
 }
 
-/// Writes all nodes, then all pods. Only the texts of a few templates are formatted; names are filled in afterwards.
+/// Writes all nodes, then all pods. For speed, each template is formatted once and the names are filled in afterwards.
 fn each(
     nodes: usize,
     pods: usize,
@@ -85,20 +86,20 @@ fn each(
         let (group, kind, milli, kib, pods) = NODES[at % NODES.len()];
         let zone = ["eu-west-1a", "eu-west-1b", "eu-west-1c"][at / NODES.len() % 3];
         let (name, uid) = (node_name(at), format!("{at:012x}"));
-        let known = [("node", name.as_str()), ("uid", &uid), ("zone", zone), ("group", group), ("type", kind)];
-        write(&filled(&node, &[&known[..], &[("milli", milli), ("kib", kib), ("pods", pods)]].concat()))?;
+        let values = [("node", name.as_str()), ("uid", &uid), ("zone", zone), ("group", group), ("type", kind)];
+        write(&filled(&node, &[&values[..], &[("milli", milli), ("kib", kib), ("pods", pods)]].concat()))?;
     }
     let pod = format(&serde_json::from_str(POD).expect("the template is JSON"));
     for at in 0..pods {
-        // A multiplicative hash spreads names and sizes, the same in every run.
+        // A multiplicative hash varies the names deterministically.
         let mixed = (at as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 24;
         let app = at % APPS;
         let (cpu, memory) = PODS[app % PODS.len()];
         let (id, uid) = (format!("{:05x}", mixed & 0xf_ffff), format!("{at:012x}"));
         let (name, hash) = (format!("service-{app}"), format!("{:09x}", app * 7_919_317));
         let (namespace, node) = (format!("team-{}", app % 25), node_name(at % nodes.max(1)));
-        let known = [("app", name.as_str()), ("hash", &hash), ("id", &id), ("uid", &uid), ("namespace", &namespace)];
-        write(&filled(&pod, &[&known[..], &[("node", &node), ("cpu", cpu), ("memory", memory)]].concat()))?;
+        let values = [("app", name.as_str()), ("hash", &hash), ("id", &id), ("uid", &uid), ("namespace", &namespace)];
+        write(&filled(&pod, &[&values[..], &[("node", &node), ("cpu", cpu), ("memory", memory)]].concat()))?;
     }
     Ok(())
 }
@@ -107,13 +108,13 @@ fn node_name(at: usize) -> String {
     format!("ip-10-{}-{}-{}.eu-west-1.compute.internal", at >> 16, at >> 8 & 255, at & 255)
 }
 
-/// A text with each `@name@` replaced.
-fn filled(text: &str, known: &[(&str, &str)]) -> String {
+/// Replaces each `@name@` placeholder in a text.
+fn filled(text: &str, values: &[(&str, &str)]) -> String {
     let mut parts = text.split('@');
     let mut filled = parts.next().unwrap_or_default().to_owned();
     let mut is_name = true;
     for part in parts {
-        match known.iter().find(|(name, _)| is_name && *name == part) {
+        match values.iter().find(|(name, _)| is_name && *name == part) {
             Some((_, value)) => {
                 filled.push_str(value);
                 is_name = false;

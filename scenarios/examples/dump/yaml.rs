@@ -1,9 +1,9 @@
-//! Objects as `kubectl get -o yaml` prints them: lists as far left as their key, long texts folded at 80 columns.
+//! Formats objects like `kubectl get -o yaml`: lists are not indented, and long strings are folded at 80 columns.
 
 use serde_json::Value;
 use std::fmt::Write;
 
-/// An object of a list, from its hyphen on.
+/// Formats an object as a list item, starting with its hyphen.
 pub fn item(object: &Value) -> String {
     let mut text = String::new();
     list(std::slice::from_ref(object), 0, &mut text);
@@ -24,7 +24,7 @@ fn list(items: &[Value], indent: usize, text: &mut String) {
     }
 }
 
-/// A value after its key or hyphen, to the end of its last line.
+/// Writes a value after its key or hyphen, including the final newline.
 fn value(value: &Value, indent: usize, text: &mut String) {
     match value {
         Value::Object(map) if map.is_empty() => text.push_str("{}\n"),

@@ -1,5 +1,5 @@
-//! The input of `ekssim diff`: a cluster before and after a change, the changes between the two, and what happens while they are
-//! applied.
+//! The input of `ekssim diff`: a cluster before and after a change (the two sides), the changes between them, and the
+//! transitions that occur while the changes are applied.
 //!
 //! ```text
 //!   a plan, or two sets of files --inputs--> pieces --sides--> two imports --edits--> differences of their tables
@@ -31,33 +31,33 @@ use trees::Trees;
 pub struct Comparison {
     before: Option<Imported>,
     after: Option<Imported>,
-    /// Present if both sides are.
+    /// Present if both sides exist.
     trees: Option<Trees>,
     changes: Vec<Change>,
     unsimulated: Vec<Unsimulated>,
     transitions: Vec<Transition>,
 }
 
-/// Differences between the sides that belong together, and that can be applied without the others.
+/// A group of related differences between the two sides that can be applied independently of the others.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Change {
-    /// `module.vpc.aws_nat_gateway.this[1] is deleted`, or `shop/web: replicas 3 to 1`.
+    /// A short description, such as `module.vpc.aws_nat_gateway.this[1] is deleted` or `shop/web: replicas 3 to 1`.
     pub summary: String,
-    /// The file with a line or a resource address. Empty if no file has it.
+    /// The source location: a file with a line number or a resource address. Empty if there is none.
     pub place: String,
     /// One sentence for each resource or object.
     pub details: Vec<String>,
     edits: Vec<Edit>,
 }
 
-/// A change that could matter, and that the simulation does not include.
+/// A change that could affect the results but is not simulated.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Unsimulated {
     /// A resource address, a Kubernetes object or a field.
     pub subject: String,
-    /// What happens to it, and why that is not simulated. It quotes no value and has no final period.
+    /// Describes the change and why it is not simulated. Quotes no value and has no final period.
     pub reason: String,
 }
 
@@ -66,26 +66,26 @@ impl Comparison {
     /// Both sides are combined with the `shared` files, and each file is read once.
     ///
     /// # Errors
-    /// All that cannot be read, or that `plan` is no plan.
+    /// Returns all input errors, or an error if `plan` is not a Terraform plan.
     pub fn of_plan(plan: &Path, shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
         let (common, [after]) = inputs::read(shared, [&[plan.to_owned()]])?;
         let before = after.before_plan()?;
         Comparison::new(common, [before, after], shared)
     }
 
-    /// Compares two sets of files of any kind that `-f` takes. Both are combined with the `shared` files.
+    /// Compares two sets of files of any kind that `-f` accepts. Both are combined with the `shared` files.
     ///
     /// # Errors
-    /// All that cannot be read.
+    /// Returns all input errors.
     pub fn of_inputs(before: &[PathBuf], after: &[PathBuf], shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
-        let (common, own) = inputs::read(shared, [before, after])?;
-        Comparison::new(common, own, shared)
+        let (common, inputs) = inputs::read(shared, [before, after])?;
+        Comparison::new(common, inputs, shared)
     }
 
-    fn new(common: Input, mut own: [Input; 2], shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
-        let [old, new] = &mut own;
+    fn new(common: Input, mut inputs: [Input; 2], shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
+        let [old, new] = &mut inputs;
         let resources = terraform::compare(&mut old.documents, &mut new.documents);
-        let sides = Sides::new(common, own, &resources, shared.variables);
+        let sides = Sides::new(common, inputs, &resources, shared.variables);
         let [before, after] = sides.import()?;
         let mut comparison = Comparison { before, after, ..Comparison::default() };
         match (&comparison.before, &comparison.after) {
@@ -116,23 +116,26 @@ impl Comparison {
         self.unsimulated = gaps;
     }
 
-    /// The cluster and its workloads before the change. `None` if the change creates the cluster, or if no file has anything
-    /// that is simulated.
+    /// Returns the cluster and its workloads before the change. `None` if the change creates the cluster, or if the
+    /// files contain nothing to simulate.
     pub fn before(&self) -> Option<&Imported> {
         self.before.as_ref()
     }
 
-    /// The same after the change. `None` if the change deletes the cluster, or if no file has anything that is simulated.
+    /// Returns the cluster and its workloads after the change. `None` if the change deletes the cluster, or if the
+    /// files contain nothing to simulate.
     pub fn after(&self) -> Option<&Imported> {
         self.after.as_ref()
     }
 
-    /// The changes to the model. Without any, both sides give the same results, although there may be a transition.
+    /// Returns the changes to the model. If there are none, both sides give the same results, although there may be a
+    /// transition.
     pub fn changes(&self) -> &[Change] {
         &self.changes
     }
 
-    /// The side before, with the changes that have these indexes in [`Comparison::changes`]. No file is read.
+    /// Returns the old side with some changes applied, given by their indexes in [`Comparison::changes`]. Reads no
+    /// files.
     ///
     /// # Panics
     /// If a side is missing, or an index is out of range.
@@ -141,12 +144,12 @@ impl Comparison {
         trees.imported(trees.with(applied.iter().flat_map(|index| &self.changes[*index].edits)))
     }
 
-    /// The changes that could matter and are not simulated, sorted by their subjects.
+    /// Returns the changes that could affect the results but are not simulated, sorted by subject.
     pub fn unsimulated(&self) -> &[Unsimulated] {
         &self.unsimulated
     }
 
-    /// What happens to the running cluster while the changes are applied.
+    /// Returns the transitions that the running cluster goes through while the changes are applied.
     pub fn transitions(&self) -> &[Transition] {
         &self.transitions
     }

@@ -1,4 +1,4 @@
-//! A YAML value that can be edited and written again. Keys keep their order, and scalars their spelling.
+//! An editable YAML value that preserves key order and scalar spelling when it is written back.
 
 use crate::source::needs_escape;
 use crate::yaml::{self, Node};
@@ -14,7 +14,7 @@ pub(crate) enum Value {
     Map(Vec<(String, Value)>),
 }
 
-/// A mapping of these entries.
+/// Creates a mapping from entries.
 pub(crate) fn map<const N: usize>(entries: [(&str, Value); N]) -> Value {
     Value::Map(entries.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
 }
@@ -58,21 +58,21 @@ impl From<&Node> for Value {
 }
 
 impl Value {
-    /// The value at a path of keys; null if there is none.
+    /// Returns the value at a path of keys, or null if there is none.
     pub fn at(&self, path: &[&str]) -> &Value {
         path.iter().fold(self, |value, key| value.get(key))
     }
 
-    /// The value of a key; null if there is none.
+    /// Returns the value of a key, or null if there is none.
     pub fn get(&self, key: &str) -> &Value {
-        self.entries().iter().find(|(own, _)| own == key).map_or(&Value::Null, |(_, value)| value)
+        self.entries().iter().find(|(name, _)| name == key).map_or(&Value::Null, |(_, value)| value)
     }
 
     pub fn exists(&self) -> bool {
         *self != Value::Null
     }
 
-    /// The text of a scalar; empty for anything else.
+    /// Returns the text of a scalar, or an empty string for any other value.
     pub fn text(&self) -> &str {
         if let Value::Text(text) | Value::Literal(text) = self { text } else { "" }
     }
@@ -85,14 +85,14 @@ impl Value {
         if let Value::Map(entries) = self { entries } else { &[] }
     }
 
-    /// The value at a path, which is created with the mappings that lead to it.
+    /// Returns the value at a path, creating it and its parent mappings if necessary.
     pub fn entry(&mut self, path: &[&str]) -> &mut Value {
         let Some((key, rest)) = path.split_first() else { return self };
         if !matches!(self, Value::Map(_)) {
             *self = Value::Map(Vec::new());
         }
         let Value::Map(entries) = self else { unreachable!("it was just made a mapping") };
-        let index = entries.iter().position(|(own, _)| own == key).unwrap_or_else(|| {
+        let index = entries.iter().position(|(name, _)| name == key).unwrap_or_else(|| {
             entries.push(((*key).to_owned(), Value::Null));
             entries.len() - 1
         });
@@ -103,7 +103,7 @@ impl Value {
         *self.entry(path) = value.into();
     }
 
-    /// The list at a path, which is created if there is none.
+    /// Returns the list at a path, creating it if necessary.
     pub fn list(&mut self, path: &[&str]) -> &mut Vec<Value> {
         let value = self.entry(path);
         if !matches!(value, Value::List(_)) {
@@ -117,11 +117,11 @@ impl Value {
     pub fn remove(&mut self, path: &[&str]) {
         let Some((key, parent)) = path.split_last().filter(|_| self.at(path).exists()) else { return };
         if let Value::Map(entries) = self.entry(parent) {
-            entries.retain(|(own, _)| own != key);
+            entries.retain(|(name, _)| name != key);
         }
     }
 
-    /// Removes items of the list at a path, and the list itself if none is left.
+    /// Keeps only the matching items of the list at a path. Removes the list if it becomes empty.
     pub fn retain(&mut self, path: &[&str], keep: impl FnMut(&Value) -> bool) {
         if !self.at(path).items().is_empty() {
             self.list(path).retain(keep);
@@ -131,14 +131,14 @@ impl Value {
         }
     }
 
-    /// As a YAML document in block style.
+    /// Formats the value as a block-style YAML document.
     pub fn to_block(&self) -> String {
         let mut text = String::new();
         self.write_block(0, &mut text);
         text
     }
 
-    /// Writes the value from the present position, which is in column `indent` unless it is a scalar.
+    /// Writes the value at the current position, which is column `indent` unless the value is a scalar.
     fn write_block(&self, indent: usize, text: &mut String) {
         let begin_line = |index: usize, text: &mut String| text.extend((0..indent * index.min(1)).map(|_| ' '));
         match self {
@@ -164,7 +164,7 @@ impl Value {
         }
     }
 
-    /// On one line, in YAML's flow style or as JSON.
+    /// Formats the value on one line, as flow-style YAML or as JSON.
     pub fn to_flow(&self, is_json: bool) -> String {
         let string = |text: &str| if is_json { quoted(text) } else { scalar(text) };
         let joined = |parts: Vec<String>| parts.join(", ");
@@ -192,7 +192,7 @@ fn may_be_typed(text: &str) -> bool {
     is_number || WORDS.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
-/// A string, in quotes unless it is certain to be read as the same string.
+/// Formats a string, quoting it unless it is certain to parse back as the same string.
 fn scalar(text: &str) -> String {
     let is_bare = text.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '$')
         && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./%$".contains(letter))
@@ -234,7 +234,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_string_is_read_back(key in "[ -~]{0,6}", text in prop_oneof![any::<String>(), "[-0-9a-z.:$ #\n]{0,5}"]) {
+        fn any_string_round_trips(key in "[ -~]{0,6}", text in prop_oneof![any::<String>(), "[-0-9a-z.:$ #\n]{0,5}"]) {
             prop_assume!(key != "<<");
             let value = map([(&key, Value::List(vec![Value::Text(text)]))]);
             prop_assert_eq!(&parsed(&value.to_block()), &value);

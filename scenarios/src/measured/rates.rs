@@ -6,10 +6,10 @@ use sim_eks::objects::MeanAndPeak;
 use sim_eks::plan::traffic::Source;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where the requests of a model's sources go.
+/// The flow of requests from a model's traffic sources to its servers.
 pub(super) struct Flows<'m> {
     model: &'m Model,
-    /// How often one request of each source reaches each server.
+    /// The mean number of visits to each server per request, for each source.
     visits: Vec<Vec<f64>>,
     /// The servers behind each shared Service.
     members: Vec<Vec<usize>>,
@@ -21,12 +21,12 @@ impl<'m> Flows<'m> {
         Flows { model, visits: visits.collect(), members: model.service_members() }
     }
 
-    /// The highest rate of each source.
+    /// Returns the highest rate of each source.
     pub fn highest_rates(&self) -> Vec<f64> {
         self.model.traffic.sources.iter().map(|source| self.first_and_highest(source)[1]).collect()
     }
 
-    /// The rate of each source that stands for a busy day: the top of a curve, but the rate before a spike or ramp.
+    /// Returns the normal busy rate of each source: the top of a rate curve, or the rate before a spike or ramp.
     pub fn everyday_rates(&self) -> Vec<f64> {
         let rate = |source: &Source| self.first_and_highest(source)[usize::from(source.surge.is_none())];
         self.model.traffic.sources.iter().map(rate).collect()
@@ -37,68 +37,69 @@ impl<'m> Flows<'m> {
         source.demand.rates(given.unwrap_or(&self.model.parameters.server.service_time).mean())
     }
 
-    /// The requests a second that sources with these rates cause at each workload that they reach.
+    /// Returns the requests per second at each workload, given the rates of the sources.
     pub fn by_workload(&self, rates: &[f64]) -> BTreeMap<usize, f64> {
         let at = |server: usize| rates.iter().zip(&self.visits).map(|(rate, visits)| rate * visits[server]).sum();
         self.own_servers().map(|server| (self.model.traffic.servers[server].deployment, at(server))).collect()
     }
 
-    /// The millicores that those requests need in each workload.
+    /// Returns the millicores that each workload needs to serve the given source rates.
     pub fn cpu_by_workload(&self, rates: &[f64]) -> BTreeMap<usize, f64> {
         let model = self.model;
         let milli_cpu = |index: usize| {
             let server = &model.traffic.servers[index];
-            let usual = server.cpu_per_request.unwrap_or(model.parameters.server.cpu_per_request);
+            let default_cpu = server.cpu_per_request.unwrap_or(model.parameters.server.cpu_per_request);
             let classes = model.objects.traffic.servers.get(&server.name).map(|settings| &settings.classes);
-            let of_source = |((source, rate), visits): ((&Source, &f64), &Vec<f64>)| {
-                let of_class = classes.and_then(|classes| classes.get(model.class_of(source))?.cpu_per_request);
-                1000.0 * rate * visits[index] * of_class.unwrap_or(usual).as_secs_f64()
+            let source_cpu = |((source, rate), visits): ((&Source, &f64), &Vec<f64>)| {
+                let class_cpu = classes.and_then(|classes| classes.get(model.class_of(source))?.cpu_per_request);
+                1000.0 * rate * visits[index] * class_cpu.unwrap_or(default_cpu).as_secs_f64()
             };
-            (server.deployment, model.traffic.sources.iter().zip(rates).zip(&self.visits).map(of_source).sum())
+            (server.deployment, model.traffic.sources.iter().zip(rates).zip(&self.visits).map(source_cpu).sum())
         };
         self.own_servers().map(milli_cpu).collect()
     }
 
-    /// The rates of the sources at which the first measured workload on the path of each gets its measured rate. Sources
-    /// that share such a workload keep their proportions, and one that reaches none keeps its rate.
-    pub fn matching(&self, mut rates: Vec<f64>, which: fn(MeanAndPeak) -> Option<f64>) -> Vec<f64> {
-        let measured: Vec<Option<f64>> = (0..self.members.len()).map(|server| self.measured(server, which)).collect();
+    /// Scales the source rates so that the first measured workload on each source's path gets its measured rate.
+    /// Sources that share such a workload keep their proportions. A source that reaches none keeps its rate.
+    pub fn matching(&self, mut rates: Vec<f64>, statistic: fn(MeanAndPeak) -> Option<f64>) -> Vec<f64> {
+        let measured: Vec<Option<f64>> = (0..self.members.len()).map(|server| self.measured(server, statistic)).collect();
         let entries: Vec<Option<usize>> = self.visits.iter().map(|visits| self.entry(visits, &measured)).collect();
-        // A caller comes before what it calls, so the sources of earlier entries are final.
+        // Callers come before their callees, so the rates for earlier entries are already final.
         for entry in entries.iter().flatten().copied().collect::<BTreeSet<usize>>() {
-            let (own, others): (Vec<usize>, Vec<usize>) = (0..rates.len()).partition(|at| entries[*at] == Some(entry));
+            let (entering, others): (Vec<usize>, Vec<usize>) = (0..rates.len()).partition(|at| entries[*at] == Some(entry));
             let arriving = |rates: &[f64], sources: &[usize]| -> f64 {
                 sources.iter().map(|source| rates[*source] * self.visits[*source][entry]).sum()
             };
-            if arriving(&rates, &own) <= 0.0 {
-                own.iter().for_each(|source| rates[*source] = 1.0);
+            if arriving(&rates, &entering) <= 0.0 {
+                entering.iter().for_each(|source| rates[*source] = 1.0);
             }
             let missing = (measured[entry].unwrap_or(0.0) - arriving(&rates, &others)).max(0.0);
-            let factor = missing / arriving(&rates, &own);
-            own.iter().for_each(|source| rates[*source] *= factor);
+            let factor = missing / arriving(&rates, &entering);
+            entering.iter().for_each(|source| rates[*source] *= factor);
         }
         rates
     }
 
-    /// The first server with a measured rate that a source reaches. A gateway counts last, since its routes differ in rate.
+    /// Returns the first server with a measured rate that a source reaches. Gateways come last, because their routes
+    /// differ in rate.
     fn entry(&self, visits: &[f64], measured: &[Option<f64>]) -> Option<usize> {
         let is_gateway = |server: usize| self.model.proxy_of(server).is_some_and(|proxy| !proxy.is_sidecar());
         let reached = (0..visits.len()).filter(|server| visits[*server] > 0.0 && measured[*server].is_some());
         reached.min_by_key(|server| is_gateway(*server))
     }
 
-    /// The measured rate of a server; of a shared Service, that of all its workloads.
-    fn measured(&self, server: usize, which: fn(MeanAndPeak) -> Option<f64>) -> Option<f64> {
-        let own = |server: &usize| {
-            which(of_workload(self.model, self.model.traffic.servers[*server].deployment)?.requests_per_s)
+    /// Returns the measured rate of a server. For a shared Service, it is the sum over its workloads.
+    fn measured(&self, server: usize, statistic: fn(MeanAndPeak) -> Option<f64>) -> Option<f64> {
+        let rate_of = |server: &usize| {
+            statistic(of_workload(self.model, self.model.traffic.servers[*server].deployment)?.requests_per_s)
         };
         match &self.members[server][..] {
-            [] => own(&server),
-            members => members.iter().map(own).sum(),
+            [] => rate_of(&server),
+            members => members.iter().map(rate_of).sum(),
         }
     }
 
-    /// The servers that have pods of their own.
+    /// Returns the servers that are workloads, as opposed to shared Services.
     fn own_servers(&self) -> impl Iterator<Item = usize> {
         (0..self.members.len()).filter(|server| self.members[*server].is_empty())
     }

@@ -1,4 +1,4 @@
-//! Warns where a scenario goes beyond what its measurements show, or stays below their peak.
+//! Warns if a scenario extrapolates beyond its measurements, or stays below their peak.
 
 use super::rates::Flows;
 use super::{AT_PEAK, workloads};
@@ -11,18 +11,20 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-/// What the fields of these warnings begin with. Reports show them before other warnings.
+/// The field prefix of these warnings. Reports show them before other warnings.
 const PREFIX: &str = "measured.";
-/// Up to this multiple of the measured load, a load counts as measured. Assumed.
+/// Assumed: a load up to this multiple of the measured load counts as measured.
 const SAME_LOAD: f64 = 1.1;
-/// From this multiple of a scenario's load on, the measured peak could change its verdict. Assumed.
+/// Assumed: a measured peak above this multiple of the scenario's load could change the verdict.
 const HIGHER_LOAD: f64 = 1.25;
-/// A mean over more than this is no peak: it hides bursts that last longer than autoscalers need to react. Assumed.
+/// Assumed: a mean over a longer interval is not a peak, because it hides bursts that outlast an autoscaler's reaction
+/// time.
 const PEAK_INTERVAL_MAX: SimDuration = SimDuration::from_mins(15);
-/// The workloads that a warning names.
+/// The maximum number of workloads named in a warning.
 const NAMED: usize = 3;
 
-/// Replaces a model's warnings about its measurements. Loading does so; call it again after changing the model's load.
+/// Recomputes a model's warnings about its measurements. Loading calls it; call it again after changing the model's
+/// load.
 pub fn update_warnings(model: &mut Model) {
     if model.objects.measured.workloads.is_empty() {
         return;
@@ -42,7 +44,7 @@ pub fn update_warnings(model: &mut Model) {
     model.notes.splice(..0, warnings.into_iter().filter_map(note));
 }
 
-/// Says so if pods get more requests than they were measured at, and the CPU time of a request is unknown.
+/// Warns if pods get more requests than were measured and the CPU time per request is unknown.
 fn extrapolation(model: &Model, rates: &BTreeMap<usize, f64>) -> Option<String> {
     let unknown = workloads(model).filter(|(_, measured)| measured.cpu_basis == CpuBasis::Assumed);
     let mut busier: Vec<(usize, f64)> = Vec::new();
@@ -51,7 +53,7 @@ fn extrapolation(model: &Model, rates: &BTreeMap<usize, f64>) -> Option<String> 
         let Some(&rate) = rates.get(&index).filter(|rate| **rate > 0.0) else { continue };
         let replicas = model.deployments[index].replicas.max(1);
         let pods = f64::from(measured.pods.unwrap_or(replicas)) / f64::from(replicas);
-        // More pods do not make more traffic safe: what they call, and the nodes, still get all of it.
+        // Extra pods do not offset extra traffic, because their dependencies and the nodes still get all of it.
         let factor = measured.requests_per_s.highest().filter(|it| *it > 0.0).map(|it| rate / it * pods.max(1.0));
         match factor.filter(|factor| *factor > SAME_LOAD) {
             Some(factor) => busier.push((index, factor)),
@@ -76,7 +78,7 @@ fn extrapolation(model: &Model, rates: &BTreeMap<usize, f64>) -> Option<String> 
     ))
 }
 
-/// Whether a fault or change can leave a workload's requests to fewer of its pods.
+/// Whether a fault or change can reduce the number of pods that serve a workload's requests.
 fn removes_pods(model: &Model, change: &Change, workload: usize) -> bool {
     match *change {
         Change::ZonePowerLoss { .. }
@@ -113,7 +115,7 @@ fn memory_above_limit(model: &Model) -> Option<String> {
     let above = workloads(model).filter_map(|(index, measured)| {
         let limit = model.deployments.get(index)?.control.memory.limit_mib?;
         let used = measured.memory_mib.highest()? as u64;
-        // With sidecars, the pod's usage does not tell that of the limited container.
+        // With sidecars, the pod's usage does not give the usage of the limited container.
         (used > limit && model.containers_of(index).len() <= 1).then_some((model.workload_name(index), used, limit))
     });
     let above: Vec<(&str, u64, u64)> = above.collect();
@@ -131,7 +133,7 @@ fn memory_above_limit(model: &Model) -> Option<String> {
     ))
 }
 
-/// Says so if the scenario's traffic never comes close to the measured peak, unless the user has chosen that.
+/// Warns if the scenario's traffic stays well below the measured peak, unless the user chose the load explicitly.
 fn below_peak(model: &Model, flows: &Flows<'_>) -> Option<String> {
     let highest = flows.highest_rates();
     let peaks = flows.matching(highest.clone(), |rate| rate.peak);
@@ -143,7 +145,7 @@ fn below_peak(model: &Model, flows: &Flows<'_>) -> Option<String> {
     })
 }
 
-/// Says so if a model at its peak rests on values that are no peaks.
+/// Warns if a model at peak load is based on values that are not true peaks.
 fn averaged_peaks(model: &Model) -> Option<String> {
     if model.objects.measured.load != Some(MeasuredLoad::Peak) {
         return None;

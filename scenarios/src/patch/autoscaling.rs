@@ -1,4 +1,4 @@
-//! Edits of a workload's number of replicas, which belongs to its HorizontalPodAutoscaler or ScaledObject if it has one.
+//! Edits the replica count of a workload, or the bounds of its HorizontalPodAutoscaler or ScaledObject if it has one.
 
 use super::editor::{Edit, Editor, Setting, Target, Unpatched};
 use crate::manifests::value::{Value, map};
@@ -35,34 +35,35 @@ impl Editor<'_> {
             }
             _ => return Err(Unpatched::Unclear),
         }
-        let least = bound(scaler, min).unwrap_or(1);
-        if bound(scaler, max).unwrap_or(KEDA_MAX) < least {
-            scaler.set(&["spec", max], least);
+        let min_replicas = bound(scaler, min).unwrap_or(1);
+        if bound(scaler, max).unwrap_or(KEDA_MAX) < min_replicas {
+            scaler.set(&["spec", max], min_replicas);
         }
-        // A workload without `replicas` must stay so: applying that field would reset the autoscaler's work.
+        // Do not add `replicas` to a workload without it: applying that field would undo the autoscaler's scaling.
         if target.key == ["replicas"] && self.objects[workload].at(&["spec", "replicas"]).exists() {
             self.objects[workload].set(&["spec", "replicas"], setting.count()?);
         }
         Ok(())
     }
 
-    /// A ScaledObject comes before the HorizontalPodAutoscaler that KEDA makes of it.
+    /// Returns the autoscaler of a workload. Prefers a ScaledObject to the HorizontalPodAutoscaler that KEDA creates
+    /// from it.
     fn scaler_of(&self, workload: usize) -> Option<usize> {
         let workload = &self.objects[workload];
-        let scales_it = |scaler: &Value| {
+        let scales_workload = |scaler: &Value| {
             let target = scaler.at(&["spec", "scaleTargetRef"]);
             scaler.namespace() == workload.namespace()
                 && target.get("name").text() == workload.name()
                 && (target.get("kind").text() == "StatefulSet") == (workload.kind() == "StatefulSet")
         };
-        let of_kind = |kind: &str| self.find(|object| object.kind() == kind && scales_it(object));
-        of_kind("ScaledObject").or_else(|| of_kind("HorizontalPodAutoscaler"))
+        let find_kind = |kind: &str| self.find(|object| object.kind() == kind && scales_workload(object));
+        find_kind("ScaledObject").or_else(|| find_kind("HorizontalPodAutoscaler"))
     }
 
     fn add_autoscaler(&mut self, workload: usize) -> usize {
-        let of = &self.objects[workload];
+        let object = &self.objects[workload];
         let target =
-            map([("apiVersion", of.get("apiVersion").clone()), ("kind", of.kind().into()), ("name", of.name().into())]);
+            map([("apiVersion", object.get("apiVersion").clone()), ("kind", object.kind().into()), ("name", object.name().into())]);
         let spec = map([("scaleTargetRef", target), ("minReplicas", 1.into()), ("maxReplicas", 1.into())]);
         self.add_for(workload, "autoscaling/v2", "HorizontalPodAutoscaler", spec)
     }
@@ -78,7 +79,7 @@ fn set_cpu_target(scaler: &mut Value, setting: &Setting<'_>) -> Edit {
                 map([("type", "Resource".into()), ("resource", map([("name", "cpu".into()), ("target", target)]))]);
             let metrics = scaler.list(&["spec", "metrics"]);
             match metrics.iter_mut().find(|metric| metric.at(&["resource", "name"]).text() == "cpu") {
-                Some(of_cpu) => *of_cpu = metric,
+                Some(cpu_metric) => *cpu_metric = metric,
                 None => metrics.push(metric),
             }
         }

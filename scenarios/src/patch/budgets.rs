@@ -1,4 +1,4 @@
-//! Edits of PodDisruptionBudgets.
+//! Edits PodDisruptionBudgets.
 
 use super::editor::{Edit, Editor, Setting, Target, Unpatched};
 use crate::manifests::value::{Value, map};
@@ -7,21 +7,21 @@ const KIND: &str = "PodDisruptionBudget";
 
 impl Editor<'_> {
     pub fn edit_budget(&mut self, target: &Target<'_>) -> Edit {
-        let is_meant =
+        let is_target =
             |it: &Value| it.kind() == KIND && it.namespace() == target.namespace() && it.name() == target.name();
-        let budget = self.editable(self.find(is_meant))?;
+        let budget = self.editable(self.find(is_target))?;
         edit_spec(self.objects[budget].entry(&["spec"]), target.key[0], target.setting)
     }
 
-    /// The budget of one workload, which is created if there is none.
+    /// Edits the PodDisruptionBudget that selects a workload, and creates one if there is none.
     pub fn edit_own_budget(&mut self, workload: usize, target: &Target<'_>) -> Edit {
-        let of = &self.objects[workload];
-        let selects_it = |it: &Value| {
+        let object = &self.objects[workload];
+        let selects_workload = |it: &Value| {
             it.kind() == KIND
-                && it.namespace() == of.namespace()
-                && it.at(&["spec", "selector"]).selects(of.pod_labels())
+                && it.namespace() == object.namespace()
+                && it.at(&["spec", "selector"]).selects(object.pod_labels())
         };
-        let budget = match self.find(selects_it) {
+        let budget = match self.find(selects_workload) {
             None if target.setting.is_null() => return Ok(()),
             None => {
                 let spec = map([("selector", self.selector_of(workload)?)]);

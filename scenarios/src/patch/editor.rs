@@ -1,6 +1,7 @@
 //! Applies settings to copies of the user's manifests.
 //!
-//! The tables of the import are changed alongside. They say what an index or a shorthand in a setting refers to.
+//! The imported scenario tables are updated in step, because they define what an index or a shorthand in a setting
+//! refers to.
 
 use crate::manifests::Manifests;
 use crate::manifests::value::{Value, map};
@@ -9,31 +10,31 @@ use crate::scenario::tree::{Item, Line, Node};
 use sim_eks::Model;
 use sim_eks::quantity::parse_duration;
 
-/// An argument of `--set`.
+/// A parsed `--set` argument.
 pub(super) struct Setting<'s> {
     pub text: &'s str,
     path: Vec<String>,
     pub value: &'s str,
 }
 
-/// Why a setting has no patch.
+/// The reason why a setting cannot be turned into a patch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unpatched {
-    /// No field of a manifest stands for it.
+    /// No manifest field corresponds to the setting.
     NoField,
     NoManifest,
-    /// A controller has created the object.
+    /// A controller owns the object.
     Owned,
     /// The manifest has a form that cannot be edited safely.
     Unclear,
-    /// The patch would repeat a secret value.
+    /// The patch would contain a secret value.
     Secret,
 }
 
 pub(super) type Edit<T = ()> = Result<T, Unpatched>;
 
 impl Unpatched {
-    /// The text of a manual step, followed by this reason.
+    /// Appends this reason to the text of a manual step.
     pub fn after(self, text: String) -> String {
         text + match self {
             Unpatched::NoField => "",
@@ -63,25 +64,25 @@ impl<'s> Setting<'s> {
         self.value.parse().map_err(|_| Unpatched::Unclear)
     }
 
-    /// A duration in whole seconds, rounded up.
+    /// Parses the value as a duration in whole seconds, rounded up.
     pub fn seconds(&self) -> Edit<u64> {
         let duration = parse_duration(self.value).map_err(|_| Unpatched::Unclear)?;
         Ok(duration.as_nanos().div_ceil(1_000_000_000))
     }
 
-    /// Kubernetes' `IntOrString`: `2` or `25%`.
+    /// Parses the value as a Kubernetes `IntOrString`, such as `2` or `25%`.
     pub fn int_or_percent(&self) -> Value {
         self.count().map_or_else(|_| self.value.into(), Value::from)
     }
 
-    /// The items of `a,b`, `{a,b}` or `["a", "b"]`, which hold no commas themselves.
+    /// Splits `a,b`, `{a,b}` or `["a", "b"]` into items. Items cannot contain commas.
     pub fn list(&self) -> Vec<&'s str> {
         let items = self.value.trim_matches(['[', ']', '{', '}']).split(',');
         items.map(|item| item.trim_matches([' ', '"', '\''])).filter(|item| !item.is_empty()).collect()
     }
 }
 
-/// A setting of something that the import has a table for.
+/// A setting, with the imported table that it changes.
 pub(super) struct Target<'t> {
     pub setting: &'t Setting<'t>,
     /// The path within the table.
@@ -99,7 +100,7 @@ impl Target<'_> {
         self.before.text("namespace").unwrap_or("default")
     }
 
-    /// The texts that the setting removes from a list, and those that it adds.
+    /// Returns the strings that the setting removes from a list, and those that it adds.
     pub fn removed_and_added(&self, key: &str) -> [Vec<&str>; 2] {
         let [before, after] = [self.before, self.after].map(|table| texts(table, key));
         [(&before, &after), (&after, &before)]
@@ -111,7 +112,7 @@ fn texts<'t>(table: &'t Item, key: &str) -> Vec<&'t str> {
     table.list(key).unwrap_or_default().iter().map(text_of).collect()
 }
 
-/// The text of a scalar in a table; empty for anything else.
+/// Returns the text of a scalar, or an empty string for any other value.
 pub(super) fn text_of(item: &Item) -> &str {
     match &item.node {
         Node::Text(text) | Node::Integer(text) | Node::Float(text) => text,
@@ -121,19 +122,19 @@ pub(super) fn text_of(item: &Item) -> &str {
     }
 }
 
-/// The manifests while they are edited.
+/// Holds the manifests while they are being edited.
 pub(super) struct Editor<'a> {
     manifests: &'a Manifests,
-    /// The user's objects in the order of `manifests`, and then the new ones.
+    /// The user's objects in the order of `manifests`, followed by the new ones.
     pub objects: Vec<Value>,
     pub tables: Item,
-    /// The model with all changes.
+    /// The model with all changes applied.
     pub model: &'a Model,
     notes: Vec<String>,
     pub kept_assumptions: Vec<String>,
 }
 
-/// The objects with all changes, and what to know about them.
+/// The edited objects, with notes for the user.
 pub(super) struct Edited {
     pub objects: Vec<Value>,
     pub notes: Vec<String>,
@@ -151,7 +152,7 @@ impl<'a> Editor<'a> {
         Edited { objects: self.objects, notes: self.notes, kept_assumptions: self.kept_assumptions }
     }
 
-    /// Edits the objects that a setting is about.
+    /// Applies a setting to the objects that it affects.
     pub fn edit(&mut self, setting: &Setting<'_>) -> Edit {
         let path = setting.path();
         let (list, name, key) = match path[..] {
@@ -180,29 +181,29 @@ impl<'a> Editor<'a> {
         edit(self, &Target { setting, key, before: &before, after: &after })
     }
 
-    /// The table of this name in a list of the import, or the table `list` itself if the name is empty.
+    /// Returns the imported table called `name` in `list`, or the table `list` itself if `name` is empty.
     pub fn table(&self, list: &str, name: &str) -> Option<&Item> {
         let list = self.tables.get(list)?;
         if name.is_empty() { Some(list) } else { list.items().iter().find(|item| is_named(item, name)) }
     }
 
-    /// The index of the first object that matches.
-    pub fn find(&self, is_meant: impl Fn(&Value) -> bool) -> Option<usize> {
-        self.objects.iter().position(is_meant)
+    /// Returns the index of the first matching object.
+    pub fn find(&self, predicate: impl Fn(&Value) -> bool) -> Option<usize> {
+        self.objects.iter().position(predicate)
     }
 
-    /// The object that a table was imported from: one that matches, and whose text holds the table's line. Minified JSON has all
-    /// objects on one line; then the longest name decides.
-    pub fn source_of(&self, table: &Item, is_meant: impl Fn(&Value) -> bool) -> Edit<usize> {
+    /// Returns the matching object that a table was imported from, which is the one whose text contains the table's
+    /// line. Minified JSON has all objects on one line; in that case the longest name wins.
+    pub fn source_of(&self, table: &Item, predicate: impl Fn(&Value) -> bool) -> Edit<usize> {
         let lines = || self.manifests.objects.iter().map(|manifest| manifest.line);
         let start = lines().filter(|line| line.file == table.line.file && *line <= table.line).max();
         let candidates =
-            lines().enumerate().filter(|(index, line)| Some(*line) == start && is_meant(&self.objects[*index]));
+            lines().enumerate().filter(|(index, line)| Some(*line) == start && predicate(&self.objects[*index]));
         let longest = candidates.map(|(index, _)| index).max_by_key(|index| self.objects[*index].name().len());
         self.editable(longest)
     }
 
-    /// An object that was looked for, if it exists and no controller owns it.
+    /// Checks that a lookup found an object, and that no controller owns it.
     pub fn editable(&self, found: Option<usize>) -> Edit<usize> {
         match found.filter(|index| !self.objects[*index].name().is_empty()) {
             None => Err(Unpatched::NoManifest),
@@ -211,18 +212,19 @@ impl<'a> Editor<'a> {
         }
     }
 
-    /// Adds an object for a workload, with its name unless that is taken. Like the workload it may have no namespace.
+    /// Adds an object for a workload. It gets the workload's name, with a numeric suffix if that is taken, and the
+    /// workload's namespace, if any.
     pub fn add_for(&mut self, workload: usize, api_version: &str, kind: &str, spec: Value) -> usize {
-        let of = &self.objects[workload];
+        let owner = &self.objects[workload];
         let is_free = |name: &String| {
-            self.find(|other| other.kind() == kind && other.namespace() == of.namespace() && other.name() == name)
+            self.find(|other| other.kind() == kind && other.namespace() == owner.namespace() && other.name() == name)
                 .is_none()
         };
-        let numbered = (2..).map(|number| format!("{}-{number}", of.name()));
-        let name = std::iter::once(of.name().to_owned()).chain(numbered).find(is_free).expect("numbers do not end");
+        let numbered = (2..).map(|number| format!("{}-{number}", owner.name()));
+        let name = std::iter::once(owner.name().to_owned()).chain(numbered).find(is_free).expect("numbers do not end");
         let mut metadata = map([("name", Value::Text(name))]);
-        if of.at(&["metadata", "namespace"]).exists() {
-            metadata.set(&["namespace"], of.namespace());
+        if owner.at(&["metadata", "namespace"]).exists() {
+            metadata.set(&["namespace"], owner.namespace());
         }
         let object =
             map([("apiVersion", api_version.into()), ("kind", kind.into()), ("metadata", metadata), ("spec", spec)]);
@@ -230,18 +232,18 @@ impl<'a> Editor<'a> {
         self.objects.len() - 1
     }
 
-    /// A label selector of a workload's pods and no others.
+    /// Returns a label selector that matches only the pods of a workload.
     pub fn selector_of(&self, workload: usize) -> Edit<Value> {
-        let of = &self.objects[workload];
-        let labels = of.pod_labels();
+        let object = &self.objects[workload];
+        let labels = object.pod_labels();
         let is_neighbour = |other: &&Value| {
-            other.namespace() == of.namespace() && !std::ptr::eq(*other, of) && !other.is_owned() && !other.is_hook()
+            other.namespace() == object.namespace() && !std::ptr::eq(*other, object) && !other.is_owned() && !other.is_hook()
         };
         let others: Vec<&Value> = self.objects.iter().filter(is_neighbour).map(Value::pod_labels).collect();
         let selected_other = |selector: &Value| others.iter().find(|other| other.exists() && selector.selects(other));
-        let own = of.at(&["spec", "selector"]);
-        if own.selects(labels) && selected_other(own).is_none() {
-            return Ok(own.clone());
+        let existing = object.at(&["spec", "selector"]);
+        if existing.selects(labels) && selected_other(existing).is_none() {
+            return Ok(existing.clone());
         }
         if labels.entries().is_empty() {
             return Err(Unpatched::Unclear);
@@ -251,8 +253,8 @@ impl<'a> Editor<'a> {
         while let Some(other) = selected_other(&selector) {
             let (key, _) =
                 other.entries().iter().find(|(key, _)| !labels.get(key).exists()).ok_or(Unpatched::Unclear)?;
-            let lacks = map([("key", key.as_str().into()), ("operator", "DoesNotExist".into())]);
-            selector.list(&["matchExpressions"]).push(lacks);
+            let does_not_exist = map([("key", key.as_str().into()), ("operator", "DoesNotExist".into())]);
+            selector.list(&["matchExpressions"]).push(does_not_exist);
         }
         Ok(selector)
     }

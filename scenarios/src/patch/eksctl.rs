@@ -1,4 +1,4 @@
-//! Edits of the user's eksctl file, as a unified diff.
+//! Edits the user's eksctl file, and returns the result as a unified diff.
 
 mod text;
 
@@ -15,10 +15,10 @@ use similar::TextDiff;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-/// Largest scenario that is looked into, in MiB. It was read before.
+/// The maximum size of the scenario file, in MiB. The file has already been read successfully once.
 const MIB_MAX: u64 = 4;
 
-/// An eksctl file, as it is and as it is edited so far.
+/// An eksctl file, with its original and its edited text.
 pub(super) struct ClusterFile {
     path: PathBuf,
     original: String,
@@ -26,12 +26,12 @@ pub(super) struct ClusterFile {
     variables: Option<Variables>,
 }
 
-/// Whether a setting is about something that an eksctl file describes.
+/// Whether a setting belongs in an eksctl file.
 pub(super) fn is_about_cluster(setting: &Setting<'_>) -> bool {
     matches!(setting.path()[..], ["cluster" | "network", ..] | ["control_plane", "tier"] | ["node_group", "rebalance"])
 }
 
-/// The key of a node group as a scenario calls it. `--set` also takes the fields of an eksctl file.
+/// Returns the scenario key for a node group setting. `--set` also accepts eksctl field names.
 pub(super) fn group_key<'k>(path: &[&'k str]) -> Option<&'k str> {
     match *path {
         ["nodeRepairConfig", "enabled"] => Some("auto_repair"),
@@ -44,7 +44,7 @@ pub(super) fn group_key<'k>(path: &[&'k str]) -> Option<&'k str> {
 }
 
 impl ClusterFile {
-    /// The file that the cluster comes from, if it is a file on disk in UTF-8.
+    /// Finds the eksctl file that defines the cluster. Returns `None` unless it is a UTF-8 file on disk.
     pub fn find(request: &Request<'_>, extras: Extras<'_>) -> Option<ClusterFile> {
         let path = match (extras.imported.filter(|imported| imported.has_cluster()), request.cluster) {
             (Some(imported), _) => {
@@ -59,7 +59,7 @@ impl ClusterFile {
         Some(ClusterFile { path, edited: original.clone(), original, variables: extras.variables })
     }
 
-    /// Applies a setting; `None` if the file cannot express it.
+    /// Applies a setting. Returns `None` if the file cannot express it.
     pub fn edit(&mut self, setting: &Setting<'_>, model: &Model) -> Option<()> {
         let mut config = text::config(&self.edited)?;
         match setting.path()[..] {
@@ -80,27 +80,27 @@ impl ClusterFile {
         Some(())
     }
 
-    /// A node group, and whether it is managed.
+    /// Returns the named node group, and whether it is managed.
     fn group<'v>(&self, config: &'v mut Value, name: &str) -> Option<(&'v mut Value, bool)> {
-        let is_meant = |group: &Value| {
+        let has_name = |group: &Value| {
             let written = group.get("name").text();
             written == name || self.variables.is_some_and(|variables| filled_in(written, variables) == name)
         };
         let list = ["managedNodeGroups", "nodeGroups"]
             .into_iter()
-            .find(|list| config.get(list).items().iter().any(is_meant))?;
-        Some((config.list(&[list]).iter_mut().find(|group| is_meant(group))?, list == "managedNodeGroups"))
+            .find(|list| config.get(list).items().iter().any(has_name))?;
+        Some((config.list(&[list]).iter_mut().find(|group| has_name(group))?, list == "managedNodeGroups"))
     }
 
-    /// The file's path and the diff, unless nothing has changed.
+    /// Returns the file's path and the diff, or `None` if nothing has changed.
     pub fn into_diff(self) -> Option<(PathBuf, String)> {
-        // `git apply` and `patch -p1` find a file below the working directory. Any other has to be named to `patch`.
+        // `git apply` and `patch -p1` find files below the working directory. Any other file must be passed to `patch`.
         let is_below = self.path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
         let parts = self.path.components().filter(|part| *part != Component::CurDir);
         let parts: Vec<_> = parts.map(|part| part.as_os_str().to_string_lossy()).collect();
         let name = if is_below { parts.join("/") } else { parts.last()?.to_string() };
         let name = if name.contains(source::needs_escape) { EKSCTL_DIFF.replace("diff", "yaml") } else { name };
-        // The tab ends a name that has spaces.
+        // A tab terminates a file name that contains spaces.
         let end = if name.contains(' ') { "\t" } else { "" };
         let diff = TextDiff::from_lines(&self.original, &self.edited);
         let hunks = diff.unified_diff().header(&format!("a/{name}{end}"), &format!("b/{name}{end}")).to_string();
@@ -114,7 +114,7 @@ fn named_by_scenario(scenario: &str) -> Option<PathBuf> {
     Some(path.parent()?.join(tree::parse(&text).ok()?.text("cluster")?))
 }
 
-/// The zones of a setting, which may be letters, by their names.
+/// Returns the full names of the zones in a setting, which may give only their letters.
 fn zones(setting: &Setting<'_>, model: &Model) -> Value {
     let name = |zone: &str| if zone.len() == 1 { format!("{}{zone}", model.cluster.region) } else { zone.to_owned() };
     setting.list().into_iter().map(|zone| Value::Text(name(zone))).collect()
@@ -122,7 +122,7 @@ fn zones(setting: &Setting<'_>, model: &Model) -> Value {
 
 fn edit_cluster(config: &mut Value, key: [&str; 2], setting: &Setting<'_>, model: &Model) -> Option<()> {
     let value = Some(setting.value).filter(|_| !setting.is_null())?;
-    // eksctl changes nothing in a VPC that it has not created.
+    // eksctl does not modify a VPC that it did not create.
     let creates_vpc = !config.at(&["vpc", "id"]).exists() && !config.at(&["vpc", "subnets"]).exists();
     let ranges = || Some(setting.list()).filter(|ranges| ranges.iter().all(|range| range.contains('/')));
     match key {
@@ -142,7 +142,7 @@ fn edit_cluster(config: &mut Value, key: [&str; 2], setting: &Setting<'_>, model
     Some(())
 }
 
-/// The name of a control plane tier in the API of EKS.
+/// Returns the EKS API name of a control plane tier.
 pub(super) fn tier(name: &str) -> String {
     if name == "standard" { name.to_owned() } else { format!("tier-{name}") }
 }

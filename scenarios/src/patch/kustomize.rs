@@ -1,6 +1,6 @@
 //! Writes the differences between the user's manifests and the edited ones as a kustomize Component.
 //!
-//! Kustomize reads no file outside its folder, so the folder also gets a copy of the manifests to apply the Component to.
+//! Kustomize reads no files outside its directory, so the directory also gets a copy of the manifests as the base.
 
 use super::secrets::redact;
 use super::{COMPONENT, COPY, Patches, SIGNATURE};
@@ -19,7 +19,7 @@ const NAMED_LISTS: [&str; 3] = ["containers", "initContainers", "webhooks"];
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ObjectPatch {
-    /// The path of its file in the output folder.
+    /// The path of the patch file in the output directory.
     pub file: String,
     /// The object's kind, with its API group if it is a custom resource.
     pub kind: String,
@@ -31,7 +31,8 @@ pub struct ObjectPatch {
     pub patch_type: Option<&'static str>,
 }
 
-/// Adds the files of the Component, the copy and the kustomization that joins them. `edited` begins with the user's objects.
+/// Adds the Component's files, the copy of the manifests, and the kustomization that combines them. `edited` starts
+/// with the user's objects.
 pub(super) fn write(manifests: &Manifests, edited: &[Value], patches: &mut Patches) {
     let mut component = map([("apiVersion", "kustomize.config.k8s.io/v1alpha1".into()), ("kind", "Component".into())]);
     for (index, after) in edited.iter().enumerate() {
@@ -93,7 +94,7 @@ fn add_object(before: Option<&Value>, after: &Value, component: &mut Value, patc
     patches.objects.push(ObjectPatch { file, kind, name, namespace, patch_type });
 }
 
-/// A name that is free, and safe whatever the object is called.
+/// Returns an unused file name for an object, with unsafe characters replaced.
 fn file_name(kind: &str, namespace: Option<&str>, name: &str, patches: &Patches) -> String {
     let words: Vec<&str> = [Some(kind), namespace, Some(name)].into_iter().flatten().collect();
     let safe = |letter: char| if letter.is_ascii_alphanumeric() { letter.to_ascii_lowercase() } else { '-' };
@@ -112,7 +113,7 @@ fn strategic_merge_patch(before: &Value, after: &Value) -> Value {
     patch
 }
 
-/// Adds to a strategic merge patch what turns one mapping into another.
+/// Adds the differences between two mappings to a strategic merge patch.
 fn add_differences(before: &Value, after: &Value, patch: &mut Value) {
     for (key, _) in before.entries().iter().filter(|(key, old)| old.exists() && !after.get(key).exists()) {
         patch.set(&[key], Value::Null);
@@ -121,7 +122,7 @@ fn add_differences(before: &Value, after: &Value, patch: &mut Value) {
         let (old, target) = (before.get(key), patch.entry(&[key]));
         match (old, new) {
             (Value::Map(_), Value::Map(_)) => add_differences(old, new, target),
-            // All items are named, because kustomize moves those of a patch to the front.
+            // List every item, because kustomize moves the items of a patch to the front.
             (Value::List(old), Value::List(new)) if NAMED_LISTS.contains(&key.as_str()) => {
                 let item_patch = |(old, new): (&Value, &Value)| {
                     let mut patch = map([("name", new.get("name").clone())]);
@@ -130,7 +131,7 @@ fn add_differences(before: &Value, after: &Value, patch: &mut Value) {
                 };
                 *target = old.iter().zip(new).map(item_patch).collect();
             }
-            // Its merge key does not identify an item, and a merge could not remove one.
+            // Replace the whole list: its merge key is not unique, and a merge cannot remove an item.
             (Value::List(_), Value::List(new)) if key == "topologySpreadConstraints" => {
                 *target = new.iter().cloned().chain([map([("$patch", "replace".into())])]).collect();
             }
@@ -144,21 +145,22 @@ fn add_operations(pointer: &str, before: &Value, after: &Value, operations: &mut
     let operation = |name: &str, path: &str, value: &Value| {
         map([("op", name.into()), ("path", path.into()), ("value", value.clone())])
     };
-    let below = |key: &str| format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
+    let child_pointer = |key: &str| format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
     match (before, after) {
         _ if before == after => {}
         (Value::Map(old), Value::Map(new)) => {
             for (key, _) in old.iter().filter(|(key, old)| old.exists() && !after.get(key).exists()) {
-                operations.push(map([("op", "remove".into()), ("path", Value::Text(below(key)))]));
+                operations.push(map([("op", "remove".into()), ("path", Value::Text(child_pointer(key)))]));
             }
             for (key, value) in new.iter().filter(|(_, value)| value.exists()) {
-                add_operations(&below(key), before.get(key), value, operations);
+                add_operations(&child_pointer(key), before.get(key), value, operations);
             }
         }
         (Value::List(old), Value::List(new)) if old.len() == new.len() => {
             for (index, (old, new)) in old.iter().zip(new).enumerate().filter(|(_, (old, new))| old != new) {
-                let item = below(&index.to_string());
-                // The patch fails, and changes no other item, if the list is reordered later.
+                let item = child_pointer(&index.to_string());
+                // With a `test` operation, the patch fails instead of changing the wrong item if the list is reordered
+                // later.
                 let identity = ["name", "key"].into_iter().find(|field| old.get(field).exists());
                 operations.extend(identity.map(|field| operation("test", &format!("{item}/{field}"), old.get(field))));
                 add_operations(&item, old, new, operations);
@@ -168,7 +170,7 @@ fn add_operations(pointer: &str, before: &Value, after: &Value, operations: &mut
     }
 }
 
-/// The user's objects as YAML documents, without Secrets and secret values.
+/// Returns the user's objects as YAML documents, without Secrets and secret values.
 fn copy(manifests: &Manifests, patches: &mut Patches) -> Vec<String> {
     let (mut documents, mut unnamed) = (Vec::new(), 0);
     for object in manifests.objects.iter().map(|manifest| &manifest.object) {

@@ -1,4 +1,4 @@
-//! Edits of Services and Ingresses, whose annotations set up load balancers, and of the namespace label for readiness gates.
+//! Edits the load balancer annotations of Services and Ingresses, and the namespace label for pod readiness gates.
 //!
 //! Sources: kubernetes-sigs/aws-load-balancer-controller, docs/guide/{ingress,service}/annotations.md and
 //! docs/deploy/pod_readiness_gate.md; kubernetes/cloud-provider-aws, pkg/providers/v1/aws.go.
@@ -10,7 +10,7 @@ const ALB: &str = "alb.ingress.kubernetes.io/";
 const SERVICE: &str = "service.beta.kubernetes.io/aws-load-balancer-";
 const LEGACY_CROSS_ZONE: &str = "cross-zone-load-balancing-enabled";
 
-/// An annotation without its prefix, the attribute in it if it is a list of those, and the value.
+/// An annotation name without its prefix, the attribute to set if the annotation is an attribute list, and the value.
 type Annotation = (String, Option<&'static str>, String);
 
 impl Editor<'_> {
@@ -23,10 +23,10 @@ impl Editor<'_> {
         }
         let kind = target.before.text("type").unwrap_or("alb");
         let object_kind = if kind == "alb" { "Ingress" } else { "Service" };
-        let is_meant = |it: &Value| {
+        let is_source = |it: &Value| {
             it.kind() == object_kind && it.namespace() == target.namespace() && target.name().starts_with(it.name())
         };
-        let source = self.source_of(target.before, is_meant)?;
+        let source = self.source_of(target.before, is_source)?;
         if kind != "alb" {
             for annotation in of_service(&self.objects[source], kind, target.key[0], target.setting)? {
                 annotate(&mut self.objects[source], SERVICE, &annotation);
@@ -35,7 +35,7 @@ impl Editor<'_> {
         }
         let annotation = of_ingress(target.key[0], target.setting)?;
         annotate(&mut self.objects[source], ALB, &annotation);
-        // The same annotation on the backend's Service would win.
+        // The same annotation on the backend Service would take precedence.
         let (backend, name) = (target.before.text("service"), format!("{ALB}{}", annotation.0));
         let overrides = |it: &Value| {
             it.kind() == "Service"
@@ -68,20 +68,20 @@ impl Editor<'_> {
     }
 
     fn has_auto_mode_balancers(&self) -> bool {
-        let has = |is_meant: &dyn Fn(&Value) -> bool| self.find(is_meant).is_some();
-        let names_auto_mode = |it: &Value| {
+        let has = |predicate: &dyn Fn(&Value) -> bool| self.find(predicate).is_some();
+        let uses_auto_mode_class = |it: &Value| {
             let mut classes =
                 ["loadBalancerClass", "controller"].into_iter().map(|field| it.at(&["spec", field]).text());
             classes.any(|class| class.starts_with("eks.amazonaws.com/"))
         };
         let is_auto_mode = self.model.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.deployment.is_none());
-        has(&names_auto_mode) || is_auto_mode && !has(&|it| it.name().contains("aws-load-balancer-controller"))
+        has(&uses_auto_mode_class) || is_auto_mode && !has(&|it| it.name().contains("aws-load-balancer-controller"))
     }
 
-    /// `name` is that of a Service, or of the workload behind it.
+    /// Sets `trafficDistribution` on a Service. `name` is the name of the Service or of the workload behind it.
     pub fn set_traffic_distribution(&mut self, name: &str, setting: &Setting<'_>) -> Edit {
         let workload = self.table("deployments", name).and_then(|table| self.workload_of(table).ok());
-        let is_meant = |service: &Value| match workload.map(|index| &self.objects[index]) {
+        let is_target = |service: &Value| match workload.map(|index| &self.objects[index]) {
             Some(workload) => {
                 let selector = service.at(&["spec", "selector"]);
                 service.namespace() == workload.namespace()
@@ -91,7 +91,7 @@ impl Editor<'_> {
             None => service.name() == name || format!("{}/{}", service.namespace(), service.name()) == name,
         };
         let services = (0..self.objects.len())
-            .filter(|index| self.objects[*index].kind() == "Service" && is_meant(&self.objects[*index]));
+            .filter(|index| self.objects[*index].kind() == "Service" && is_target(&self.objects[*index]));
         let services = services.map(|index| self.editable(Some(index))).collect::<Edit<Vec<usize>>>()?;
         for service in &services {
             let (service, path) = (&mut self.objects[*service], ["spec", "trafficDistribution"]);
@@ -140,8 +140,8 @@ fn of_service(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> 
         ("cross_zone", _) => (LEGACY_CROSS_ZONE, None, value),
         ("idle_timeout", "classic" | "classic-http") => ("connection-idle-timeout", None, seconds()?),
         ("deregistration_delay", "nlb") => {
-            let cuts = Some("deregistration_delay.connection_termination.enabled");
-            let attributes = [(cuts, "true".to_owned()), (Some("deregistration_delay.timeout_seconds"), seconds()?)];
+            let termination = Some("deregistration_delay.connection_termination.enabled");
+            let attributes = [(termination, "true".to_owned()), (Some("deregistration_delay.timeout_seconds"), seconds()?)];
             return Ok(attributes
                 .map(|(attribute, value)| ("target-group-attributes".to_owned(), attribute, value))
                 .into());
@@ -162,7 +162,7 @@ fn of_service(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> 
     Ok(vec![(name.to_owned(), attribute, value)])
 }
 
-/// Sets an annotation, or one attribute among those that it lists.
+/// Sets an annotation, or one attribute in an attribute-list annotation.
 fn annotate(object: &mut Value, prefix: &str, (name, attribute, value): &Annotation) {
     let annotation = object.entry(&["metadata", "annotations", &format!("{prefix}{name}")]);
     let Some(attribute) = attribute else { return *annotation = value.as_str().into() };

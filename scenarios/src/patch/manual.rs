@@ -1,16 +1,16 @@
-//! What to do by hand for a setting, and the command that does it.
+//! Builds the manual instructions and the command for a setting.
 //!
-//! Words in capitals in a command are placeholders for identifiers that the model does not have.
+//! Uppercase words in a command are placeholders for identifiers that the model does not know.
 
 use super::ManualStep;
 use super::editor::Setting;
 use super::eksctl::{group_key, tier};
 use sim_eks::Model;
 
-/// What to do, and the words of a command for it.
+/// The instructions and the arguments of a command.
 type Step = (String, Vec<String>);
 
-/// The step for a setting of the change with this name. `model` has all changes.
+/// Returns the manual step for a setting of the named change. `model` has all changes applied.
 pub(super) fn step(change: &str, setting: &Setting<'_>, model: &Model) -> ManualStep {
     let (path, value) = (setting.path(), setting.value);
     let known = match path[..] {
@@ -56,7 +56,7 @@ fn words(parts: &[&str]) -> Vec<String> {
     parts.iter().map(|word| (*word).to_owned()).collect()
 }
 
-/// A command of `aws eks` for the cluster, whose name is given with `name_flag`.
+/// Builds an `aws eks` command for the cluster, whose name is passed with `name_flag`.
 fn eks(command: &str, name_flag: &str, rest: &[&str], model: &Model) -> Vec<String> {
     let cluster = &model.cluster;
     words(&[&["aws", "eks", command, "--region", &cluster.region, name_flag, &cluster.name], rest].concat())
@@ -83,7 +83,7 @@ fn node_group(name: &str, key: &str, setting: &Setting<'_>, model: &Model) -> Op
                 ));
             }
             let (cluster, [min, desired, max]) = (&model.cluster, [min, desired, max].map(|size| size.to_string()));
-            let place = [
+            let base_command = [
                 "eksctl",
                 "scale",
                 "nodegroup",
@@ -94,7 +94,7 @@ fn node_group(name: &str, key: &str, setting: &Setting<'_>, model: &Model) -> Op
                 "--name",
                 name,
             ];
-            (text, words(&[&place[..], &["--nodes", &desired, "--nodes-min", &min, "--nodes-max", &max]].concat()))
+            (text, words(&[&base_command[..], &["--nodes", &desired, "--nodes-min", &min, "--nodes-max", &max]].concat()))
         }
         "max_unavailable" => (
             format!("Allow updates of the node group {name} to replace {} nodes at a time.", setting.value),
@@ -220,7 +220,7 @@ fn cluster(key: &str, setting: &Setting<'_>, model: &Model) -> Option<Step> {
     })
 }
 
-/// CoreDNS as the EKS add-on.
+/// Returns the step for a setting of the CoreDNS EKS add-on.
 fn coredns(key: &str, value: &str, model: &Model) -> Option<Step> {
     let field = match key {
         "replicas" => {
@@ -249,7 +249,7 @@ fn coredns(key: &str, value: &str, model: &Model) -> Option<Step> {
     Some(without_command(format!("Add {field} to the configuration values of the CoreDNS add-on.")))
 }
 
-/// What only the application's own code or configuration decides.
+/// Returns the instructions for a setting that only the application's code or configuration controls.
 fn application(workload: &str, key: &str, value: &str) -> Option<String> {
     Some(match key {
         "keep_alive" => format!("Make the server in {workload} keep idle connections for {value}."),
@@ -298,7 +298,7 @@ fn dependency(name: &str, key: &str, value: &str, model: &Model) -> Option<Step>
     }))
 }
 
-/// A load balancer that is managed outside the cluster, or a setting that has no annotation.
+/// Returns the step for a load balancer that is managed outside the cluster, or for a setting without an annotation.
 fn load_balancer(name: &str, key: &str, setting: &Setting<'_>, model: &Model) -> Option<Step> {
     let (flag, what, value) = match key {
         "check_interval" => ("--health-check-interval-seconds", "health check interval", setting.seconds()),

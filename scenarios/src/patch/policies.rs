@@ -1,4 +1,4 @@
-//! Edits of ResourceQuotas, admission webhooks and Karpenter's NodePools.
+//! Edits ResourceQuotas, admission webhooks and Karpenter NodePools.
 
 use super::editor::{Edit, Editor, Target, Unpatched};
 use crate::manifests::value::{Value, map};
@@ -29,7 +29,7 @@ impl Editor<'_> {
     }
 
     pub fn edit_webhook(&mut self, target: &Target<'_>) -> Edit {
-        // The import adds a number to a name that another configuration has too.
+        // Match by prefix, because the importer adds a numeric suffix to duplicate webhook names.
         let index_in = |configuration: &Value| {
             let names = configuration.get("webhooks").items().iter().map(|webhook| webhook.get("name").text());
             let prefixes = names.enumerate().filter(|(_, name)| !name.is_empty() && target.name().starts_with(name));
@@ -51,14 +51,14 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// A selector requirement that excludes the webhook's own pods, and no others.
+    /// Returns a selector requirement that excludes only the webhook's own pods.
     fn exemption(&self, webhook: &Target<'_>) -> Edit<Value> {
         let table = webhook.before.text("deployment").and_then(|name| self.table("deployments", name));
-        let own = &self.objects[self.workload_of(table.ok_or(Unpatched::Unclear)?)?];
-        let others = || self.objects.iter().filter(|other| !std::ptr::eq(*other, own) && !other.is_owned());
+        let backend = &self.objects[self.workload_of(table.ok_or(Unpatched::Unclear)?)?];
+        let others = || self.objects.iter().filter(|other| !std::ptr::eq(*other, backend) && !other.is_owned());
         let is_unique = |(key, value): &&(String, Value)| others().all(|other| other.pod_labels().get(key) != value);
-        // The labels of the selector cannot change.
-        let labels = own.at(&["spec", "selector", "matchLabels"]).entries().iter().chain(own.pod_labels().entries());
+        // Prefer the selector's labels, which are immutable.
+        let labels = backend.at(&["spec", "selector", "matchLabels"]).entries().iter().chain(backend.pod_labels().entries());
         let (key, value) = { labels }.find(is_unique).ok_or(Unpatched::Unclear)?;
         Ok(requirement(key, "NotIn", &[value.text()]))
     }
@@ -95,7 +95,7 @@ impl Editor<'_> {
         } else {
             pool.set(&path, value)
         }
-        // Karpenter's schema requires this field in a `disruption`, whose default is 0s.
+        // Karpenter's schema requires `consolidateAfter` whenever `disruption` is present. The default is 0s.
         if pool.at(&["spec", "disruption"]).exists()
             && !pool.at(&["spec", "disruption", "consolidateAfter"]).exists()
             && path[1] == "disruption"
@@ -114,7 +114,7 @@ fn requirement(key: &str, operator: &str, values: &[&str]) -> Value {
     requirement
 }
 
-/// Reads `key in a,b`.
+/// Parses a requirement such as `key in a,b`.
 fn parse_requirement(text: &str) -> Edit<Value> {
     let mut words = text.split([' ', ',']).filter(|word| !word.is_empty());
     let (key, written) = words.next().zip(words.next()).ok_or(Unpatched::Unclear)?;
@@ -128,12 +128,12 @@ fn edit_requirements(pool: &mut Value, target: &Target<'_>) -> Edit {
         .removed_and_added("requirements")
         .map(|texts| texts.into_iter().map(parse_requirement).collect::<Edit<Vec<Value>>>());
     let (removed, added) = (removed?, added?);
-    // The import writes Gte as Gt, and Lte as Lt.
+    // The importer converts Gte to Gt, and Lte to Lt.
     let identity = |it: &Value| {
         (canonical_label(it.get("key").text()).into_owned(), it.get("operator").text().trim_end_matches('e').to_owned())
     };
     let requirements = pool.list(&REQUIREMENTS);
-    requirements.retain(|it| removed.iter().all(|gone| identity(gone) != identity(it)));
+    requirements.retain(|it| removed.iter().all(|old| identity(old) != identity(it)));
     requirements.extend(added);
     Ok(())
 }

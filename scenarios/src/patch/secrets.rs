@@ -1,14 +1,14 @@
-//! Finds the secret values that manifests hold outside of Secrets, by the names they have or by their form.
+//! Finds and redacts secret values outside of Secrets, recognizing them by name or by format.
 
 use crate::manifests::value::Value;
 
 const REDACTED: &str = "REDACTED";
 
-/// Words that mark the name of a secret wherever they are in it.
+/// Words that mark a name as secret at any position.
 const ANYWHERE: [&str; 7] = ["password", "passwd", "passphrase", "secret", "credentials", "apikey", "authorization"];
-/// Words that do so at its end.
+/// Words that mark a name as secret when they are its last word.
 const AT_THE_END: [&str; 10] = ["token", "tokens", "key", "keys", "pass", "pwd", "pw", "salt", "cookie", "credential"];
-/// Last words of names whose values only say where a secret is, or how it is used.
+/// Last words of names whose values only refer to a secret or describe its use.
 const REFERENCES: [&str; 17] = [
     "name",
     "names",
@@ -28,16 +28,16 @@ const REFERENCES: [&str; 17] = [
     "store",
     "type",
 ];
-/// How well-known kinds of token begin: AWS, GitHub, GitLab, Slack, Stripe and JWTs.
+/// Prefixes of well-known token formats: AWS, GitHub, GitLab, Slack, Stripe and JWT.
 const TOKEN_PREFIXES: [&str; 10] =
     ["AKIA", "ASIA", "ghp_", "gho_", "github_pat_", "glpat-", "xoxb-", "xoxp-", "sk_live_", "eyJ"];
-/// How the URLs of chat webhooks begin. The rest of such a URL is its secret.
+/// Prefixes of chat webhook URLs. The rest of such a URL is a secret.
 const WEBHOOK_PREFIXES: [&str; 3] = ["hooks.slack.com/", "discord.com/api/webhooks/", "webhook.office.com/"];
-/// Fields that hold labels, which must stay for selectors to match, or the name of one.
+/// Fields that hold labels or a label key. They are kept so that selectors still match.
 const LABEL_FIELDS: [&str; 7] =
     ["labels", "matchLabels", "nodeSelector", "selector", "topologyKey", "matchLabelKeys", "key"];
 
-/// Replaces the secret values in an object. Returns how many there were.
+/// Redacts the secret values in an object, and returns their number.
 pub(super) fn redact(value: &mut Value) -> usize {
     match value {
         Value::Null | Value::Literal(_) => 0,
@@ -48,7 +48,7 @@ pub(super) fn redact(value: &mut Value) -> usize {
         Value::List(items) => {
             let mut is_secret = false;
             let redact_item = |item: &mut Value| {
-                // The argument after a flag such as `--password`.
+                // The argument after a flag such as `--password` is a secret.
                 let is_flag = item.text().starts_with('-');
                 let is_secret_flag = is_flag && !item.text().contains('=') && is_secret_name(item.text());
                 if std::mem::replace(&mut is_secret, is_secret_flag) && !is_flag { hide(item) } else { redact(item) }
@@ -60,7 +60,7 @@ pub(super) fn redact(value: &mut Value) -> usize {
             let is_secret_pair = entries.iter().any(|(key, name)| key == "name" && is_secret_name(name.text()));
             let fields = entries.iter_mut().filter(|(key, _)| !LABEL_FIELDS.contains(&key.as_str()));
             let redact_field = |(key, value): &mut (String, Value)| match value {
-                // Such as a key store, whose content cannot be inspected.
+                // Binary data, such as a key store, cannot be inspected.
                 Value::Map(files) if key == "binaryData" => files.iter_mut().map(|(_, file)| hide(file)).sum::<usize>(),
                 _ if is_secret_name(key) || is_secret_pair && key == "value" => hide(value),
                 _ => redact(value),
@@ -74,7 +74,7 @@ pub(super) fn holds_secret(value: &Value) -> bool {
     redact(&mut value.clone()) > 0
 }
 
-/// Replaces a scalar whose name is that of a secret.
+/// Redacts a scalar that has a secret name, unless its value is harmless.
 fn hide(value: &mut Value) -> usize {
     if is_harmless(value.text()) {
         return redact(value);
@@ -83,7 +83,7 @@ fn hide(value: &mut Value) -> usize {
     1
 }
 
-/// Whether a value is a switch, a path, or a reference to a variable.
+/// Whether a value is a Boolean-like flag, a path or a variable reference.
 fn is_harmless(text: &str) -> bool {
     let is_variable = |text: &str| text.starts_with("$(") || text.starts_with("${") || text.starts_with("{{");
     let is_shell_variable = |name: &str| name.chars().all(|letter| letter.is_ascii_uppercase() || letter == '_');
@@ -93,7 +93,7 @@ fn is_harmless(text: &str) -> bool {
         || text.strip_prefix('$').is_some_and(is_shell_variable)
 }
 
-/// Whether `DB_PASSWORD`, `apiKey` or `--auth-token` names a secret.
+/// Whether a name denotes a secret, as `DB_PASSWORD`, `apiKey` and `--auth-token` do.
 fn is_secret_name(name: &str) -> bool {
     let mut spaced = String::new();
     let mut follows_lower_case = false;
@@ -110,7 +110,7 @@ fn is_secret_name(name: &str) -> bool {
     is_marked && !REFERENCES.contains(&last) && !spaced.starts_with("checksum")
 }
 
-/// A text without private keys, passwords in URLs, well-known tokens, and the values of `password=...` or `password: ...`.
+/// Redacts private keys, passwords in URLs, well-known tokens, and the values of `password=...` or `password: ...`.
 fn redacted_text(text: &str) -> String {
     if text.contains("PRIVATE KEY-----") {
         return REDACTED.to_owned();
@@ -129,7 +129,7 @@ fn redacted_text(text: &str) -> String {
     redacted
 }
 
-/// If `rest` begins with a secret or leads to one: the bytes up to it, and its own.
+/// Detects a secret at or just after the start of `rest`. Returns its offset and length in bytes.
 fn secret_at(before: &str, rest: &str) -> Option<(usize, usize)> {
     let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "_-.".contains(letter);
     let length = |text: &str, ends: &str| text.find(|letter| ends.contains(letter)).unwrap_or(text.len());
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_in_text_are_replaced_and_addresses_stay() {
+    fn secrets_in_text_are_redacted_and_addresses_are_kept() {
         for (text, redacted) in [
             (
                 "postgres://app:p@ss@db:5432/shop?password=x&ssl=on",

@@ -5,7 +5,8 @@ use super::editor::Setting;
 use crate::imported::Imported;
 use crate::scenario::tree::{Item, Line};
 
-/// The step with the address of its resource, if it has one. A command is dropped, because the next apply would undo it.
+/// Adds the address of the Terraform resource, if any, to a step. Drops the step's command, because the next apply
+/// would undo it.
 pub(super) fn with_address(step: ManualStep, setting: &Setting<'_>, imported: Option<&Imported>) -> ManualStep {
     let place = imported.and_then(|imported| imported.resource_at(line_of(&setting.path(), imported.tables())?));
     match place {
@@ -16,7 +17,7 @@ pub(super) fn with_address(step: ManualStep, setting: &Setting<'_>, imported: Op
     }
 }
 
-/// Where the input defines what a path of `--set` changes.
+/// Returns the input line that defines the object changed by a `--set` path.
 fn line_of(path: &[&str], tables: &Item) -> Option<Line> {
     fn named<'t>(parent: &'t Item, list: &str, name: &str) -> Option<&'t Item> {
         parent.list(list)?.iter().find(|item| item.text("name") == Some(name))

@@ -1,4 +1,4 @@
-//! Edits of Deployments, StatefulSets and Argo Rollouts.
+//! Edits Deployments, StatefulSets and Argo Rollouts.
 
 mod containers;
 mod scheduling;
@@ -12,7 +12,7 @@ const POD_SPEC: [&str; 3] = ["spec", "template", "spec"];
 const POD_ANNOTATIONS: [&str; 4] = ["spec", "template", "metadata", "annotations"];
 
 impl Editor<'_> {
-    /// The manifest of a table in `deployments`. The import may have added a suffix to its name.
+    /// Returns the manifest behind a table in `deployments`. The importer may have added a suffix to the name.
     pub fn workload_of(&self, table: &Item) -> Edit<usize> {
         let (name, namespace) = (table.text("name").unwrap_or_default(), table.text("namespace").unwrap_or("default"));
         let is_stateful = table.text("kind") == Some("StatefulSet");
@@ -26,7 +26,8 @@ impl Editor<'_> {
 
     pub fn edit_deployment(&mut self, target: &Target<'_>) -> Edit {
         self.edit_workload(self.workload_of(target.before), target)?;
-        // The import takes pods to use what their HPA aims at, so more or larger pods would seem to bring more load with them.
+        // The importer assumes that pods run at their HPA target, so more or larger pods would appear to add load. Pin
+        // the old values.
         let changes_size = ["replicas", "hpa_min", "hpa_max", "hpa_target", "cpu", "memory"]
             .iter()
             .any(|key| target.key.contains(key));
@@ -40,17 +41,17 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// The Deployment of Karpenter or the Cluster Autoscaler.
+    /// Edits the Deployment of Karpenter or the Cluster Autoscaler.
     pub fn edit_node_autoscaler(&mut self, target: &Target<'_>) -> Edit {
         let kind = target.before.text("kind").unwrap_or_default();
-        let runs_it = |object: &Value| {
+        let runs_autoscaler = |object: &Value| {
             let containers = object.at(&POD_SPEC).get("containers").items();
             object.name().contains(kind) || containers.iter().any(|it| it.get("image").text().contains(kind))
         };
-        self.edit_workload(self.source_of(target.before, |it| it.kind() == "Deployment" && runs_it(it)), target)
+        self.edit_workload(self.source_of(target.before, |it| it.kind() == "Deployment" && runs_autoscaler(it)), target)
     }
 
-    /// Makes Istio's sidecar native in the workloads that have it.
+    /// Switches the meshed workloads to Istio's native sidecar.
     pub fn edit_proxy(&mut self, target: &Target<'_>) -> Edit {
         if target.key != ["native"] {
             return Err(Unpatched::NoField);
@@ -65,7 +66,8 @@ impl Editor<'_> {
         if workloads.is_empty() { Err(Unpatched::NoManifest) } else { Ok(()) }
     }
 
-    /// A setting without a field is reported as that, whether or not the manifest was found.
+    /// Applies a setting to a workload. A setting without a manifest field fails with `NoField`, even if the manifest
+    /// is missing.
     fn edit_workload(&mut self, workload: Edit<usize>, target: &Target<'_>) -> Edit {
         let edit = match target.key[0] {
             "replicas" | "hpa_min" | "hpa_max" | "hpa_target" | "hpa_scale_up" | "hpa_scale_down" => {
@@ -88,15 +90,15 @@ impl Editor<'_> {
 
     fn edit_annotation(&mut self, workload: usize, target: &Target<'_>) -> Edit {
         let (setting, object) = (target.setting, &mut self.objects[workload]);
-        let is_karpenters = target.key[0] == "do_not_disrupt";
-        let names: &[&str] = match is_karpenters {
+        let is_karpenter = target.key[0] == "do_not_disrupt";
+        let names: &[&str] = match is_karpenter {
             true => &["karpenter.sh/do-not-disrupt", "karpenter.sh/do-not-evict"],
             false => &["cluster-autoscaler.kubernetes.io/safe-to-evict"],
         };
         for name in names {
             object.remove(&[&POD_ANNOTATIONS[..], &[*name]].concat());
         }
-        if setting.value == "true" || setting.value == "false" && !is_karpenters {
+        if setting.value == "true" || setting.value == "false" && !is_karpenter {
             object.entry(&POD_ANNOTATIONS).set(&names[..1], setting.value);
         }
         Ok(())

@@ -81,7 +81,7 @@ impl Table {
         self.entries.iter().any(|entry| entry.key == key)
     }
 
-    /// The table under a key.
+    /// Returns the table under a key.
     pub fn child(&self, key: &str) -> Option<&Item> {
         self.entries.iter().find(|entry| entry.key == key).map(|entry| &entry.item)
     }

@@ -1,4 +1,4 @@
-//! The differences between two trees of tables, and how to apply some of them.
+//! Computes the differences between two scenario trees, and applies them.
 
 use crate::scenario::tree::{Entry, Item, Line, Node};
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,21 +6,22 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The top-level tables that are added or removed as a whole.
 const WHOLE: [&str; 4] = ["cluster", "eksctl", "autoscaler", "second_autoscaler"];
 
-/// One step into a tree.
+/// One segment of a path in a tree.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Step {
     Key(String),
-    /// The tables of a list that have this id.
+    /// The list items with this id.
     Item(String),
 }
 
-/// A value that differs. A side has none if it is absent, and several if tables of a list share an id.
+/// A value that differs between the sides. A side has no items if the value is absent, and several if list items share
+/// an id.
 #[derive(Clone, Debug)]
 pub(super) struct Edit {
     pub path: Vec<Step>,
     pub before: Vec<Item>,
     pub after: Vec<Item>,
-    /// Where the object with this value is defined: after the change, or else before it.
+    /// The line that defines the enclosing object on the new side, or else on the old side.
     pub line: Line,
 }
 
@@ -36,14 +37,14 @@ impl Edit {
         self.path.iter().map(Step::text).collect()
     }
 
-    /// The id of the outermost table that it adds or removes as a whole.
+    /// Returns the id of the outermost list item, if the edit adds or removes that whole item.
     pub fn added_or_removed(&self) -> Option<&str> {
         let first = self.path.iter().position(|step| matches!(step, Step::Item(_)))?;
         (first + 1 == self.path.len() && (self.before.is_empty() || self.after.is_empty()))
             .then(|| self.path[first].text())
     }
 
-    /// The texts that only one of its sides has.
+    /// Returns the strings that occur on only one side of the edit.
     pub fn changed_texts(&self) -> BTreeSet<&str> {
         let [before, after] = [&self.before, &self.after].map(|items| {
             let mut texts = BTreeSet::new();
@@ -58,7 +59,7 @@ fn collect_texts<'i>(item: &'i Item, texts: &mut BTreeSet<&'i str>) {
     match &item.node {
         Node::Text(text) => _ = texts.insert(text),
         Node::List(items) => items.iter().for_each(|item| collect_texts(item, texts)),
-        // These refer to no table by its name.
+        // These keys never refer to another table by name.
         Node::Table(entries) => {
             let others =
                 entries.iter().filter(|entry| !["labels", "selector", "namespace"].contains(&entry.key.as_str()));
@@ -68,22 +69,22 @@ fn collect_texts<'i>(item: &'i Item, texts: &mut BTreeSet<&'i str>) {
     }
 }
 
-/// What tells a table from the others of its list: `shop/web`, or the name alone in the namespace `default`.
+/// Returns the id of a list item: `shop/web`, or the bare name in the `default` namespace.
 pub(super) fn id_of(item: &Item) -> Option<String> {
-    let of_call = || Some(format!("{}-{}", item.text("from")?, item.text("to")?));
+    let call_id = || Some(format!("{}-{}", item.text("from")?, item.text("to")?));
     match (item.text("name").or(item.text("group")), item.text("namespace").filter(|it| *it != "default")) {
         (Some(name), Some(namespace)) => Some(format!("{namespace}/{name}")),
         (Some(name), None) => Some(name.to_owned()),
-        (None, _) => of_call(),
+        (None, _) => call_id(),
     }
 }
 
-/// Whether two values say the same, wherever they stand. The order of plain items counts only for instance types.
+/// Whether two values are equal, ignoring source lines. The order of a string list matters only for instance types.
 pub(super) fn is_same(key: &str, this: &Item, that: &Item) -> bool {
     match (&this.node, &that.node) {
         (Node::Table(these), Node::Table(those)) => {
-            let is_there = |it: &Entry| that.get(&it.key).is_some_and(|other| is_same(&it.key, &it.item, other));
-            these.len() == those.len() && these.iter().all(is_there)
+            let has_match = |it: &Entry| that.get(&it.key).is_some_and(|other| is_same(&it.key, &it.item, other));
+            these.len() == those.len() && these.iter().all(has_match)
         }
         (Node::List(these), Node::List(those)) => match (sorted_texts(these), sorted_texts(those)) {
             (Some(these), Some(those)) if !key.starts_with("instance") => these == those,
@@ -100,7 +101,7 @@ fn sorted_texts(items: &[Item]) -> Option<Vec<&String>> {
     Some(texts)
 }
 
-/// All differences, down to single keys.
+/// Returns all differences between two trees, down to single keys.
 pub(super) fn between(before: &Item, after: &Item) -> Vec<Edit> {
     let mut walk = Walk::default();
     walk.table(Some(before), Some(after), None);
@@ -114,7 +115,7 @@ struct Walk {
 }
 
 impl Walk {
-    /// `owner` is the line of the outermost table of a list that the values are in.
+    /// Compares two tables. `owner` is the line of the outermost enclosing list item.
     fn table(&mut self, before: Option<&Item>, after: Option<&Item>, owner: Option<Line>) {
         let mut seen = BTreeSet::new();
         for entry in after.into_iter().chain(before).flat_map(Item::entries).filter(|entry| seen.insert(&entry.key)) {
@@ -147,7 +148,7 @@ impl Walk {
             list.iter().for_each(|item| by_id.entry(id_of(item).unwrap_or_default()).or_default()[side].push(item));
         }
         for (id, [before, after]) in by_id {
-            // The table of a node group has the line of its first node, and its sizes have that of its definition.
+            // A node group's table has the line of its first node, but its sizes have the line of its definition.
             let owner = owner.or(after.first().or(before.first()).map(|item| item.get("min").unwrap_or(item).line));
             self.path.push(Step::Item(id));
             if let ([before], [after]) = (&before[..], &after[..]) {
@@ -166,7 +167,7 @@ impl Walk {
     }
 }
 
-/// The first value at a path.
+/// Returns the first value at a path.
 pub(super) fn get<'i>(tree: &'i Item, path: &[Step]) -> Option<&'i Item> {
     path.iter().try_fold(tree, |item, step| match step {
         Step::Key(key) => item.get(key),
@@ -174,7 +175,8 @@ pub(super) fn get<'i>(tree: &'i Item, path: &[Step]) -> Option<&'i Item> {
     })
 }
 
-/// Sets the values at a path, or removes them. Tables and lists on the way are created, and are removed if they become empty.
+/// Sets the values at a path, or removes them. Creates missing parent tables and lists, and removes those that become
+/// empty.
 pub(super) fn put(tree: &mut Item, path: &[Step], values: &[Item]) {
     let line = values.first().map_or(tree.line, |value| value.line);
     match (path, &mut tree.node) {
@@ -210,14 +212,14 @@ pub(super) fn put(tree: &mut Item, path: &[Step], values: &[Item]) {
     }
 }
 
-/// Changes all lines of a value.
-pub(super) fn relocate(item: &mut Item, moved: &dyn Fn(Line) -> Line) {
-    item.line = moved(item.line);
+/// Maps every source line in a value.
+pub(super) fn relocate(item: &mut Item, map_line: &dyn Fn(Line) -> Line) {
+    item.line = map_line(item.line);
     match &mut item.node {
-        Node::List(items) => items.iter_mut().for_each(|item| relocate(item, moved)),
+        Node::List(items) => items.iter_mut().for_each(|item| relocate(item, map_line)),
         Node::Table(entries) => entries.iter_mut().for_each(|Entry { line, item, .. }| {
-            *line = moved(*line);
-            relocate(item, moved);
+            *line = map_line(*line);
+            relocate(item, map_line);
         }),
         _ => {}
     }

@@ -1,4 +1,4 @@
-//! eksctl files in a comparison. A scenario only names such a file, so its fields are compared as a tree of their own.
+//! Compares eksctl files. A scenario only refers to such a file, so its fields are compared as a separate tree.
 
 use super::edits::{self, Edit};
 use super::inputs::Objects;
@@ -12,7 +12,8 @@ use sim_eks::plan::{Cluster, NodeGroup, Wishes};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The `ClusterConfig` of a text. It is empty if the text is not valid, which its own reader reports.
+/// Parses the `ClusterConfig` in `text` into a tree. The tree is empty if the text is invalid; the eksctl reader
+/// reports that.
 pub(super) fn tree_of(text: &str, file: u32) -> Item {
     let roots = documents_of_part(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default();
     let listed = roots.iter().filter_map(|root| root.peek("items")).flat_map(|list| list.items().map(|(_, item)| item));
@@ -30,14 +31,14 @@ fn item_of(node: &yaml::Node, file: u32) -> Item {
         }
         (yaml::Value::List(_), _) => Node::List(node.items().map(|(_, item)| item_of(item, file)).collect()),
         (_, Some(truth)) => Node::Flag(truth),
-        // A number keeps its spelling, so that the version 1.30 stays what it is.
+        // A number keeps its spelling, so that version 1.30 does not become 1.3.
         (yaml::Value::Scalar { text, plain: true }, _) if text.parse::<f64>().is_ok() => Node::Float(text.clone()),
         (yaml::Value::Scalar { text, .. }, _) => Node::Text(text.clone()),
     };
     Item { line, node }
 }
 
-/// A tree as YAML in flow style.
+/// Formats a tree as flow-style YAML.
 pub(super) fn text_of(item: &Item) -> String {
     let quoted = |text: &str| serde_json::Value::from(text).to_string();
     match &item.node {
@@ -56,31 +57,31 @@ fn read(text: &str) -> Option<(Cluster, Wishes)> {
     crate::eksctl::parse(Path::new(""), text).ok().map(|file| (file.cluster, file.wishes))
 }
 
-/// Tells the fields of an eksctl file that the simulation does not depend on.
+/// Detects edits of an eksctl file that do not affect the simulation.
 pub(super) struct Inert<'t> {
-    /// Each side's file, and what is read of it.
+    /// The tree and the parsed cluster of each side.
     sides: [(&'t Item, (Cluster, Wishes)); 2],
 }
 
 impl<'t> Inert<'t> {
-    /// `None` unless both trees have a valid eksctl file.
+    /// Returns `None` unless both trees have a valid eksctl file.
     pub fn new(before: &'t Item, after: &'t Item) -> Option<Inert<'t>> {
         let side = |tree: &'t Item| tree.get(EKSCTL).and_then(|config| Some((config, read(&text_of(config))?)));
         Some(Inert { sides: [side(before)?, side(after)?] })
     }
 
-    /// Whether neither side changes with the other's value.
+    /// Whether both sides still parse to the same cluster with the other side's value.
     pub fn is(&self, edit: &Edit) -> bool {
-        let stays = |((config, own), values): (&(&Item, (Cluster, Wishes)), &Vec<Item>)| {
+        let is_unchanged = |((config, parsed), values): (&(&Item, (Cluster, Wishes)), &Vec<Item>)| {
             let mut config = (*config).clone();
             edits::put(&mut config, &edit.path[1..], values);
-            read(&text_of(&config)).as_ref() == Some(own)
+            read(&text_of(&config)).as_ref() == Some(parsed)
         };
-        edit.path[0].text() == EKSCTL && self.sides.iter().zip([&edit.after, &edit.before]).all(stays)
+        edit.path[0].text() == EKSCTL && self.sides.iter().zip([&edit.after, &edit.before]).all(is_unchanged)
     }
 }
 
-/// Drops the observed objects that would replace what differs between two eksctl files.
+/// Drops the observed objects that would override a difference between two eksctl files.
 pub(super) fn drop_contradicted(observed: &mut Objects, texts: [&str; 2], variables: Option<Variables>) {
     let filled = |text: &str| variables.map_or_else(|| text.to_owned(), |variables| filled_in(text, variables));
     let [Some((before, _)), Some((after, _))] = texts.map(|text| read(&filled(text))) else { return };
@@ -95,14 +96,14 @@ pub(super) fn drop_contradicted(observed: &mut Objects, texts: [&str; 2], variab
         drop_responses(observed, &["cluster"]);
     }
     for group in &before.node_groups {
-        let fits = |new: &NodeGroup| {
+        let is_compatible = |new: &NodeGroup| {
             (&new.offerings, &new.zones, &new.labels, &new.taints)
                 == (&group.offerings, &group.zones, &group.labels, &group.taints)
                 && new.desired == group.desired
                 && new.min <= group.min
                 && new.max >= group.max
         };
-        if after.node_groups.iter().any(|new| new.name == group.name && !fits(new)) {
+        if after.node_groups.iter().any(|new| new.name == group.name && !is_compatible(new)) {
             drop_group_nodes(observed, &group.name, &BTreeMap::new());
         }
     }

@@ -1,7 +1,7 @@
 //! Groups the edits into changes, so that each can be applied alone.
 //!
-//! Edits of one topic belong together. So does a table that is added or removed with all that starts or stops naming it. Groups
-//! that still give no valid model alone are joined with those that they need.
+//! Edits with the same topic form one group. An added or removed table is grouped with the edits that add or remove
+//! references to it. A group that still gives an invalid model on its own is merged with the groups that it depends on.
 
 use super::edits::Edit;
 use super::trees::{EKSCTL, Trees};
@@ -10,10 +10,10 @@ use crate::import::terraform::ResourceChange;
 use crate::load::{Extras, Request, load_model};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most models that are resolved to check groups.
+/// The maximum number of models loaded to validate groups.
 const CHECKS_MAX: usize = 40;
 
-/// What an edit is about, in the order in which changes are listed.
+/// The subject of an edit. Changes are listed in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Topic {
     /// Only one side has an eksctl file, so their clusters cannot be mixed.
@@ -27,15 +27,16 @@ pub(super) enum Topic {
     SecurityGroups,
     VpcEndpoints,
     Version,
-    /// A workload and what else has its name, or another table of a list.
+    /// A workload and the other objects with its name, or any other list item.
     Object(String),
     Parameter(String),
     Other(String),
-    /// Where pods run and how many addresses are free, which follows from the nodes.
+    /// Pod placement and free IP addresses, both of which follow from the nodes.
     Placement,
 }
 
-/// The topics of an edit. The list of a subnet's or a security group's users has one for each user that comes or goes.
+/// Returns the topics of an edit. An edit to the users of a subnet or security group has one topic per added or removed
+/// user.
 pub(super) fn topics(edit: &Edit) -> Vec<Topic> {
     let topic = match edit.parts()[..] {
         [EKSCTL] | ["cluster"] => Topic::Source,
@@ -73,33 +74,33 @@ pub(super) fn topics(edit: &Edit) -> Vec<Topic> {
 struct Sets(BTreeMap<Topic, Topic>);
 
 impl Sets {
-    /// The first topic of a set stands for it.
+    /// Returns the representative of a topic's set, which is its smallest member.
     fn first(&self, topic: &Topic) -> Topic {
         std::iter::successors(Some(topic), |topic| self.0.get(*topic)).last().unwrap_or(topic).clone()
     }
 
     fn join<'t>(&mut self, topics: impl IntoIterator<Item = &'t Topic>) {
-        let mut firsts: BTreeSet<Topic> = topics.into_iter().map(|topic| self.first(topic)).collect();
-        if let Some(first) = firsts.pop_first() {
-            self.0.extend(firsts.into_iter().map(|other| (other, first.clone())));
+        let mut representatives: BTreeSet<Topic> = topics.into_iter().map(|topic| self.first(topic)).collect();
+        if let Some(first) = representatives.pop_first() {
+            self.0.extend(representatives.into_iter().map(|other| (other, first.clone())));
         }
     }
 }
 
 pub(super) fn changes(trees: &Trees, edits: Vec<Edit>, resources: &[ResourceChange]) -> Vec<Change> {
-    let of_edits: Vec<Vec<Topic>> = edits.iter().map(topics).collect();
-    let sets = link(&edits, &of_edits);
+    let edit_topics: Vec<Vec<Topic>> = edits.iter().map(topics).collect();
+    let sets = link(&edits, &edit_topics);
     let mut groups: BTreeMap<Topic, Vec<Edit>> = BTreeMap::new();
-    for (edit, topics) in edits.into_iter().zip(&of_edits) {
+    for (edit, topics) in edits.into_iter().zip(&edit_topics) {
         groups.entry(sets.first(&topics[0])).or_default().push(edit);
     }
     let groups = join_invalid(trees, groups.into_values().collect());
     groups.into_iter().map(|edits| sentences::change(trees, edits, resources)).collect()
 }
 
-fn link(edits: &[Edit], of_edits: &[Vec<Topic>]) -> Sets {
+fn link(edits: &[Edit], edit_topics: &[Vec<Topic>]) -> Sets {
     let mut sets = Sets::default();
-    let all = || edits.iter().zip(of_edits);
+    let all = || edits.iter().zip(edit_topics);
     let mut by_name: BTreeMap<&str, Vec<&Topic>> = BTreeMap::new();
     for (id, topics) in all().filter_map(|(edit, topics)| Some((edit.added_or_removed()?, topics))) {
         by_name.entry(id.rsplit('/').next().unwrap_or(id)).or_default().extend(topics);
@@ -108,24 +109,24 @@ fn link(edits: &[Edit], of_edits: &[Vec<Topic>]) -> Sets {
         let named = edit.changed_texts().into_iter().filter_map(|text| by_name.get(text.rsplit('/').next()?));
         sets.join(topics.iter().chain(named.flatten().copied()));
     }
-    // One group may take the place of another, and its deletion alone would leave the cluster without nodes.
-    let of_nodes = || all().filter(|(_, topics)| matches!(topics[0], Topic::Nodes(_)));
-    let whole = || of_nodes().filter(|(edit, _)| edit.added_or_removed().is_some());
-    if whole().any(|(edit, _)| edit.before.is_empty()) && whole().any(|(edit, _)| edit.after.is_empty()) {
-        sets.join(whole().flat_map(|(_, topics)| topics));
+    // A new node group may replace an old one. Applied alone, the deletion would leave the cluster without nodes.
+    let node_edits = || all().filter(|(_, topics)| matches!(topics[0], Topic::Nodes(_)));
+    let added_or_removed = || node_edits().filter(|(edit, _)| edit.added_or_removed().is_some());
+    if added_or_removed().any(|(edit, _)| edit.before.is_empty()) && added_or_removed().any(|(edit, _)| edit.after.is_empty()) {
+        sets.join(added_or_removed().flat_map(|(_, topics)| topics));
     }
-    if let Some(cause) = of_edits.iter().flatten().filter(|it| matches!(it, Topic::Nodes(_) | Topic::Object(_))).min() {
+    if let Some(cause) = edit_topics.iter().flatten().filter(|it| matches!(it, Topic::Nodes(_) | Topic::Object(_))).min() {
         sets.join([cause, &Topic::Placement]);
     }
-    if of_edits.iter().any(|topics| topics[0] == Topic::Source) {
-        let is_of_cluster =
+    if edit_topics.iter().any(|topics| topics[0] == Topic::Source) {
+        let is_cluster_edit =
             |edit: &Edit| [EKSCTL, "cluster", "network", "observed_nodes", "parameters"].contains(&edit.parts()[0]);
-        sets.join(all().filter(|(edit, _)| is_of_cluster(edit)).flat_map(|(_, topics)| topics));
+        sets.join(all().filter(|(edit, _)| is_cluster_edit(edit)).flat_map(|(_, topics)| topics));
     }
     sets
 }
 
-/// Joins each group that gives no valid model with the first group that makes it valid, or else with all others.
+/// Merges each group that gives an invalid model with the first group that makes it valid, or else with all others.
 fn join_invalid(trees: &Trees, mut groups: Vec<Vec<Edit>>) -> Vec<Vec<Edit>> {
     let mut checks = 0;
     let mut is_valid = |parts: &[&Vec<Edit>]| {
@@ -137,13 +138,13 @@ fn join_invalid(trees: &Trees, mut groups: Vec<Vec<Edit>>) -> Vec<Vec<Edit>> {
     if groups.len() < 2 || !is_valid(&[]) {
         return groups;
     }
-    // Other values of one object need nothing else.
-    let is_plain = |edit: &Edit| {
+    // Changing the values of an existing object depends on no other group.
+    let is_independent = |edit: &Edit| {
         matches!(topics(edit)[0], Topic::Object(_) | Topic::Placement) && edit.added_or_removed().is_none()
     };
     let mut at = 0;
     while at < groups.len() {
-        if groups[at].iter().all(is_plain) || is_valid(&[&groups[at]]) {
+        if groups[at].iter().all(is_independent) || is_valid(&[&groups[at]]) {
             at += 1;
             continue;
         }

@@ -1,4 +1,4 @@
-//! Keeps what the files hold, so that each is read once and a pipe can serve both sides.
+//! Buffers the contents of the input files, so that each is read once and a pipe can serve both sides.
 
 use crate::diagnostics::Diagnostics;
 use crate::import::Filenames;
@@ -8,16 +8,16 @@ use crate::problem::{InputError, InputErrors};
 use crate::yaml::Node;
 use std::path::{Path, PathBuf};
 
-/// Kubernetes objects and responses of the AWS CLI, each with the number of its file.
+/// Kubernetes objects and AWS CLI responses, each with its file number.
 pub(super) type Objects = Vec<(u32, Node)>;
 
-/// The content of some files. The numbers of a side's files follow those of the shared ones.
+/// The parsed contents of a set of files. The file numbers of a side follow those of the shared files.
 #[derive(Clone, Default)]
 pub(super) struct Input {
     pub files: Vec<PathBuf>,
     pub objects: Objects,
     pub documents: Vec<(u32, Document)>,
-    /// eksctl files, scenarios and all else.
+    /// eksctl files, scenarios and all other input.
     pub others: Vec<(u32, Piece)>,
     pub diagnostics: Diagnostics,
 }
@@ -34,7 +34,7 @@ pub(super) fn read<const N: usize>(
     }
     let mut errors = Vec::new();
     let mut read = |paths: &[PathBuf], offset: usize| {
-        Input::read(paths, shared.recursive, offset as u32).map_err(|own| errors.extend(own.0)).unwrap_or_default()
+        Input::read(paths, shared.recursive, offset as u32).map_err(|found| errors.extend(found.0)).unwrap_or_default()
     };
     let mut common = read(shared.paths, 0);
     let sides = sides.map(|paths| read(paths, common.files.len()));
@@ -56,23 +56,23 @@ impl Input {
         };
         input.files = files::read(paths, recursive, diagnostics, &mut take)?;
         let Diagnostics { assumed, warnings, refused, not_modelled, empty_file, .. } = &mut input.diagnostics;
-        let of_remarks = assumed.iter_mut().chain(warnings).chain(refused).map(|remark| &mut remark.line);
-        let lines = of_remarks.chain(not_modelled.values_mut().map(|(_, line)| line));
+        let remark_lines = assumed.iter_mut().chain(warnings).chain(refused).map(|remark| &mut remark.line);
+        let lines = remark_lines.chain(not_modelled.values_mut().map(|(_, line)| line));
         lines.map(|line| &mut line.file).chain(empty_file).for_each(|file| *file += offset);
         Ok(input)
     }
 
     /// Drops the content of files that belong to a side, such as a plan in a shared folder.
     fn leave_out<'p>(&mut self, paths: impl Iterator<Item = &'p PathBuf>) {
-        let own: Vec<PathBuf> = paths.filter_map(|path| path.canonicalize().ok()).collect();
-        let is_own: Vec<bool> =
-            self.files.iter().map(|it| it.canonicalize().is_ok_and(|it| own.contains(&it))).collect();
-        self.objects.retain(|(file, _)| !is_own[*file as usize - 1]);
-        self.documents.retain(|(file, _)| !is_own[*file as usize - 1]);
-        self.others.retain(|(file, _)| !is_own[*file as usize - 1]);
+        let side_paths: Vec<PathBuf> = paths.filter_map(|path| path.canonicalize().ok()).collect();
+        let is_side_file: Vec<bool> =
+            self.files.iter().map(|it| it.canonicalize().is_ok_and(|it| side_paths.contains(&it))).collect();
+        self.objects.retain(|(file, _)| !is_side_file[*file as usize - 1]);
+        self.documents.retain(|(file, _)| !is_side_file[*file as usize - 1]);
+        self.others.retain(|(file, _)| !is_side_file[*file as usize - 1]);
     }
 
-    /// What exists before the plans in these files are applied.
+    /// Returns the prior state of the plans in these files.
     pub fn before_plan(&self) -> Result<Input, InputErrors> {
         let before = self.documents.iter().map(|(file, document)| Some((*file, document.before()?)));
         let found = match before.collect::<Option<Vec<_>>>() {

@@ -1,4 +1,4 @@
-//! Says what a change is. Values come from the tables of a scenario, which have no secrets.
+//! Describes changes in words. Values come from scenario tables, which contain no secrets.
 
 use super::Change;
 use super::edits::{Edit, Step};
@@ -10,10 +10,11 @@ use crate::problem::shortened;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::internal::{ListStyle, short_list};
 
-/// The most values or names in one sentence.
+/// The maximum number of values or names in one sentence.
 const SHOWN_MAX: usize = 3;
 
-/// The resource types that make up a topic, the most telling first. Its tables do not say which of them has changed.
+/// Returns the Terraform resource types behind a topic, most informative first. The scenario tables do not record which
+/// of them changed.
 pub(super) fn types_of(topic: &Topic) -> &'static [&'static str] {
     match topic {
         Topic::Nat => &[
@@ -41,7 +42,7 @@ pub(super) fn types_of(topic: &Topic) -> &'static [&'static str] {
 }
 
 pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceChange]) -> Change {
-    // The order of applying them does not matter. What is deleted comes before what takes its place.
+    // Edits can be applied in any order. Sort deleted node groups before their replacements.
     edits.sort_by_cached_key(|edit| {
         let topic = topics(edit).remove(0);
         // A Service comes before the load balancer that is derived from it.
@@ -50,9 +51,9 @@ pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceC
         let is_deleted = edit.added_or_removed().is_some() && edit.after.is_empty();
         (is_derived(edit), !(is_deleted && matches!(topic, Topic::Nodes(_))), topic, rank)
     });
-    let has_own = edits.iter().any(|edit| !is_derived(edit));
+    let has_primary = edits.iter().any(|edit| !is_derived(edit));
     let (mut details, mut diagnostics, mut subjects) = (Vec::new(), Vec::new(), Vec::<(String, Vec<Phrase>)>::new());
-    for edit in edits.iter().filter(|edit| !has_own || !is_derived(edit)) {
+    for edit in edits.iter().filter(|edit| !has_primary || !is_derived(edit)) {
         let topic = topics(edit).remove(0);
         let of_resources = if diagnostics.contains(&topic) { continue } else { of_resources(&topic, resources) };
         if !of_resources.is_empty() {
@@ -80,7 +81,7 @@ pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceC
     Change { summary, place: trees.place(edits[0].line), details, edits }
 }
 
-/// Whether an edit only follows from another one.
+/// Whether an edit is only a consequence of another edit.
 fn is_derived(edit: &Edit) -> bool {
     matches!(
         edit.parts()[..],
@@ -93,7 +94,7 @@ fn is_derived(edit: &Edit) -> bool {
         || edit.parts() == ["network", "public_access_cidrs"] && edit.after.is_empty()
 }
 
-/// One sentence for the resources of each type and action: `a and b are deleted`.
+/// Returns one sentence per resource type and action, such as `a and b are deleted`.
 fn of_resources(topic: &Topic, resources: &[ResourceChange]) -> Vec<String> {
     let mut sentences = Vec::new();
     for type_name in types_of(topic) {
@@ -112,14 +113,14 @@ fn of_resources(topic: &Topic, resources: &[ResourceChange]) -> Vec<String> {
     sentences
 }
 
-/// What happens to a whole object, or else to its values.
+/// Describes a change to a whole object or to one of its values.
 enum Phrase {
     Whole(&'static str),
     Value(String),
 }
 
 fn sentence(subject: &str, phrases: Vec<Phrase>, resources: &[ResourceChange]) -> String {
-    // A resource whose replacement has another name is in two tables: one goes, and one comes.
+    // A resource whose replacement has a different name appears as one deleted and one created table.
     let has = |verb: &str| phrases.iter().any(|phrase| matches!(phrase, Phrase::Whole(own) if *own == verb));
     if has("is deleted") && has("is created") {
         return format!("{subject} is replaced");
@@ -162,7 +163,7 @@ fn describe(trees: &Trees, edit: &Edit) -> (String, Phrase) {
     (subject, Phrase::Value(phrase))
 }
 
-/// A table of a list, as its author calls it.
+/// Returns the user-facing name of a list item.
 fn name_of(list: &str, id: &str) -> String {
     let noun = match list {
         "deployments" | "jobs" | "daemon_sets" if id.contains('/') => return id.to_owned(),
@@ -182,22 +183,23 @@ fn name_of(list: &str, id: &str) -> String {
     format!("{noun} {id}")
 }
 
-/// A plain value or a short list of them. An eksctl file may have secrets in its commands and documents.
-fn shown(items: &[Item], is_of_eksctl: bool) -> Option<String> {
+/// Formats a scalar or a short list of scalars. Omits free text from eksctl files, whose commands and policy documents
+/// may contain secrets.
+fn shown(items: &[Item], is_eksctl: bool) -> Option<String> {
     let [item] = items else { return None };
     match &item.node {
-        Node::Text(text) if is_of_eksctl && text.contains([' ', '\n', '=', '{']) => None,
+        Node::Text(text) if is_eksctl && text.contains([' ', '\n', '=', '{']) => None,
         Node::Text(text) | Node::Integer(text) | Node::Float(text) | Node::Date(text) => Some(shortened(text)),
         Node::Flag(flag) => Some(flag.to_string()),
         Node::List(items) if items.len() <= SHOWN_MAX + 1 => {
-            let all: Option<Vec<String>> = items.chunks(1).map(|item| shown(item, is_of_eksctl)).collect();
+            let all: Option<Vec<String>> = items.chunks(1).map(|item| shown(item, is_eksctl)).collect();
             all.map(|all| format!("[{}]", all.join(", ")))
         }
         _ => None,
     }
 }
 
-/// The change that creates or deletes the cluster.
+/// Returns the change that creates or deletes the whole cluster.
 pub(super) fn of_whole_cluster(sides: &Sides<'_>, is_created: bool) -> Change {
     let (side, verb) = if is_created { (AFTER, "is created") } else { (BEFORE, "is deleted") };
     let resource = sides.change_of_cluster(side).filter(|change| change.action != Action::Update);

@@ -1,7 +1,8 @@
 //! Imports each side together with the shared files.
 //!
-//! In a plain import, what is observed replaces what is declared. A snapshot would then hide every change. So wherever the sides
-//! differ, each side's own value replaces the observed one. All else stays as it was observed, on both sides.
+//! In a normal import, observed state overrides declared state, so a snapshot would hide every change. Therefore,
+//! wherever the sides differ, each side's declared value replaces the observed one. Everything else keeps its observed
+//! value on both sides.
 
 mod fitted;
 mod merge;
@@ -50,7 +51,8 @@ impl<'a> Sides<'a> {
         let actions = resources.iter().map(|resource| (resource.address.as_str(), resource)).collect();
         let mut sides = Sides { shared, own, declared: Default::default(), actions, variables };
         if sides.compares_terraform() {
-            // What is observed after the change depends on whether it ends the cluster of the side before.
+            // The order matters: the observed objects of the new side depend on whether the change deletes the old
+            // cluster.
             sides.declared[BEFORE] = sides.declare(BEFORE);
             sides.declared[AFTER] = sides.declare(AFTER);
             merge::add_emptied_route_tables(&mut sides.declared);
@@ -71,30 +73,31 @@ impl<'a> Sides<'a> {
         terraform.declared()
     }
 
-    /// The shared objects, without the cluster and its nodes if these do not outlast the change.
+    /// Returns the shared objects of a side. Omits the cluster and its nodes if the change deletes or replaces them.
     fn observed(&self, side: usize) -> impl Iterator<Item = &(u32, Node)> {
         let is_gone = side == AFTER && self.ended_cluster().is_some();
         self.shared.objects.iter().filter(move |(_, object)| !(is_gone && objects::is_of_cluster(object)))
     }
 
-    /// The name of the object of one kind that a resource stands for.
+    /// Returns the name of the object of `kind` that the resource at `address` declares.
     pub fn name_of(&self, side: usize, kind: &str, address: &str) -> Option<&str> {
-        let found = self.declared[side].iter().find(|((own, _), declared)| own == kind && declared.address == address);
+        let found = self.declared[side].iter().find(|((declared_kind, _), declared)| declared_kind == kind && declared.address == address);
         found.map(|((_, name), _)| name.as_str())
     }
 
-    /// What happens to the resource of a side's cluster.
+    /// Returns the change to the cluster resource of a side.
     pub fn change_of_cluster(&self, side: usize) -> Option<&'a ResourceChange> {
         let (_, cluster) = self.declared[side].iter().find(|((kind, _), _)| kind == "cluster")?;
         self.actions.get(cluster.address.as_str()).copied()
     }
 
-    /// The change that deletes or replaces the cluster.
+    /// Returns the change that deletes or replaces the cluster.
     pub fn ended_cluster(&self) -> Option<&'a ResourceChange> {
         self.change_of_cluster(BEFORE).filter(|change| change.action != Action::Update)
     }
 
-    /// Both sides. One is missing if only the other has a cluster, and both are if they have nothing to simulate.
+    /// Imports both sides. One is `None` if only the other has a cluster. Both are `None` if there is nothing to
+    /// simulate.
     pub fn import(&self) -> Result<[Option<Imported>; 2], InputErrors> {
         let before =
             (!self.lacks_cluster(BEFORE)).then(|| self.import_side(BEFORE, &Members::new(), true)).transpose()?;
@@ -118,30 +121,30 @@ impl<'a> Sides<'a> {
         Ok(sides.map(|side| side.filter(|side| side.has_cluster() || !has_cluster)))
     }
 
-    /// Whether Terraform creates or deletes the other side's cluster, and this side has none in its place.
+    /// Whether Terraform creates or deletes the other side's cluster, and this side has no cluster instead.
     fn lacks_cluster(&self, side: usize) -> bool {
-        let own = &self.own[side];
+        let input = &self.own[side];
         self.change_of_cluster(1 - side).is_some_and(|change| matches!(change.action, Action::Create | Action::Delete))
             && self.declared[side].keys().all(|(kind, _)| kind != "cluster")
-            && own.eksctl().is_none()
-            && !own.has_scenario()
-            && !own.objects.iter().any(|(_, object)| objects::is_of_cluster(object))
+            && input.eksctl().is_none()
+            && !input.has_scenario()
+            && !input.objects.iter().any(|(_, object)| objects::is_of_cluster(object))
     }
 
-    /// `is_fitted` says whether the shared measurements are used.
+    /// Imports one side. Uses the shared measurements only if `is_fitted`.
     fn import_side(&self, side: usize, members: &Members, is_fitted: bool) -> Result<Imported, InputErrors> {
         let mut observed: Objects = self.observed(side).cloned().collect();
-        let (own, other) = (self.own_objects(side), self.own_objects(1 - side));
-        let mut removed: BTreeSet<Identity> = other.keys().filter(|it| !own.contains_key(*it)).cloned().collect();
+        let (this, other) = (self.own_objects(side), self.own_objects(1 - side));
+        let mut removed: BTreeSet<Identity> = other.keys().filter(|it| !this.contains_key(*it)).cloned().collect();
         let merged = self.merge_declared(side, &mut observed, &mut removed, members);
         objects::remove(&mut observed, &removed);
         let mut reading = Reading::default();
         if self.compares_terraform() {
             reading.terraform.reconcile(merged);
         }
-        // The pods of a workload that is defined twice start from its last template, and not from the running pods.
+        // If a workload is defined twice, its pods are built from the last template and not from the running pods.
         let has_pods = objects::has_kind(&observed, "Pod");
-        for (identity, (file, _)) in own.iter().filter(|((kind, _), _)| has_pods && is_workload(kind)) {
+        for (identity, (file, _)) in this.iter().filter(|((kind, _), _)| has_pods && is_workload(kind)) {
             observed.extend(other.get(identity).map(|(_, object)| (*file, object.clone())));
         }
         let has_workloads = has_pods || objects::has_workloads(&observed);
@@ -156,7 +159,7 @@ impl<'a> Sides<'a> {
         Ok(if has_workloads { without_note(imported, DEFINED_TWICE) } else { imported })
     }
 
-    /// A side without the shared files.
+    /// Imports a side without the shared files.
     pub fn import_alone(&self, side: usize) -> Option<Imported> {
         let mut reading = Reading::default();
         feed(&mut reading, &self.own[side], &self.own[side].objects);
@@ -168,8 +171,8 @@ impl<'a> Sides<'a> {
         all.flat_map(|object| identities(&object.1).into_iter().map(move |identity| (identity, object))).collect()
     }
 
-    /// Takes the objects that Terraform changes out of the observed ones, and returns them with this side's values. Adds those
-    /// that this side does not have to `removed`.
+    /// Removes the objects that Terraform changes from `observed`, and returns them with this side's values. Adds the
+    /// objects that this side lacks to `removed`.
     fn merge_declared(
         &self,
         side: usize,
@@ -177,42 +180,42 @@ impl<'a> Sides<'a> {
         removed: &mut BTreeSet<Identity>,
         members: &Members,
     ) -> Vec<Declared> {
-        let (own, other) = (&self.declared[side], &self.declared[1 - side]);
+        let (this, other) = (&self.declared[side], &self.declared[1 - side]);
         let action = |declared: &Declared| self.actions.get(declared.address.as_str()).map(|change| change.action);
         let differs =
-            |id: &&Identity| own.get(*id).zip(other.get(*id)).is_none_or(|(a, b)| !is_same(&a.object, &b.object));
-        let changed: BTreeSet<&Identity> = own.keys().chain(other.keys()).filter(differs).collect();
-        let kept = changed.iter().filter(|id| own.contains_key(**id));
+            |id: &&Identity| this.get(*id).zip(other.get(*id)).is_none_or(|(a, b)| !is_same(&a.object, &b.object));
+        let changed: BTreeSet<&Identity> = this.keys().chain(other.keys()).filter(differs).collect();
+        let kept = changed.iter().filter(|id| this.contains_key(**id));
         let (has_pods, has_groups) =
             (objects::has_kind(observed, "Pod"), objects::has_kind(observed, "SecurityGroups"));
         let mut taken = objects::take_out(observed, &kept.map(|id| (*id).clone()).collect());
         let mut merged = Vec::new();
         for identity @ (kind, name) in changed {
             removed.extend(objects::configured_by(identity));
-            let (own, other) = (own.get(identity), other.get(identity));
+            let (this, other) = (this.get(identity), other.get(identity));
             // An object may also be missing because a value is unknown, or because the cluster stops using it.
             let is_renamed = |it: &Declared| it.object.peek("kind").is_some() && action(it).is_some();
             let is_gone = |it: &Declared| is_renamed(it) || action(it).is_some_and(|action| action != Action::Update);
-            match (own, other, taken.remove(identity)) {
+            match (this, other, taken.remove(identity)) {
                 (None, Some(other), _) if is_gone(other) => _ = removed.insert(identity.clone()),
-                (Some(own), Some(other), Some(object)) => {
+                (Some(this), Some(other), Some(object)) => {
                     let with = |a: &Declared, b: &Declared| Declared {
                         object: merge::merged(&object, &a.object, &b.object),
-                        ..own.clone()
+                        ..this.clone()
                     };
-                    merged.extend((has_pods && is_workload(kind)).then(|| with(other, own)));
-                    merged.push(with(own, other));
+                    merged.extend((has_pods && is_workload(kind)).then(|| with(other, this)));
+                    merged.push(with(this, other));
                 }
-                // It is unchanged, but messages can name its resource.
-                (Some(own), None, Some(object)) => merged.push(Declared { object, ..own.clone() }),
-                (Some(own), Some(_), None) if kind == "nodegroup" => merged.push(own.clone()),
-                (Some(own), None, None) if kind == "SecurityGroups" && has_groups => merged.push(own.clone()),
+                // The object is unchanged, but messages can then name its resource.
+                (Some(this), None, Some(object)) => merged.push(Declared { object, ..this.clone() }),
+                (Some(this), Some(_), None) if kind == "nodegroup" => merged.push(this.clone()),
+                (Some(this), None, None) if kind == "SecurityGroups" && has_groups => merged.push(this.clone()),
                 _ => {}
             }
-            match (own, other) {
+            match (this, other) {
                 _ if kind != "nodegroup" => {}
                 (None, Some(_)) if removed.contains(identity) => drop_group_nodes(observed, name, members),
-                (Some(own), Some(other)) if side == AFTER => nodes::follow(observed, name, [other, own], members),
+                (Some(this), Some(other)) if side == AFTER => nodes::follow(observed, name, [other, this], members),
                 _ => {}
             }
         }

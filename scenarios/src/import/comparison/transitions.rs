@@ -1,4 +1,4 @@
-//! What happens to a running cluster while changes are applied, as the steps of a scenario.
+//! Models the transitions of a running cluster while changes are applied, as scenario steps.
 
 mod node_groups;
 
@@ -15,36 +15,37 @@ use crate::problem::InputErrors;
 use serde_json::Value;
 use sim_eks::Model;
 
-/// Its workloads, traffic and warm-up are those of every transition.
+/// The scenario that provides the workloads, traffic and warm-up of every transition.
 const SCENARIO: &str = "suite-2/node-lost";
 /// Assumed: a change may cost some requests, and may restart a service that has one replica.
 const OBJECTIVES: &str = r#""traffic.availability" = ">= 99%", "workload.downtime" = "<= 2m""#;
 /// Assumed: a NAT gateway takes about a minute to delete and two to create.
 const NAT_REPLACEMENT: &str = "3m";
 
-/// Something that happens while changes are applied, and that neither side shows.
+/// A temporary state that occurs while changes are applied, and that neither side shows.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Transition {
-    /// `node-groups`, `node-update`, `endpoint`, `nat-gateways` or `cluster`.
+    /// The kind of transition: `node-groups`, `node-update`, `endpoint`, `nat-gateways` or `cluster`.
     pub name: String,
-    /// `node group general is deleted before its replacement exists`
+    /// A short description, such as `node group general is deleted before its replacement exists`.
     pub title: String,
-    /// The change behind it, as a sentence.
+    /// The change that causes the transition, as a sentence.
     pub cause: String,
-    /// How to apply the change more safely.
+    /// Advice on applying the change more safely.
     pub advice: Option<String>,
-    /// What its steps assume.
+    /// The assumption behind the simulated steps.
     pub assumption: Option<String>,
-    /// Whether a missed objective is no fault of the change: it follows the usual procedure, or no plan states its order.
+    /// Whether a missed objective is not blamed on the change, because it follows the standard procedure or no plan
+    /// states the order of its steps.
     pub is_routine: bool,
-    /// Whether every workload stops, however the simulation ends.
+    /// Whether every workload stops, regardless of the simulation's result.
     pub is_total_outage: bool,
-    /// The cluster that it starts from.
+    /// The cluster at the start of the transition.
     pub imported: Imported,
-    /// The built-in scenario that [`Transition::sets`] turns into it.
+    /// The built-in scenario to which [`Transition::sets`] is applied.
     pub scenario: String,
-    /// The addresses of the resources whose changes it simulates.
+    /// The addresses of the resources whose changes the transition simulates.
     pub(super) resources: Vec<String>,
     planned: Steps,
     safer: Option<Steps>,
@@ -53,19 +54,20 @@ pub struct Transition {
     parameters: Vec<String>,
 }
 
-/// A way in which a transition may go.
+/// A variant of a transition to simulate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Course {
     /// Nothing is applied. This is the baseline.
     Unchanged,
-    /// As the change would be applied.
+    /// The change is applied as planned.
     Planned,
-    /// New node groups are created before the old ones are deleted. Without [`Transition::has_safer`], the same as planned.
+    /// New node groups are created before the old ones are deleted. Equal to `Planned` unless [`Transition::has_safer`]
+    /// is true.
     Safer,
 }
 
-/// The keys of inline tables.
+/// The faults and changes of a course, each as the body of an inline TOML table.
 #[derive(Clone, Debug, Default)]
 struct Steps {
     faults: Vec<String>,
@@ -98,7 +100,7 @@ impl Transition {
         self.safer.is_some()
     }
 
-    /// The values of `--set` that give one of its courses.
+    /// Returns the `--set` values that define a course.
     pub fn sets(&self, course: Course) -> Vec<String> {
         let Steps { faults, changes } = match course {
             Course::Unchanged => &Steps::default(),
@@ -106,7 +108,7 @@ impl Transition {
             Course::Safer => self.safer.as_ref().unwrap_or(&self.planned),
         };
         let list = |steps: &[String]| steps.iter().map(|keys| format!("{{ {keys} }}")).collect::<Vec<_>>().join(", ");
-        let own = [
+        let common = [
             format!("title={}", self.title),
             "question=Do the workloads keep serving while the change is applied?".to_owned(),
             format!("duration={}m", self.minutes),
@@ -114,13 +116,13 @@ impl Transition {
             format!("changes=[{}]", list(changes)),
             format!("objectives={{ {} }}", self.objectives),
         ];
-        own.into_iter().chain(self.parameters.iter().cloned()).collect()
+        common.into_iter().chain(self.parameters.iter().cloned()).collect()
     }
 
-    /// The model of one of its courses, with further values of `--set`.
+    /// Loads the model of a course, with additional `--set` values.
     ///
     /// # Errors
-    /// What is wrong with those.
+    /// Returns the errors in those values.
     pub fn load(&self, course: Course, sets: &[String]) -> Result<Model, InputErrors> {
         let sets = [&self.sets(course), sets].concat();
         let request = Request { scenario: &self.scenario, cluster: None, sets: &sets, still: false };
@@ -128,7 +130,7 @@ impl Transition {
     }
 }
 
-/// What the transitions are derived from.
+/// The inputs from which transitions are derived.
 struct Context<'a> {
     comparison: &'a Comparison,
     trees: &'a Trees,
@@ -138,7 +140,7 @@ struct Context<'a> {
     after: Model,
 }
 
-/// The transitions, and those that cannot be simulated.
+/// Returns the transitions that can be simulated, and a gap for each one that cannot.
 pub(super) fn find(
     comparison: &Comparison,
     sides: &Sides<'_>,
@@ -172,12 +174,12 @@ fn quoted(text: &str) -> Value {
 }
 
 impl Context<'_> {
-    /// The changes that have an edit of some topics, and the edits of all others.
-    fn split(&self, is_meant: impl Fn(&Topic) -> bool) -> (Vec<&str>, Vec<&Edit>) {
+    /// Returns the summaries of the changes that touch a matching topic, and the edits of all other changes.
+    fn split(&self, is_match: impl Fn(&Topic) -> bool) -> (Vec<&str>, Vec<&Edit>) {
         let changes = self.comparison.changes.iter();
-        let (meant, others): (Vec<_>, Vec<_>) =
-            changes.partition(|it| it.edits.iter().flat_map(topics).any(|it| is_meant(&it)));
-        (meant.iter().map(|it| it.summary.as_str()).collect(), others.into_iter().flat_map(|it| &it.edits).collect())
+        let (matching, others): (Vec<_>, Vec<_>) =
+            changes.partition(|it| it.edits.iter().flat_map(topics).any(|it| is_match(&it)));
+        (matching.iter().map(|it| it.summary.as_str()).collect(), others.into_iter().flat_map(|it| &it.edits).collect())
     }
 
     fn start(&self) -> Imported {
@@ -205,7 +207,8 @@ impl Context<'_> {
         })
     }
 
-    /// The switch comes after all other changes, which may prepare it.
+    /// Returns the transition for a change of API endpoint access. It runs after all other changes, which may prepare
+    /// for it.
     fn endpoint(&self) -> Option<Transition> {
         let (old, new) = (&self.before.cluster.network.access, &self.after.cluster.network.access);
         let (causes, others) = self.split(|topic| *topic == Topic::Endpoint);
@@ -234,13 +237,14 @@ impl Context<'_> {
         Some(transition)
     }
 
-    /// Without `[[clients]]`, only their addresses are unknown: they reach the public endpoint from outside the VPC.
+    /// Adds the API availability objectives for clients. Without `[[clients]]`, they are assumed to reach the public
+    /// endpoint from unknown addresses outside the VPC.
     fn judge_clients(&self, transition: &mut Transition, closes_public_endpoint: bool) {
-        let are_given = self.trees.after.get("clients").is_some();
-        if are_given || closes_public_endpoint {
+        let has_clients = self.trees.after.get("clients").is_some();
+        if has_clients || closes_public_endpoint {
             for class in ["admin", "ci"] {
-                let is_of_class = |client: &crate::scenario::tree::Item| client.text("class") == Some(class);
-                if self.trees.after.list("clients").is_none_or(|clients| clients.iter().any(is_of_class)) {
+                let has_class = |client: &crate::scenario::tree::Item| client.text("class") == Some(class);
+                if self.trees.after.list("clients").is_none_or(|clients| clients.iter().any(has_class)) {
                     transition.objectives += &format!(r#", "api.availability.{class}" = ">= 99%""#);
                 }
             }
@@ -250,7 +254,7 @@ impl Context<'_> {
             false => "the addresses of administrators and CI are unknown, so their access is not checked",
         };
         let hint = "describe them as [[clients]] in a scenario file, and pass it with -f";
-        transition.assumption = (!are_given).then(|| format!("{assumption}; {hint}"));
+        transition.assumption = (!has_clients).then(|| format!("{assumption}; {hint}"));
     }
 
     fn nat_gateways(&self) -> Option<Transition> {

@@ -1,11 +1,11 @@
-//! Both sides as trees of tables over one list of files, so that values of one can be put into the other.
+//! Holds both sides as scenario trees over one shared file list, so that values can be copied between them.
 
 use super::edits::{self, Edit, Step};
 use super::eksctl;
 use crate::import::{ClusterText, Imported, text};
 use crate::scenario::tree::{Item, Line, Node};
 
-/// The key under which a tree has its eksctl file.
+/// The key under which a tree stores its eksctl file.
 pub(super) const EKSCTL: &str = "eksctl";
 /// The pod labels that change with every release of a chart.
 const RELEASE_LABELS: [&str; 2] = ["app.kubernetes.io/version", "helm.sh/chart"];
@@ -13,7 +13,7 @@ pub(super) const WORKLOADS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
 
 #[derive(Clone, Debug)]
 pub(super) struct Trees {
-    /// The side before, with the files and addresses of both sides.
+    /// The old side, with the files and resource addresses of both sides.
     base: Imported,
     pub before: Item,
     pub after: Item,
@@ -27,7 +27,7 @@ impl Trees {
         base.files.extend(after.files.iter().cloned());
         base.addresses.append(&after.addresses, offset);
         let mut trees = [before.tables.clone(), after.tables.clone()];
-        // File 0 is the scenario that is run.
+        // File 0 is the scenario being run.
         edits::relocate(&mut trees[1], &|line| Line {
             file: if line.file == 0 { 0 } else { line.file + offset },
             ..line
@@ -35,7 +35,7 @@ impl Trees {
         for (tree, side) in trees.iter_mut().zip([before, after]) {
             edits::put(tree, &[key("notes")], &[]);
             if let Some(cluster) = &side.cluster {
-                // A scenario may name an eksctl file that is not among the files.
+                // A scenario may refer to an eksctl file that is not among the input files.
                 base.files.push(cluster.path.clone());
                 edits::put(tree, &[key(EKSCTL)], &[eksctl::tree_of(&cluster.text, base.files.len() as u32)]);
             }
@@ -44,7 +44,7 @@ impl Trees {
         Trees { base, before, after: tree, after_cluster: after.cluster.clone() }
     }
 
-    /// The differences that can change a result, and those of the eksctl file that cannot.
+    /// Returns the edits that can affect a result, and the eksctl edits that cannot.
     pub fn edits(&self) -> (Vec<Edit>, Vec<Edit>) {
         let mut all = edits::between(&self.before, &self.after);
         let unselected: Vec<&str> = RELEASE_LABELS.into_iter().filter(|label| self.is_unselected(label)).collect();
@@ -53,11 +53,11 @@ impl Trees {
             [list, .., "image"] if WORKLOADS.contains(&list) => repository(&edit.before) != repository(&edit.after),
             _ => true,
         });
-        let inert = eksctl::Inert::new(&self.before, &self.after);
-        all.into_iter().partition(|edit| !inert.as_ref().is_some_and(|inert| inert.is(edit)))
+        let detector = eksctl::Inert::new(&self.before, &self.after);
+        all.into_iter().partition(|edit| !detector.as_ref().is_some_and(|detector| detector.is(edit)))
     }
 
-    /// Whether a label occurs only as a label of pods.
+    /// Whether a label occurs only as a pod label, and so in no selector.
     fn is_unselected(&self, label: &str) -> bool {
         [&self.before, &self.after].into_iter().all(|tree| {
             let workloads = WORKLOADS.into_iter().filter_map(|list| tree.list(list)).flatten();
@@ -66,18 +66,18 @@ impl Trees {
         })
     }
 
-    /// The tree before, with some edits.
+    /// Returns the old tree with the given edits applied.
     pub fn with<'e>(&self, applied: impl IntoIterator<Item = &'e Edit>) -> Item {
         let mut tree = self.before.clone();
         applied.into_iter().for_each(|edit| edits::put(&mut tree, &edit.path, &edit.after));
         tree
     }
 
-    /// The import that a tree stands for.
+    /// Converts a tree back to an import.
     pub fn imported(&self, mut tree: Item) -> Imported {
         let cluster = tree.get(EKSCTL).and_then(|config| {
-            let is_of = |side: &Item| side.get(EKSCTL).is_some_and(|own| edits::is_same("", own, config));
-            match (is_of(&self.before), is_of(&self.after)) {
+            let matches_side = |side: &Item| side.get(EKSCTL).is_some_and(|side_config| edits::is_same("", side_config, config));
+            match (matches_side(&self.before), matches_side(&self.after)) {
                 (true, _) => self.base.cluster.clone(),
                 (_, true) => self.after_cluster.clone(),
                 _ => self.base.cluster.clone().map(|file| ClusterText { text: eksctl::text_of(config), ..file }),
@@ -88,12 +88,12 @@ impl Trees {
         Imported { tables: tree, cluster, ..self.base.clone() }
     }
 
-    /// The address of the Terraform resource behind a line.
+    /// Returns the address of the Terraform resource that a line came from.
     pub fn address(&self, line: Line) -> Option<&str> {
         self.base.addresses.get(line)
     }
 
-    /// The name of a line's file, without its folders.
+    /// Returns the file name of a line, without its directory.
     pub fn file_name(&self, line: Line) -> String {
         let path = (line.file as usize).checked_sub(1).and_then(|index| self.base.files.get(index));
         path.map_or_else(String::new, |path| {
@@ -101,7 +101,7 @@ impl Trees {
         })
     }
 
-    /// `web.yaml:12`, or the file and a resource address.
+    /// Returns the source location of a line: `web.yaml:12`, or the file and a resource address.
     pub fn place(&self, line: Line) -> String {
         self.base.addresses.place(&self.file_name(line), line)
     }
@@ -111,7 +111,7 @@ pub(super) fn key(name: &str) -> Step {
     Step::Key(name.to_owned())
 }
 
-/// An image without its tag and digest.
+/// Returns an image reference without its tag and digest.
 fn repository(image: &[Item]) -> Option<&str> {
     let Node::Text(image) = &image.first()?.node else { return None };
     let image = image.split('@').next()?;

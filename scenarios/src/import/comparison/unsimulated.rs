@@ -1,5 +1,5 @@
-//! Finds the changes that could matter and that the model does not reflect. A change that is neither simulated nor listed here
-//! would pass unnoticed, so whatever is not known to be harmless is listed.
+//! Finds the changes that could matter but that the model does not reflect. A change that is neither simulated nor
+//! listed would go unnoticed, so every change not known to be harmless is listed.
 
 use super::edits::{self, Edit};
 use super::groups::{Topic, topics};
@@ -16,7 +16,7 @@ use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
 use std::collections::BTreeSet;
 
-/// The kinds that change by themselves between two snapshots.
+/// The kinds whose objects change between two snapshots without user action.
 const TRANSIENT: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "Job", "PersistentVolume"];
 /// The fields of an eksctl file that concern only descriptions, logs and logins.
 const HARMLESS_FIELDS: [&str; 5] = ["tags", "annotations", "cloudWatch", "ssh", "propagateASGTags"];
@@ -29,10 +29,10 @@ pub(super) fn of_resources(resources: &[ResourceChange], comparison: &Comparison
     let topics: BTreeSet<Topic> = comparison.edits().flat_map(topics).collect();
     let types: BTreeSet<&str> =
         topics.iter().flat_map(|it| types_of(it).iter().chain(contributing_to(it))).copied().collect();
-    let of_edits = comparison.edits().filter_map(|edit| comparison.trees.as_ref()?.address(edit.line));
-    let addresses: BTreeSet<&str> = of_edits.collect();
+    let edit_addresses = comparison.edits().filter_map(|edit| comparison.trees.as_ref()?.address(edit.line));
+    let addresses: BTreeSet<&str> = edit_addresses.collect();
     let in_transitions: BTreeSet<&String> = comparison.transitions.iter().flat_map(|it| &it.resources).collect();
-    let found = |resource: &ResourceChange| {
+    let gap_for = |resource: &ResourceChange| {
         let effect = match addresses.contains(resource.address.as_str()) || types.contains(resource.type_name.as_str())
         {
             _ if in_transitions.contains(&resource.address) => Effect::Transition,
@@ -41,10 +41,10 @@ pub(super) fn of_resources(resources: &[ResourceChange], comparison: &Comparison
         };
         reason(resource, effect).map(|reason| gap(&resource.address, format!("{}, {reason}", resource.verb())))
     };
-    resources.iter().filter_map(found).collect()
+    resources.iter().filter_map(gap_for).collect()
 }
 
-/// Where the change of a resource shows.
+/// The part of the simulation that reflects a resource change.
 #[derive(Clone, Copy, PartialEq)]
 enum Effect {
     None,
@@ -52,7 +52,7 @@ enum Effect {
     Transition,
 }
 
-/// The resource types whose values end up in the tables of others.
+/// Returns the resource types whose values end up in the tables of other resources.
 fn contributing_to(topic: &Topic) -> &'static [&'static str] {
     match topic {
         Topic::Nodes(_) => &["aws_launch_template", "aws_launch_configuration"],
@@ -63,12 +63,12 @@ fn contributing_to(topic: &Topic) -> &'static [&'static str] {
 }
 
 fn reason(resource: &ResourceChange, effect: Effect) -> Option<&'static str> {
-    let is = |parts: &[&str]| parts.iter().any(|part| resource.type_name.contains(part));
-    let is_service = is(&["_db_instance", "_rds_cluster", "_docdb_cluster", "_elasticache_", "helm_release"]);
+    let type_contains = |parts: &[&str]| parts.iter().any(|part| resource.type_name.contains(part));
+    let is_service = type_contains(&["_db_instance", "_rds_cluster", "_docdb_cluster", "_elasticache_", "helm_release"]);
     Some(match resource.action {
         // A new permission breaks nothing.
-        Action::Create if is(&["aws_iam_", "aws_eks_access_"]) => return None,
-        _ if is(&["aws_eip"]) && effect != Effect::None => return None,
+        Action::Create if type_contains(&["aws_iam_", "aws_eks_access_"]) => return None,
+        _ if type_contains(&["aws_eip"]) && effect != Effect::None => return None,
         _ if !resource.is_simulated => "and such resources are not simulated",
         _ if resource.has_unknown => "and values that are unknown until apply are assumed to stay as they are",
         _ if resource.changes_unread => "and some of the changed settings are not simulated",
@@ -78,11 +78,11 @@ fn reason(resource: &ResourceChange, effect: Effect) -> Option<&'static str> {
         _ if effect == Effect::Transition => return None,
         Action::Delete if is_service => "and nothing is assumed to need it any longer",
         Action::ReplaceCreatingFirst if is_service => "and the switch to its replacement is not simulated",
-        // A route, a rule or a launch template is back within seconds.
-        Action::Replace if !is(&["_route", "_security_group", "_launch_"]) => {
+        // A route, a rule or a launch template is recreated within seconds.
+        Action::Replace if !type_contains(&["_route", "_security_group", "_launch_"]) => {
             "and the time without it is not simulated"
         }
-        action if action != Action::Create && is(&["_security_group"]) => {
+        action if action != Action::Create && type_contains(&["_security_group"]) => {
             "and security groups are simulated only on the paths of the Kubernetes API, not for requests or DNS"
         }
         _ if effect == Effect::None => "which makes no difference to the simulated cluster",
@@ -90,7 +90,7 @@ fn reason(resource: &ResourceChange, effect: Effect) -> Option<&'static str> {
     })
 }
 
-/// The Kubernetes objects of the sides' own files.
+/// Returns the unsimulated changes to Kubernetes objects in the non-shared files.
 pub(super) fn of_objects(sides: &Sides<'_>) -> Vec<Unsimulated> {
     let [before, after] = [BEFORE, AFTER].map(|side| sides.own_objects(side));
     let mut gaps = Vec::new();
@@ -134,16 +134,16 @@ fn has_same_content(old: &Node, new: &Node) -> bool {
     })
 }
 
-/// The fields of an object that are not read and can change a result. `None` if no importer takes it.
+/// Returns the unread fields of an object that can affect a result, or `None` if no importer accepts the object.
 fn unread_fields(object: &Node) -> Option<BTreeSet<String>> {
     let (object, mut diagnostics) = (object.clone(), Diagnostics::default());
     Reading::default().take_object(1, &object).then(|| fields::report_unread(1, &object, &mut diagnostics))?;
-    let matters =
+    let relevant =
         diagnostics.unread.into_iter().filter(|(_, unread)| matches!(unread.class, Class::Warn | Class::Traffic));
-    Some(matters.map(|(path, _)| path).collect())
+    Some(relevant.map(|(path, _)| path).collect())
 }
 
-/// The fields of an eksctl file that change without an effect on the model.
+/// Returns the changes to eksctl fields that have no effect on the model.
 pub(super) fn of_eksctl(fields: &[Edit]) -> Vec<Unsimulated> {
     let others =
         fields.iter().map(Edit::parts).filter(|parts| !parts.iter().any(|part| HARMLESS_FIELDS.contains(part)));
@@ -152,7 +152,8 @@ pub(super) fn of_eksctl(fields: &[Edit]) -> Vec<Unsimulated> {
         .collect()
 }
 
-/// The changes that a shared file hides. A scenario file overrides all others, and its lists only add to theirs.
+/// Returns the changes that a shared file overrides. A scenario file takes precedence over all other files, and its
+/// lists only add to theirs.
 pub(super) fn of_overridden(sides: &Sides<'_>, comparison: &Comparison) -> Vec<Unsimulated> {
     let has_terraform = sides.own.iter().any(|side| !side.documents.is_empty());
     if has_terraform && !sides.compares_terraform() && !sides.shared.objects.is_empty() {
@@ -164,25 +165,25 @@ pub(super) fn of_overridden(sides: &Sides<'_>, comparison: &Comparison) -> Vec<U
         return Vec::new();
     }
     let Some((before, after)) = sides.import_alone(BEFORE).zip(sides.import_alone(AFTER)) else { return Vec::new() };
-    let has_effect = |own: &Edit| {
-        let is_removed = own.added_or_removed().is_some() && own.after.is_empty();
+    let has_effect = |declared: &Edit| {
+        let is_removed = declared.added_or_removed().is_some() && declared.after.is_empty();
         comparison
             .edits()
-            .any(|edit| own.path.starts_with(&edit.path) || !is_removed && edit.path.starts_with(&own.path))
+            .any(|edit| declared.path.starts_with(&edit.path) || !is_removed && edit.path.starts_with(&declared.path))
     };
     let hidden = Trees::new(&before, &after).edits().0.into_iter().filter(|edit| !has_effect(edit));
     hidden.map(|edit| gap(&edit.parts().join("."), "is changed, but a shared file overrides it")).collect()
 }
 
-/// The model has the price of a version, but neither its APIs nor the upgrade to it.
+/// Reports a Kubernetes version change. The model includes a version's price, but neither its APIs nor the upgrade.
 pub(super) fn of_version(comparison: &Comparison) -> Option<Unsimulated> {
     let is_version = |edit: &Edit| matches!(edit.parts()[..], ["cluster", "version"] | [EKSCTL, "metadata", "version"]);
     let reason = "is changed, and the upgrade of the control plane, removed APIs and the compatibility of add-ons are not simulated";
     comparison.edits().any(is_version).then(|| gap("the Kubernetes version", reason))
 }
 
-/// The importer assumes that the only endpoint of a cluster admits NAT gateways whose addresses no file has. That is true of a
-/// running cluster, but a change may end it.
+/// Reports a change that may lock nodes out of the public API endpoint. The importer assumes that a cluster's only
+/// endpoint admits NAT gateways with unknown addresses. That holds for a running cluster, but a change may break it.
 pub(super) fn of_endpoint(comparison: &Comparison) -> Option<Unsimulated> {
     let cidrs = edits::get(&comparison.trees.as_ref()?.after, &[key("network"), key("public_access_cidrs")])?;
     let is_assumed = cidrs.items().iter().any(|cidr| cidr.node == Toml::Text(NAT_GATEWAYS.to_owned()));

@@ -1,7 +1,7 @@
-//! Changes values in the text of an eksctl file, and leaves its comments, line endings and style as they are.
+//! Changes values in the text of an eksctl file, preserving its comments, line endings and style.
 //!
-//! It makes one edit at a time and parses the text again, until that says what is wanted. So an edit of an anchored value, which
-//! also changes its aliases, is followed by edits that give those their old values back.
+//! The editor makes one edit at a time and parses the text again, until it has the desired value. Editing an anchored
+//! value also changes its aliases, so later edits restore their old values.
 
 use crate::manifests::value::{Value, map};
 use crate::yaml::documents_of_part;
@@ -9,10 +9,10 @@ use granit_parser::{Event, Parser, ScalarStyle, Span, StructureStyle};
 use std::ops::Range;
 use std::path::Path;
 
-/// The most edits for one change: each of a thousand node groups may inherit the value.
+/// The maximum number of edits for one change. Each of a thousand node groups may inherit the value.
 const EDITS_MAX: usize = 1_010;
 
-/// A value as it is written, with its bytes in the text.
+/// A YAML value with its byte range in the source text.
 struct Written {
     range: Range<usize>,
     is_flow: bool,
@@ -27,38 +27,38 @@ enum Form {
     Map(Vec<(Written, Written)>),
 }
 
-/// What replaces some bytes of the text.
+/// A byte range of the text and its replacement.
 type Replacement = (Range<usize>, String);
 
 fn without_mark(text: &str) -> &str {
     text.strip_prefix('\u{feff}').unwrap_or(text)
 }
 
-/// The ClusterConfig among the documents of a text.
+/// Returns the ClusterConfig document of a text.
 pub(super) fn config(text: &str) -> Option<Value> {
     let documents = documents_of_part(Path::new(""), without_mark(text), 0).ok()?;
     documents.roots.iter().map(Value::from).find(|root| root.kind() == "ClusterConfig")
 }
 
-/// The text with its ClusterConfig changed into `wanted`; `None` if that fails.
-pub(super) fn edited(original: &str, wanted: &Value) -> Option<String> {
+/// Returns the text with its ClusterConfig changed to `desired`, or `None` if that fails.
+pub(super) fn edited(original: &str, desired: &Value) -> Option<String> {
     let mut text = without_mark(original).to_owned();
-    let mark = &original[..original.len() - text.len()];
+    let bom = &original[..original.len() - text.len()];
     for _ in 0..EDITS_MAX {
         let current = config(&text)?;
-        if is_same(&current, wanted) {
-            return Some(format!("{mark}{text}"));
+        if is_same(&current, desired) {
+            return Some(format!("{bom}{text}"));
         }
         let root = written_config(&text)?;
         let is_json = root.is_flow && text[root.range.start + 1..].trim_start().starts_with('"');
-        let (range, new) = Source { text: &text, is_json }.first_edit(&root, &current, wanted)?;
+        let (range, new) = Source { text: &text, is_json }.first_edit(&root, &current, desired)?;
         let new = if text.contains("\r\n") { new.replace('\n', "\r\n") } else { new };
         text.replace_range(range, &new);
     }
     None
 }
 
-/// Whether two values mean the same to eksctl, for which null is absent and keys have no order.
+/// Whether two values are equal for eksctl, which treats null as absent and ignores key order.
 fn is_same(this: &Value, that: &Value) -> bool {
     match (this, that) {
         (Value::Map(these), Value::Map(those)) => {
@@ -85,7 +85,7 @@ fn written_config(text: &str) -> Option<Written> {
     None
 }
 
-/// Reads the value that begins with `first`. An empty one lies at `previous_end`.
+/// Reads the value that begins with `first`. An empty value is placed at `previous_end`.
 fn read<'e>(
     text: &str,
     (first, span): (Event<'e>, Span),
@@ -100,7 +100,7 @@ fn read<'e>(
         {
             return single(previous_end..previous_end, "");
         }
-        // A block scalar ends with blank lines.
+        // The span of a block scalar includes trailing blank lines.
         Event::Scalar(scalar, ..) => return single(start..start + text[start..end].trim_end().len(), &scalar),
         Event::SequenceStart(style, ..) => (style, false),
         Event::MappingStart(style, ..) => (style, true),
@@ -140,65 +140,65 @@ impl Written {
         if let Form::Map(entries) = &self.form { entries } else { &[] }
     }
 
-    /// The index and value of a key that the mapping has itself, not by `<<`.
+    /// Returns the index and value of a key that is written in this mapping, not merged with `<<`.
     fn value_of(&self, key: &str) -> Option<(usize, &Written)> {
-        let is_key = |(own, _): &(Written, Written)| matches!(&own.form, Form::Single(text) if text == key);
+        let is_key = |(entry_key, _): &(Written, Written)| matches!(&entry_key.form, Form::Single(text) if text == key);
         self.entries().iter().position(is_key).map(|index| (index, &self.entries()[index].1))
     }
 }
 
-/// The text that is edited.
+/// The text being edited.
 struct Source<'t> {
     text: &'t str,
     is_json: bool,
 }
 
 impl Source<'_> {
-    /// An edit that brings `written`, which says `current`, closer to `wanted`.
-    fn first_edit(&self, written: &Written, current: &Value, wanted: &Value) -> Option<Replacement> {
-        match (&written.form, wanted) {
+    /// Returns one edit that brings `node`, whose value is `current`, closer to `desired`.
+    fn first_edit(&self, node: &Written, current: &Value, desired: &Value) -> Option<Replacement> {
+        match (&node.form, desired) {
             (Form::Map(entries), Value::Map(new)) if !entries.is_empty() && !new.is_empty() => {
                 let mut keys = new.iter().chain(current.entries()).map(|(key, _)| key.as_str());
-                let key = keys.find(|key| !is_same(current.get(key), wanted.get(key)))?;
-                self.edit_entry(written, key, current.get(key), wanted.get(key))
+                let key = keys.find(|key| !is_same(current.get(key), desired.get(key)))?;
+                self.edit_entry(node, key, current.get(key), desired.get(key))
             }
             (Form::List(items), Value::List(new)) if (1..=new.len()).contains(&items.len()) => {
                 match (0..items.len()).find(|index| !is_same(&current.items()[*index], &new[*index])) {
                     Some(index) => self.first_edit(&items[index], &current.items()[index], &new[index]),
-                    None => self.append(written, items.last()?, &Value::List(vec![new.get(items.len())?.clone()])),
+                    None => self.append(node, items.last()?, &Value::List(vec![new.get(items.len())?.clone()])),
                 }
             }
-            _ if written.is_flow => Some((written.range.clone(), wanted.to_flow(self.is_json))),
+            _ if node.is_flow => Some((node.range.clone(), desired.to_flow(self.is_json))),
             _ => None,
         }
     }
 
-    fn edit_entry(&self, written: &Written, key: &str, current: &Value, wanted: &Value) -> Option<Replacement> {
-        let entries = written.entries();
-        let Some((index, value)) = written.value_of(key) else {
-            return self.append(written, &entries.last()?.1, &map([(key, wanted.clone())]));
+    fn edit_entry(&self, node: &Written, key: &str, current: &Value, desired: &Value) -> Option<Replacement> {
+        let entries = node.entries();
+        let Some((index, value)) = node.value_of(key) else {
+            return self.append(node, &entries.last()?.1, &map([(key, desired.clone())]));
         };
-        if !wanted.exists() {
-            return self.remove(written, index);
+        if !desired.exists() {
+            return self.remove(node, index);
         }
         let inside = Some(value).filter(|value| !value.range.is_empty());
-        inside.and_then(|value| self.first_edit(value, current, wanted)).or_else(|| {
+        inside.and_then(|value| self.first_edit(value, current, desired)).or_else(|| {
             let start = after_colon(self.text, entries[index].0.range.end)?;
-            Some((start..value.range.end, format!(" {}", wanted.to_flow(self.is_json))))
+            Some((start..value.range.end, format!(" {}", desired.to_flow(self.is_json))))
         })
     }
 
-    /// Adds the only item or entry of `more` after `last`, the last value of a collection.
-    fn append(&self, collection: &Written, last: &Written, more: &Value) -> Option<Replacement> {
+    /// Inserts the single item or entry of `addition` after `last`, the last value of a collection.
+    fn append(&self, collection: &Written, last: &Written, addition: &Value) -> Option<Replacement> {
         if collection.is_flow {
-            let flow = more.to_flow(self.is_json);
+            let flow = addition.to_flow(self.is_json);
             return Some((last.range.end..last.range.end, format!(", {}", &flow[1..flow.len() - 1])));
         }
         let start = collection.entries().last().map_or(last, |(key, _)| key).range.start;
         let before = &self.text[self.line_start(start)..start];
-        let column = if more.entries().is_empty() { before.rfind('-')? } else { before.len() };
+        let column = if addition.entries().is_empty() { before.rfind('-')? } else { before.len() };
         let end = self.line_end(last.range.end);
-        let lines: Vec<String> = more.to_block().lines().map(|line| format!("\n{:column$}{line}", "")).collect();
+        let lines: Vec<String> = addition.to_block().lines().map(|line| format!("\n{:column$}{line}", "")).collect();
         Some((end..end, lines.concat()))
     }
 
@@ -229,20 +229,21 @@ impl Source<'_> {
 mod tests {
     use super::*;
 
-    /// Gives the first group a new maximum and two instance types in place of one, and the cluster a third zone and NAT gateways.
+    /// Applies a sample change: a new maximum and two instance types for the first group, and a third zone and NAT
+    /// gateways for the cluster.
     fn changed(text: &str) -> String {
-        let mut wanted = config(text).expect("a ClusterConfig");
-        let group = &mut wanted.list(&["groups"])[0];
+        let mut desired = config(text).expect("a ClusterConfig");
+        let group = &mut desired.list(&["groups"])[0];
         group.set(&["max"], 9);
         group.set(&["types"], Value::from_iter(["a", "b"]));
         group.remove(&["type"]);
-        wanted.list(&["zones"]).push("c".into());
-        wanted.set(&["vpc", "nat"], "HighlyAvailable");
-        edited(text, &wanted).expect(text)
+        desired.list(&["zones"]).push("c".into());
+        desired.set(&["vpc", "nat"], "HighlyAvailable");
+        edited(text, &desired).expect(text)
     }
 
     #[test]
-    fn comments_line_endings_and_block_style_stay() {
+    fn comments_line_endings_and_block_style_are_preserved() {
         let before = "\u{feff}kind: ClusterConfig # é\nvpc:\nzones:\n  - a\n  - b # second\ngroups:\n- type: m5 # old\n  max: 3 # most\n  script: |\n    run\n\n# end\n---\nkind: Other";
         let after = "\u{feff}kind: ClusterConfig # é\nvpc: {nat: HighlyAvailable}\nzones:\n  - a\n  - b # second\n  - c\ngroups:\n- max: 9 # most\n  script: |\n    run\n  types:\n  - a\n  - b\n\n# end\n---\nkind: Other";
         assert_eq!(changed(before), after);
@@ -250,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn flow_style_and_json_stay() {
+    fn flow_style_and_json_are_preserved() {
         let after = "kind: ClusterConfig\nzones: [a, \"b\", c]\ngroups: [{ max: 9, types: [a, b] }]\nvpc:\n  nat: HighlyAvailable";
         assert_eq!(changed("kind: ClusterConfig\nzones: [a, \"b\"]\ngroups: [{ max: '3', type: m5 }]"), after);
         let before = r#"{"kind": "ClusterConfig", "zones": [], "groups": [{"type": "m5"}]}"#;

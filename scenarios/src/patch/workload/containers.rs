@@ -1,4 +1,4 @@
-//! Edits of a pod's containers: resources, probes and termination.
+//! Edits the resources, probes and termination settings of a pod's containers.
 
 use super::POD_SPEC;
 use crate::manifests::value::{Value, map};
@@ -7,7 +7,7 @@ use crate::patch::secrets::holds_secret;
 use crate::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
 use crate::scenario::tree::Item;
 
-/// The keys of a workload that are edited here.
+/// The workload keys that this module handles.
 pub(super) const KEYS: [&str; 13] = [
     "containers",
     "cpu",
@@ -25,7 +25,8 @@ pub(super) const KEYS: [&str; 13] = [
 ];
 
 const HANDLERS: [&str; 4] = ["httpGet", "grpc", "tcpSocket", "exec"];
-/// The first minor version of Kubernetes in which hooks can sleep by default. Source: the feature gate PodLifecycleSleepAction.
+/// The first Kubernetes minor version with the `sleep` hook action enabled by default. Source: the feature gate
+/// PodLifecycleSleepAction.
 const SLEEP_ACTION_SINCE: u32 = 30;
 
 impl Editor<'_> {
@@ -52,7 +53,8 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// The main container gets the sleep, and so do others without a hook: a proxy in the same pod must not stop first.
+    /// Adds a preStop sleep to the main container and to every container without a hook, because a proxy in the same
+    /// pod must not stop first.
     fn edit_pre_stop(&mut self, workload: usize, main: Option<&str>, seconds: u64) -> Edit {
         let can_sleep = self.model.cluster.version.minor >= SLEEP_ACTION_SINCE;
         let spec = self.objects[workload].entry(&POD_SPEC);
@@ -74,31 +76,31 @@ impl Editor<'_> {
     }
 }
 
-/// The table of the main container, if the workload lists its containers.
+/// Returns the table of the main container, if the workload lists its containers.
 fn main_table(workload: &Item) -> Option<&Item> {
     let containers = workload.list("containers")?;
     containers.iter().find(|it| it.get("main").map(text_of) == Some("true")).or(containers.first())
 }
 
-/// The container with this name, or else the only one.
+/// Returns the container with this name, or the only container if no name is given.
 fn container<'v>(spec: &'v mut Value, name: Option<&str>) -> Edit<&'v mut Value> {
-    let is_meant = |container: &Value| name.is_none_or(|name| container.get("name").text() == name);
+    let has_name = |container: &Value| name.is_none_or(|name| container.get("name").text() == name);
     let lists = ["containers", "initContainers"];
-    let list = lists.into_iter().find(|list| spec.get(list).items().iter().any(is_meant)).ok_or(Unpatched::Unclear)?;
-    let found = spec.list(&[list]).iter_mut().find(|container| is_meant(container));
+    let list = lists.into_iter().find(|list| spec.get(list).items().iter().any(has_name)).ok_or(Unpatched::Unclear)?;
+    let found = spec.list(&[list]).iter_mut().find(|container| has_name(container));
     // A strategic merge patch finds a container by its name.
     found.filter(|container| container.get("name").exists()).ok_or(Unpatched::Unclear)
 }
 
-/// The request of the main container with which the whole pod requests `total`.
+/// Returns the main container's request that brings the pod's request to `total`.
 fn main_request(resource: &str, total: &str, workload: &Item, main: Option<&Item>) -> Edit<String> {
     let Some(main) = main else { return Ok(total.to_owned()) };
     let parse = |text: &str| if resource == "cpu" { parse_cpu(text) } else { parse_memory(text) };
     let amount = |table: &Item| table.get(resource).and_then(|item| parse(text_of(item)).ok()).unwrap_or(0);
     let others = workload.list("containers").unwrap_or_default().iter().filter(|other| !std::ptr::eq(*other, main));
     let others: u64 = others.chain(workload.get("overhead")).map(amount).sum();
-    let own = parse(total).ok().and_then(|total| total.checked_sub(others)).ok_or(Unpatched::Unclear)?;
-    Ok(if resource == "cpu" { show_cpu(own) } else { show_memory(own) })
+    let request = parse(total).ok().and_then(|total| total.checked_sub(others)).ok_or(Unpatched::Unclear)?;
+    Ok(if resource == "cpu" { show_cpu(request) } else { show_memory(request) })
 }
 
 fn edit_container(container: &mut Value, key: &[&str], target: &Target<'_>) -> Edit {
@@ -121,7 +123,7 @@ fn edit_container(container: &mut Value, key: &[&str], target: &Target<'_>) -> E
 
 fn set_limit(container: &mut Value, resource: &str, setting: &Setting<'_>) {
     let (request, limit) = (["resources", "requests", resource], ["resources", "limits", resource]);
-    // A missing request defaults to the limit, so it has to be written out to stay as it is.
+    // A missing request defaults to the limit, so write it out before the limit changes.
     match container.at(&limit).clone() {
         _ if container.at(&request).exists() => {}
         Value::Null if setting.is_null() => {}
@@ -146,9 +148,9 @@ fn edit_probe(container: &mut Value, probe: &str, key: &[&str], setting: &Settin
         _ => return Err(Unpatched::Unclear),
     };
     if !container.get(probe).exists() {
-        // Only a startup probe is new: it asks what the liveness probe asks.
-        let models = ["livenessProbe", "readinessProbe"].into_iter().filter(|_| probe == "startupProbe");
-        let mut fields = models.flat_map(|model| container.get(model).entries());
+        // Only a startup probe can be added. It copies the handler of the liveness or readiness probe.
+        let sources = ["livenessProbe", "readinessProbe"].into_iter().filter(|_| probe == "startupProbe");
+        let mut fields = sources.flat_map(|source| container.get(source).entries());
         let handler = fields.find(|(field, _)| HANDLERS.contains(&field.as_str())).ok_or(Unpatched::Unclear)?;
         let new = Value::Map(vec![handler.clone()]);
         if holds_secret(&new) {
@@ -164,29 +166,29 @@ fn is_sleep_command(hook: &Value) -> bool {
     hook.at(&["exec", "command"]).items().iter().any(|word| word.text().contains("sleep"))
 }
 
-/// A preStop hook that sleeps this long in all, and still does what `hook` does.
+/// Returns a preStop hook that sleeps for `seconds` in total and still runs the commands of `hook`.
 fn sleeping(hook: &Value, seconds: u64, can_sleep: bool) -> Edit<Value> {
     let exec = |words: Vec<&str>| map([("exec", map([("command", words.into_iter().collect())]))]);
     let command: Vec<&str> = hook.at(&["exec", "command"]).items().iter().map(Value::text).collect();
-    let is = |word: &str, program: &str| word.rsplit('/').next() == Some(program);
+    let is_program = |word: &str, program: &str| word.rsplit('/').next() == Some(program);
     let joined = command.join(" ");
     let words: Vec<&str> = joined.split(|letter: char| letter.is_whitespace() || ";&|".contains(letter)).collect();
-    let sleeps = words.windows(2).filter(|pair| is(pair[0], "sleep"));
+    let sleeps = words.windows(2).filter(|pair| is_program(pair[0], "sleep"));
     let slept = sleeps.filter_map(|pair| pair[1].trim_end_matches('s').parse().ok()).fold(0, u64::saturating_add);
-    let more = seconds.checked_sub(slept);
+    let extra = seconds.checked_sub(slept);
     let longer = match command[..] {
         [] if hook.get("sleep").exists() || !hook.exists() && can_sleep => {
             map([("sleep", map([("seconds", seconds.into())]))])
         }
         [] if !hook.exists() => exec(vec!["sleep", &seconds.to_string()]),
         [] => return Err(Unpatched::Unclear),
-        [program, _] if is(program, "sleep") => exec(vec![program, &seconds.to_string()]),
+        [program, _] if is_program(program, "sleep") => exec(vec![program, &seconds.to_string()]),
         [shell, "-c", _] if words.len() == 4 && slept > 0 => exec(vec![shell, "-c", &format!("sleep {seconds}")]),
-        [shell, "-c", script] if is(shell, "sh") || is(shell, "bash") => {
-            exec(vec![shell, "-c", &format!("sleep {}; {script}", more.ok_or(Unpatched::Unclear)?)])
+        [shell, "-c", script] if is_program(shell, "sh") || is_program(shell, "bash") => {
+            exec(vec![shell, "-c", &format!("sleep {}; {script}", extra.ok_or(Unpatched::Unclear)?)])
         }
         _ => {
-            let script = format!("sleep {}; exec \"$@\"", more.ok_or(Unpatched::Unclear)?);
+            let script = format!("sleep {}; exec \"$@\"", extra.ok_or(Unpatched::Unclear)?);
             exec([&["sh", "-c", &script, "sh"], &command[..]].concat())
         }
     };

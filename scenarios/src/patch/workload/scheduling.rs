@@ -1,4 +1,4 @@
-//! Edits of where a pod may run: tolerations, node selection, affinity and topology spread.
+//! Edits the scheduling constraints of a pod: tolerations, node selection, affinity and topology spread.
 
 use super::POD_SPEC;
 use crate::manifests::value::{Value, map};
@@ -7,7 +7,7 @@ use crate::scenario::tree::Item;
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
 
-/// The keys of a workload that are edited here.
+/// The workload keys that this module handles.
 pub(super) const KEYS: [&str; 16] = [
     "toleration_seconds",
     "evicted_after",
@@ -47,8 +47,8 @@ impl Editor<'_> {
             }
             ["timed_tolerations", index, "duration"] => {
                 let taint = nth(target.before, "timed_tolerations", index).and_then(|table| table.text("taint"));
-                let is_meant = |it: &&mut Value| it.get("tolerationSeconds").exists() && Some(&*taint_of(it)) == taint;
-                let toleration = spec.list(&["tolerations"]).iter_mut().find(is_meant).ok_or(Unpatched::Unclear)?;
+                let is_target = |it: &&mut Value| it.get("tolerationSeconds").exists() && Some(&*taint_of(it)) == taint;
+                let toleration = spec.list(&["tolerations"]).iter_mut().find(is_target).ok_or(Unpatched::Unclear)?;
                 toleration.set(&["tolerationSeconds"], setting.seconds()?);
             }
             ["tolerations"] => edit_tolerations(spec, target),
@@ -84,7 +84,7 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// A list of shorthand terms such as `100: web host`.
+    /// Edits a list of shorthand affinity terms such as `100: web host`.
     fn edit_affinity_list(&mut self, workload: usize, key: &str, target: &Target<'_>) -> Edit {
         let affinity = if key.contains("anti") { "podAntiAffinity" } else { "podAffinity" };
         let path = ["affinity", affinity, if key.starts_with("preferred") { PREFERRED } else { REQUIRED }];
@@ -135,7 +135,7 @@ fn set_eviction_delay(spec: &mut Value, seconds: u64) {
             ["", taint].contains(&it.get("key").text()) && ["", "NoExecute"].contains(&it.get("effect").text())
         };
         let is_exact = |it: &Value| it.get("key").exists() && it.get("effect").text() == "NoExecute";
-        // The first toleration that matches a taint counts.
+        // The first toleration that matches a taint takes effect.
         let first = tolerations.iter().position(matches);
         let index = first.unwrap_or(tolerations.len());
         if !first.is_some_and(|first| is_exact(&tolerations[first])) {
@@ -146,7 +146,7 @@ fn set_eviction_delay(spec: &mut Value, seconds: u64) {
     }
 }
 
-/// What a toleration matches, as a scenario writes it: `key=value`, `key` or `*`.
+/// Returns the taint that a toleration matches, in scenario notation: `key=value`, `key` or `*`.
 fn taint_of(toleration: &Value) -> String {
     match toleration.get("key").text() {
         "" => "*".to_owned(),
@@ -179,7 +179,8 @@ fn zone_skew(workload: &Item) -> Option<u64> {
     count(workload, "zone_skew").or((workload.get("spread_zones").map(text_of) == Some("true")).then_some(1))
 }
 
-/// A pod may have only one constraint with the same topology key and the same `whenUnsatisfiable`.
+/// Whether a constraint has this topology key and `whenUnsatisfiable`. Together they identify a constraint within a
+/// pod.
 fn is_constraint(constraint: &Value, topology: &str, when: &str) -> bool {
     let is_soft = constraint.get("whenUnsatisfiable").text() == "ScheduleAnyway";
     constraint.get("topologyKey").text() == topology && is_soft == (when == "ScheduleAnyway")
@@ -190,12 +191,12 @@ fn new_constraint(topology: &str, skew: u64, selector: Value) -> Value {
     map([("maxSkew", skew.into()), ("topologyKey", topology.into()), when, ("labelSelector", selector)])
 }
 
-/// The required constraint that a shorthand stands for.
+/// Edits the `DoNotSchedule` constraint that a skew shorthand represents.
 fn edit_skew(spec: &mut Value, topology: &str, skews: [Option<u64>; 2], selector: Edit<Value>) -> Edit {
-    let is_meant = |constraint: &Value| is_constraint(constraint, topology, "DoNotSchedule");
-    match (skews, spec.get(SPREAD).items().iter().position(is_meant)) {
+    let is_target = |constraint: &Value| is_constraint(constraint, topology, "DoNotSchedule");
+    match (skews, spec.get(SPREAD).items().iter().position(is_target)) {
         ([before, after], _) if before == after => {}
-        ([_, None], _) => spec.retain(&[SPREAD], |constraint| !is_meant(constraint)),
+        ([_, None], _) => spec.retain(&[SPREAD], |constraint| !is_target(constraint)),
         ([_, Some(skew)], None) => spec.list(&[SPREAD]).push(new_constraint(topology, skew, selector?)),
         ([Some(_), Some(skew)], Some(index)) => spec.list(&[SPREAD])[index].set(&["maxSkew"], skew),
         ([None, Some(_)], Some(_)) => return Err(Unpatched::Unclear),
@@ -207,7 +208,7 @@ fn edit_constraint(spec: &mut Value, index: &str, key: &str, target: &Target<'_>
     let setting = target.setting;
     let constraints = spec.list(&[SPREAD]);
     let Some(table) = nth(target.before, "topology_spread", index) else {
-        // The index after the last one adds a constraint, whose topology key comes first.
+        // An index past the end adds a constraint. Its topology key must be set first.
         let topology = Some(setting.value).filter(|_| key == "topology_key").ok_or(Unpatched::Unclear)?;
         constraints.push(new_constraint(topology, 1, selector?));
         return Ok(());
@@ -215,7 +216,7 @@ fn edit_constraint(spec: &mut Value, index: &str, key: &str, target: &Target<'_>
     let [topology, when] = ["topology_key", "when_unsatisfiable"].map(|key| table.text(key).unwrap_or_default());
     let constraint = constraints.iter_mut().rfind(|it| is_constraint(it, topology, when)).ok_or(Unpatched::Unclear)?;
     let field = match key {
-        // Without these keys a scenario's constraint counts the workload's own pods.
+        // Without these keys, a scenario's constraint selects the workload's own pods.
         "selector" | "selector_expressions" | "selects_nothing" if setting.is_null() => {
             constraint.set(&["labelSelector"], selector?);
             return Ok(());
@@ -243,14 +244,14 @@ fn relax_term(spec: &mut Value, index: &str, target: &Target<'_>) -> Edit {
     let kind =
         |table: &Item| ["anti", "topology_key", "weight"].map(|key| table.get(key).map(|it| text_of(it).to_owned()));
     let tables = target.before.list("pod_affinity_terms").unwrap_or_default();
-    let alike: Vec<&Item> = tables.iter().filter(|other| kind(other) == kind(table)).collect();
+    let same_kind: Vec<&Item> = tables.iter().filter(|other| kind(other) == kind(table)).collect();
     let affinity =
         spec.entry(&["affinity", if table.get("anti").is_some() { "podAntiAffinity" } else { "podAffinity" }]);
     let has_topology = |(_, term): &(usize, &Value)| table.text("topology_key") == Some(term.get("topologyKey").text());
     let terms: Vec<(usize, &Value)> = affinity.get(REQUIRED).items().iter().enumerate().filter(has_topology).collect();
-    // Terms that the import wrote as shorthand have no table. Without any such, the order is the same.
-    let place = alike.iter().position(|other| std::ptr::eq(*other, table)).filter(|_| terms.len() == alike.len());
-    let term = terms[place.ok_or(Unpatched::Unclear)?].1.clone();
+    // Terms imported as shorthand have no table. If there are none, tables and terms are in the same order.
+    let position = same_kind.iter().position(|other| std::ptr::eq(*other, table)).filter(|_| terms.len() == same_kind.len());
+    let term = terms[position.ok_or(Unpatched::Unclear)?].1.clone();
     affinity.retain(&[REQUIRED], |other| *other != term);
     affinity.list(&[PREFERRED]).push(weighted(target.setting.count()?, term));
     Ok(())

@@ -257,9 +257,9 @@ impl Inventory {
                 let has_label = |workload: &Workload, key: &str| {
                     workload.table.get("labels").and_then(|labels| labels.text(key)) == selector.text(key)
                 };
-                let is_selected = |own: &Workload| {
-                    (own.list, &*own.namespace) == (DEPLOYMENTS, namespace)
-                        && selector.entries().iter().all(|entry| has_label(own, &entry.key))
+                let is_selected = |candidate: &Workload| {
+                    (candidate.list, &*candidate.namespace) == (DEPLOYMENTS, namespace)
+                        && selector.entries().iter().all(|entry| has_label(candidate, &entry.key))
                 };
                 (0..self.workloads.len()).filter(|index| is_selected(&self.workloads[*index])).collect()
             }

@@ -237,15 +237,15 @@ proptest! {
 
     #[test]
     fn any_numbers_in_a_snapshot_give_finite_metrics(numbers in prop::collection::vec("0|1e-300|1e18|1e999|-1|NaN|0\\.5|7", 9)) {
-        let odd = |subject: &str, at: usize| {
+        let odd_samples = |subject: &str, at: usize| {
             let mut row = row(subject, 1.0);
             (row["mean"], row["coverage"]) = (json!(numbers[at]), json!(numbers[at + 1]));
             row["buckets"] = json!(format!("{}:{} +Inf:{}", numbers[at], numbers[at + 1], numbers[at + 2]));
             json!([row])
         };
-        let mut queries = vec![("istio-edges", "requests", odd("web>db", 3)), ("cadvisor", "cpu", odd("web", 6))];
+        let mut queries = vec![("istio-edges", "requests", odd_samples("web>db", 3)), ("cadvisor", "cpu", odd_samples("web", 6))];
         for (at, measure) in ["requests", "errors", "latencyBuckets", "latencySum", "latencyCount"].into_iter().enumerate() {
-            queries.extend(["istio", "api-server"].map(|source| (source, measure, odd("web", at))));
+            queries.extend(["istio", "api-server"].map(|source| (source, measure, odd_samples("web", at))));
         }
         let shown = format!("{:?}", read(&[&snapshot(&queries)]));
         prop_assert!(!shown.contains("NaN") && !shown.contains("inf"), "{shown}");

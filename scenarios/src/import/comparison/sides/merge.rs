@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The fields that identify the items of a list, such as routes, associations, tags, taints and variables.
 const ITEM_KEYS: [&str; 6] = ["DestinationCidrBlock", "SubnetId", "DBInstanceIdentifier", "Key", "key", "name"];
 
-/// Whether two values say the same, in any order of keys and of plain items.
+/// Whether two values are equal, ignoring the order of keys and of scalar list items.
 pub(in crate::import::comparison) fn is_same(this: &Node, that: &Node) -> bool {
     match (&this.value, &that.value) {
         (Value::Map(_), Value::Map(_)) => keys([this, that]).all(|key| are_same(this.peek(key), that.peek(key))),
@@ -40,41 +40,42 @@ pub(super) fn items(list: Option<&Node>) -> &[Node] {
     if let Some(Value::List(items)) = list.map(|list| &list.value) { items } else { &[] }
 }
 
-/// The observed object, with the values of `own` wherever these differ from those of `other`.
-pub(super) fn merged(observed: &Node, own: &Node, other: &Node) -> Node {
+/// Returns the observed object with the values of `this` wherever they differ from those of `other`.
+pub(super) fn merged(observed: &Node, this: &Node, other: &Node) -> Node {
     let mut merged = observed.clone();
-    merge_map(&mut merged, Some(own), Some(other));
+    merge_map(&mut merged, Some(this), Some(other));
     merged
 }
 
-pub(super) fn merge_map(observed: &mut Node, own: Option<&Node>, other: Option<&Node>) {
+pub(super) fn merge_map(observed: &mut Node, this: Option<&Node>, other: Option<&Node>) {
     let line = observed.line;
     let Value::Map(entries) = &mut observed.value else { return };
-    for key in keys(own.into_iter().chain(other)) {
-        let (own, other) = (own.and_then(|it| it.peek(key)), other.and_then(|it| it.peek(key)));
-        if are_same(own, other) {
+    for key in keys(this.into_iter().chain(other)) {
+        let (this, other) = (this.and_then(|it| it.peek(key)), other.and_then(|it| it.peek(key)));
+        if are_same(this, other) {
             continue;
         }
         let at = entries.iter().position(|entry| entry.key == key);
         let old = at.map(|at| entries.remove(at).node);
-        entries.extend(merge_value(key, old, own, other).map(|node| Entry { key: key.to_owned(), line, node }));
+        entries.extend(merge_value(key, old, this, other).map(|node| Entry { key: key.to_owned(), line, node }));
     }
 }
 
-fn merge_value(key: &str, observed: Option<Node>, own: Option<&Node>, other: Option<&Node>) -> Option<Node> {
-    let Some(mut observed) = observed else { return own.cloned() };
-    let (own_items, other_items) = (items(own), items(other));
-    match (&mut observed.value, own_items, other_items) {
-        (Value::Map(_), ..) => merge_map(&mut observed, own, other),
-        // A chart's container has another name than the one that is rebuilt from its values, and a response has one item.
-        (Value::List(list), [own], [other]) if !list.is_empty() && (key == "containers" || is_response(key)) => {
-            let at = list.iter().position(|item| item_key(item) == item_key(own)).unwrap_or(0);
-            merge_map(&mut list[at], Some(own), Some(other));
+fn merge_value(key: &str, observed: Option<Node>, this: Option<&Node>, other: Option<&Node>) -> Option<Node> {
+    let Some(mut observed) = observed else { return this.cloned() };
+    let (this_items, other_items) = (items(this), items(other));
+    match (&mut observed.value, this_items, other_items) {
+        (Value::Map(_), ..) => merge_map(&mut observed, this, other),
+        // Match by position as a fallback: a container rebuilt from Helm values is named differently from the chart's,
+        // and a response has only one item.
+        (Value::List(list), [this], [other]) if !list.is_empty() && (key == "containers" || is_response(key)) => {
+            let at = list.iter().position(|item| item_key(item) == item_key(this)).unwrap_or(0);
+            merge_map(&mut list[at], Some(this), Some(other));
         }
-        (Value::List(list), ..) if own_items.iter().chain(other_items).all(|item| item_key(item).is_some()) => {
-            merge_items(list, own_items, other_items);
+        (Value::List(list), ..) if this_items.iter().chain(other_items).all(|item| item_key(item).is_some()) => {
+            merge_items(list, this_items, other_items);
         }
-        _ => return own.cloned(),
+        _ => return this.cloned(),
     }
     Some(observed)
 }
@@ -87,24 +88,25 @@ fn item_key(item: &Node) -> Option<&str> {
     ITEM_KEYS.iter().find_map(|key| text_in(item, &[key]))
 }
 
-fn merge_items(observed: &mut Vec<Node>, own: &[Node], other: &[Node]) {
+fn merge_items(observed: &mut Vec<Node>, this: &[Node], other: &[Node]) {
     let only_in = |these: &[Node], those: &[Node]| -> BTreeSet<Option<String>> {
         let only = these.iter().filter(|item| !those.iter().any(|it| is_same(item, it)));
         only.map(|item| item_key(item).map(str::to_owned)).collect()
     };
-    let changed: BTreeSet<Option<String>> = &only_in(own, other) | &only_in(other, own);
+    let changed: BTreeSet<Option<String>> = &only_in(this, other) | &only_in(other, this);
     let is_changed = |item: &Node| changed.contains(&item_key(item).map(str::to_owned));
     observed.retain(|item| !is_changed(item));
-    observed.extend(own.iter().filter(|item| is_changed(item)).cloned());
+    observed.extend(this.iter().filter(|item| is_changed(item)).cloned());
 }
 
-/// A route table of another root module is known only by its routes. A side without these routes still has the table.
+/// Adds an empty copy of each external route table to the side that lacks it. A route table of another root module is
+/// known only through its routes, but still exists without them.
 pub(super) fn add_emptied_route_tables(sides: &mut [BTreeMap<Identity, Declared>; 2]) {
     for side in [0, 1] {
-        let is_of_route = |(identity, declared): &(&Identity, &Declared)| {
+        let is_from_route = |(identity, declared): &(&Identity, &Declared)| {
             identity.0 == "RouteTables" && declared.address.split('.').any(|part| part == "aws_route")
         };
-        let partial: Vec<_> = sides[side].iter().filter(is_of_route).map(|(id, it)| (id.clone(), it.clone())).collect();
+        let partial: Vec<_> = sides[side].iter().filter(is_from_route).map(|(id, it)| (id.clone(), it.clone())).collect();
         for (identity, mut declared) in partial {
             if let Some(Value::List(tables)) = child(&mut declared.object, "RouteTables").map(|it| &mut it.value) {
                 let routes = tables.iter_mut().filter_map(|table| child(table, "Routes"));

@@ -1,5 +1,5 @@
-//! Applies the change of a node group to its observed nodes. The importer takes a group's instance types, zones, labels and size
-//! from these.
+//! Applies a node group change to the group's observed nodes, from which the importer derives its instance types,
+//! zones, labels and size.
 
 use super::merge::{self, are_same, items};
 use super::objects::drop_group_nodes;
@@ -14,11 +14,11 @@ use serde_json::json;
 use sim_eks::objects::ZONE_LABEL;
 use std::collections::BTreeMap;
 
-/// The fields that running nodes cannot follow.
+/// The node group fields that cannot change on running instances.
 const OF_INSTANCES: [&str; 6] =
     ["instanceTypes", "capacityType", "instancesDistribution", "subnets", "availabilityZones", "maxPods"];
 
-/// The group of each observed node, by the node's name. No label ties a node to an Auto Scaling group.
+/// Maps the name of each observed node to its node group. No label ties a node to an Auto Scaling group.
 pub(in crate::import::comparison) type Members = BTreeMap<String, String>;
 
 pub(super) fn members(imported: &Imported) -> Members {
@@ -33,7 +33,7 @@ pub(super) fn members(imported: &Imported) -> Members {
     members
 }
 
-/// The node group of a Node, and `None` for any other object.
+/// Returns the node group of a Node, or `None` for any other object.
 pub(super) fn group_of<'a>(object: &'a Node, members: &'a Members) -> Option<&'a str> {
     let name = text_in(object, &["metadata", "name"]).filter(|_| text_in(object, &["kind"]) == Some("Node"))?;
     let label = |key: &str| text_in(object, &["metadata", "labels", key]);
@@ -41,7 +41,7 @@ pub(super) fn group_of<'a>(object: &'a Node, members: &'a Members) -> Option<&'a
     labeled.or_else(|| members.get(name).map(String::as_str))
 }
 
-/// Makes the nodes of a group those that it has after its change.
+/// Updates or removes the observed nodes of a group to match its new definition.
 pub(super) fn follow(objects: &mut Objects, group: &str, declared: [&Declared; 2], members: &Members) {
     let [old, new] = declared.map(|declared| declared.object.peek("nodegroup").unwrap_or(&declared.object));
     if OF_INSTANCES.iter().any(|key| !are_same(old.peek(key), new.peek(key))) {
@@ -53,12 +53,12 @@ pub(super) fn follow(objects: &mut Objects, group: &str, declared: [&Declared; 2
     }
     let size = |group: &Node, key: &str| text_in(group, &["scalingConfig", key])?.parse::<usize>().ok();
     let changed = |key: &str| size(new, key).filter(|_| size(old, key) != size(new, key));
-    if let Some(most) = changed("desiredSize").into_iter().chain(changed("maxSize")).min() {
-        scale_in(objects, group, most, members);
+    if let Some(max_nodes) = changed("desiredSize").into_iter().chain(changed("maxSize")).min() {
+        scale_in(objects, group, max_nodes, members);
     }
 }
 
-/// The labels and taints of a group, as a Node has them.
+/// Converts the labels and taints of a node group to a partial Node object.
 fn as_part_of_node(group: &Node) -> Node {
     let labels = group.peek("labels").map_or(&[][..], Node::peek_entries);
     let labels: BTreeMap<&String, Option<&str>> = labels.iter().map(|it| (&it.key, it.node.text())).collect();
@@ -70,8 +70,9 @@ fn as_part_of_node(group: &Node) -> Node {
     node_of(&json!({ "metadata": { "labels": labels }, "spec": { "taints": taints } }))
 }
 
-/// Keeps `most` nodes, as an Auto Scaling group does: it takes each node from the zone that has the most.
-fn scale_in(objects: &mut Objects, group: &str, most: usize, members: &Members) {
+/// Scales a group in to `max_nodes`. Like an Auto Scaling group, it removes each node from the zone with the most
+/// nodes.
+fn scale_in(objects: &mut Objects, group: &str, max_nodes: usize, members: &Members) {
     let mut in_zone: BTreeMap<Option<&str>, usize> = BTreeMap::new();
     let mut ranked = Vec::new();
     for (index, (_, node)) in objects.iter().enumerate().filter(|(_, (_, it))| group_of(it, members) == Some(group)) {
@@ -81,7 +82,7 @@ fn scale_in(objects: &mut Objects, group: &str, most: usize, members: &Members) 
     }
     ranked.sort_unstable();
     let mut is_kept = vec![true; objects.len()];
-    ranked.into_iter().skip(most).for_each(|(_, index)| is_kept[index] = false);
+    ranked.into_iter().skip(max_nodes).for_each(|(_, index)| is_kept[index] = false);
     let mut is_kept = is_kept.into_iter();
     objects.retain(|_| is_kept.next().unwrap_or(true));
 }

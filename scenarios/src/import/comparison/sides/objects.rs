@@ -1,4 +1,4 @@
-//! Finds and removes observed objects, with all that exists only because of them.
+//! Finds and removes observed objects and their dependents.
 
 use super::merge::items;
 use super::nodes::{Members, group_of};
@@ -7,9 +7,9 @@ use crate::import::terraform::{Identity, identities, is_workload, text_in};
 use crate::yaml::{Entry, Node, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The kind of a Kubernetes object, or the key of a response.
+/// Whether `object` is a Kubernetes object of this kind, or an AWS CLI response with this key.
 fn is_kind(object: &Node, kind: &str) -> bool {
-    text_in(object, &["kind"]).map_or_else(|| object.peek(kind).is_some(), |own| own == kind)
+    text_in(object, &["kind"]).map_or_else(|| object.peek(kind).is_some(), |actual| actual == kind)
 }
 
 pub(super) fn has_kind(objects: &Objects, kind: &str) -> bool {
@@ -33,7 +33,7 @@ pub(in crate::import::comparison) fn drop_group_nodes(objects: &mut Objects, gro
     objects.retain(|(_, object)| group_of(object, members) != Some(group));
 }
 
-/// The running workload that would replace the configuration of an add-on.
+/// Returns the running workload that would override the configuration of an add-on.
 pub(super) fn configured_by((kind, name): &Identity) -> Option<Identity> {
     let (kind, name) = match (kind.as_str(), name.as_str()) {
         ("addon", "coredns") => ("Deployment", "kube-system/coredns"),
@@ -43,7 +43,7 @@ pub(super) fn configured_by((kind, name): &Identity) -> Option<Identity> {
     Some((kind.to_owned(), name.to_owned()))
 }
 
-/// Removes some objects and returns them. An item of a response becomes a response of its own.
+/// Removes the chosen objects and returns them. An item of a response is returned as a single-item response.
 pub(super) fn take_out(objects: &mut Objects, chosen: &BTreeSet<Identity>) -> BTreeMap<Identity, Node> {
     let mut taken = BTreeMap::new();
     let mut take = |object: &Node| {
@@ -69,7 +69,8 @@ pub(super) fn take_out(objects: &mut Objects, chosen: &BTreeSet<Identity>) -> BT
     taken
 }
 
-/// Removes some objects with their ReplicaSets, Jobs, pods and nodes. The importer would infer them from these again.
+/// Removes objects along with their ReplicaSets, Jobs, pods and nodes, from which the importer would otherwise infer
+/// them again.
 pub(super) fn remove(objects: &mut Objects, removed: &BTreeSet<Identity>) {
     if !removed.is_empty() {
         take_out(objects, removed);
@@ -87,13 +88,13 @@ fn owners(object: &Node) -> Vec<Identity> {
         let Some((kind, name)) = text_in(owner, &["kind"]).zip(text_in(owner, &["name"])) else { continue };
         owners.push((kind, format!("{namespace}/{name}")));
         // The name of a ReplicaSet or of a CronJob's Job is that of its owner with a suffix.
-        let above: &[&str] = match kind {
+        let parent_kinds: &[&str] = match kind {
             "ReplicaSet" => &["Deployment", "Rollout"],
             "Job" => &["CronJob"],
             _ => &[],
         };
         let stem = name.rsplit_once('-').map_or(name, |(stem, _)| stem);
-        owners.extend(above.iter().map(|kind| (*kind, format!("{namespace}/{stem}"))));
+        owners.extend(parent_kinds.iter().map(|kind| (*kind, format!("{namespace}/{stem}"))));
     }
     owners.into_iter().map(|(kind, name)| (kind.to_owned(), name)).collect()
 }

@@ -1,4 +1,4 @@
-//! Node groups that are deleted, replaced or updated.
+//! Transitions for node groups that are deleted, replaced or updated.
 //!
 //! The run starts with the old groups, and with the new ones at size 0. To delete a managed node group, EKS scales it to 0, drains
 //! all its nodes at once, and terminates them after a few minutes even if pods remain. An Auto Scaling group drains nothing.
@@ -14,17 +14,17 @@ use crate::scenario::tree::{Item, Node};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Cluster, NodeGroup};
 
-/// When the apply starts, in seconds.
+/// The start time of the apply, in seconds.
 const START_S: u32 = 120;
-/// Assumed: how long EKS drains the nodes of a group that it deletes.
+/// Assumed: the time for which EKS drains the nodes of a deleted group, in seconds.
 const DRAIN_S: u32 = 240;
-/// Assumed: from the start of a deletion until it ends.
+/// Assumed: the duration of a deletion, in seconds.
 const DELETION_S: u32 = 270;
-/// Assumed: from the start of a creation until instances launch, and until Terraform continues.
+/// Assumed: the seconds from the start of a creation until instances launch, and until Terraform continues.
 const LAUNCH_S: u32 = 30;
 const CREATION_S: u32 = 180;
 
-/// A group that goes, one that comes, or both.
+/// A deleted node group, a created one, or a replacement of one by the other.
 struct Swap<'a> {
     old: Option<&'a NodeGroup>,
     new: Option<&'a NodeGroup>,
@@ -50,10 +50,10 @@ fn swaps<'a>(context: &'a Context<'_>) -> Vec<Swap<'a>> {
     }
     let swap = |old, new, action| Swap { old, new, action, is_planned: false, address: None };
     let is_eksctl = context.trees.before.get(EKSCTL).is_some();
-    let of_old = before.node_groups.iter().filter(|old| old.pool.is_none()).filter_map(|old| {
+    let removed = before.node_groups.iter().filter(|old| old.pool.is_none()).filter_map(|old| {
         match named(after, Some(&old.name)) {
             None => Some(swap(Some(old), None, Action::Delete)),
-            // eksctl cannot change these, and two groups cannot have the same name.
+            // eksctl cannot update these fields, and two groups cannot have the same name.
             Some(new) if is_eksctl && (&old.offerings, &old.zones) != (&new.offerings, &new.zones) => {
                 Some(swap(Some(old), Some(new), Action::Replace))
             }
@@ -61,10 +61,10 @@ fn swaps<'a>(context: &'a Context<'_>) -> Vec<Swap<'a>> {
         }
     });
     let created = after.node_groups.iter().filter(|new| new.pool.is_none() && named(before, Some(&new.name)).is_none());
-    of_old.chain(created.map(|new| swap(None, Some(new), Action::Create))).collect()
+    removed.chain(created.map(|new| swap(None, Some(new), Action::Create))).collect()
 }
 
-/// The groups that are deleted, with those that take their place.
+/// Returns the transition in which node groups are deleted and their replacements are created.
 pub(super) fn replacement(context: &Context<'_>) -> Option<Transition> {
     let mut swaps = swaps(context);
     swaps.sort_by_key(|swap| (swap.action != Action::Replace, swap.action));
@@ -72,12 +72,12 @@ pub(super) fn replacement(context: &Context<'_>) -> Option<Transition> {
     let has_new = swaps.iter().any(|swap| swap.action == Action::Create);
     let name = &first.old?.name;
     let (title, advice) = wording(first, has_new);
-    let is_meant = |name: &String| swaps.iter().flat_map(|it| [it.old, it.new]).flatten().any(|it| it.name == *name);
-    let (causes, others) = context.split(|topic| matches!(topic, Topic::Nodes(name) if is_meant(name)));
+    let is_swapped = |name: &String| swaps.iter().flat_map(|it| [it.old, it.new]).flatten().any(|it| it.name == *name);
+    let (causes, others) = context.split(|topic| matches!(topic, Topic::Nodes(name) if is_swapped(name)));
     let mut tree = context.trees.with(others);
     let names: Vec<Option<String>> = swaps.iter().map(|swap| add_empty(context, &mut tree, swap.new?)).collect();
-    let of_address = first.address.map(|address| format!("{address} is replaced"));
-    let cause = causes.first().map(|cause| (*cause).to_owned()).or(of_address)?;
+    let address_cause = first.address.map(|address| format!("{address} is replaced"));
+    let cause = causes.first().map(|cause| (*cause).to_owned()).or(address_cause)?;
     let assumption = format!(
         "a node group is assumed to drain for at most {}m, to take {DELETION_S}s to delete, and to launch its nodes {LAUNCH_S}s after \
          its creation starts{}",
@@ -96,7 +96,7 @@ pub(super) fn replacement(context: &Context<'_>) -> Option<Transition> {
     })
 }
 
-/// What happens to a group, and advice if there is a safer way.
+/// Returns the title of a swap, and advice if there is a safer procedure.
 fn wording(swap: &Swap<'_>, has_new: bool) -> (&'static str, Option<&'static str>) {
     match (swap.action, swap.is_planned) {
         (Action::Replace, true) => (
@@ -118,7 +118,7 @@ fn wording(swap: &Swap<'_>, has_new: bool) -> (&'static str, Option<&'static str
     }
 }
 
-/// `names` are those of the new groups in the run.
+/// Returns the scaling steps of the swaps. `names` are the names of the new groups in the run.
 fn steps(swaps: &[Swap<'_>], names: &[Option<String>], creates_first: bool) -> Steps {
     let scale = |name: &str, [min, desired, max]: [u32; 3], at_s: u32| {
         let sizes = format!("min = {min}, desired = {desired}, max = {max}");
@@ -142,7 +142,7 @@ fn steps(swaps: &[Swap<'_>], names: &[Option<String>], creates_first: bool) -> S
     Steps { faults: Vec::new(), changes: changes.into_iter().map(|(_, keys)| keys).collect() }
 }
 
-/// Adds a group of the side after with no nodes, and returns its name there.
+/// Adds a node group of the new side to `tree` at size 0, and returns the name it gets there.
 fn add_empty(context: &Context<'_>, tree: &mut Item, group: &NodeGroup) -> Option<String> {
     let lists = [["cluster", "node_groups"], [EKSCTL, "managedNodeGroups"], [EKSCTL, "nodeGroups"]];
     let path = |list: [&str; 2], name: &str| [key(list[0]), key(list[1]), Step::Item(name.to_owned())];
@@ -156,9 +156,9 @@ fn add_empty(context: &Context<'_>, tree: &mut Item, group: &NodeGroup) -> Optio
         _ => [("min", 0), ("desired", 0), ("max", 0)],
     };
     let line = table.line;
-    let values = sizes.into_iter().map(|(own, size)| (own, Node::Integer(size.to_string())));
-    for (own, node) in values.chain([("name", Node::Text(name.clone()))]) {
-        edits::put(&mut table, &[key(own)], &[Item { line, node }]);
+    let values = sizes.into_iter().map(|(field, size)| (field, Node::Integer(size.to_string())));
+    for (field, node) in values.chain([("name", Node::Text(name.clone()))]) {
+        edits::put(&mut table, &[key(field)], &[Item { line, node }]);
     }
     edits::put(tree, &path(list, &name), &[table]);
     for list in ["subnets", "security_groups"] {
@@ -167,13 +167,13 @@ fn add_empty(context: &Context<'_>, tree: &mut Item, group: &NodeGroup) -> Optio
     Some(name)
 }
 
-/// Lists a new group under its name in the run, wherever the side after lists it under its own.
-fn join_users(context: &Context<'_>, tree: &mut Item, list: &str, [own, in_run]: [&String; 2]) {
+/// Adds a new group, under its name in the run, to each subnet or security group that lists it on the new side.
+fn join_users(context: &Context<'_>, tree: &mut Item, list: &str, [declared, in_run]: [&String; 2]) {
     let tables = edits::get(&context.trees.after, &[key("network"), key(list)]).map_or(&[][..], Item::items);
-    let lists_it = |table: &&Item| {
-        table.list("node_groups").unwrap_or_default().iter().any(|it| it.node == Node::Text(own.clone()))
+    let lists_group = |table: &&Item| {
+        table.list("node_groups").unwrap_or_default().iter().any(|it| it.node == Node::Text(declared.clone()))
     };
-    for table in tables.iter().filter(lists_it) {
+    for table in tables.iter().filter(lists_group) {
         let path = [key("network"), key(list), Step::Item(edits::id_of(table).unwrap_or_default()), key("node_groups")];
         let mut users = edits::get(tree, &path).map_or(&[][..], Item::items).to_vec();
         users.push(Item { line: table.line, node: Node::Text(in_run.clone()) });
@@ -181,7 +181,7 @@ fn join_users(context: &Context<'_>, tree: &mut Item, list: &str, [own, in_run]:
     }
 }
 
-/// The managed node groups whose nodes EKS replaces one by one.
+/// Returns the transition in which EKS replaces the nodes of managed node groups one by one.
 pub(super) fn update(context: &Context<'_>) -> Option<Transition> {
     let updated = context.resources.iter().filter(|change| change.new_nodes == NewNodes::Yes).filter_map(|change| {
         let group = named(&context.before.cluster, context.sides.name_of(BEFORE, "nodegroup", &change.address))?;
