@@ -36,7 +36,7 @@ use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::addresses::Addresses;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
-pub(super) use changes::{NewNodes, ResourceChange, compare, leave_to_sides};
+pub(super) use changes::{NewNodes, ResourceChange, Verb, compare, leave_to_sides};
 pub(super) use formats::{BINARY_PLAN, SOURCE, is_source, near_miss};
 use inventory::Inventory;
 use observed::Observed;

@@ -5,7 +5,7 @@ use super::edits::{Edit, Step};
 use super::groups::{Topic, topics};
 use super::sides::{AFTER, BEFORE, Sides};
 use super::trees::{EKSCTL, Trees, WORKLOADS};
-use crate::import::terraform::{Action, ResourceChange};
+use crate::import::terraform::{Action, ResourceChange, Verb};
 use crate::problem::shortened;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::internal::{ListStyle, short_list};
@@ -52,13 +52,14 @@ pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceC
         (is_derived(edit), !(is_deleted && matches!(topic, Topic::Nodes(_))), topic, rank)
     });
     let has_primary = edits.iter().any(|edit| !is_derived(edit));
-    let (mut details, mut diagnostics, mut subjects) = (Vec::new(), Vec::new(), Vec::<(String, Vec<Phrase>)>::new());
+    let (mut details, mut described) = (Vec::new(), Vec::new());
+    let mut subjects: Vec<(String, Vec<Phrase>)> = Vec::new();
     for edit in edits.iter().filter(|edit| !has_primary || !is_derived(edit)) {
         let topic = topics(edit).remove(0);
-        let of_resources = if diagnostics.contains(&topic) { continue } else { of_resources(&topic, resources) };
-        if !of_resources.is_empty() {
-            details.extend(of_resources);
-            diagnostics.push(topic);
+        let sentences = if described.contains(&topic) { continue } else { resource_sentences(&topic, resources) };
+        if !sentences.is_empty() {
+            details.extend(sentences);
+            described.push(topic);
             continue;
         }
         let (subject, phrase) = describe(trees, edit);
@@ -67,17 +68,18 @@ pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceC
             None => subjects.push((subject, vec![phrase])),
         }
     }
-    let of_tables = subjects.into_iter().map(|(subject, phrases)| sentence(&subject, phrases, resources));
+    let table_sentences = subjects.into_iter().map(|(subject, phrases)| sentence(&subject, phrases, resources));
     let first = topics(&edits[0]).remove(0);
-    let at = if diagnostics.first() == Some(&first) { details.len() } else { 0 };
-    details.splice(at..at, of_tables);
+    let at = if described.first() == Some(&first) { details.len() } else { 0 };
+    details.splice(at..at, table_sentences);
     let summary = match (&details[..], &first) {
         (_, Topic::Source) => "the cluster is described by another kind of file".to_owned(),
-        ([old, new, ..], Topic::Nodes(_)) if old.ends_with(" is deleted") && new.ends_with(" is created") => {
-            format!("{old} and {new}")
+        ([old, new, ..], Topic::Nodes(_)) if (old.verb, new.verb) == (Some(Verb::Deleted), Some(Verb::Created)) => {
+            format!("{} and {}", old.text, new.text)
         }
-        _ => details[0].clone(),
+        _ => details[0].text.clone(),
     };
+    let details = details.into_iter().map(|sentence| sentence.text).collect();
     Change { summary, place: trees.place(edits[0].line), details, edits }
 }
 
@@ -95,47 +97,62 @@ fn is_derived(edit: &Edit) -> bool {
 }
 
 /// Returns one sentence per resource type and action, such as `a and b are deleted`.
-fn of_resources(topic: &Topic, resources: &[ResourceChange]) -> Vec<String> {
+fn resource_sentences(topic: &Topic, resources: &[ResourceChange]) -> Vec<Sentence> {
     let mut sentences = Vec::new();
     for type_name in types_of(topic) {
-        let own: Vec<&ResourceChange> =
+        let changed: Vec<&ResourceChange> =
             resources.iter().filter(|it| it.type_name == *type_name && it.is_simulated).collect();
-        for alike in own.chunk_by(|a, b| a.verb() == b.verb()) {
-            let addresses: Vec<&str> = alike.iter().map(|resource| resource.address.as_str()).collect();
-            let plural = alike[0].verb().replacen("is", "are", 1);
+        for run in changed.chunk_by(|a, b| a.verb() == b.verb()) {
+            let addresses: Vec<&str> = run.iter().map(|resource| resource.address.as_str()).collect();
+            let verb = run[0].verb();
+            let plural = |subjects: String| Sentence { text: format!("{subjects} are {}", verb.participle()), verb: None };
             sentences.push(match addresses[..] {
-                [one] => format!("{one} {}", alike[0].verb()),
-                [first, second] => format!("{first} and {second} {plural}"),
-                _ => format!("{} {plural}", short_list(&addresses, 2, ListStyle::Commas)),
+                [one] => Sentence::whole(one, verb),
+                [first, second] => plural(format!("{first} and {second}")),
+                _ => plural(short_list(&addresses, 2, ListStyle::Commas)),
             });
         }
     }
     sentences
 }
 
+/// One line of a change's details.
+struct Sentence {
+    text: String,
+    /// The verb, if the sentence is about one whole object.
+    verb: Option<Verb>,
+}
+
+impl Sentence {
+    fn whole(subject: &str, verb: Verb) -> Sentence {
+        Sentence { text: format!("{subject} {verb}"), verb: Some(verb) }
+    }
+}
+
 /// Describes a change to a whole object or to one of its values.
 enum Phrase {
-    Whole(&'static str),
+    Whole(Verb),
     Value(String),
 }
 
-fn sentence(subject: &str, phrases: Vec<Phrase>, resources: &[ResourceChange]) -> String {
+fn sentence(subject: &str, phrases: Vec<Phrase>, resources: &[ResourceChange]) -> Sentence {
     // A resource whose replacement has a different name appears as one deleted and one created table.
-    let has = |verb: &str| phrases.iter().any(|phrase| matches!(phrase, Phrase::Whole(own) if *own == verb));
-    if has("is deleted") && has("is created") {
-        return format!("{subject} is replaced");
+    let has = |verb: Verb| phrases.iter().any(|phrase| matches!(phrase, Phrase::Whole(found) if *found == verb));
+    if has(Verb::Deleted) && has(Verb::Created) {
+        return Sentence::whole(subject, Verb::Replaced);
     }
     if let Some(Phrase::Whole(verb)) = phrases.iter().find(|phrase| matches!(phrase, Phrase::Whole(_))) {
-        return format!("{subject} {verb}");
+        return Sentence::whole(subject, *verb);
     }
     let values =
         phrases.into_iter().filter_map(|phrase| if let Phrase::Value(text) = phrase { Some(text) } else { None });
     let is_replaced = resources.iter().any(|it| it.address == subject && it.action.is_replacement() && it.is_planned);
-    format!(
+    let text = format!(
         "{subject}{}: {}",
         if is_replaced { " is replaced" } else { "" },
         short_list(values, SHOWN_MAX, ListStyle::Commas)
-    )
+    );
+    Sentence { text, verb: None }
 }
 
 fn describe(trees: &Trees, edit: &Edit) -> (String, Phrase) {
@@ -150,9 +167,9 @@ fn describe(trees: &Trees, edit: &Edit) -> (String, Phrase) {
     let key = keys.join(".");
     let [before, after] = [&edit.before, &edit.after].map(|items| shown(items, parts[0] == EKSCTL));
     let phrase = match (&edit.before[..], &edit.after[..], before, after) {
-        ([], ..) if keys.is_empty() => return (subject, Phrase::Whole("is created")),
-        (_, [], ..) if keys.is_empty() => return (subject, Phrase::Whole("is deleted")),
-        _ if keys.is_empty() => return (subject, Phrase::Whole("is changed")),
+        ([], ..) if keys.is_empty() => return (subject, Phrase::Whole(Verb::Created)),
+        (_, [], ..) if keys.is_empty() => return (subject, Phrase::Whole(Verb::Deleted)),
+        _ if keys.is_empty() => return (subject, Phrase::Whole(Verb::Changed)),
         (.., Some(before), Some(after)) if before != after => format!("{key} {before} to {after}"),
         ([], _, _, Some(after)) => format!("{key} is set to {after}"),
         (_, [], Some(before), _) => format!("{key} is no longer {before}"),
@@ -201,7 +218,7 @@ fn shown(items: &[Item], is_eksctl: bool) -> Option<String> {
 
 /// Returns the change that creates or deletes the whole cluster.
 pub(super) fn of_whole_cluster(sides: &Sides<'_>, is_created: bool) -> Change {
-    let (side, verb) = if is_created { (AFTER, "is created") } else { (BEFORE, "is deleted") };
+    let (side, verb) = if is_created { (AFTER, Verb::Created) } else { (BEFORE, Verb::Deleted) };
     let resource = sides.change_of_cluster(side).filter(|change| change.action != Action::Update);
     let summary = format!("{} {verb}", resource.map_or("the cluster", |change| &change.address));
     Change { details: vec![summary.clone()], summary, place: String::new(), edits: Vec::new() }

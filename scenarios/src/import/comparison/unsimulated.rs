@@ -10,7 +10,7 @@ use super::{Comparison, Unsimulated};
 use crate::diagnostics::{Class, Diagnostics};
 use crate::import::Reading;
 use crate::import::fields::{self};
-use crate::import::terraform::{Action, NewNodes, ResourceChange};
+use crate::import::terraform::{Action, NewNodes, ResourceChange, Verb};
 use crate::scenario::network::NAT_GATEWAYS;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
@@ -102,9 +102,9 @@ pub(super) fn of_objects(sides: &Sides<'_>) -> Vec<Unsimulated> {
         };
         let verb = match old.zip(new) {
             Some((old, new)) if has_same_content(old, new) => continue,
-            Some(_) => "is changed",
-            None if old.is_some() => "is deleted",
-            None => "is created",
+            Some(_) => Verb::Changed,
+            None if old.is_some() => Verb::Deleted,
+            None => Verb::Created,
         };
         let reason = match [old, new].map(|object| object.map_or(Some(BTreeSet::new()), unread_fields)) {
             [Some(_), Some(_)] if kind.ends_with("NodeClass") && old.zip(new).is_some() => {

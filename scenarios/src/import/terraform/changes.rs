@@ -9,6 +9,7 @@ use super::routes::is_default;
 use super::{allowed, helm};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 /// The attributes of `aws_eks_node_group` that EKS cannot change. Source: the EKS API reference, UpdateNodegroupConfig.
 const IMMUTABLE: [&str; 6] =
@@ -135,14 +136,41 @@ impl ResourceChange {
         }
     }
 
-    /// Returns the action as a predicate, such as `is deleted`.
-    pub fn verb(&self) -> &'static str {
+    /// Returns the verb that describes the action.
+    pub fn verb(&self) -> Verb {
         match self.action {
-            Action::Create => "is created",
-            Action::Update => "is changed",
-            Action::Delete => "is deleted",
-            Action::Replace | Action::ReplaceCreatingFirst => "is replaced",
+            Action::Create => Verb::Created,
+            Action::Update => Verb::Changed,
+            Action::Delete => Verb::Deleted,
+            Action::Replace | Action::ReplaceCreatingFirst => Verb::Replaced,
         }
+    }
+}
+
+/// The verb in a sentence about a changed object. Displays in the singular, such as `is deleted`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verb {
+    Created,
+    Changed,
+    Deleted,
+    Replaced,
+}
+
+impl Verb {
+    /// Returns the past participle, such as `deleted`.
+    pub fn participle(self) -> &'static str {
+        match self {
+            Verb::Created => "created",
+            Verb::Changed => "changed",
+            Verb::Deleted => "deleted",
+            Verb::Replaced => "replaced",
+        }
+    }
+}
+
+impl fmt::Display for Verb {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "is {}", self.participle())
     }
 }
 
