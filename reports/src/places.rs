@@ -7,6 +7,7 @@ use crate::story::{clock, counted};
 use crate::text::harmless;
 use sim_eks::plan::{ClientPlace, Plan};
 use sim_eks::record::{ClosedWay, PlacedClient, WayRecord};
+use sim_eks::spec::Spec;
 use sim_eks::{NodesAt, Record};
 use sim_kernel::SimTime;
 use sim_study::Unit;
@@ -79,7 +80,7 @@ pub fn closed_ways(plan: &Plan, record: &Record) -> Vec<String> {
 
 /// Returns whether a path starts at nodes in a zone that fails.
 fn is_in_failed_zone(plan: &Plan, path: &ClosedWay) -> bool {
-    path.nodes.as_ref().is_some_and(|nodes| lost_zones(plan).any(|lost| lost == nodes.zone))
+    path.nodes.as_ref().is_some_and(|nodes| lost_zones(Spec::of_plan(plan)).any(|lost| lost == nodes.zone))
 }
 
 fn zone_name<'a>(plan: &'a Plan, nodes: &NodesAt) -> &'a str {

@@ -13,6 +13,7 @@ use sim_eks::objects::{Objects, ScheduledStep};
 use sim_eks::plan::Zone;
 use sim_eks::record::{DetailedRecord, Details, WORKLOADS_TOLD, WorkloadWaits};
 use sim_eks::replay::Replay;
+use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan, Record};
 use sim_study::Findings;
 use std::borrow::Cow;
@@ -112,6 +113,11 @@ impl Report {
     /// Returns the Kubernetes objects of the base plan.
     pub(crate) fn objects(&self) -> &Objects {
         &self.objects
+    }
+
+    /// Returns the resolved model that was run.
+    pub(crate) fn spec(&self) -> Spec<'_> {
+        Spec::of_parts(&self.plan, &self.objects)
     }
 
     /// Returns the base plan and the plans of its variants.

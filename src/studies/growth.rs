@@ -3,6 +3,7 @@
 use scenarios::problem::did_you_mean;
 use sim_eks::Plan;
 use sim_eks::plan::{Change, Deployment};
+use sim_eks::spec::{Spec, StepSpec};
 
 /// The growth factors of the workloads.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -86,10 +87,7 @@ fn times(amount: u64, factor: f64) -> u64 {
 }
 
 fn most_pods(plan: &Plan) -> u64 {
-    let scaled = plan.steps.iter().filter_map(|step| match step.change {
-        Change::ScaleDeployment { replicas, .. } => Some(replicas),
-        _ => None,
-    });
+    let scaled = Spec::of_plan(plan).schedule().filter_map(StepSpec::scaling).map(|(_, replicas)| replicas);
     plan.deployments.iter().map(|deployment| deployment.replicas).chain(scaled.max()).map(u64::from).sum()
 }
 

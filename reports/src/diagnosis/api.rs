@@ -12,8 +12,8 @@ use super::{Cause, Part, Stage, Subject, faults};
 use crate::diagnosis::events::{self, by_id, causes, clause};
 use sim_eks::Model;
 use sim_eks::aim::{ClientClass, Outcome};
-use sim_eks::plan::{Change, Disturbance};
 use sim_eks::record::{ApiFailures, DetailedRecord, EventKind, Fact};
+use sim_eks::spec::Spec;
 use sim_kernel::SimTime;
 
 /// Event kinds that slow down requests, the most significant first.
@@ -204,16 +204,15 @@ fn slowness(model: &Model, record: &DetailedRecord) -> Vec<Part> {
         record.timeline.iter().rev().filter(|candidate| candidate.is(*kind)).max_by_key(|candidate| candidate.count)
     };
     let explain = |event| of_event(model, record, event).unwrap_or_else(|| of_root(model, record, event));
-    let is_slow_webhook =
-        |change: &Change| matches!(change, Change::Disturbance { what: Disturbance::SlowWebhook(..), .. });
+
     let slow_webhook =
-        || faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Serving, is_slow_webhook);
+        || faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Serving, faults::slows_webhook);
     let fault =
         SLOWING.iter().find_map(most_frequent).map(|event| explain(event).resting_on([event.id])).or_else(slow_webhook);
     let overload = load::is_overloaded(record).then(|| load::overload(model, record, None));
     // A stalled control plane builds a backlog, and an overloaded one loses its leaders, so either can cause the other.
     // The event takes precedence only if a fault was injected.
-    let has_fault = model.steps.iter().any(|step| step.change.is_fault());
+    let has_fault = Spec::of(model).schedule().any(faults::is_cluster_fault);
     let main = if has_fault { fault.or(overload) } else { overload.or(fault) };
     vec![main.unwrap_or_else(|| {
         let text = "requests spend their time on network round trips, authentication and the etcd commit, with almost no queueing";

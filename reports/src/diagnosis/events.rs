@@ -1,7 +1,8 @@
 //! Follows the causal chains of timeline events, and formats times for sentences.
 
-use sim_eks::plan::{Change, ZoneId};
+use sim_eks::plan::ZoneId;
 use sim_eks::record::{DetailedRecord, EventKind, Fact};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Plan, Record};
 use sim_kernel::SimDuration;
 
@@ -55,11 +56,8 @@ fn adds_to(root: &Fact, event: &Fact) -> bool {
 }
 
 /// Returns the zones that lose power or are partitioned.
-pub(crate) fn lost_zones(plan: &Plan) -> impl Iterator<Item = ZoneId> {
-    plan.steps.iter().filter_map(|step| match step.change {
-        Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } => Some(zone),
-        _ => None,
-    })
+pub(crate) fn lost_zones(spec: Spec<'_>) -> impl Iterator<Item = ZoneId> {
+    spec.schedule().filter_map(StepSpec::failed_zone)
 }
 
 /// Formats a duration in the style of the reports.

@@ -3,8 +3,9 @@
 use super::{Cause, Part, Stage, Subject};
 use sim_eks::Model;
 use sim_eks::plan::traffic::TrafficFault;
-use sim_eks::plan::{Change, Disturbance, Step, Victims};
+use sim_eks::plan::{AwsService, Change, Disturbance, Victims};
 use sim_eks::record::{DetailedRecord, EventKind};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::{SimDuration, SimTime};
 
 /// The maximum number of faults that a clause names. A run does not record which of several faults failed a request.
@@ -18,18 +19,18 @@ pub(super) fn in_force(
     record: &DetailedRecord,
     (from, until): (SimTime, SimTime),
     stage: Stage,
-    is_chosen: impl Fn(&Change) -> bool,
+    is_chosen: impl Fn(StepSpec<'_>) -> bool,
 ) -> Option<Part> {
-    let overlaps = |step: &&Step| {
-        step.at <= until + MARGIN && step.change.lasts().is_none_or(|duration| step.at + duration + MARGIN >= from)
+    let overlaps = |step: &StepSpec<'_>| {
+        step.at() <= until + MARGIN && step.duration().is_none_or(|duration| step.at() + duration + MARGIN >= from)
     };
-    let candidates = model.steps.iter().filter(|step| step.change.is_fault() && is_chosen(&step.change));
+    let candidates = Spec::of(model).schedule().filter(|step| is_cluster_fault(*step) && is_chosen(*step));
     let (mut texts, mut events) = (Vec::new(), Vec::new());
     for step in candidates.filter(overlaps) {
-        let text = model.describe(&step.change);
+        let text = step.description();
         if texts.len() < NAMED && !texts.contains(&text) && has_found_a_target(model, record, step) {
             texts.push(text);
-            let start_events = record.timeline.iter().filter(|event| event.first == step.at && event.cause.is_none());
+            let start_events = record.timeline.iter().filter(|event| event.first == step.at() && event.cause.is_none());
             events.extend(start_events.map(|event| event.id).take(NAMED));
         }
     }
@@ -38,78 +39,124 @@ pub(super) fn in_force(
 }
 
 /// Returns whether a fault found a target. Simultaneous pod and node faults start in plan order, each with one event.
-fn has_found_a_target(model: &Model, record: &DetailedRecord, step: &Step) -> bool {
-    let is_simultaneous = |other: &&Step| other.at == step.at && matches!(other.change, Change::Disturbance { .. });
-    let Some(position) = model.steps.iter().filter(is_simultaneous).position(|other| std::ptr::eq(other, step)) else {
+fn has_found_a_target(model: &Model, record: &DetailedRecord, step: StepSpec<'_>) -> bool {
+    let is_simultaneous = |other: &StepSpec<'_>| other.at() == step.at() && disturbance(*other).is_some();
+    let mut simultaneous = Spec::of(model).schedule().filter(is_simultaneous);
+    let Some(position) = simultaneous.position(|other| other.index() == step.index()) else {
         return true;
     };
     let mut start_events =
-        record.timeline.iter().filter(|event| event.first == step.at && event.is(EventKind::FaultBegins));
+        record.timeline.iter().filter(|event| event.first == step.at() && event.is(EventKind::FaultBegins));
     let next = start_events.nth(position).and_then(|event| record.timeline.get(event.id as usize + 1));
     next.is_none_or(|next| !next.is(EventKind::FaultNoTarget))
 }
 
-/// Returns whether a fault can affect the pods of a workload.
-pub(super) fn may_affect(change: &Change, workload: usize) -> bool {
-    match *change {
-        Change::Traffic { what: TrafficFault::Impairment { deployment, .. }, .. }
-        | Change::Disturbance { what: Disturbance::OomUnderLoad { deployment, .. }, .. } => deployment == workload,
-        Change::Disturbance { what, .. } => match what.victims() {
-            Some(Victims::Pods(pods)) => pods.deployment == workload,
-            _ => true,
-        },
-        _ => true,
+fn disturbance(step: StepSpec<'_>) -> Option<Disturbance> {
+    match step.change()? {
+        Change::Disturbance { what, .. } => Some(*what),
+        _ => None,
     }
 }
 
+/// Returns whether a step is a fault of the cluster. Faults of dependencies have their own diagnosis.
+pub(super) fn is_cluster_fault(step: StepSpec<'_>) -> bool {
+    step.is_fault() && !step.is_dependency_fault()
+}
+
+/// Returns whether a zone loses power.
+pub(super) fn is_power_loss(step: StepSpec<'_>) -> bool {
+    matches!(step.change(), Some(Change::ZonePowerLoss { .. }))
+}
+
+/// Returns whether a fault stresses the CPU or memory of pods or nodes.
+pub(super) fn is_stress(step: StepSpec<'_>) -> bool {
+    matches!(disturbance(step), Some(Disturbance::PodStress(..) | Disturbance::NodeStress { .. }))
+}
+
 /// Returns whether a fault slows down pods, so that requests queue.
-pub(super) fn slows_pods(change: &Change) -> bool {
-    match *change {
-        Change::Traffic { what: TrafficFault::Impairment { slowdown, .. }, .. } => slowdown > 1.0,
-        Change::Disturbance { what: what @ (Disturbance::PodStress(..) | Disturbance::NodeStress { .. }), .. } => {
-            what.slows_requests()
-        }
-        _ => false,
+pub(super) fn slows_pods(step: StepSpec<'_>) -> bool {
+    match step.change() {
+        Some(Change::Traffic { what: TrafficFault::Impairment { slowdown, .. }, .. }) => *slowdown > 1.0,
+        _ => is_stress(step) && disturbance(step).is_some_and(Disturbance::slows_requests),
     }
 }
 
 /// Returns whether a fault adds latency to requests.
-pub(super) fn slows_requests(change: &Change) -> bool {
-    match *change {
-        Change::Disturbance { what, .. } => what.slows_requests(),
-        Change::ZoneImpairment { .. } => true,
-        _ => slows_pods(change),
+pub(super) fn slows_requests(step: StepSpec<'_>) -> bool {
+    match step.change() {
+        Some(Change::Disturbance { what, .. }) => what.slows_requests(),
+        Some(Change::ZoneImpairment { .. }) => true,
+        _ => slows_pods(step),
     }
 }
 
 /// Returns whether a fault delays or drops packets while the affected pods stay Ready.
-pub(super) fn degrades_network(change: &Change) -> bool {
+pub(super) fn degrades_network(step: StepSpec<'_>) -> bool {
     use Disturbance::{Latency, PacketLoss, Partition, PortBlackhole, SlowZone};
-    match change {
-        Change::Disturbance { what, .. } => {
+    match step.change() {
+        Some(Change::Disturbance { what, .. }) => {
             matches!(what, Latency(..) | PacketLoss(..) | SlowZone(..) | Partition(Victims::Pods(_)) | PortBlackhole(_))
         }
-        Change::ZoneImpairment { .. } => true,
-        _ => false,
+        other => matches!(other, Some(Change::ZoneImpairment { .. })),
     }
 }
 
 /// Returns whether a fault makes pods respond with errors.
-pub(super) fn injects_errors(change: &Change) -> bool {
-    match *change {
-        Change::Traffic { what: TrafficFault::Impairment { errors, .. }, .. } => errors > 0.0,
-        Change::Disturbance { what: Disturbance::HttpFault { abort, .. }, .. } => abort > 0.0,
+pub(super) fn injects_errors(step: StepSpec<'_>) -> bool {
+    match step.change() {
+        Some(Change::Traffic { what: TrafficFault::Impairment { errors, .. }, .. }) => *errors > 0.0,
+        Some(Change::Disturbance { what: Disturbance::HttpFault { abort, .. }, .. }) => *abort > 0.0,
         _ => false,
     }
 }
 
 /// Returns whether a fault affects cluster DNS.
-pub(super) fn impairs_dns(change: &Change) -> bool {
+pub(super) fn impairs_dns(step: StepSpec<'_>) -> bool {
     use Disturbance::{DnsErrors, DnsLoss, SlowDns, UpstreamDnsLoss};
-    matches!(change, Change::Disturbance { what: DnsLoss(_) | DnsErrors(_) | SlowDns(_) | UpstreamDnsLoss, .. })
+    matches!(disturbance(step), Some(DnsLoss(_) | DnsErrors(_) | SlowDns(_) | UpstreamDnsLoss))
 }
 
 /// Returns whether a fault fails the health checks of healthy targets.
-pub(super) fn fails_health_checks(change: &Change) -> bool {
-    matches!(change, Change::Traffic { what: TrafficFault::ChecksFail(_), .. })
+pub(super) fn fails_health_checks(step: StepSpec<'_>) -> bool {
+    matches!(step.change(), Some(Change::Traffic { what: TrafficFault::ChecksFail(_), .. }))
+}
+
+/// Returns whether a fault delays an admission webhook.
+pub(super) fn slows_webhook(step: StepSpec<'_>) -> bool {
+    matches!(disturbance(step), Some(Disturbance::SlowWebhook(..)))
+}
+
+/// Returns whether a fault fails some or all calls to an AWS API.
+pub(super) fn fails_aws_calls(step: StepSpec<'_>) -> bool {
+    matches!(disturbance(step), Some(Disturbance::AwsOutage(_) | Disturbance::AwsErrors(..)))
+}
+
+/// Returns whether a fault takes down the EC2 API.
+pub(super) fn is_ec2_outage(step: StepSpec<'_>) -> bool {
+    disturbance(step) == Some(Disturbance::AwsOutage(AwsService::Ec2))
+}
+
+/// Returns whether a fault lowers the account's vCPU quota.
+pub(super) fn limits_vcpus(step: StepSpec<'_>) -> bool {
+    matches!(disturbance(step), Some(Disturbance::VcpuQuota { .. }))
+}
+
+/// Returns whether a fault delays the creation or attachment of volumes.
+pub(super) fn slows_volumes(step: StepSpec<'_>) -> bool {
+    use Disturbance::{AwsOutage, SlowVolumes, StuckVolumes};
+    matches!(disturbance(step), Some(SlowVolumes(..) | StuckVolumes(_) | AwsOutage(_)))
+}
+
+/// Returns whether a fault can keep a running container from passing its readiness probe.
+pub(super) fn delays_readiness(step: StepSpec<'_>) -> bool {
+    use Disturbance::{Latency, PausedVolumes, PortBlackhole};
+    matches!(disturbance(step), Some(PausedVolumes(_) | PortBlackhole(_) | Latency(..)))
+}
+
+/// Returns the time that a fault adds to each instance launch.
+pub(super) fn launch_delay(step: StepSpec<'_>) -> Option<SimDuration> {
+    match disturbance(step)? {
+        Disturbance::SlowLaunch(delay) => Some(delay),
+        _ => None,
+    }
 }

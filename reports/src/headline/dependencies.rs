@@ -10,6 +10,7 @@ use crate::{Judged, Report, Sentence, story};
 use sim_eks::objects::Dependency;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::{DEPENDENCY_DOWNTIME, is_about_requests};
+use sim_eks::spec::StepSpec;
 use sim_study::{Estimate, Unit};
 
 /// The maximum number of dependencies that a sentence lists by name.
@@ -40,7 +41,7 @@ pub(super) fn sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Senten
         }
         sentences.push(sentence(report, *is_covered, text));
     }
-    let affected_zones: Vec<ZoneId> = report.plan.steps.iter().filter_map(|step| step.change.zone()).collect();
+    let affected_zones: Vec<ZoneId> = report.spec().schedule().filter_map(StepSpec::zone).collect();
     let was_tried = !report.follow_up.other_zones.is_empty();
     unaffected.retain(|(is_covered, dependency, _)| {
         let is_exposed = dependency.depends_on_one_zone() || report.worst_zone().is_some();

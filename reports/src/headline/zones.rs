@@ -3,9 +3,10 @@
 use super::{clause, figure, heading};
 use crate::answer::label::Label;
 use crate::numbers::number_of_runs;
-use crate::{Document, Judged, Judgement, Report, Sentence, Tried, Verdict, warnings};
+use crate::{Judged, Judgement, Report, Sentence, Tried, Verdict, warnings};
 use sim_eks::Plan;
 use sim_eks::plan::ZoneId;
+use sim_eks::spec::StepSpec;
 use sim_study::{Objective, Unit};
 
 /// The first sentence names another zone only if its loss is larger by these fractions of the reported loss and of the
@@ -18,7 +19,11 @@ const ALIKE: f64 = 0.25;
 /// Returns a sentence with an outcome for each zone with a worse verdict, and one without an outcome for all other
 /// zones.
 pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
-    if report.objects().every_zone.is_empty() { of_one_zone(report, verdict) } else { of_every_zone(report, verdict) }
+    if report.spec().every_zone_step().is_none() {
+        of_one_zone(report, verdict)
+    } else {
+        of_every_zone(report, verdict)
+    }
 }
 
 /// Returns the suffix that names the zones to which the first sentence applies; empty unless every zone was evaluated.
@@ -60,8 +65,8 @@ fn loss_of(objective: &Objective, unit: Unit, value: f64) -> f64 {
 impl Report {
     /// Returns the zone that the report's values refer to, if every zone was evaluated.
     pub fn worst_zone(&self) -> Option<&str> {
-        let step = self.plan.steps.get(*self.objects().every_zone.first()?)?;
-        let zone = step.change.limited_to().filter(|_| !self.follow_up.other_zones.is_empty())?;
+        let step = self.spec().every_zone_step()?;
+        let zone = step.limited_to().filter(|_| !self.follow_up.other_zones.is_empty())?;
         Some(name(&self.plan, zone))
     }
 }
@@ -122,16 +127,16 @@ pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence>
 }
 
 /// Returns the sentences for a scenario whose fault targets one named zone.
-fn of_one_zone(document: &Document, verdict: &Verdict) -> Vec<Sentence> {
-    let plan = &document.plan;
-    let mut affected = plan.steps.iter().filter_map(|step| step.change.zone());
+fn of_one_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+    let plan = &report.plan;
+    let mut affected = report.spec().schedule().filter_map(StepSpec::zone);
     let Some(zone) = affected.next().filter(|first| affected.all(|other| other == *first)) else { return Vec::new() };
-    if document.follow_up.other_zones.is_empty() {
+    if report.follow_up.other_zones.is_empty() {
         return Vec::from_iter(not_run(plan, zone));
     }
     let first = verdict.deciding().first().map(|first| first.objective.measure.as_str()).unwrap_or_default();
     let (mut sentences, mut values, mut runs) = (Vec::new(), Vec::new(), u32::MAX);
-    for other in &document.follow_up.other_zones {
+    for other in &report.follow_up.other_zones {
         match (worse(verdict, other, name(plan, zone)), other.figure(first)) {
             (Some(sentence), _) => sentences.push(sentence),
             (None, Some(in_other_zone)) => {

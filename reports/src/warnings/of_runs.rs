@@ -5,8 +5,8 @@ use crate::variants::survivors::success_rate_of;
 use crate::{Judged, Judgement, Verdict, story};
 use serde::{Deserialize, Serialize};
 use sim_eks::Plan;
-use sim_eks::plan::Change;
 use sim_eks::record::{CpuRecord, DetailedRecord, EventKind};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_study::{Findings, Unit};
 
 /// The fraction of runs that must miss an objective for a warning that only the mean meets it. Assumed: one run in five
@@ -96,10 +96,7 @@ fn unfinished_changes<'p>(
 /// Returns whether the scenario or the end of version support updates the control plane. The update metric also covers
 /// automatic control plane scaling, which users do not wait for.
 fn updates_control_plane(plan: &Plan, records: &[DetailedRecord]) -> bool {
-    let is_update = |change: &Change| {
-        matches!(change, Change::UpgradeControlPlane | Change::ChangeTier { .. } | Change::EndpointAccess { .. })
-    };
-    plan.steps.iter().any(|step| is_update(&step.change))
+    Spec::of_plan(plan).schedule().any(StepSpec::updates_control_plane)
         || records.iter().any(|record| record.timeline.iter().any(|event| event.is(EventKind::ControlPlaneUpdate)))
 }
 

@@ -7,6 +7,7 @@ use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::Places;
 use sim_eks::plan::{Deployment, Note, ZoneId};
 use sim_eks::quantity::{Resources, counted};
+use sim_eks::spec::Spec;
 use sim_eks::{Model, Obstacle, Unschedulable};
 use std::collections::BTreeSet;
 
@@ -38,7 +39,9 @@ impl Fit {
             self.nowhere.iter().partition(|found| found.workload >= first_shape);
         let has_pods = |found: &&Unschedulable| {
             let deployment = &model.deployments[found.workload];
-            deployment.replicas > 0 || deployment.control.job.is_some() || deployment.control.autoscaler.is_some()
+            deployment.replicas > 0
+                || deployment.control.job.is_some()
+                || Spec::of(model).workload(found.workload).has_autoscaler()
         };
         let mut warnings =
             limited(workloads.into_iter().filter(has_pods).map(|found| fits_nowhere(found, model, places)).collect());

@@ -3,8 +3,10 @@
 use super::{limited, warning};
 use crate::scenario::Places;
 use sim_eks::Model;
+use sim_eks::internal::disruptions_allowed;
 use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::{Amount, Deployment, DisruptionBudget, Note};
+use sim_eks::plan::{Deployment, DisruptionBudget, Note};
+use sim_eks::spec::Spec;
 
 /// Whether a workload has pods on nodes when the run starts. Fargate replaces its own nodes.
 pub(super) fn runs_on_nodes(model: &Model, deployment: &Deployment) -> bool {
@@ -27,8 +29,12 @@ pub(super) fn unmatched_names(model: &Model, places: &Places<'_>) -> Vec<Note> {
 pub(super) fn blocking_budgets(model: &Model, places: &Places<'_>) -> Vec<Note> {
     let mut warnings = Vec::new();
     for (index, deployment) in model.deployments.iter().enumerate() {
-        let Some(budget) = deployment.control.budget.filter(|_| runs_on_nodes(model, deployment)) else { continue };
-        if allowed_disruptions(budget, deployment.replicas) == 0 {
+        let Some(budget) = Spec::of(model).workload(index).shorthand_budget().and_then(|budget| budget.limit()) else {
+            continue;
+        };
+        if runs_on_nodes(model, deployment)
+            && disruptions_allowed(budget, deployment.replicas, deployment.replicas) == 0
+        {
             let key = match budget {
                 DisruptionBudget::MinAvailable(_) => "pdb_min_available",
                 DisruptionBudget::MaxUnavailable(_) => "pdb_max_unavailable",
@@ -38,20 +44,6 @@ pub(super) fn blocking_budgets(model: &Model, places: &Places<'_>) -> Vec<Note> 
         }
     }
     limited(warnings)
-}
-
-/// Returns the number of evictions that a budget allows when all `pods` are Ready. Percentages round up, as in the
-/// disruption controller's `getExpectedPodCount`.
-fn allowed_disruptions(budget: DisruptionBudget, pods: u32) -> u32 {
-    let scaled = |amount| match amount {
-        Amount::Pods(count) => count,
-        // The epsilon absorbs rounding error: 0.07 * 100 is slightly above 7.
-        Amount::Share(share) => (share * f64::from(pods) - 1e-9).ceil() as u32,
-    };
-    match budget {
-        DisruptionBudget::MinAvailable(amount) => pods.saturating_sub(scaled(amount)),
-        DisruptionBudget::MaxUnavailable(amount) => scaled(amount),
-    }
 }
 
 fn blocks_drains(pods: u32) -> String {
@@ -69,11 +61,11 @@ pub(super) fn single_replicas(model: &Model) -> Vec<Note> {
     let exempt: Vec<usize> = node_autoscalers.filter_map(|autoscaler| autoscaler.deployment).collect();
     let is_single = |index: &usize| {
         let deployment = &model.deployments[*index];
-        let is_fixed = deployment.control.job.is_none() && deployment.control.autoscaler.is_none();
+        let is_fixed = deployment.control.job.is_none() && !Spec::of(model).workload(*index).has_autoscaler();
         deployment.replicas == 1 && is_fixed && !exempt.contains(index) && runs_on_nodes(model, deployment)
     };
     let (with_volume, stateless): (Vec<usize>, Vec<usize>) =
-        (0..model.deployments.len()).filter(is_single).partition(|index| has_zonal_volume(model, *index));
+        (0..model.deployments.len()).filter(is_single).partition(|index| Spec::of(model).workload(*index).has_volume());
     let warn = |indices: &[usize], rest: &str| {
         let names: Vec<String> = indices.iter().map(|index| model.workload_full_name(*index)).collect();
         let verb = if names.len() == 1 { "has" } else { "each have" };
@@ -85,9 +77,4 @@ pub(super) fn single_replicas(model: &Model) -> Vec<Note> {
     let until_restored = " with a zonal volume, so a zone failure causes downtime until the zone recovers; \
                           replicate the data to another zone, or use a Multi-AZ service";
     warn(&stateless, until_replaced).into_iter().chain(warn(&with_volume, until_restored)).collect()
-}
-
-fn has_zonal_volume(model: &Model, index: usize) -> bool {
-    model.deployments[index].control.volume_gib.is_some()
-        || model.workload(index).is_some_and(|workload| !workload.template.volume_claims.is_empty())
 }

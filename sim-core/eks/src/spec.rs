@@ -29,6 +29,7 @@ use crate::model::Model;
 use crate::objects::{HorizontalPodAutoscaler, LabelIndex, Objects};
 use crate::plan::Plan;
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 /// A model with its shorthands expanded and its defaults applied.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +49,12 @@ impl<'m> Spec<'m> {
     #[inline]
     pub fn of_parts(plan: &'m Plan, objects: &'m Objects) -> Self {
         Spec { plan, objects }
+    }
+
+    /// Returns the view of a plan without objects, for public functions that receive only a [`Plan`].
+    pub fn of_plan(plan: &'m Plan) -> Self {
+        static NO_OBJECTS: LazyLock<Objects> = LazyLock::new(Objects::default);
+        Spec::of_parts(plan, &NO_OBJECTS)
     }
 
     /// Returns a workload of any kind by its index.

@@ -6,6 +6,7 @@ use crate::studies::Source;
 use scenarios::{Comparison, Course, Imported, InputErrors, Transition};
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
+use sim_eks::spec::{Spec, StepSpec};
 use std::sync::Arc;
 
 /// The scenario that needs more nodes than any scenario of suite 2.
@@ -156,7 +157,7 @@ fn side_of(loaded: Result<Model, InputErrors>) -> Side {
 }
 
 fn has_incident(model: &Model) -> bool {
-    model.disturbance().is_some() || !model.objects.faults.is_empty()
+    model.disturbance().is_some() || Spec::of(model).schedule().any(StepSpec::is_dependency_fault)
 }
 
 /// Returns whether a node autoscaler can provide less CPU after the change than before.

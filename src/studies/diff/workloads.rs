@@ -3,8 +3,8 @@
 
 use super::runs::Loss;
 use sim_eks::Model;
-use sim_eks::plan::Change;
 use sim_eks::record::DetailedRecord;
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,13 +53,7 @@ impl WorkloadLosses {
 
 /// Returns the workloads that can never be evicted, if the scenario drains nodes.
 pub(super) fn blocked_workloads(model: &Model) -> BTreeSet<String> {
-    let drains = |change: &Change| {
-        matches!(
-            change,
-            Change::UpdateNodeGroup { .. } | Change::DrainNodes { .. } | Change::NewAmi { .. } | Change::PatchFargate
-        )
-    };
-    if !model.steps.iter().any(|step| drains(&step.change)) {
+    if !Spec::of(model).schedule().any(StepSpec::is_node_maintenance) {
         return BTreeSet::new();
     }
     model.never_evictable_workloads().into_iter().map(|(index, _)| model.workload_full_name(index)).collect()

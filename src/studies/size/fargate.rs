@@ -5,7 +5,7 @@
 use super::changes::group_set;
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::Deployment;
+use sim_eks::spec::Spec;
 use sim_eks::stations::services::fargate_size::fargate_size;
 
 const ARM: &str = "arm64";
@@ -67,29 +67,19 @@ fn is_node_autoscaler(model: &Model, workload: usize) -> bool {
 
 fn obstacle_of(model: &Model, index: usize) -> Option<&'static str> {
     let workload = &model.deployments[index];
-    let template = model.workload(index).map(|workload| &workload.template);
-    let has_proxy = template.is_some_and(|it| it.containers.iter().any(|it| MESH_PROXIES.contains(&&*it.name)));
-    let has_claims = template.is_some_and(|template| !template.volume_claims.is_empty());
+    let spec = Spec::of(model).workload(index);
+    let has_proxy = model.containers_of(index).iter().any(|container| MESH_PROXIES.contains(&&*container.name));
+    let label = |key: &str| LABELS.iter().find(|(known, _)| *known == key).map(|(_, value)| *value);
     let obstacles = [
-        ("EBS volumes", has_claims || workload.control.volume_gib.is_some()),
+        ("EBS volumes", spec.has_volume()),
         ("GPUs", workload.control.placing.gpus > 0),
         ("pods above 16 vCPUs or 120 GB", fargate_size(workload.requests, &model.parameters.cost).is_none()),
-        ("host ports", template.is_some_and(|template| !template.scheduling.host_ports.is_empty())),
+        ("host ports", !spec.host_ports().is_empty()),
         ("service mesh sidecars", has_proxy),
         (ARM, workload.node_selector.values().any(|value| value == ARM)),
-        ("node selectors", selects_nodes(workload, model, index)),
+        ("node selectors", !spec.matches_node(label)),
     ];
     obstacles.into_iter().find(|(_, applies)| *applies).map(|(obstacle, _)| obstacle)
-}
-
-/// Returns whether a pod requires a node label that Fargate nodes lack.
-fn selects_nodes(workload: &Deployment, model: &Model, index: usize) -> bool {
-    let label = |key: &str| LABELS.iter().find(|(known, _)| *known == key).map(|(_, value)| *value);
-    let is_met = |term: &Vec<sim_eks::plan::NodeRequirement>| term.iter().all(|it| it.is_met(label(&it.key)));
-    let terms = model.workload(index).map_or(&[][..], |workload| &workload.template.scheduling.node_terms);
-    workload.node_selector.iter().any(|(key, value)| label(key) != Some(value))
-        || !is_met(&workload.control.placing.node_affinity)
-        || !terms.is_empty() && !terms.iter().any(is_met)
 }
 
 fn first_of(names: &[impl AsRef<str>]) -> String {

@@ -8,7 +8,8 @@ use super::bound::Demand;
 use super::groups::{GroupSet, is_autoscaled};
 use super::packing::{Goal, NODES_MAX, Packer};
 use sim_eks::Model;
-use sim_eks::plan::{Change, ZoneId};
+use sim_eks::plan::ZoneId;
+use sim_eks::spec::{Spec, StepSpec};
 use std::collections::BTreeSet;
 
 /// The number of nodes in each group, by its index.
@@ -39,27 +40,19 @@ pub(super) struct Terms {
 
 /// Returns whether the scenario fails all nodes of a zone.
 pub(super) fn loses_a_zone(model: &Model) -> bool {
-    model.steps.iter().any(|step| match step.change {
-        Change::ZonePowerLoss { .. } | Change::ZoneCut { .. } => true,
-        Change::NodeLoss { share, .. } => share >= 1.0,
-        _ => false,
-    })
+    Spec::of(model).schedule().any(StepSpec::loses_zone)
 }
 
 /// Returns the highest replica count of each workload in the scenario.
 pub(super) fn peak_replicas(demand: &Demand<'_>) -> Vec<u32> {
     let model = demand.model;
     let mut replicas: Vec<u32> = demand.capacity.pods.iter().map(|pods| pods.replicas).collect();
-    for step in &model.steps {
-        if let Change::ScaleDeployment { deployment, replicas: scaled } = step.change {
-            replicas[deployment] = replicas[deployment].max(scaled);
-        }
+    for (workload, scaled) in Spec::of(model).schedule().filter_map(StepSpec::scaling) {
+        replicas[workload] = replicas[workload].max(scaled);
     }
     let follows_load = model.uses_cpu();
     for (index, (peak, workload)) in replicas.iter_mut().zip(&model.deployments).enumerate() {
-        let name = model.workload_full_name(index);
-        let hpa = model.objects.pod_autoscalers.iter().find(|autoscaler| autoscaler.workload == name);
-        let scaled = workload.control.autoscaler.map(|bounds| bounds.max).max(hpa.map(|hpa| hpa.max_replicas));
+        let scaled = Spec::of(model).workload(index).max_replicas();
         let of_job = workload.control.job.as_ref().map(|job| job.parallelism.min(job.completions));
         *peak = scaled.filter(|_| follows_load).max(of_job).unwrap_or(0).max(*peak);
     }

@@ -3,6 +3,7 @@
 use scenarios::measured::peak_usage_per_pod;
 use sim_eks::Model;
 use sim_eks::quantity::show_duration;
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_study::{Bound, Objective};
 
@@ -49,7 +50,7 @@ fn on_memory(model: &Model) -> Vec<Objective> {
         model.deployments.get(index).is_some_and(|workload| usage.memory_mib > Some(workload.requests.memory_mib))
     });
     // A leak or memory stress is meant to evict pods.
-    if !is_above_request || model.steps.iter().any(|step| step.change.takes_memory()) {
+    if !is_above_request || Spec::of(model).schedule().any(StepSpec::takes_memory) {
         return Vec::new();
     }
     ["memory.evicted", "memory.killed"].map(|metric| at_most(metric, 0.0, "0")).into()

@@ -4,7 +4,6 @@ use crate::diagnosis::{Cause, Part, Stage, Subject, faults};
 use crate::warnings::is_nat_assumed;
 use sim_eks::Model;
 use sim_eks::aim::ClientClass;
-use sim_eks::plan::Change;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{ApiFailures, Blockage, DetailedRecord};
 use sim_eks::stations::network::Closure;
@@ -85,8 +84,9 @@ pub(in crate::diagnosis) fn closed_way(model: &Model, record: &DetailedRecord, i
 /// its other failures.
 pub(super) fn host_down(model: &Model, record: &DetailedRecord, name: &str, sent: f64) -> Option<Part> {
     let missed = record.places.iter().find(|client| client.name == name)?.failed as f64 - sent;
-    let loses_power = |change: &Change| matches!(change, Change::ZonePowerLoss { .. });
-    let fault = faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Connection, loses_power)?;
+
+    let fault =
+        faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Connection, faults::is_power_loss)?;
     let text = format!("the host that runs {name} is down because {}", fault.text);
     let is_recorded = !record.details.requests.is_empty();
     (missed > 0.0 && is_recorded)

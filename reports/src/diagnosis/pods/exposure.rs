@@ -134,15 +134,14 @@ fn as_precondition(run: &Run<'_>, workload: usize, part: Part) -> Part {
 }
 
 fn rollout_strategy(run: &Run<'_>, workload: usize) -> Part {
-    let (name, planned) = (run.name(workload), &run.model.deployments[workload]);
-    let rollout = run.model.workload(workload).map(|object| &object.rollout);
-    let is_recreated = rollout.is_some_and(|rollout| rollout.strategy == UpdateStrategy::Recreate);
+    let name = run.name(workload);
+    let spec = run.spec().workload(workload);
+    let is_recreated = spec.rollout().strategy == UpdateStrategy::Recreate;
     let text = match is_recreated {
         true => format!("{name} uses the Recreate strategy, which stops all old pods before it starts a new one"),
         false => format!("a rollout of {name} stops old pods before their replacements are Ready (maxUnavailable)"),
     };
-    let is_default =
-        planned.control.max_unavailable.is_none() && rollout.is_none_or(|found| found.max_unavailable.is_none());
+    let is_default = spec.declared_max_unavailable().is_none();
     Part {
         is_ordinary: is_default && !is_recreated,
         ..run.part_of(workload, Stage::Precondition, Cause::RolloutStrategy, text)

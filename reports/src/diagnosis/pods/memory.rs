@@ -2,8 +2,7 @@
 
 use super::phases::of_cluster;
 use super::run::Run;
-use crate::diagnosis::{Cause, Part, Stage};
-use sim_eks::plan::Disturbance;
+use crate::diagnosis::{Cause, Part, Stage, faults};
 use sim_eks::record::{EventKind, Fact};
 
 /// Returns the parts of `memory.killed` or `memory.evicted`. Amounts are container or pod counts.
@@ -51,9 +50,7 @@ fn node_without_memory(run: &Run<'_>, victim: Option<usize>, event: &Fact) -> Pa
         workloads[index].control.memory.used_mib.unwrap_or(0).saturating_sub(workloads[index].requests.memory_mib)
     };
     let leaking = (0..workloads.len()).find(|index| leaks(run, *index, event));
-    let stress = run.fault_in((event.first, event.last), |fault| {
-        matches!(fault, Disturbance::NodeStress { .. } | Disturbance::PodStress(..))
-    });
+    let stress = run.fault_in((event.first, event.last), faults::is_stress);
     let greediest = (0..workloads.len())
         .filter(|index| excess(*index) > 0)
         .max_by_key(|index| (excess(*index), Some(*index) == victim));

@@ -2,9 +2,8 @@
 
 use super::phases::of_cluster;
 use super::run::{Run, Window, overlap, recurs_for, seconds};
-use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events};
+use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, faults};
 use sim_eks::aim::ClientClass;
-use sim_eks::plan::{AwsService, Disturbance};
 use sim_eks::record::{ClosedWay, EventKind, Fact, PodWait, SUBNET_IS_FULL, WaitPhase};
 use sim_kernel::SimDuration;
 
@@ -89,9 +88,7 @@ pub(super) fn aws_unreachable(run: &Run<'_>, event: &Fact) -> Part {
     let window = (event.first, event.last);
     let part = if let Some(zone) = details.and_then(|details| details.nat_gateway.as_deref()) {
         failed_nat_gateway(run, zone)
-    } else if let Some(outage) =
-        run.fault_in(window, |fault| matches!(fault, Disturbance::AwsOutage(_) | Disturbance::AwsErrors(..)))
-    {
+    } else if let Some(outage) = run.fault_in(window, faults::fails_aws_calls) {
         of_cluster(Cause::Fault, outage)
     } else if run.chain(Some(event.id)).any(|event| event.is_any(&[EventKind::FaultBegins, EventKind::StsTrouble])) {
         of_fault(run, event)
@@ -238,8 +235,8 @@ fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part>
     let group = &run.model.cluster.node_groups[index];
     let name = format!("{} {}", if group.pool.is_some() { "NodePool" } else { "node group" }, group.name);
     let window = (event.first, event.last);
-    let is_outage = |fault: &Disturbance| *fault == Disturbance::AwsOutage(AwsService::Ec2);
-    let (cause, text) = if let Some(outage) = run.fault_in(window, is_outage) {
+
+    let (cause, text) = if let Some(outage) = run.fault_in(window, faults::is_ec2_outage) {
         (Cause::Fault, outage)
     } else if run.details(event).is_some_and(|details| details.reason.as_deref() == Some(SUBNET_IS_FULL)) {
         (Cause::IpAddresses, format!("the subnets of {name} have no IP address left for a new node"))
@@ -252,7 +249,7 @@ fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part>
             "all of its instance types".to_owned()
         };
         (Cause::InstanceCapacity, format!("{name} gets InsufficientInstanceCapacity from EC2 for {types}"))
-    } else if let Some(quota) = run.fault_in(window, |fault| matches!(fault, Disturbance::VcpuQuota { .. })) {
+    } else if let Some(quota) = run.fault_in(window, faults::limits_vcpus) {
         (Cause::AwsQuota, format!("{name} cannot scale out: {quota}"))
     } else {
         return None;

@@ -3,8 +3,8 @@
 use super::run::{Run, Window};
 use super::spans::Span;
 use super::{exposure, memory, obstacles, scheduling};
-use crate::diagnosis::{Cause, Part, Stage, Subject, cpu};
-use sim_eks::plan::{Disturbance, WorkloadKind};
+use crate::diagnosis::{Cause, Part, Stage, Subject, cpu, faults};
+use sim_eks::plan::WorkloadKind;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, WaitPhase};
 use sim_kernel::SimDuration;
@@ -226,10 +226,8 @@ fn attachment(run: &Run<'_>, span: &Span<'_>) -> Part {
         let text = "the kubelet starts a pod only after it observes the binding and the node's network is ready";
         return ordinary_up_to(SHORT_S, span, of_cluster(Cause::StartupTime, text));
     }
-    let slows_volumes = |fault: &Disturbance| {
-        matches!(fault, Disturbance::SlowVolumes(..) | Disturbance::StuckVolumes(_) | Disturbance::AwsOutage(_))
-    };
-    if let Some(fault) = run.fault_in(span.window, slows_volumes).filter(|_| span.length() > USUAL_S) {
+
+    if let Some(fault) = run.fault_in(span.window, faults::slows_volumes).filter(|_| span.length() > USUAL_S) {
         return of_cluster(Cause::Fault, fault);
     }
     let name = run.name(span.workload());
@@ -268,12 +266,12 @@ fn start(run: &Run<'_>, span: &Span<'_>) -> Part {
     let readiness = run.model.deployments[workload].control.start.readiness.map(|probe| probe.passes_after());
     if span.length() > readiness.unwrap_or_default().as_secs_f64() + SHORT_S {
         let no_credentials = run.event(span.step.event).filter(|event| event.is(EventKind::TrafficNoCredentials));
-        let stalls = |fault: &Disturbance| {
-            matches!(fault, Disturbance::PausedVolumes(_) | Disturbance::PortBlackhole(_) | Disturbance::Latency(..))
-        };
+
         let blocker = (no_credentials.map(|event| obstacles::aws_unreachable(run, event)))
             .or_else(|| cpu::shortage(run.model, run.record, workload))
-            .or_else(|| run.fault_in(span.window, stalls).map(|fault| of_cluster(Cause::Fault, fault)));
+            .or_else(|| {
+                run.fault_in(span.window, faults::delays_readiness).map(|fault| of_cluster(Cause::Fault, fault))
+            });
         if let Some(part) = blocker {
             return part;
         }

@@ -3,8 +3,9 @@
 use super::earlier;
 use crate::diagnosis::{Cause, Part, Stage, Subject, events};
 use sim_eks::Model;
-use sim_eks::plan::{Change, Disturbance, ZoneId};
+use sim_eks::plan::ZoneId;
 use sim_eks::record::{DetailedRecord, EventDetails, EventKind, Fact, ServiceImpact, WorkloadWaits};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimTime;
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -43,6 +44,10 @@ impl<'r> Run<'r> {
     pub fn new(model: &'r Model, record: &'r DetailedRecord) -> Self {
         let (kubelet_failure, waits, by_kind, by_name) = Default::default();
         Run { model, record, end: model.end(), kubelet_failure, waits, by_kind, by_name }
+    }
+
+    pub fn spec(&self) -> Spec<'r> {
+        Spec::of(self.model)
     }
 
     pub fn value(&self, metric: &str) -> Option<f64> {
@@ -154,10 +159,7 @@ impl<'r> Run<'r> {
 
     /// Returns the zones that are without power or partitioned at any time in `window`.
     pub fn failed_zones(&self, window: Window) -> impl Iterator<Item = ZoneId> {
-        self.changes_in(window).filter_map(|change| match change {
-            Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } => Some(*zone),
-            _ => None,
-        })
+        self.steps_in(window).filter_map(StepSpec::failed_zone)
     }
 
     pub fn has_failed(&self, zone: ZoneId, window: Window) -> bool {
@@ -165,16 +167,13 @@ impl<'r> Run<'r> {
     }
 
     /// Returns the description of the first fault in `window` that `predicate` accepts.
-    pub fn fault_in(&self, window: Window, predicate: impl Fn(&Disturbance) -> bool) -> Option<String> {
-        let is_match = |change: &&Change| matches!(change, Change::Disturbance { what, .. } if predicate(what));
-        self.changes_in(window).find(is_match).map(|change| self.model.describe(change))
+    pub fn fault_in(&self, window: Window, predicate: impl Fn(StepSpec<'_>) -> bool) -> Option<String> {
+        self.steps_in(window).find(|step| predicate(*step)).map(StepSpec::description)
     }
 
-    fn changes_in(&self, (from, until): Window) -> impl Iterator<Item = &'r Change> {
-        let steps = self.model.steps.iter().filter(move |step| step.at <= until);
-        steps
-            .filter(move |step| step.change.lasts().is_none_or(|duration| step.at + duration >= from))
-            .map(|step| &step.change)
+    fn steps_in(&self, (from, until): Window) -> impl Iterator<Item = StepSpec<'r>> {
+        let started = self.spec().schedule().filter(move |step| step.at() <= until);
+        started.filter(move |step| step.duration().is_none_or(|duration| step.at() + duration >= from))
     }
 
     /// Returns whether a window contains the baseline, the moment just before the first fault or change.

@@ -4,10 +4,10 @@ use super::obstacles;
 use super::phases::{of_cluster, ordinary_up_to, own};
 use super::run::Run;
 use super::spans::Span;
-use crate::diagnosis::{Cause, Part, Stage, Subject, baseline};
+use crate::diagnosis::{Cause, Part, Stage, Subject, baseline, faults};
 use sim_eks::objects::ZONE_LABEL;
-use sim_eks::plan::Disturbance;
 use sim_eks::record::{DecidingFilter, EventKind, SchedulingFailure, WaitPhase};
+use sim_eks::spec::StepSpec;
 
 /// An autoscaler that requests a node within this many seconds counts as prompt. Assumed.
 const PROMPT_DECISION_S: f64 = 90.0;
@@ -241,7 +241,7 @@ pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
     let planned = &run.model.deployments[span.workload()];
     let is_fargate = run.model.cluster.fargate_profile_of(planned).is_some();
     let is_slow =
-        |fault: &Disturbance| matches!(fault, Disturbance::SlowLaunch(by) if 3.0 * by.as_secs_f64() > span.length());
+        |step: StepSpec<'_>| faults::launch_delay(step).is_some_and(|delay| 3.0 * delay.as_secs_f64() > span.length());
     let slowed = run.fault_in(span.window, is_slow).map(|fault| of_cluster(Cause::Fault, fault));
     if is_fargate {
         let usual = || {

@@ -50,7 +50,7 @@ pub(super) fn rollout(run: &Run<'_>, value: f64) -> Vec<Part> {
 /// Explains why a rollout is idle while none of its pods is waiting.
 fn between_pods(run: &Run<'_>, workload: usize) -> Part {
     let name = run.name(workload);
-    let rollout = run.model.workload(workload).map(|object| object.rollout.clone()).unwrap_or_default();
+    let rollout = run.spec().workload(workload).rollout();
     let text = match rollout.strategy {
         _ if rollout.paused => format!("the rollout of {name} is paused"),
         UpdateStrategy::OnDelete => format!("{name} replaces pods only when they are deleted (OnDelete strategy)"),
@@ -71,10 +71,8 @@ fn between_pods(run: &Run<'_>, workload: usize) -> Part {
 
 /// Returns a part for the rollout's batch size, as the precondition of all time after the first batch.
 fn batches(run: &Run<'_>, workload: usize) -> Part {
-    let control = &run.model.deployments[workload].control;
-    let rollout = run.model.workload(workload).map(|object| &object.rollout);
-    let is_default = control.max_surge.or(control.max_unavailable).is_none()
-        && rollout.is_none_or(|rollout| rollout.max_surge.or(rollout.max_unavailable).is_none());
+    let spec = run.spec().workload(workload);
+    let is_default = spec.declared_max_surge().or(spec.declared_max_unavailable()).is_none();
     let text = format!("{} replaces only a few pods at a time (maxSurge and maxUnavailable)", run.name(workload));
     Part { is_ordinary: is_default, ..run.part_of(workload, Stage::Precondition, Cause::RolloutStrategy, text) }
 }
@@ -165,15 +163,13 @@ pub(super) fn refused_evictions(run: &Run<'_>) -> Vec<Part> {
 
 /// Returns a part for the PodDisruptionBudget that refused an eviction, with its limit and source location.
 fn budget(run: &Run<'_>, workload: usize, refusal: &Fact) -> Part {
-    let index = run.model.label_index();
-    let mut budgets = run.model.objects.disruption_budgets.iter();
-    let object = budgets.find(|budget| index.select(&budget.selector).contains(&workload));
-    let planned = run.model.deployments.get(workload);
+    let budgets = || run.spec().budgets_of(workload);
+    let object = budgets().find_map(|budget| budget.listed());
     let amount = |amount: Amount| match amount {
         Amount::Pods(pods) => pods.to_string(),
         Amount::Share(share) => format!("{:.0}%", 100.0 * share),
     };
-    let limit = match planned.and_then(|planned| planned.control.budget).or(object.and_then(|budget| budget.limit)) {
+    let limit = match budgets().next().and_then(|budget| budget.limit()) {
         Some(DisruptionBudget::MinAvailable(least)) => format!(" (minAvailable: {})", amount(least)),
         Some(DisruptionBudget::MaxUnavailable(most)) => format!(" (maxUnavailable: {})", amount(most)),
         None => String::new(),

@@ -4,12 +4,12 @@ use super::overload::Pressure;
 use crate::diagnosis::metrics::of_workload;
 use crate::diagnosis::{Cause, Part, Stage, Subject, faults};
 use sim_eks::Model;
-use sim_eks::plan::Change;
 use sim_eks::plan::traffic::{Call, ClientPolicy, LoadBalancer, Server, Traffic};
 use sim_eks::record::{
     DetailedRecord, EventKind, Fact, FailedRequests, FailureCause, FlowRecord, RunPhase, ServerLoad, ServerState,
     senders,
 };
+use sim_eks::spec::StepSpec;
 use sim_kernel::{Law, SimDuration, SimTime};
 use std::borrow::Cow;
 
@@ -225,9 +225,15 @@ impl<'r> Context<'r> {
     }
 
     /// Returns the faults that match `is_chosen` and could affect a server during `span`, as a part with amount 1.
-    pub fn fault_at(&self, server: usize, span: Span, stage: Stage, is_chosen: fn(&Change) -> bool) -> Option<Part> {
+    pub fn fault_at(
+        &self,
+        server: usize,
+        span: Span,
+        stage: Stage,
+        is_chosen: fn(StepSpec<'_>) -> bool,
+    ) -> Option<Part> {
         let workload = self.server(server).deployment;
-        let applies = |change: &Change| is_chosen(change) && faults::may_affect(change, workload);
+        let applies = |step: StepSpec<'_>| is_chosen(step) && step.may_affect(workload);
         faults::in_force(self.model, self.record, span, stage, applies)
     }
 

@@ -5,8 +5,8 @@ use crate::diagnosis::metrics::{of_workload, scaled_to, value};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, faults, pods};
 use sim_eks::Model;
 use sim_eks::aim::ClientClass;
-use sim_eks::plan::Change;
 use sim_eks::record::EventKind;
+use sim_eks::spec::Spec;
 
 /// Returns the causes of failed lookups. Amounts are relative weights.
 pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<Part> {
@@ -57,9 +57,9 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
 
 /// Returns whether a scenario change leaves a workload with zero replicas at any time in the span.
 fn is_scaled_to_zero(model: &Model, workload: usize, (from, until): Span) -> bool {
-    let scalings = model.steps.iter().filter_map(|step| match step.change {
-        Change::ScaleDeployment { deployment, replicas } if deployment == workload => Some((step.at, replicas)),
-        _ => None,
+    let scalings = Spec::of(model).schedule().filter_map(|step| {
+        let (scaled, replicas) = step.scaling()?;
+        (scaled == workload).then_some((step.at(), replicas))
     });
     let (before, during): (Vec<_>, Vec<_>) = scalings.filter(|(at, _)| *at <= until).partition(|(at, _)| *at <= from);
     before.into_iter().max().into_iter().chain(during).any(|(_, replicas)| replicas == 0)

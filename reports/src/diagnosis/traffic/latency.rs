@@ -9,6 +9,7 @@ use crate::diagnosis::metrics::{scaled_to, value};
 use crate::diagnosis::{Cause, Part, Stage, Subject, cpu, faults};
 use crate::numbers::show;
 use sim_eks::record::{FlowRecord, RunPhase, ServerLoad};
+use sim_eks::spec::StepSpec;
 use sim_kernel::SimTime;
 use sim_study::Unit;
 
@@ -176,11 +177,11 @@ fn interruptions(
     if latency.phase.is_some_and(|phase| phase != RunPhase::During) {
         return Vec::new();
     }
-    let is_on_path = |change: &_| {
+    let is_on_path = |step: StepSpec<'_>| {
         let mut visited = (0..visits.len()).filter(|server| visits[*server] > 0.0);
-        visited.any(|server| faults::may_affect(change, context.server(server).deployment))
+        visited.any(|server| step.may_affect(context.server(server).deployment))
     };
-    let slows = |change: &_| faults::slows_requests(change) && is_on_path(change);
+    let slows = |step: StepSpec<'_>| faults::slows_requests(step) && is_on_path(step);
     if let Some(fault) = faults::in_force(model, record, span, Stage::Serving, slows) {
         return vec![fault];
     }

@@ -13,6 +13,7 @@ use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTa
 use sim_eks::plan::traffic::{Distribution, Reuse};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, WorkloadLoad};
+use sim_eks::spec::StepSpec;
 
 /// The utilization above which queues grow quickly.
 const BUSY: f64 = 0.7;
@@ -332,7 +333,7 @@ pub(super) fn failed_probes(context: &Context<'_>, pressure: &Pressure) -> Optio
     if cause == Cause::ReadinessProbe && event.last + recovery < span.0 {
         return None;
     }
-    let slows_probes = |change: &_| faults::slows_pods(change) || faults::degrades_network(change);
+    let slows_probes = |step: StepSpec<'_>| faults::slows_pods(step) || faults::degrades_network(step);
     if let Some(fault) = context.fault_at(server, span, Stage::Routing, slows_probes) {
         return Some(vec![fault.with_detail(format!("the {kind} probe of {name} then {effect} its pods"))]);
     }

@@ -16,11 +16,11 @@ enum Source<'m> {
 
 impl<'m> Spec<'m> {
     /// Returns all budgets: the shorthands in workload order, then the listed ones.
-    pub fn budgets(self) -> impl Iterator<Item = BudgetSpec<'m>> {
+    pub(crate) fn budgets(self) -> impl Iterator<Item = BudgetSpec<'m>> {
         self.workloads().filter_map(|workload| workload.shorthand_budget()).chain(self.listed_budgets())
     }
 
-    /// Returns the budgets that select the pods of a workload, in the order of [`Spec::budgets`].
+    /// Returns the budgets that select the pods of a workload, starting with its shorthand.
     pub fn budgets_of(self, workload: usize) -> impl Iterator<Item = BudgetSpec<'m>> {
         let workload = self.workload(workload);
         let shorthand = workload.shorthand_budget();
@@ -35,7 +35,8 @@ impl<'m> Spec<'m> {
 }
 
 impl<'m> WorkloadSpec<'m> {
-    fn shorthand_budget(&self) -> Option<BudgetSpec<'m>> {
+    /// Returns the budget that the workload's own `pdb_*` keys define.
+    pub fn shorthand_budget(&self) -> Option<BudgetSpec<'m>> {
         let limit = self.deployment()?.control.budget?;
         Some(BudgetSpec(Source::Shorthand { workload: self.index, name: self.name(), limit }))
     }
@@ -51,7 +52,7 @@ impl<'m> BudgetSpec<'m> {
     }
 
     /// Returns the name. A shorthand has that of its workload.
-    pub fn name(&self) -> &'m str {
+    pub(crate) fn name(&self) -> &'m str {
         match self.0 {
             Source::Shorthand { name, .. } => name,
             Source::Listed(object) => &object.name,
@@ -72,7 +73,7 @@ impl<'m> BudgetSpec<'m> {
     }
 
     /// Returns the indices of the selected workloads, in ascending order.
-    pub fn workloads(&self, index: &LabelIndex<'_>) -> Vec<usize> {
+    pub(crate) fn workloads(&self, index: &LabelIndex<'_>) -> Vec<usize> {
         match self.0 {
             Source::Shorthand { workload, .. } => vec![workload],
             Source::Listed(object) => index.select(&object.selector),

@@ -1,7 +1,7 @@
 //! The schedule: the faults and planned changes of a model, from the plan and from the objects.
 
 use super::Spec;
-use crate::objects::{Fault, PodKill};
+use crate::objects::{Fault, FaultKind, PodKill};
 use crate::plan::traffic::TrafficFault;
 use crate::plan::{Change, Disturbance, Victims, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
@@ -65,6 +65,14 @@ impl<'m> StepSpec<'m> {
     /// Returns whether the step is a fault, rather than a planned change.
     pub fn is_fault(self) -> bool {
         self.change().is_none_or(Change::is_fault)
+    }
+
+    /// Returns whether the step is a fault of a database or another service outside the cluster.
+    pub fn is_dependency_fault(self) -> bool {
+        matches!(
+            self.stored,
+            StoredStep::Fault(Fault { kind: FaultKind::DependencyFailover(_) | FaultKind::DependencyDown(_), .. })
+        )
     }
 
     /// Describes what happens, and for how long.

@@ -73,7 +73,7 @@ impl<'m> WorkloadSpec<'m> {
     }
 
     /// Returns the labels of the pods.
-    pub fn labels(&self) -> &'m BTreeMap<String, String> {
+    pub(crate) fn labels(&self) -> &'m BTreeMap<String, String> {
         self.deployment().map_or_else(|| &self.template().labels, |deployment| &deployment.control.labels)
     }
 

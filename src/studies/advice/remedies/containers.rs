@@ -1,11 +1,11 @@
 //! Remedies for container settings: requests, limits, probes and images.
 
 use super::demand::{UTILIZATION, round_up};
-use super::scenario::happens;
+use super::scenario::leaks_memory;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
+use sim_eks::plan::Registry;
 use sim_eks::plan::traffic::Probe;
-use sim_eks::plan::{Change, Registry};
 
 /// The steps to which CPU (millicores) and memory (MiB) are rounded up.
 const CPU_STEP: u64 = 50;
@@ -195,10 +195,8 @@ fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
 
 /// Limits a leaking workload to twice its normal usage, so that it does not get other pods evicted from the node.
 fn memory_limit(workload: Workload<'_>) -> Option<Edit> {
-    let leaks =
-        |change: &Change| matches!(change, Change::LeakMemory { deployment, .. } if *deployment == workload.index);
     let limit = 2 * workload.requests.memory_mib.max(workload.control.memory.used_mib.unwrap_or(0)).max(MEMORY_STEP);
-    (workload.control.memory.limit_mib.is_none() && happens(workload.model, leaks))
+    (workload.control.memory.limit_mib.is_none() && leaks_memory(workload.model, workload.index))
         .then(|| workload.edit([format!("memory_limit={limit}Mi")]).showing(format!("{limit}Mi")))
 }
 

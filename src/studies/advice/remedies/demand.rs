@@ -1,10 +1,10 @@
 //! The peak resource demand of each workload in a scenario. Remedies compute their values from it.
 
-use super::scenario::surviving_share;
+use super::scenario::{load_changes, memory_peaks, surviving_share};
 use super::target::Workload;
 use sim_eks::Model;
 use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
-use sim_eks::plan::{Change, Disturbance};
+use sim_eks::spec::{Spec, StepSpec};
 
 /// The CPU and worker utilization that a pod is sized for. Assumed: queues grow quickly above it.
 pub(super) const UTILIZATION: f64 = 0.7;
@@ -48,11 +48,7 @@ impl Demand {
 }
 
 fn peak_load(model: &Model, index: usize) -> u64 {
-    let changed = model.steps.iter().filter_map(|step| match step.change {
-        Change::ChangeLoad { deployment, milli_cpu } if deployment == index => Some(milli_cpu),
-        _ => None,
-    });
-    changed.chain(model.deployments[index].control.load_milli_cpu).max().unwrap_or(0)
+    load_changes(model, index).chain(model.deployments[index].control.load_milli_cpu).max().unwrap_or(0)
 }
 
 impl Workload<'_> {
@@ -65,22 +61,13 @@ impl Workload<'_> {
     /// Returns the known peak memory usage of one pod, in MiB. An unbounded leak does not count.
     pub fn memory_use(self) -> u64 {
         let usual = self.control.memory.used_mib.unwrap_or(self.requests.memory_mib);
-        let peaks = self.model.steps.iter().filter_map(|step| match &step.change {
-            Change::LeakMemory { deployment, up_to_mib, .. } if *deployment == self.index => *up_to_mib,
-            Change::Disturbance { what: Disturbance::PodStress(pods, more), .. } if pods.deployment == self.index => {
-                Some(usual + more.memory_mib)
-            }
-            _ => None,
-        });
-        peaks.fold(usual, u64::max)
+        memory_peaks(self.model, self.index, usual).fold(usual, u64::max)
     }
 
     /// Returns the highest replica count that the scenario or the HorizontalPodAutoscaler sets.
     pub fn peak_replicas(self) -> u32 {
-        let scaled = self.model.steps.iter().filter_map(|step| match step.change {
-            Change::ScaleDeployment { deployment, replicas } if deployment == self.index => Some(replicas),
-            _ => None,
-        });
+        let scalings = Spec::of(self.model).schedule().filter_map(StepSpec::scaling);
+        let scaled = scalings.filter(|(workload, _)| *workload == self.index).map(|(_, replicas)| replicas);
         let autoscaled = self.autoscaler().map(|hpa| self.autoscaled_replicas().min(hpa.max_replicas));
         scaled.chain(autoscaled).fold(self.replicas, u32::max)
     }

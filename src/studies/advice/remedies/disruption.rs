@@ -5,6 +5,7 @@ use super::{Cause, Edit, Effort, Kind, Target};
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{PodDisruptionBudget, PodSelector, UpdateStrategy};
 use sim_eks::plan::{AutoscalerKind, DisruptionBudget, NoteKind, WorkloadKind};
+use sim_eks::spec::Spec;
 use sim_eks::stations::services::disruption_budget::disruptions_allowed;
 
 /// The shorter toleration, in seconds.
@@ -95,7 +96,7 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
 }
 
 fn toleration_keys(workload: Workload<'_>) -> Vec<String> {
-    let timed = workload.template().into_iter().flat_map(|pod| &pod.timed_tolerations).enumerate();
+    let timed = workload.spec().timed_tolerations().iter().enumerate();
     let node_failure_tolerations: Vec<_> = timed
         .filter(|(_, it)| it.toleration.key.as_deref().is_none_or(|key| LOST_NODE_TAINTS.contains(&key)))
         .collect();
@@ -105,8 +106,7 @@ fn toleration_keys(workload: Workload<'_>) -> Vec<String> {
     let is_covered = |taint: &&str| {
         node_failure_tolerations.iter().any(|(_, it)| it.toleration.key.as_deref().is_none_or(|key| key == *taint))
     };
-    let default_toleration =
-        workload.control.evicted_after.unwrap_or(workload.model.parameters.node_lifecycle.toleration);
+    let default_toleration = workload.spec().default_toleration();
     if !LOST_NODE_TAINTS.iter().all(is_covered) && default_toleration.as_secs_f64() > TOLERATION_S {
         keys.push(format!("toleration_seconds={TOLERATION_S}"));
     }
@@ -125,16 +125,12 @@ struct Budget<'m> {
 impl<'m> Budget<'m> {
     fn of(workload: Workload<'m>) -> Option<Budget<'m>> {
         let model = workload.model;
-        if let Some(limit) = workload.control.budget {
-            return Some(Budget { limit: Some(limit), pods: workload.replicas, listed: None, evicts_unhealthy: false });
-        }
-        let labels = (!model.objects.disruption_budgets.is_empty()).then(|| model.label_index())?;
-        model.objects.disruption_budgets.iter().find_map(|budget| {
-            let selected = Some(labels.select(&budget.selector)).filter(|all| all.contains(&workload.index))?;
-            let pods = selected.into_iter().filter_map(|index| Some(model.deployments.get(index)?.replicas)).sum();
-            let listed = (!matches!(budget.selector, PodSelector::Workload(_))).then_some(budget);
-            Some(Budget { limit: budget.limit, pods, listed, evicts_unhealthy: budget.always_evicts_unhealthy })
-        })
+        let budget = Spec::of(model).budgets_of(workload.index).next()?;
+        let listed = budget.listed().filter(|object| !matches!(object.selector, PodSelector::Workload(_)));
+        let selected =
+            listed.map_or_else(|| vec![workload.index], |object| model.label_index().select(&object.selector));
+        let pods = selected.into_iter().filter_map(|index| Some(model.deployments.get(index)?.replicas)).sum();
+        Some(Budget { limit: budget.limit(), pods, listed, evicts_unhealthy: budget.always_evicts_unhealthy() })
     }
 
     /// Returns the disruptions allowed while all pods are Ready.
@@ -207,23 +203,24 @@ fn not_safe_to_evict(workload: Workload<'_>) -> Option<Edit> {
 
 /// Returns the update strategy of a Deployment whose pods can overlap. A volume prevents that: it attaches to one node.
 fn strategy(workload: Workload<'_>) -> Option<UpdateStrategy> {
-    let applies = workload.control.kind == WorkloadKind::Deployment && !super::placement::has_volume(workload);
-    applies
-        .then(|| workload.model.workload(workload.index).map(|spec| spec.rollout.strategy.clone()).unwrap_or_default())
+    let applies = workload.control.kind == WorkloadKind::Deployment && !workload.spec().has_volume();
+    applies.then(|| workload.spec().rollout().strategy)
 }
 
 fn surge_first(workload: Workload<'_>) -> Option<Edit> {
     let keys = match strategy(workload)? {
         UpdateStrategy::Recreate => vec!["strategy=RollingUpdate", "max_unavailable=0"],
-        UpdateStrategy::RollingUpdate if workload.control.max_unavailable != Some(0) => vec!["max_unavailable=0"],
+        UpdateStrategy::RollingUpdate if workload.spec().declared_max_unavailable() != Some(0) => {
+            vec!["max_unavailable=0"]
+        }
         _ => return None,
     };
-    let surge = (workload.control.max_surge == Some(0)).then_some("max_surge=25%");
+    let surge = (workload.spec().declared_max_surge() == Some(0)).then_some("max_surge=25%");
     Some(workload.edit(keys.into_iter().chain(surge)))
 }
 
 fn faster_rollout(workload: Workload<'_>) -> Option<Edit> {
-    let surge = workload.control.max_surge.unwrap_or(workload.replicas.div_ceil(4));
+    let surge = workload.spec().declared_max_surge().unwrap_or(workload.replicas.div_ceil(4));
     let applies = strategy(workload)? == UpdateStrategy::RollingUpdate && surge < workload.replicas.div_ceil(2);
     applies.then(|| workload.edit(["max_surge=50%"]))
 }

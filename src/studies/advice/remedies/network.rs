@@ -2,12 +2,13 @@
 
 use super::placement::keys_to_keep_apart;
 use super::replicas::replica_keys;
-use super::scenario::{changes, happens, zone_count};
+use super::scenario::zone_count;
+use super::scenario::{access_changes, impairs_zone_network};
 use super::{Cause, Edit, Effort, Kind, Target, texts};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
 use sim_eks::objects::{Dependency, DependencyKind};
-use sim_eks::plan::{AutoscalerKind, Change, ClientPlace, EndpointAccess, Network, NodeGroup, Peer, Rule, Subnet};
+use sim_eks::plan::{AutoscalerKind, ClientPlace, EndpointAccess, Network, NodeGroup, Peer, Rule, Subnet};
 use std::net::IpAddr;
 
 /// The services that nodes, the VPC CNI and image pulls from ECR need.
@@ -77,7 +78,7 @@ pub(super) const ZONAL_AUTOSHIFT: Kind = Kind {
     drawback: "AWS also shifts traffic away from a zone in weekly practice runs, so the other zones need spare capacity",
     edits: |target| {
         let model = target.model;
-        let is_impaired = happens(model, |it| matches!(it, Change::ZoneImpairment { .. } | Change::ZoneCut { .. }));
+        let is_impaired = impairs_zone_network(model);
         vec![Edit::of_cluster((is_impaired && !model.cluster.zonal_shift).then_some("cluster.zonal_shift=true"))]
     },
 };
@@ -241,10 +242,7 @@ fn webhook_rules(model: &Model) -> Vec<Edit> {
 /// Edits the endpoint access of the cluster and of each change in the scenario. `edit` returns a setting and its
 /// display name.
 fn each_access(model: &Model, edit: impl Fn(&EndpointAccess) -> Option<(String, String)>) -> Vec<Edit> {
-    let changed = changes(model).enumerate().filter_map(|(index, change)| match change {
-        Change::EndpointAccess { access } => Some((format!("changes.{index}"), access)),
-        _ => None,
-    });
+    let changed = access_changes(model);
     let all = std::iter::once(("network".to_owned(), &model.cluster.network.access)).chain(changed);
     let edits = all.filter_map(|(table, access)| edit(access).map(|(key, object)| (format!("{table}.{key}"), object)));
     let (sets, objects): (Vec<String>, Vec<String>) = edits.unzip();

@@ -1,12 +1,12 @@
 //! Remedies for node groups and NodePools: zones, instance types, Spot, consolidation, repair and updates.
 
 use super::capacity::edit_group;
-use super::scenario::{affects_a_zone, happens, zone_count};
+use super::scenario::{affects_a_zone, lacks_capacity, node_group_update, zone_count};
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
 use crate::studies::is_burstable;
 use sim_eks::Model;
-use sim_eks::plan::{AutoscalerKind, Change, Consolidation, NodeGroup, ZoneId};
+use sim_eks::plan::{AutoscalerKind, Consolidation, NodeGroup, ZoneId};
 use std::collections::BTreeSet;
 
 pub(super) const ALL_ZONES: Kind = Kind {
@@ -145,8 +145,9 @@ fn third_zone(model: &Model) -> Option<Edit> {
 fn second_instance_type(model: &Model, group: &NodeGroup) -> Option<Edit> {
     let [only] = &group.offerings[..] else { return None };
     let current_type = &only.instance_type;
-    let is_short = |change: &Change| matches!(change, Change::CapacityShortage { instance_type: Some(short), .. } if short == current_type);
-    let (family, size) = current_type.split_once('.').filter(|_| group.pool.is_none() && happens(model, is_short))?;
+
+    let (family, size) =
+        current_type.split_once('.').filter(|_| group.pool.is_none() && lacks_capacity(model, current_type))?;
     let families = match (family.chars().next()?, only.arm) {
         ('t', false) => ["t3".to_owned(), "t3a".to_owned()],
         (category @ ('c' | 'm' | 'r'), true) => [format!("{category}6g"), format!("{category}7g")],
@@ -194,12 +195,7 @@ fn auto_repair(model: &Model, group: &NodeGroup) -> Option<Edit> {
 
 /// Doubles the nodes that are updated at a time, to at least a third of the group.
 fn faster_update(model: &Model, group: &NodeGroup) -> Option<Edit> {
-    let (index, current) = super::scenario::changes(model).enumerate().find_map(|(index, change)| match change {
-        Change::UpdateNodeGroup { node_group, max_unavailable, .. } => {
-            (model.cluster.node_groups[*node_group].name == group.name).then_some((index, *max_unavailable))
-        }
-        _ => None,
-    })?;
+    let (index, current) = node_group_update(model, &group.name)?;
     let nodes = (2 * current).max(group.desired.div_ceil(3)).min(group.desired).min(100);
     let edit = match current == group.max_unavailable {
         true => edit_group(group, [format!("max_unavailable={nodes}")])

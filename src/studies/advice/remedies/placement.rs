@@ -4,8 +4,8 @@ use super::scenario::{affects_a_zone, drains, loses_nodes, zone_count};
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target, texts};
 use sim_eks::Model;
-use sim_eks::objects::{HOSTNAME_LABEL, TopologySpread, ZONE_LABEL, canonical_label};
-use sim_eks::plan::{NodeRequirement, PodTerm, Topology};
+use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label};
+use sim_eks::spec::{AffinitySpec, SpreadSpec};
 
 pub(super) const ZONE_SPREAD: Kind = Kind {
     title: "add a topology spread across zones for",
@@ -80,7 +80,7 @@ fn spread(target: &Target<'_>, key: &str) -> Vec<Edit> {
     let max_replicas = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
     let diagnosed: Vec<usize> = target.workloads().iter().map(|workload| workload.index).collect();
     let is_exposed = |workload: &Workload<'_>| {
-        let is_alike = workload.replicas <= max_replicas.min(2) && !has_volume(*workload);
+        let is_alike = workload.replicas <= max_replicas.min(2) && !workload.spec().has_volume();
         workload.replicas > 1 && (diagnosed.contains(&workload.index) || is_alike)
     };
     let exposed = target.exposed_workloads().into_iter().filter(is_exposed);
@@ -101,22 +101,21 @@ fn failure_domain(model: &Model) -> &'static str {
 /// emptiest domain and keep replacement pods Pending.
 fn spread_keys(workload: Workload<'_>, key: &str) -> Vec<String> {
     const REQUIRED: [&str; 3] = ["max_skew=1", "when_unsatisfiable=DoNotSchedule", "node_taints_policy=Honor"];
-    let (shorthand, skew) = shorthand_spread(workload, key);
-    let listed = spreads(workload).iter().enumerate().find(|(_, spread)| spread.topology_key == key);
-    match (skew, listed) {
-        (Some(1), _) => Vec::new(),
-        (Some(_), _) => vec![format!("{shorthand}=1")],
-        (None, Some((index, spread)))
-            if !workload.model.label_index().select(&spread.selector).contains(&workload.index) =>
-        {
-            let own_pods = ["selector=null", "selector_expressions=null", "selects_nothing=null"];
-            [constraint(index, &own_pods), constraint(index, &REQUIRED)].concat()
-        }
-        (None, Some((_, spread))) if !spread.schedule_anyway && spread.max_skew == 1 => Vec::new(),
-        (None, Some((index, _))) => constraint(index, &REQUIRED),
-        (None, None) => {
-            constraint(spreads(workload).len(), &[&format!("topology_key={key}"), "node_taints_policy=Honor"])
-        }
+    let spec = workload.spec();
+    let with_key = spec.topology_spread().filter(|spread| spread.topology_key() == key);
+    let Some(spread) = with_key.min_by_key(|spread| spread.shorthand_key().is_none()) else {
+        let listed = spec.topology_spread().filter(|spread| spread.shorthand_key().is_none()).count();
+        let path = format!("topology_spread.{listed}");
+        return under(&path, &[&format!("topology_key={key}"), "node_taints_policy=Honor"]);
+    };
+    if !spec.is_counted_by(&spread) {
+        let own_pods = ["selector=null", "selector_expressions=null", "selects_nothing=null"];
+        return under(&spread.path(), &[own_pods, REQUIRED].concat());
+    }
+    match spread.shorthand_key() {
+        _ if spread.is_required() && spread.max_skew() == 1 => Vec::new(),
+        Some(shorthand) => vec![format!("{shorthand}=1")],
+        None => under(&spread.path(), &REQUIRED),
     }
 }
 
@@ -132,61 +131,44 @@ fn spread_over_usable_nodes(target: &Target<'_>) -> Vec<Edit> {
 fn relax_spread(workload: Workload<'_>, setting: &str) -> Edit {
     let is_about_taints = setting.starts_with("node_taints_policy");
     let mut keys = Vec::new();
-    for (index, spread) in spreads(workload).iter().enumerate().filter(|(_, spread)| !spread.schedule_anyway) {
-        if !(is_about_taints && spread.honors_taints) {
-            keys.extend(constraint(index, &[setting]));
+    for spread in workload.spec().topology_spread().filter(SpreadSpec::is_required) {
+        let path = spread.path();
+        keys.extend(spread.expansion());
+        if !(is_about_taints && spread.honors_taints()) {
+            keys.push(format!("{path}.{setting}"));
         }
         // minDomains needs DoNotSchedule, and makes a missing zone count as an empty one.
-        keys.extend(spread.min_domains.map(|_| format!("topology_spread.{index}.min_domains=null")));
+        keys.extend(spread.min_domains().map(|_| format!("{path}.min_domains=null")));
     }
-    let has_min_domains = spreads(workload).iter().any(|spread| spread.min_domains.is_some());
-    let mut next = spreads(workload).len();
-    for key in [ZONE_LABEL, HOSTNAME_LABEL] {
-        let (shorthand, Some(skew)) = shorthand_spread(workload, key) else { continue };
-        keys.extend((key == ZONE_LABEL && workload.spread_zones).then(|| "spread_zones=false".to_owned()));
-        if key == HOSTNAME_LABEL || workload.control.placing.zone_skew.is_some() {
-            keys.push(format!("{shorthand}=null"));
-        }
-        keys.extend(constraint(next, &[&format!("topology_key={key}"), &format!("max_skew={skew}"), setting]));
-        next += 1;
-    }
+    let has_min_domains = workload.spec().topology_spread().any(|spread| spread.min_domains().is_some());
     if has_min_domains { workload.edit(keys).showing("without minDomains") } else { workload.edit(keys) }
 }
 
-/// Returns the shorthand key for a zone or node spread, and the workload's maxSkew in it.
-fn shorthand_spread(workload: Workload<'_>, key: &str) -> (&'static str, Option<u32>) {
-    let placing = &workload.control.placing;
-    match key {
-        ZONE_LABEL => ("zone_skew", placing.zone_skew.or(workload.spread_zones.then_some(1))),
-        _ => ("host_skew", placing.host_skew),
-    }
-}
-
-fn spreads(workload: Workload<'_>) -> &[TopologySpread] {
-    workload.template().map_or(&[], |pod| &pod.scheduling.topology_spread)
-}
-
-fn constraint(index: usize, settings: &[&str]) -> Vec<String> {
-    settings.iter().map(|setting| format!("topology_spread.{index}.{setting}")).collect()
-}
-
-/// Returns whether a volume binds the workload's pods to a zone.
-pub(super) fn has_volume(workload: Workload<'_>) -> bool {
-    workload.control.volume_gib.is_some() || workload.template().is_some_and(|pod| !pod.volume_claims.is_empty())
+/// Prefixes settings with a `--set` path.
+fn under(path: &str, settings: &[&str]) -> Vec<String> {
+    settings.iter().map(|setting| format!("{path}.{setting}")).collect()
 }
 
 fn preferred_affinity(workload: Workload<'_>) -> Edit {
-    let listed = workload.template().into_iter().flat_map(|pod| &pod.scheduling.affinity_terms).enumerate();
-    let required = listed.filter(|(_, term)| term.weight.is_none());
-    let mut keys: Vec<String> = required.map(|(index, _)| format!("pod_affinity_terms.{index}.weight=100")).collect();
-    let preference = |term: &&PodTerm| {
-        let domain = if term.topology == Topology::Zone { "zone" } else { "host" };
-        format!("{}: {} {domain}", term.weight.unwrap_or(100), workload.model.workload_full_name(term.to))
+    let (shorthands, listed): (Vec<_>, Vec<_>) = workload.spec().affinity().partition(|term| term.workload().is_some());
+    let required = listed.iter().filter(|term| term.weight().is_none());
+    let mut keys: Vec<String> = required.map(|term| format!("{}.weight=100", term.path())).collect();
+    let preference = |term: &AffinitySpec<'_>| {
+        let domain = if term.topology_key() == ZONE_LABEL { "zone" } else { "host" };
+        Some(format!(
+            "{}: {} {domain}",
+            term.weight().unwrap_or(100),
+            workload.model.workload_full_name(term.workload()?)
+        ))
     };
-    for (key, is_anti) in [("pod_affinity", false), ("pod_anti_affinity", true)] {
-        let terms: Vec<&PodTerm> = workload.control.placing.pod_terms.iter().filter(|it| it.anti == is_anti).collect();
-        if terms.iter().any(|term| term.weight.is_none()) {
-            keys.extend([format!("{key}=null"), format!("preferred_{key}={}", texts(terms.iter().map(preference)))]);
+    // Shorthands have no weight of their own to set, so their whole list moves to the key for preferences.
+    for is_anti in [false, true] {
+        let terms = || shorthands.iter().filter(move |term| term.is_anti() == is_anti);
+        if let Some(path) = terms().find(|term| term.weight().is_none()).map(AffinitySpec::path) {
+            keys.extend([
+                format!("{path}=null"),
+                format!("preferred_{path}={}", texts(terms().filter_map(preference))),
+            ]);
         }
     }
     workload.edit(keys)
@@ -202,29 +184,25 @@ fn any_zone(workload: Workload<'_>) -> Option<Edit> {
         let value = if others.is_empty() { "null".to_owned() } else { format!("{{{}}}", others.join(",")) };
         keys.push(format!("node_selector={value}"));
     }
-    let is_only_zones = |rules: &[NodeRequirement]| !rules.is_empty() && rules.iter().all(|rule| is_zone(&rule.key));
-    if is_only_zones(&workload.control.placing.node_affinity) {
-        keys.push("node_affinity=null".to_owned());
+    for (path, rules) in workload.spec().node_affinity() {
+        if !rules.is_empty() && rules.iter().all(|rule| is_zone(&rule.key)) {
+            keys.push(format!("{path}=null"));
+        }
     }
-    if workload.template().is_some_and(|pod| is_only_zones(&pod.scheduling.node_terms.concat())) {
-        keys.push("node_affinity_terms=null".to_owned());
-    }
-    (!has_volume(workload)).then(|| workload.edit(keys))
+    (!workload.spec().has_volume()).then(|| workload.edit(keys))
 }
 
 fn any_node(workload: Workload<'_>) -> Edit {
-    let rules = [
-        ("node_selector=null", !workload.node_selector.is_empty()),
-        ("node_affinity=null", !workload.control.placing.node_affinity.is_empty()),
-        ("node_affinity_terms=null", workload.template().is_some_and(|pod| !pod.scheduling.node_terms.is_empty())),
-    ];
-    workload.edit(rules.into_iter().filter(|(_, is_there)| *is_there).map(|(key, _)| key))
+    let selector = (!workload.node_selector.is_empty()).then_some("node_selector");
+    let paths = selector.into_iter().chain(workload.spec().node_affinity().map(|(path, _)| path));
+    workload.edit(paths.map(|path| format!("{path}=null")))
 }
 
 /// For a workload that fits no node and has no tolerations, tolerates the taints of the first group that its selector
 /// matches.
 fn tolerate_taints(workload: Workload<'_>) -> Option<Edit> {
-    let applies = workload.demand.fitting_groups[workload.index].is_empty() && workload.tolerations.is_empty();
+    let applies =
+        workload.demand.fitting_groups[workload.index].is_empty() && workload.spec().permanent_tolerations().is_empty();
     let mut tainted = workload.model.cluster.node_groups.iter().filter(|group| !group.taints.is_empty());
     let group =
         tainted.find(|it| workload.node_selector.iter().all(|(key, value)| it.labels.get(key) == Some(value)))?;

@@ -1,13 +1,14 @@
 //! Remedies for the number of pods: replicas, HorizontalPodAutoscalers and quotas.
 
-use super::placement::{has_volume, keys_to_keep_apart};
-use super::scenario::happens;
+use super::placement::keys_to_keep_apart;
+use super::scenario::updates;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
 use sim_eks::Model;
 use sim_eks::objects::{QuotaResource, ResourceQuota, ScalingRules, SelectPolicy, UpdateStrategy};
-use sim_eks::plan::{Change, WorkloadKind};
+use sim_eks::plan::WorkloadKind;
 use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
 
 /// The longer scale-down stabilization window, and the longest that Kubernetes allows, in minutes.
 const WINDOWS_MIN: [f64; 2] = [30.0, 60.0];
@@ -112,7 +113,7 @@ pub(in crate::studies::advice) fn keeps_data(model: &Model, name: &str) -> bool 
     let image =
         control.start.image.name.as_deref().and_then(|image| image.rsplit('/').next()?.split([':', '@']).next());
     control.kind == WorkloadKind::StatefulSet
-        || model.workload(index).is_some_and(|spec| !spec.template.volume_claims.is_empty())
+        || Spec::of(model).workload(index).has_volume()
         || image.is_some_and(|image| DATA_STORES.iter().any(|store| image.ends_with(store)))
 }
 
@@ -123,11 +124,11 @@ pub(in crate::studies::advice) fn looks_like_singleton(model: &Model, name: &str
         return false;
     };
     let planned = &model.deployments[index];
-    let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == index);
-    let recreates = model.workload(index).is_some_and(|spec| spec.rollout.strategy == UpdateStrategy::Recreate);
-    let never_overlaps = recreates || (planned.replicas == 1 && planned.control.max_surge == Some(0));
+    let spec = Spec::of(model).workload(index);
+    let recreates = spec.rollout().strategy == UpdateStrategy::Recreate;
+    let never_overlaps = recreates || (planned.replicas == 1 && spec.declared_max_surge() == Some(0));
     let has_singleton_name = planned.name.split(['-', '.']).any(|word| SINGLETON_WORDS.contains(&word));
-    has_singleton_name || (never_overlaps && !happens(model, updates))
+    has_singleton_name || (never_overlaps && !updates(model, index))
 }
 
 /// Adds a second replica, except to stateful workloads, which need replication, and to singletons.
@@ -143,7 +144,7 @@ fn second_replica(workload: Workload<'_>) -> Option<Edit> {
 fn more_replicas(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let autoscaled = if target.cause == Cause::HpaMaximum { workload.autoscaled_replicas() } else { 0 };
     let replicas = workload.needed_replicas().max(autoscaled).max(workload.replicas + workload.replicas.div_ceil(2));
-    let shares_volume = workload.control.kind == WorkloadKind::Deployment && has_volume(workload);
+    let shares_volume = workload.control.kind == WorkloadKind::Deployment && workload.spec().has_volume();
     (workload.replicas > 0 && !shares_volume).then(|| workload.edit(replica_keys(workload, replicas)).showing(replicas))
 }
 

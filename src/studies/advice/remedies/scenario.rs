@@ -1,16 +1,17 @@
 //! Queries on a scenario's steps, and the causes that are possible in it.
 
 use reports::diagnosis::Cause;
-use sim_eks::plan::{Change, Disturbance, Victims};
+use sim_eks::plan::{Change, Disturbance, EndpointAccess};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Model, Plan};
 
-pub(super) fn happens(plan: &Plan, predicate: impl Fn(&Change) -> bool) -> bool {
-    plan.steps.iter().any(|step| predicate(&step.change))
+fn happens(model: &Model, predicate: impl Fn(&Change) -> bool) -> bool {
+    Spec::of(model).schedule().filter_map(StepSpec::change).any(predicate)
 }
 
 /// Returns whether a fault affects a zone or its nodes, or the cluster is shifted away from a zone.
-pub(super) fn affects_a_zone(plan: &Plan) -> bool {
-    happens(plan, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
+pub(super) fn affects_a_zone(model: &Model) -> bool {
+    happens(model, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
 }
 
 /// Returns the number of zones that have cluster subnets.
@@ -19,45 +20,87 @@ pub(super) fn zone_count(plan: &Plan) -> usize {
 }
 
 /// Returns the fraction of evenly spread pods or nodes that survive a zone fault, or 1 without such a fault.
-pub(super) fn surviving_share(plan: &Plan) -> f64 {
-    let zones = zone_count(plan) as f64;
-    if affects_a_zone(plan) && zones > 1.0 { 1.0 - 1.0 / zones } else { 1.0 }
+pub(super) fn surviving_share(model: &Model) -> f64 {
+    let zones = zone_count(model) as f64;
+    if affects_a_zone(model) && zones > 1.0 { 1.0 - 1.0 / zones } else { 1.0 }
 }
 
 /// Returns whether nodes may become NotReady while they have pods.
-pub(super) fn loses_nodes(plan: &Plan) -> bool {
-    use Disturbance::{KubeletStop, NodeCredentials, Partition, Reboot, Stop, Termination};
-    happens(plan, |change| match change {
-        Change::Disturbance { what, .. } => matches!(
-            what,
-            Termination(_) | Stop(_) | Reboot(_) | Partition(Victims::Nodes(_)) | KubeletStop(_) | NodeCredentials(..)
-        ),
-        other => other.zone().is_some() || matches!(other, Change::NatLoss { .. }),
-    })
+pub(super) fn loses_nodes(model: &Model) -> bool {
+    Spec::of(model).schedule().any(StepSpec::loses_nodes)
 }
 
 /// Returns whether nodes are drained, so that disruption budgets matter.
-pub(super) fn drains(plan: &Plan) -> bool {
-    use Change::{DrainNodes, NewAmi, PatchFargate, ScaleNodeGroup, SpotReclaim, UpdateNodeGroup};
-    happens(plan, |change| {
-        matches!(
-            change,
-            DrainNodes { .. }
-                | UpdateNodeGroup { .. }
-                | NewAmi { .. }
-                | PatchFargate
-                | SpotReclaim { .. }
-                | ScaleNodeGroup { .. }
-        )
+pub(super) fn drains(model: &Model) -> bool {
+    Spec::of(model).schedule().any(StepSpec::drains_nodes)
+}
+
+/// Returns whether the scenario rolls out a new pod template for a workload.
+pub(super) fn updates(model: &Model, workload: usize) -> bool {
+    Spec::of(model).schedule().any(|step| step.updated_workload() == Some(workload))
+}
+
+/// Returns whether a fault degrades or partitions the network of a zone.
+pub(super) fn impairs_zone_network(model: &Model) -> bool {
+    happens(model, |change| matches!(change, Change::ZoneImpairment { .. } | Change::ZoneCut { .. }))
+}
+
+/// Returns whether EC2 runs out of one specific instance type.
+pub(super) fn lacks_capacity(model: &Model, instance_type: &str) -> bool {
+    happens(
+        model,
+        |change| matches!(change, Change::CapacityShortage { instance_type: Some(short), .. } if short == instance_type),
+    )
+}
+
+/// Returns whether the pods of a workload leak memory.
+pub(super) fn leaks_memory(model: &Model, workload: usize) -> bool {
+    happens(model, |change| matches!(change, Change::LeakMemory { deployment, .. } if *deployment == workload))
+}
+
+/// Returns the memory usage in MiB that each fault causes in one pod, which otherwise uses `usual_mib`.
+pub(super) fn memory_peaks(model: &Model, workload: usize, usual_mib: u64) -> impl Iterator<Item = u64> {
+    Spec::of(model).schedule().filter_map(move |step| match step.change()? {
+        Change::LeakMemory { deployment, up_to_mib, .. } if *deployment == workload => *up_to_mib,
+        Change::Disturbance { what: Disturbance::PodStress(pods, extra), .. } if pods.deployment == workload => {
+            Some(usual_mib + extra.memory_mib)
+        }
+        _ => None,
+    })
+}
+
+/// Returns the CPU loads that the scenario sets for a workload, in millicores.
+pub(super) fn load_changes(model: &Model, workload: usize) -> impl Iterator<Item = u64> {
+    changes(model).filter_map(move |change| match *change {
+        Change::ChangeLoad { deployment, milli_cpu } if deployment == workload => Some(milli_cpu),
+        _ => None,
+    })
+}
+
+/// Returns the changes of endpoint access, each with its `--set` path.
+pub(super) fn access_changes(model: &Model) -> impl Iterator<Item = (String, &EndpointAccess)> {
+    changes(model).enumerate().filter_map(|(index, change)| match change {
+        Change::EndpointAccess { access } => Some((format!("changes.{index}"), access)),
+        _ => None,
+    })
+}
+
+/// Returns the first update of a node group, as its index in the scenario's `changes` and its `maxUnavailable`.
+pub(super) fn node_group_update(model: &Model, group: &str) -> Option<(usize, u32)> {
+    changes(model).enumerate().find_map(|(index, change)| match *change {
+        Change::UpdateNodeGroup { node_group, max_unavailable, .. } => {
+            (model.cluster.node_groups[node_group].name == group).then_some((index, max_unavailable))
+        }
+        _ => None,
     })
 }
 
 /// Returns the causes to test when no diagnosis explains a miss.
 pub(in crate::studies::advice) fn possible_causes(model: &Model) -> Vec<Cause> {
     use Cause::*;
-    let updates = happens(model, |change| matches!(change, Change::UpdateDeployment { .. }));
+    let updates = Spec::of(model).schedule().any(|step| step.updated_workload().is_some());
     let (has_traffic, replaces_pods) = (model.has_traffic(), updates || drains(model));
-    let scales = model.deployments.iter().any(|workload| workload.control.autoscaler.is_some());
+    let scales = Spec::of(model).workloads().any(|workload| workload.has_autoscaler());
     let grows = scales || model.pod_trace.is_some() || happens(model, Change::resizes);
     let schedules = model.steps.is_empty() || grows || replaces_pods || loses_nodes(model) || affects_a_zone(model);
     let is_short = happens(model, |change| matches!(change, Change::CapacityShortage { .. }));
@@ -82,6 +125,6 @@ pub(in crate::studies::advice) fn possible_causes(model: &Model) -> Vec<Cause> {
 }
 
 /// Returns the steps that are not faults, in time order. That is usually also the order of the scenario's `changes`.
-pub(super) fn changes(plan: &Plan) -> impl Iterator<Item = &Change> {
-    plan.steps.iter().map(|step| &step.change).filter(|change| !change.is_fault())
+fn changes(model: &Model) -> impl Iterator<Item = &Change> {
+    Spec::of(model).schedule().filter_map(StepSpec::change).filter(|change| !change.is_fault())
 }

@@ -6,6 +6,7 @@ use sim_eks::Model;
 use sim_eks::objects::{Container, HorizontalPodAutoscaler, PodTemplate};
 use sim_eks::plan::traffic::{Call, LoadBalancer, Server};
 use sim_eks::plan::{Deployment, NodeGroup};
+use sim_eks::spec::{Spec, WorkloadSpec};
 use std::collections::BTreeSet;
 
 /// A cause in a model, with the affected objects.
@@ -150,6 +151,10 @@ impl<'m> Workload<'m> {
 
     pub fn full_name(self) -> String {
         self.model.workload_full_name(self.index)
+    }
+
+    pub fn spec(self) -> WorkloadSpec<'m> {
+        Spec::of(self.model).workload(self.index)
     }
 
     pub fn template(self) -> Option<&'m PodTemplate> {

@@ -2,11 +2,10 @@
 
 use super::demand::{RESPONSE_S, UTILIZATION, round_up};
 use super::disruption::GRACE_S;
-use super::scenario::{drains, happens};
+use super::scenario::{drains, updates};
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target, quoted};
 use sim_eks::Model;
-use sim_eks::plan::Change;
 use sim_eks::plan::traffic::{ClientPolicy, LoadBalancer, LoadBalancerKind, OnSigterm, Reuse, TargetType};
 
 /// The quantile of each delay that a preStop hook has to outlast.
@@ -179,8 +178,7 @@ fn retries(model: &Model, client: &ClientPolicy) -> bool {
 
 /// Returns whether the workload is diagnosed or, without a diagnosis, whether the scenario replaces its pods.
 fn is_suspect(target: &Target<'_>, workload: Workload<'_>) -> bool {
-    let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == workload.index);
-    !target.subjects.is_empty() || drains(target.model) || happens(target.model, updates)
+    !target.subjects.is_empty() || drains(target.model) || updates(target.model, workload.index)
 }
 
 /// Adds a preStop sleep, so that the pod and its sidecar keep serving until no new requests arrive.

@@ -7,6 +7,7 @@ use crate::scenario::objects::{WorkloadTable, pod_selector};
 use sim_eks::Model;
 use sim_eks::objects::{PodDisruptionBudget, PodSelector};
 use sim_eks::plan::{DisruptionBudget, Note, NoteKind};
+use sim_eks::spec::Spec;
 
 const LIST: &str = "disruption_budgets";
 
@@ -80,7 +81,8 @@ fn selects_absent_job(selector: &PodSelector, workloads: &[WorkloadTable<'_>]) -
 /// Warns about workloads whose pods the listed budgets never allow to be evicted. The lint pass checks `pdb_*` budgets.
 fn blocked_drains(model: &Model) -> Option<Note> {
     let mut blocked = model.never_evictable_workloads();
-    blocked.retain(|(index, budgets)| budgets.len() > 1 || model.deployments[*index].control.budget.is_none());
+    blocked
+        .retain(|(index, budgets)| budgets.len() > 1 || Spec::of(model).workload(*index).shorthand_budget().is_none());
     let (_, first_budgets) = blocked.first()?;
     let listed = model.objects.disruption_budgets.iter().find(|budget| first_budgets.contains(&budget.name));
     let describe = |(index, budgets): &(usize, Vec<String>)| {

@@ -5,8 +5,9 @@ use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::objects::WorkloadTable;
 use sim_eks::Model;
 use sim_eks::objects::{ConcurrencyPolicy, CronJob, ProgressiveDelivery, Rollout, RolloutStep, UpdateStrategy};
-use sim_eks::plan::{Amount, Change, Note, NoteKind, Step};
+use sim_eks::plan::{Amount, Note, NoteKind};
 use sim_eks::quantity::show_duration;
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
 
 pub(super) fn read(table: &WorkloadTable<'_>, errors: &mut Errors) -> Rollout {
@@ -116,10 +117,10 @@ fn cron_job(fields: &Fields, errors: &mut Errors) -> Option<CronJob> {
 
 /// Warns about updates that cannot finish within the run, and that the results therefore cover only in part.
 pub(super) fn unfinished_updates(model: &Model) -> Option<Note> {
-    let unfinished = |step: &Step| {
-        let Change::UpdateDeployment { deployment } = step.change else { return None };
+    let unfinished = |step: StepSpec<'_>| {
+        let deployment = step.updated_workload()?;
         let workload = model.workload(deployment)?;
-        let left = model.duration.as_nanos().saturating_sub(step.at.as_nanos());
+        let left = model.duration.as_nanos().saturating_sub(step.at().as_nanos());
         let why = match &workload.rollout.strategy {
             _ if workload.rollout.paused => "it is paused".to_owned(),
             UpdateStrategy::OnDelete => "its strategy is OnDelete".to_owned(),
@@ -130,7 +131,7 @@ pub(super) fn unfinished_updates(model: &Model) -> Option<Note> {
         };
         Some((&workload.source, format!("{} ({why})", model.workload_full_name(deployment))))
     };
-    let (places, mut updates): (Vec<&String>, Vec<String>) = model.steps.iter().filter_map(unfinished).unzip();
+    let (places, mut updates): (Vec<&String>, Vec<String>) = Spec::of(model).schedule().filter_map(unfinished).unzip();
     updates.dedup();
     let place = (*places.first()?).clone();
     let text = format!("the run ends before the update of {}", first_few(updates));

@@ -7,7 +7,6 @@ use crate::engine::conservation::Balance;
 use crate::engine::fargate::size::fargate_size;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::{count, measure, time};
-use crate::objects::Objects;
 use crate::parameters::FargateParameters;
 use crate::plan::{Plan, ZoneId};
 use crate::quantity::Resources;
@@ -98,7 +97,7 @@ pub struct Fargate {
 impl Fargate {
     /// Creates the state for a plan's profiles, without any micro-VM.
     pub fn new(plan: &Plan) -> Self {
-        Fargate::of_spec(Spec::of_parts(plan, &Objects::default()))
+        Fargate::of_spec(Spec::of_plan(plan))
     }
 
     /// Returns the initial state for a model's profiles. Fargate rejects pods with a GPU or an EBS volume.
