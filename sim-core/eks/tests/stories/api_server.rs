@@ -1,11 +1,11 @@
-//! What an API server does under load: cores, priority levels, deadlines.
+//! An API server under load: CPU, priority levels, timeouts and memory.
 
 use crate::story::{Story, fact, failed, measure, story, value, verb};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Client, ExternalClient, ZoneId};
 use sim_kernel::SimDuration;
 
-/// Administrators, and no CI.
+/// Adds `count` administrators.
 fn with_admins(story: Story, count: u32) -> Story {
     let mut story = story;
     let client = Client {
@@ -23,24 +23,25 @@ fn p99_ms(record: &Record, class: &str) -> f64 {
     measure(record, &format!("api.latency.p99.{class}")) * 1e3
 }
 
-/// LISTs of a second of CPU take most of the cores, and small requests still get their slices.
+/// LISTs that each need a second of CPU use most of the cores, but small requests still get their time slices.
 #[test]
-fn a_list_of_seconds_does_not_stand_before_small_requests() {
+fn slow_lists_do_not_block_small_requests() {
     let lists = with_admins(story(30), 1)
         .set("admin.list_share", "1")
         .set("admin.interval", "exponential(0.25s)")
         .set("object_bytes.pod", "700000") // 300 pods: 210 MB
         .minutes(10);
     let sliced = lists.record();
-    let whole = lists.set("api_server.time_slice", "1s").record();
+    let unsliced = lists.set("api_server.time_slice", "1s").record();
     assert!(measure(&sliced, "api.latency.p50.admin") > 1.5, "a LIST takes its CPU time");
-    let (fair, unfair) = (p99_ms(&sliced, "kubelet"), p99_ms(&whole, "kubelet"));
+    let (fair, unfair) = (p99_ms(&sliced, "kubelet"), p99_ms(&unsliced, "kubelet"));
     assert!(fair < 300.0 && unfair > 1500.0, "{fair} ms in slices, {unfair} ms behind whole LISTs");
 }
 
-/// Beyond the seats: the level of those who flood queues, waits for a quarter of the deadline, rejects; the others go on.
+/// A flooded priority level queues requests for a quarter of their timeout, and then rejects them. Other levels are
+/// unaffected.
 #[test]
-fn beyond_the_seats_a_level_queues_for_fifteen_seconds_and_rejects_while_others_go_on() {
+fn saturated_level_queues_for_fifteen_seconds_and_rejects_without_affecting_others() {
     let flood = with_admins(story(60), 40)
         .set("admin.list_share", "1")
         .set("admin.interval", "exponential(1s)")
@@ -64,9 +65,9 @@ fn beyond_the_seats_a_level_queues_for_fifteen_seconds_and_rejects_while_others_
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
-/// A client without a time-out of its own gets the server's: 60 s, the time in the queue counts.
+/// A client without its own timeout gets the server's 60 s, which includes the time in the queue.
 #[test]
-fn the_server_gives_a_request_up_after_its_own_deadline() {
+fn server_fails_a_request_after_its_request_timeout() {
     let slow = with_admins(story(3), 1)
         .set("admin.list_share", "1")
         .set("admin.interval", "2m")
@@ -79,15 +80,15 @@ fn the_server_gives_a_request_up_after_its_own_deadline() {
     let (sent, errors) = (lists(&record).sent, failed(&lists(&record), "5xx"));
     assert!(sent > 5 && errors + lists(&record).inside == sent, "{errors} of {sent}");
     let error = fact(&record, "request/failed admin 5xx").expect("the deadline passes").first.as_secs_f64();
-    assert!((180.0..180.2).contains(&error), "begun after two minutes: {error}");
-    let patient = slow.set("api_server.request_timeout", "100s").record();
-    assert_eq!(failed(&lists(&patient), "5xx"), 0);
+    assert!((180.0..180.2).contains(&error), "started after two minutes: {error}");
+    let long_timeout = slow.set("api_server.request_timeout", "100s").record();
+    assert_eq!(failed(&lists(&long_timeout), "5xx"), 0);
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
-/// LISTs hold memory while they are served: enough of them at a time kill the process, which comes back by itself.
+/// LISTs hold memory while they are served. Too many concurrent ones get the process OOM-killed, and it restarts.
 #[test]
-fn too_many_large_lists_at_a_time_kill_the_server_for_its_memory() {
+fn concurrent_large_lists_oom_kill_the_server() {
     let storm = with_admins(story(30), 40)
         .set("admin.list_share", "1")
         .set("admin.interval", "exponential(20s)")
@@ -98,19 +99,19 @@ fn too_many_large_lists_at_a_time_kill_the_server_for_its_memory() {
     assert!(killed.count >= 1 && fact(&record, "server/crash").is_some_and(|crash| crash.cause == Some(killed.id)));
     assert!(failed(verb(&record, "admin", "list"), "connection lost") > 5, "its connections are reset");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
-    let roomy = storm.set("api_server.memory_gib", "1000").record();
-    assert!(fact(&roomy, "server/out-of-memory").is_none());
+    let more_memory = storm.set("api_server.memory_gib", "1000").record();
+    assert!(fact(&more_memory, "server/out-of-memory").is_none());
 }
 
-/// Since Kubernetes 1.31 a server whose watch cache is not filled yet answers informers 429. With no healthy target the
-/// balancer sends flows to servers that have just started.
+/// Since Kubernetes 1.31, a server responds to informers with 429 until its watch cache is initialized. With no healthy
+/// target, the load balancer fails open and sends flows to servers that have just started.
 #[test]
-fn servers_that_have_just_started_refuse_informers_until_their_watch_caches_are_filled() {
+fn new_server_rejects_informers_until_its_watch_cache_is_initialized() {
     let lasts = Some(SimDuration::from_secs(10));
     let lost = |zone| Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts };
     let restart = story(30)
         .placed("a,b", "c", "b")
-        .set("control_plane.first_lists_per_s", "10") // some 360 objects: 36 s to fill
+        .set("control_plane.first_lists_per_s", "10") // about 360 objects: 36 s to initialize
         .at(10, lost(0))
         .at(10, lost(1))
         .minutes(20);
@@ -119,7 +120,7 @@ fn servers_that_have_just_started_refuse_informers_until_their_watch_caches_are_
         kubelets.flat_map(|client| &client.verbs).map(|verb| failed(verb, "429")).sum()
     };
     let record = restart.record();
-    assert!(refused(&record) > 20, "30 kubelets ask: {}", refused(&record));
+    assert!(refused(&record) > 20, "30 kubelets are affected: {}", refused(&record));
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
     assert_eq!(refused(&restart.clone().set("watch_cache.refuses_until_filled", "false").record()), 0);
     let mut older = restart;
@@ -127,16 +128,16 @@ fn servers_that_have_just_started_refuse_informers_until_their_watch_caches_are_
     assert_eq!(refused(&older.record()), 0, "before 1.31 it serves them");
 }
 
-/// Every change costs its servers CPU time for each watcher.
+/// Every change costs API server CPU time for each watcher.
 #[test]
-fn watchers_cost_cpu_time_of_the_servers() {
-    let calm = story(300).minutes(10);
-    let (light, heavy) = (calm.record(), calm.set("api_server.watch_event_cpu", "120ms").record());
+fn watchers_cost_api_server_cpu_time() {
+    let baseline = story(300).minutes(10);
+    let (light, heavy) = (baseline.record(), baseline.set("api_server.watch_event_cpu", "120ms").record());
     let (light, heavy) = (p99_ms(&light, "controllers"), p99_ms(&heavy, "controllers"));
     assert!(heavy > light + 5.0, "{light} ms and {heavy} ms: 30 leases a second, one watcher each, on four cores");
 }
 
-/// A DELETE begins with a consistent read of its object: with a journal whose answers take a second it takes two.
+/// A DELETE starts with a consistent read of its object, so it takes 2 s with a journal latency of 1 s.
 #[test]
 fn a_deletion_reads_its_object_before_it_writes() {
     let mut churned = story(3).minutes(10).set("etcd.backend", "journal").set("etcd.journal_latency", "1s");

@@ -1,4 +1,4 @@
-//! Clients of the API among themselves and against what they lean on: authentication, webhooks, informers, retries.
+//! API clients and their dependencies: authentication, webhooks, informers and retries.
 
 use crate::story::{self, Story, at_minute, fact, failed, measure, story, verb};
 use sim_eks::plan::{
@@ -11,42 +11,45 @@ fn sts_fails(story: Story, trouble: StsTrouble, minutes: u64) -> Story {
     story.at(10, Change::StsTrouble { trouble, lasts: Some(SimDuration::from_mins(minutes)) })
 }
 
-/// The default of kube-apiserver's flag authentication-token-webhook-cache-ttl: the API server remembers an identity for 120 s, so kubelets are refused within two
-/// minutes of an outage of STS, in all zones; who is known by a signature is not.
+/// An API server caches an identity for 120 s, the default of `--authentication-token-webhook-cache-ttl`. So kubelets
+/// in all zones are rejected within two minutes of an STS outage. Clients that are verified by signature are not.
 #[test]
-fn an_outage_of_sts_refuses_every_kubelet_once_the_servers_have_forgotten_it() {
+fn sts_outage_rejects_every_kubelet_once_its_cached_token_expires() {
     let record = sts_fails(story(60).with_externals(), StsTrouble::Refuses, 20).minutes(45).record();
     let refused = fact(&record, "request/failed kubelet 401").expect("kubelets are refused");
     assert!(refused.first.saturating_since(at_minute(10)).as_secs_f64() < 20.0, "the first soon: {refused:?}");
     assert_eq!(measure(&record, "nodes.not_ready"), 60.0);
     let last = measure(&record, "nodes.last_not_ready");
-    assert!((120.0..=190.0).contains(&last), "120 s of memory, 50 s of grace: {last}");
-    assert_eq!(measure(&record, "pods.evicted"), 0.0, "all zones are dark alike: nobody is evicted");
+    assert!((120.0..=190.0).contains(&last), "120 s of cache TTL, 50 s of grace: {last}");
+    assert_eq!(measure(&record, "pods.evicted"), 0.0, "all zones are affected, so no pod is evicted");
     assert_eq!(measure(&record, "api.availability.controllers"), 1.0);
     let gets = verb(&record, "admin", "get");
-    let share = failed(gets, "401") as f64 / gets.sent as f64;
-    assert!((share - 20.0 / 40.0).abs() < 0.06, "each command brings a token that nobody knows: {share}");
-    let back: Vec<_> = record.timeline.iter().filter(|fact| fact.text.contains("is Ready again")).collect();
-    assert!(back.iter().all(|fact| fact.first >= at_minute(30)), "{back:?}");
-    assert_eq!(back.iter().map(|fact| fact.count).sum::<u64>(), 60, "all come back");
+    let fraction = failed(gets, "401") as f64 / gets.sent as f64;
+    assert!((fraction - 20.0 / 40.0).abs() < 0.06, "each command has an uncached token: {fraction}");
+    let recovered: Vec<_> = record.timeline.iter().filter(|fact| fact.text.contains("is Ready again")).collect();
+    assert!(recovered.iter().all(|fact| fact.first >= at_minute(30)), "{recovered:?}");
+    assert_eq!(recovered.iter().map(|fact| fact.count).sum::<u64>(), 60, "all come back");
 }
 
-/// A token is remembered, not a kubelet: one that renews its token in the outage is refused, however long the memory.
+/// The cache is keyed by token, so a kubelet that renews its token during the outage is rejected whatever the TTL.
 #[test]
-fn a_longer_memory_helps_until_the_token_is_renewed() {
+fn longer_cache_ttl_helps_until_the_token_is_renewed() {
     let long = sts_fails(story(300), StsTrouble::Refuses, 7).minutes(30).set("authentication.cache_ttl", "1d");
-    let share = measure(&long.record(), "nodes.not_ready") / 300.0;
+    let fraction = measure(&long.record(), "nodes.not_ready") / 300.0;
     let expected = (7.0 * 60.0 - 50.0) / (14.0 * 60.0);
-    assert!((share - expected).abs() < 0.08, "{share} against {expected}: renewed early enough to be NotReady");
-    let eternal = long.set("authentication.token_renewal", "15m").set("authentication.cache_ttl", "1s");
-    assert_eq!(measure(&eternal.record(), "nodes.not_ready"), 300.0);
+    assert!((fraction - expected).abs() < 0.08, "{fraction} against {expected}: renewed early enough to be NotReady");
+    let uncached = long.set("authentication.token_renewal", "15m").set("authentication.cache_ttl", "1s");
+    assert_eq!(measure(&uncached.record(), "nodes.not_ready"), 300.0);
 }
 
 #[test]
-fn a_silent_sts_shows_as_time_outs_and_a_slow_one_only_delays() {
+fn hanging_sts_causes_timeouts_and_slow_sts_only_delays() {
     let silent = sts_fails(story(60).with_externals(), StsTrouble::Silent, 10).minutes(30).record();
     let renewals = verb(&silent, "kubelet", "renew node lease");
-    assert!(failed(renewals, "timed out") > 0 && failed(renewals, "401") == 0, "10 s of patience, 30 s of webhook");
+    assert!(
+        failed(renewals, "timed out") > 0 && failed(renewals, "401") == 0,
+        "the client times out after 10 s, the webhook after 30 s"
+    );
     assert!(failed(verb(&silent, "admin", "get"), "401") > 0, "kubectl waits for the webhook's 30 s");
     let slow = StsTrouble::Slow(SimDuration::from_secs(2));
     let record = sts_fails(story(60).with_externals(), slow, 10).minutes(30).record();
@@ -55,9 +58,10 @@ fn a_silent_sts_shows_as_time_outs_and_a_slow_one_only_delays() {
     assert!(measure(&record, "api.latency.p99.admin") > 2.0);
 }
 
-/// client-go, tools/cache/reflector.go: watches of informers end after 300 to 600 s and begin anew where they ended.
+/// client-go, tools/cache/reflector.go: an informer's watch ends after 300 to 600 s, and resumes from the last
+/// revision.
 #[test]
-fn kubelets_watch_anew_every_five_to_ten_minutes_and_need_no_list_for_it() {
+fn kubelets_resume_watches_every_five_to_ten_minutes_without_relisting() {
     let record = story(300).record();
     let watches = verb(&record, "kubelet", "watch");
     let expected = 300.0 * 55.0 * 60.0 / 450.0;
@@ -70,26 +74,26 @@ fn lists(record: &sim_eks::Record) -> u64 {
     kubelets.verbs.iter().find(|verb| verb.verb == "list for informers").map_or(0, |verb| verb.succeeded)
 }
 
-/// A flow that is reset lets its client watch on, if the next server remembers the changes since; one that is given up
-/// for its silence, or whose changes are too old, makes it list again.
+/// After a reset, a client resumes its watches if the next server's cache reaches back far enough. After a health check
+/// timeout, or if its resource version is too old, it relists.
 #[test]
-fn a_reset_lets_kubelets_watch_on_and_a_silent_death_or_a_short_memory_makes_them_list() {
+fn kubelets_resume_after_a_reset_but_relist_after_a_timeout_or_an_expired_revision() {
     let alone = story(300).placed("a,b", "c", "b").minutes(30).set("node_lifecycle.grace_period", "10m");
     let alone = alone.at(10, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None });
     let reset = alone.clone().set("connection.read_idle", "10m").set("watch_cache.window_min", "10000");
     assert!(fact(&reset.record(), "connection/reset kubelet").expect("by the health check").count > 100);
     assert_eq!(lists(&reset.record()), 0);
-    let forgetful = lists(&reset.set("watch_cache.window_min", "1").set("watch_cache.window_max", "1").record());
-    let given_up =
+    let short_history = lists(&reset.set("watch_cache.window_min", "1").set("watch_cache.window_max", "1").record());
+    let timed_out =
         lists(&alone.set("watch_cache.window_min", "10000").set("nlb.reset_unhealthy_flows", "false").record());
-    for relisted in [forgetful, given_up] {
+    for relisted in [short_history, timed_out] {
         assert!((110..=190).contains(&relisted), "about half of 300 were on the dead server: {relisted}");
     }
 }
 
-/// What a server remembers begins with its process: who comes back to it after its return has seen too little.
+/// A watch cache has no history from before its process started, so watches cannot resume on a restarted server.
 #[test]
-fn a_server_that_has_just_started_makes_its_watchers_list() {
+fn restarted_server_forces_its_watchers_to_relist() {
     let both = |seconds| {
         let lasts = Some(SimDuration::from_secs(seconds));
         let story = story(90).placed("a,b", "c", "b").minutes(30).set("watch_cache.window_min", "10000");
@@ -102,9 +106,9 @@ fn a_server_that_has_just_started_makes_its_watchers_list() {
     assert_eq!(lists(&restarted), 90);
 }
 
-/// A new leader's informers list by real requests: what there is to list delays it.
+/// A new leader's informers send real LISTs, so larger objects delay the failover.
 #[test]
-fn a_new_controllers_leader_acts_when_its_lists_are_there() {
+fn new_leader_becomes_active_after_its_initial_lists() {
     let lost = story(30).placed("a,b", "c", "a").still().minutes(12).set("leader_election.informer_sync", "0s");
     let lost = lost.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None });
     let failover = |bytes: &str| {
@@ -113,14 +117,14 @@ fn a_new_controllers_leader_acts_when_its_lists_are_there() {
         measure(&record, "controllers.failover")
     };
     // 363 objects of 1.5 MB: 545 MB at 600 MB/s, and compressed at 300 MB/s, by three components on four cores.
-    let more = failover("1500000") - failover("100");
-    assert!((more - 545.0 / 600.0 - 545.0 / 300.0).abs() < 0.1, "{more}");
+    let extra = failover("1500000") - failover("100");
+    assert!((extra - 545.0 / 600.0 - 545.0 / 300.0).abs() < 0.1, "{extra}");
 }
 
-/// kubernetes/website, feature gate WatchListClient: from 1.35 on informers get all objects as a stream, of which the server
-/// holds one at a time, and which it does not compress.
+/// kubernetes/website, feature gate WatchListClient: from 1.35 on, informers get their initial objects as a stream. The
+/// server holds one object at a time, and does not compress the stream.
 #[test]
-fn informers_of_later_versions_begin_with_a_stream_that_takes_no_memory() {
+fn streaming_lists_need_no_memory_from_version_1_35() {
     let lost = |minor, bytes: &str| {
         let mut lost = story(30).placed("a,b", "c", "a").still().minutes(12).set("leader_election.informer_sync", "0s");
         lost.plan.cluster.version.minor = minor;
@@ -131,33 +135,34 @@ fn informers_of_later_versions_begin_with_a_stream_that_takes_no_memory() {
     };
     let memory = [34, 35].map(|minor| measure(&lost(minor, "1500000"), "limit.api_server.memory"));
     assert!(memory[0] > 0.05 && memory[1] < 0.001, "a LIST of 545 MB: {memory:?}");
-    let more =
+    let extra =
         measure(&lost(35, "1500000"), "controllers.failover") - measure(&lost(35, "100"), "controllers.failover");
-    assert!((more - 545.0 / 600.0).abs() < 0.1, "encoded, and not compressed: {more}");
+    assert!((extra - 545.0 / 600.0).abs() < 0.1, "encoded, and not compressed: {extra}");
 }
 
-/// The client of a load test is the means of a run, and nobody's: no fault is meant for it, and it counts in no total.
+/// The load generator represents no real user: faults do not target it, and totals exclude its requests.
 #[test]
-fn the_client_of_a_load_test_outlives_a_zone_and_counts_in_no_total() {
+fn load_generator_survives_a_zone_failure_and_is_excluded_from_totals() {
     let mut churned = story(30).placed("b,c", "b", "b").minutes(30).zone_a_goes_dark();
     churned.plan.churn = 4.0;
     let record = churned.record();
     let served = measure(&record, "api.availability.submitter");
-    assert!(served > 0.98, "half an hour of darkness in zone a: {served}");
+    assert!(served > 0.98, "zone a is down for half an hour: {served}");
     let of_users = record.clients.iter().filter(|client| client.class != "submitter").flat_map(|client| &client.verbs);
-    let (good, bad) = of_users.fold((0, 0), |(good, bad), verb| {
+    let (succeeded, errors) = of_users.fold((0, 0), |(succeeded, errors), verb| {
         (
-            good + verb.succeeded,
-            bad + verb
-                .failed
-                .iter()
-                .filter(|(name, _)| !name.starts_with("withheld"))
-                .map(|(_, count)| count)
-                .sum::<u64>(),
+            succeeded + verb.succeeded,
+            errors
+                + verb
+                    .failed
+                    .iter()
+                    .filter(|(name, _)| !name.starts_with("withheld"))
+                    .map(|(_, count)| count)
+                    .sum::<u64>(),
         )
     });
-    assert!(bad > 0);
-    assert_eq!(measure(&record, "api.availability"), good as f64 / (good + bad) as f64);
+    assert!(errors > 0);
+    assert_eq!(measure(&record, "api.availability"), succeeded as f64 / (succeeded + errors) as f64);
 }
 
 fn operator(does: WorkloadCall, workers: u32, qps: u64) -> WorkloadClient {
@@ -181,9 +186,9 @@ fn with(mut story: Story, workload: WorkloadClient) -> Story {
     story
 }
 
-/// client-go lets 5 requests a second go and 10 at once, if nobody asks for more.
+/// client-go's default rate limit is 5 requests per second, with a burst of 10.
 #[test]
-fn a_workload_client_sends_what_its_rate_limit_lets_go() {
+fn workload_client_sends_at_its_rate_limit() {
     let sent = |qps| {
         let record = with(story(3), operator(WorkloadCall::Get, 4, qps)).minutes(15).record();
         assert_eq!(measure(&record, "api.availability.workload"), 1.0);
@@ -201,12 +206,12 @@ fn agents_list_at_their_interval_and_at_a_restart_and_die_with_their_nodes() {
         interval: SimDuration::from_mins(10),
         ..operator(WorkloadCall::List, 1, 5)
     };
-    let calm = with(story(60), agents.clone()).minutes(35);
+    let baseline = with(story(60), agents.clone()).minutes(35);
     let sent = |story: &Story| verb(&story.record(), "workload", "list pods").sent;
-    assert_eq!(sent(&calm), 60 * 3);
-    let restarted = sent(&calm.clone().at(20, Change::RestartWorkload { workload: 0 }));
-    assert!((200..=220).contains(&restarted), "1.5 rounds before, then at minutes 20 and 30: {restarted}");
-    let lost = calm.clone().at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
+    assert_eq!(sent(&baseline), 60 * 3);
+    let restarted = sent(&baseline.clone().at(20, Change::RestartWorkload { workload: 0 }));
+    assert!((200..=220).contains(&restarted), "1.5 intervals before, then at minutes 20 and 30: {restarted}");
+    let lost = baseline.clone().at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
     let lost = sent(&lost.set("node_group.replace_instances", "false"));
     assert!((125..=135).contains(&lost), "20 agents of 60 end at minute 10 with their nodes: {lost}");
     let watching = WorkloadClient { does: WorkloadCall::Watch, ..agents };
@@ -215,7 +220,7 @@ fn agents_list_at_their_interval_and_at_a_restart_and_die_with_their_nodes() {
 }
 
 #[test]
-fn a_client_that_a_step_deploys_does_not_run_before() {
+fn workload_client_does_not_run_before_the_step_that_deploys_it() {
     let client = operator(WorkloadCall::Get, 1, 5);
     let client = WorkloadClient { interval: SimDuration::from_secs(10), ..client };
     let sent = |story: Story| verb(&story.minutes(20).record(), "workload", "get").sent;
@@ -226,10 +231,10 @@ fn a_client_that_a_step_deploys_does_not_run_before() {
     assert!(deployed * 3 <= always && deployed * 5 >= always, "5 of 20 minutes: {deployed} of {always}");
 }
 
-/// An answer is as large as what is selected. Pods of a node or a namespace are found by an index, labels are compared
-/// pod by pod; the seats follow all pods that there are, whatever is selected.
+/// A response contains only the selected pods. Nodes and namespaces are indexed, but labels are compared pod by pod.
+/// The seats depend on the total number of pods, whatever the selector.
 #[test]
-fn a_list_costs_what_it_answers_with_and_what_it_skips_and_takes_the_seats_of_all_pods() {
+fn list_cpu_follows_examined_pods_and_seats_follow_all_pods() {
     let median = |selection: Selection, parameter: &str, value: &str| {
         let lister =
             WorkloadClient { selection, interval: SimDuration::from_secs(10), ..operator(WorkloadCall::List, 1, 5) };
@@ -244,15 +249,18 @@ fn a_list_costs_what_it_answers_with_and_what_it_skips_and_takes_the_seats_of_al
     let all = Selection::default();
     let shop = Selection { namespace: Some("shop".to_owned()), ..Selection::default() };
     let labelled = Selection { labels: BTreeMap::from([label()]), ..Selection::default() };
-    let own = Selection { own_node: true, ..Selection::default() };
+    let own_node = Selection { own_node: true, ..Selection::default() };
     let plain = |selection: &Selection| median(selection.clone(), "api_server.list_skip_cpu", "0s");
     // A megabyte takes 5 ms to encode and 3.3 ms to compress.
-    let (whole, few) = (plain(&all), plain(&shop));
-    assert!((whole - few - 210.0 / 120.0).abs() < 0.1, "230 pods with kube-proxy's, and 20: {whole} and {few}");
-    assert!((plain(&labelled) - few).abs() < 0.01 && plain(&own) < few);
+    let (all_pods, one_namespace) = (plain(&all), plain(&shop));
+    assert!(
+        (all_pods - one_namespace - 210.0 / 120.0).abs() < 0.1,
+        "230 pods with kube-proxy's, and 20: {all_pods} and {one_namespace}"
+    );
+    assert!((plain(&labelled) - one_namespace).abs() < 0.01 && plain(&own_node) < one_namespace);
     let skipping = |selection: Selection| median(selection, "api_server.list_skip_cpu", "1ms");
-    assert!((skipping(labelled) - few - 0.21).abs() < 0.01, "210 pods are looked at in vain");
-    assert!((skipping(shop.clone()) - few).abs() < 0.01, "none of them");
+    assert!((skipping(labelled) - one_namespace - 0.21).abs() < 0.01, "210 pods are examined and skipped");
+    assert!((skipping(shop.clone()) - one_namespace).abs() < 0.01, "none of them");
     let seats = |selection: Selection, bytes: &str| {
         let lister = WorkloadClient { selection, interval: SimDuration::ZERO, ..operator(WorkloadCall::List, 1, 1000) };
         let record =
@@ -267,7 +275,7 @@ fn label() -> (String, String) {
     ("app".to_owned(), "other".to_owned())
 }
 
-/// A webhook of its own Deployment beside the story's, of which two pods stand in one zone.
+/// Returns a scenario with a webhook that is served by its own Deployment of two pods.
 fn guarded(rules: WebhookRules, ignores_failure: bool) -> Story {
     let mut guarded = story(6).minutes(60).set("node_group.replace_instances", "false");
     guarded.plan.deployments[0].replicas = 20;
@@ -280,9 +288,9 @@ fn guarded(rules: WebhookRules, ignores_failure: bool) -> Story {
     guarded
 }
 
-/// With failurePolicy Fail nothing is created while the webhook is silent; with Ignore it takes the time-out longer.
+/// While the webhook hangs, `failurePolicy: Fail` blocks pod creation, and `Ignore` delays it by the timeout.
 #[test]
-fn a_silent_webhook_stops_or_delays_what_it_reviews_and_nothing_else() {
+fn hanging_webhook_blocks_or_delays_only_matching_writes() {
     let scaled = |ignores_failure| {
         let silent = WebhookTrouble::Silent;
         let lasts = Some(SimDuration::from_mins(20));
@@ -296,17 +304,18 @@ fn a_silent_webhook_stops_or_delays_what_it_reviews_and_nothing_else() {
         (creations.succeeded, failed(creations, "webhook failed"), creations.latency_s.expect("some succeed"))
     };
     let (created, refused, _) = bound_after(&scaled(false));
-    // The webhook's 10 s and then the queue's 5 ms x 2^n: the 18th failure falls 835 s after the change, the next 1,500 s.
-    assert!(created == 10 && refused == 18, "every failed sync tries one pod, and the pauses grow: {refused}");
+    // Each attempt takes the webhook's 10 s plus a backoff of 5 ms x 2^n. The 18th failure is 835 s after the change,
+    // and the next would be at 1,500 s.
+    assert!(created == 10 && refused == 18, "every failed sync tries one pod, and the backoff grows: {refused}");
     let record = scaled(true);
     let (created, refused, latency) = bound_after(&record);
     assert!(created == 10 && refused == 0 && (10.0..10.2).contains(&latency[1]), "{latency:?}");
     assert_eq!(measure(&record, "api.availability.kubelet"), 1.0);
 }
 
-/// A webhook that reviews its own pods and must answer cannot come back once all of them are gone.
+/// A webhook with `failurePolicy: Fail` that intercepts its own pods cannot recover once all of them are gone.
 #[test]
-fn a_webhook_that_reviews_its_own_pods_never_returns_once_they_are_gone() {
+fn webhook_that_intercepts_its_own_pods_cannot_recover_from_zero_replicas() {
     let pending = |exempts_itself, ignores_failure| {
         let mut lost = guarded(WebhookRules::Pods, ignores_failure).minutes(40);
         lost.plan.webhooks[0].exempts_itself = exempts_itself;
@@ -320,7 +329,7 @@ fn a_webhook_that_reviews_its_own_pods_never_returns_once_they_are_gone() {
     assert_eq!(pending(false, true), 7);
 }
 
-/// A service lists dead pods until their nodes are NotReady: until then calls to them hang.
+/// Pods on a failed node remain endpoints until the node is NotReady, and calls to them hang until then.
 #[test]
 fn calls_to_dead_pods_of_a_webhook_hang_until_their_node_is_not_ready() {
     let lost = guarded(WebhookRules::Pods, true).minutes(20);
@@ -337,10 +346,10 @@ fn calls_to_dead_pods_of_a_webhook_hang_until_their_node_is_not_ready() {
     );
 }
 
-/// A webhook on every write, leases too: even one whose failure is ignored costs the leaders their leases when it hangs,
-/// for they wait 5 s for a renewal and it is let pass after 10 s.
+/// A hanging webhook that matches every write costs the leaders their leases even with `failurePolicy: Ignore`: a
+/// renewal times out after 5 s, and the webhook only after 10 s.
 #[test]
-fn a_hanging_webhook_on_every_write_takes_the_leaders_down_though_it_is_ignored() {
+fn hanging_webhook_on_all_writes_breaks_leader_election_despite_ignore_policy() {
     let (trouble, lasts) = (WebhookTrouble::Silent, Some(SimDuration::from_mins(10)));
     let hung = |rules| {
         let story = guarded(rules, true).minutes(30);
@@ -352,30 +361,30 @@ fn a_hanging_webhook_on_every_write_takes_the_leaders_down_though_it_is_ignored(
     assert_eq!(measure(&hung(WebhookRules::Pods), "api.availability"), 1.0);
 }
 
-/// Thirty minutes without an API server, which the provider does not replace: pods run on, nobody is evicted, and what is
-/// wanted meanwhile comes late.
+/// During thirty minutes without any API server, pods keep running and none is evicted. Changes that are requested in
+/// that time are applied late.
 #[test]
-fn half_an_hour_without_the_api_costs_a_healthy_service_nothing() {
+fn thirty_minute_api_outage_does_not_affect_a_healthy_service() {
     let lasts = Some(SimDuration::from_mins(30));
-    let mut away = story(60).placed("a,b", "c", "b").minutes(60).set("control_plane.repair", "false");
+    let mut api_down = story(60).placed("a,b", "c", "b").minutes(60).set("control_plane.repair", "false");
     for zone in [0, 1] {
-        away = away.at(10, Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts });
+        api_down = api_down.at(10, Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts });
     }
-    let record = away.record();
+    let record = api_down.record();
     assert_eq!((measure(&record, "workload.availability"), measure(&record, "pods.evicted")), (1.0, 0.0));
-    assert_eq!(measure(&record, "nodes.not_ready_falsely"), 0.0, "whoever would say so is away too");
+    assert_eq!(measure(&record, "nodes.not_ready_falsely"), 0.0, "the node lifecycle controller is down too");
     assert!((1795.0..1900.0).contains(&measure(&record, "api.outage.kubelet")), "and the start of a server");
     let relisted = lists(&record);
     assert!((60..=75).contains(&relisted), "every kubelet lists again when it is back: {relisted}");
-    let scaled = away.at(20, Change::ScaleDeployment { deployment: 0, replicas: 610 }).record();
-    assert!(fact(&scaled, "change/refused").is_some_and(|fact| fact.count > 1), "somebody tries again");
+    let scaled = api_down.at(20, Change::ScaleDeployment { deployment: 0, replicas: 610 }).record();
+    assert!(fact(&scaled, "change/refused").is_some_and(|fact| fact.count > 1), "the change is retried");
     let created = verb(&scaled, "controllers", "create pod").succeeded;
     assert!(created == 10 && measure(&scaled, "pods.pending.end") == 0.0, "later, but all: {created}");
 }
 
-/// STS is silent: whoever logs in by OIDC is known by the signature of the token.
+/// OIDC tokens are verified by signature, so they work while STS hangs.
 #[test]
-fn without_sts_a_client_still_logs_in_by_oidc() {
+fn oidc_client_authenticates_during_an_sts_outage() {
     let mut story = story(6).with_externals().minutes(30);
     story.plan.clients[1].oidc = true;
     let record = sts_fails(story, StsTrouble::Silent, 10).record();
@@ -383,19 +392,19 @@ fn without_sts_a_client_still_logs_in_by_oidc() {
     assert!(measure(&record, "client.admin.availability") < 0.95);
 }
 
-/// A taint that was to last five minutes is not set once these are over, when the API is back.
+/// A taint that was planned for five minutes is not added if the API recovers only after that time.
 #[test]
-fn nobody_tries_again_what_was_to_be_over() {
+fn temporary_change_is_not_retried_after_its_duration() {
     let lasts = |minutes| Some(SimDuration::from_mins(minutes));
-    let tainted = |away: u64| {
+    let tainted = |outage_minutes: u64| {
         let dead = story(9).placed("a,b", "c", "b").minutes(40).set("node_group.replace_instances", "false");
         let mut story = dead.set("control_plane.repair", "false");
         story = story.at(5, Change::NodeLoss { zone: ZoneId(2), share: 1.0, lasts: None });
         for zone in [0, 1] {
-            story = story.at(10, Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts: lasts(away) });
+            story = story.at(10, Change::ApiServerLoss { zone: Some(ZoneId(zone)), lasts: lasts(outage_minutes) });
         }
         let record = story.at(12, Change::OutOfService { zone: ZoneId(2), lasts: lasts(5) }).record();
-        let refused = fact(&record, "change/refused").expect("nobody takes it");
+        let refused = fact(&record, "change/refused").expect("the API is down");
         assert!(refused.cause.is_some(), "{refused:?}");
         fact(&record, "node/out-of-service adds").is_some()
     };

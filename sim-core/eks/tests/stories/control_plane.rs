@@ -1,22 +1,23 @@
-//! What the clients of the control plane see when a part of it dies, and which timer decides it.
+//! The effect of control plane failures on its clients, and the timers that determine it.
 
 use crate::story::{self, at_minute, fact, failed, measure, story, value, verb};
 use sim_eks::plan::{Change, ZoneId};
 use sim_kernel::{Law, SimDuration};
 
-/// An unloaded write is exactly the sum of its parts: the way there, CPU, etcd by the direct member, the way back.
+/// The latency of a write without load is the sum of its parts: network delay, API server CPU time and etcd.
 #[test]
 fn the_latency_of_an_unloaded_write_is_the_sum_of_its_parts() {
-    let calm = story(3).set("network.rtt_in_zone", "0.2ms").set("network.rtt_between_zones", "1ms").still().minutes(20);
-    let record = calm.placed("a,b", "a", "a").record();
+    let baseline =
+        story(3).set("network.rtt_in_zone", "0.2ms").set("network.rtt_between_zones", "1ms").still().minutes(20);
+    let record = baseline.placed("a,b", "a", "a").record();
     let latency = verb(&record, "controllers", "renew leadership").latency_s.expect("renewals");
-    // In ms: CPU time of the API server, of a request and of a proposal in etcd, of a turn of its loop, of one entry that is
-    // applied, and what each message between two processes costs its receiver besides.
-    let (update, request, proposal, turn, apply, message) = (0.68, 0.04, 0.11, 0.05, 0.02, 0.075);
+    // CPU times in ms: the API server's update, etcd's request and proposal, one iteration of its Raft loop, applying
+    // one entry, and receiving one message from another process.
+    let (update, request, proposal, iteration, apply, message) = (0.68, 0.04, 0.11, 0.05, 0.02, 0.075);
     let loopback = 0.08;
-    let quorum = turn + 1.0 + 2.0 * message + 0.55; // a follower's round trip and its fsync
-    let direct = loopback + update + 0.2 + request + proposal + message + quorum + turn + apply;
-    let forwarded = 4.0 * 0.5 + 2.0 * message + 2.0 * turn + apply; // to a follower, to the leader, and back
+    let quorum = iteration + 1.0 + 2.0 * message + 0.55; // a follower's round trip and its fsync
+    let direct = loopback + update + 0.2 + request + proposal + message + quorum + iteration + apply;
+    let forwarded = 4.0 * 0.5 + 2.0 * message + 2.0 * iteration + apply; // to a follower, to the leader, and back
     let through_a_follower = loopback + update + request + proposal + quorum + forwarded;
     let mean_ms = latency[0] * 1e3;
     assert!(
@@ -28,7 +29,7 @@ fn the_latency_of_an_unloaded_write_is_the_sum_of_its_parts() {
 }
 
 #[test]
-fn without_a_fault_every_request_succeeds_and_leases_come_every_ten_seconds() {
+fn requests_succeed_and_leases_renew_every_ten_seconds_without_faults() {
     let record = story(60).with_externals().record();
     assert_eq!(measure(&record, "api.availability"), 1.0);
     let renewals = verb(&record, "kubelet", "renew node lease");
@@ -38,19 +39,19 @@ fn without_a_fault_every_request_succeeds_and_leases_come_every_ten_seconds() {
 }
 
 #[test]
-fn the_first_minute_measures_as_the_tenth_does() {
-    let mut calm = story(300).minutes(12);
-    calm.plan.warm_up = SimDuration::ZERO;
-    let record = calm.record();
+fn latency_in_the_first_minute_matches_the_tenth() {
+    let mut baseline = story(300).minutes(12);
+    baseline.plan.warm_up = SimDuration::ZERO;
+    let record = baseline.record();
     let p50 = record.series.iter().find(|series| series.name == "api.latency.p50.kubelet").expect("a series");
     let minute = |n: usize| p50.values[n * 6..(n + 1) * 6].iter().flatten().sum::<f64>() / 6.0;
     assert!((minute(0) / minute(9) - 1.0).abs() < 0.05, "{} and {}", minute(0), minute(9));
 }
 
-/// A write that was forwarded to a leader that dies, or proposed by it, fails after 7 s, etcd's request time-out (etcd-io/etcd
-/// server/config/config.go, ReqTimeout); one that comes while nobody leads waits for the election only.
+/// A write that a failing leader has received or proposed fails after etcd's request timeout of 7 s (etcd-io/etcd
+/// server/config/config.go, ReqTimeout). A write that arrives while there is no leader only waits for the election.
 #[test]
-fn a_write_in_flight_at_the_leaders_death_fails_after_seven_seconds_and_is_not_merely_delayed() {
+fn write_in_flight_when_the_etcd_leader_fails_times_out_after_seven_seconds() {
     let lost = story(300).placed("b,c", "a", "b").zone_a_goes_dark().minutes(20);
     let record = lost.record();
     let election = measure(&record, "etcd.election");
@@ -62,13 +63,13 @@ fn a_write_in_flight_at_the_leaders_death_fails_after_seven_seconds_and_is_not_m
     let fast = lost.set("etcd.request_timeout", "1s").set("etcd.election_timeout", "500ms").record();
     let errors = fact(&fast, "request/failed kubelet 5xx").expect("lost writes fail");
     let after = errors.first.saturating_since(at_minute(10)).as_secs_f64();
-    assert!((2.0..2.3).contains(&after), "1 s and two election time-outs of 0.5 s: {after}");
+    assert!((2.0..2.3).contains(&after), "1 s and two election timeouts of 0.5 s: {after}");
     assert!(measure(&fast, "etcd.election") < 1.1);
 }
 
-/// A call to the dead member stalls until its connection is given up, ten seconds after the first such call.
+/// Calls to a failed member stall until its connection times out, ten seconds after the first such call.
 #[test]
-fn calls_to_a_dead_follower_stall_until_the_connection_is_given_up() {
+fn calls_to_a_dead_follower_stall_until_the_connection_times_out() {
     let lost =
         story(300).placed("b,c", "b", "b").zone_a_goes_dark().minutes(20).set("kubelet.heartbeat_timeout", "60s");
     let first_error = |record: &sim_eks::Record| {
@@ -78,14 +79,14 @@ fn calls_to_a_dead_follower_stall_until_the_connection_is_given_up() {
     let record = lost.record();
     assert_eq!((value(&record, "etcd.election"), measure(&record, "etcd.writes_lost")), (None, 0.0));
     assert!((10.0..10.5).contains(&first_error(&record)), "{}", first_error(&record));
-    let patient = lost.clone().set("etcd.member_give_up", "20s").record();
-    assert!((20.0..20.5).contains(&first_error(&patient)), "{}", first_error(&patient));
+    let long_timeout = lost.clone().set("etcd.member_give_up", "20s").record();
+    assert!((20.0..20.5).contains(&first_error(&long_timeout)), "{}", first_error(&long_timeout));
     let endless = lost.set("etcd.member_give_up", "1h").set("kubelet.heartbeat_timeout", "90s").record();
-    assert!((60.0..60.5).contains(&first_error(&endless)), "the API server's own time-out: {}", first_error(&endless));
+    assert!((60.0..60.5).contains(&first_error(&endless)), "the API server's own timeout: {}", first_error(&endless));
 }
 
-/// A silent death is noticed 45 s after the last read, at a read-idle time of 30 s and a ping time-out of 15 s
-/// (kubernetes/kubernetes issue 121793), and a dial to a dead address costs half of the dial time-out of 30 s.
+/// A client detects a dead server 45 s after its last read: a read-idle timeout of 30 s plus a ping timeout of 15 s
+/// (kubernetes/kubernetes issue 121793). Dialing a dead address costs half of the dial timeout of 30 s.
 #[test]
 fn a_kubelet_notices_a_dead_server_by_its_read_idle_timer_and_loses_fifteen_seconds_at_a_dead_address() {
     let lost = story(300).placed("a,b", "c", "b").zone_a_goes_dark().minutes(20);
@@ -100,10 +101,10 @@ fn a_kubelet_notices_a_dead_server_by_its_read_idle_timer_and_loses_fifteen_seco
     assert_eq!(unmoved, default, "without cross-zone the dead NLB node checks nothing");
 }
 
-/// With cross-zone balancing the living NLB node resets the flows to the dead target once its checks have failed; so
-/// there, or where a server dies alone, the health check decides. Otherwise nobody checks: the NLB node is dead too.
+/// A running NLB node resets the flows to a dead target once its health checks fail. That happens with cross-zone load
+/// balancing, or if only the server fails. Otherwise the target's only NLB node has failed with it.
 #[test]
-fn target_health_checks_matter_with_cross_zone_balancing_or_when_a_server_dies_alone() {
+fn target_health_checks_matter_with_cross_zone_balancing_or_a_single_server_failure() {
     let base = story(300).placed("a,b", "c", "b").set("connection.read_idle", "10m").minutes(30);
     let with_zone = base.clone().zone_a_goes_dark();
     assert!(fact(&with_zone.record(), "nlb/unhealthy").is_none());
@@ -111,25 +112,26 @@ fn target_health_checks_matter_with_cross_zone_balancing_or_when_a_server_dies_a
     for lost in [with_zone.set("nlb.cross_zone", "true"), alone] {
         let reset_after = |story: &story::Story| {
             let record = story.record();
-            let verdict = fact(&record, "nlb/unhealthy eu-west-1a").expect("a living NLB node checks");
+            let marked_unhealthy = fact(&record, "nlb/unhealthy eu-west-1a").expect("a running NLB node checks");
             let reset = fact(&record, "connection/reset kubelet").expect("open flows are reset");
-            assert!(reset.first.saturating_since(verdict.first).as_secs_f64() < 0.1, "one way later");
-            verdict.first.saturating_since(at_minute(10)).as_secs_f64()
+            assert!(reset.first.saturating_since(marked_unhealthy.first).as_secs_f64() < 0.1, "one way later");
+            marked_unhealthy.first.saturating_since(at_minute(10)).as_secs_f64()
         };
         assert!((40.0..=70.0).contains(&reset_after(&lost)), "n = 2, I = 30 s, T = 10 s");
         assert!((20.0..=30.0).contains(&reset_after(&lost.set("nlb.health_check_interval", "10s"))), "I = T = 10 s");
     }
 }
 
-/// The zonal address leaves DNS after check and publication, and resolvers forget it within the time to live.
+/// A failed zone's address leaves DNS after the health check and publication delays, and resolvers follow within the
+/// TTL.
 #[test]
-fn a_dead_address_leaves_dns_and_the_resolvers_forget_it_within_the_time_to_live() {
+fn dead_address_leaves_dns_and_resolver_caches_within_the_ttl() {
     let lost = story(3).placed("a,b", "c", "b").with_externals().zone_a_goes_dark().minutes(20);
     let last_silent = |story: &story::Story| {
         let record = story.record();
-        let gone = fact(&record, "dns/withdrawn eu-west-1a").expect("withdrawn").first;
+        let withdrawn = fact(&record, "dns/withdrawn eu-west-1a").expect("withdrawn").first;
         let silent = fact(&record, "the address is unreachable").expect("dials to it").last;
-        silent.saturating_since(gone).as_secs_f64()
+        silent.saturating_since(withdrawn).as_secs_f64()
     };
     let default = last_silent(&lost);
     assert!((15.0..=76.0).contains(&default), "a minute, and the 15 s of the dial: {default}");
@@ -137,7 +139,7 @@ fn a_dead_address_leaves_dns_and_the_resolvers_forget_it_within_the_time_to_live
     assert!(short <= 21.0, "{short}");
 }
 
-/// validation.md C10: one standby takes over after 13 to 23 s, on average 17.4 s, and then lists.
+/// A single standby takes over after 13 to 23 s, 17.4 s on average, and then makes its initial LISTs.
 #[test]
 fn the_controllers_leases_fail_over_in_about_seventeen_seconds() {
     let lost = story(3).placed("a,b", "c", "a").set("leader_election.informer_sync", "0s");
@@ -151,7 +153,7 @@ fn the_controllers_leases_fail_over_in_about_seventeen_seconds() {
 }
 
 #[test]
-fn a_holder_without_a_quorum_gives_up_and_nobody_acts_until_etcd_is_back() {
+fn leader_steps_down_without_quorum_and_none_is_elected_until_etcd_recovers() {
     let lost = story(3).placed("b,c", "c", "b").set("control_plane.repair", "false").minutes(40);
     let lasts = Some(SimDuration::from_mins(10));
     let lost = lost
@@ -163,9 +165,9 @@ fn a_holder_without_a_quorum_gives_up_and_nobody_acts_until_etcd_is_back() {
     assert!(measure(&record, "controllers.failover") > 400.0, "etcd has no quorum for nine minutes");
 }
 
-/// 5xx and 429 are not the only errors: what a client's log says depends on where its request was.
+/// The error that a client sees depends on where its request was when the failure happened.
 #[test]
-fn errors_are_told_apart_by_what_the_client_saw() {
+fn errors_are_classified_by_what_the_client_saw() {
     let record = story(300).placed("a,b", "a", "a").with_externals().zone_a_goes_dark().record();
     let renewals = verb(&record, "kubelet", "renew node lease");
     for error in ["timed out", "connection lost", "5xx"] {
@@ -174,36 +176,42 @@ fn errors_are_told_apart_by_what_the_client_saw() {
     assert_eq!(failed(renewals, "429"), 0);
 }
 
-/// The share of living nodes of healthy zones that are marked NotReady because their lease hung on the dead server:
-/// with a grace of 40 s every node on that server (lease age at least 45 s), with 50 s those that try the dead address
-/// first (45 + 15 s), with 65 s none; with a read-idle of 10 s none either. Runs in which the controllers' leader
-/// failed over are left out: a new leader's clocks begin anew. About ten runs of 200 living nodes: standard error
-/// of the share below 0.02. There are no pods here, and the controllers' client is fast: at its usual rate the requests
-/// about dead nodes and their pods hold up the look that would find living nodes, until their leases are renewed.
+/// The fraction of running nodes in healthy zones that become NotReady because their lease renewal hung on the dead
+/// server:
+///
+/// - With a grace period of 40 s, every node on that server does, since its lease gets at least 45 s old.
+/// - With 50 s, only those that dial the dead address first do (45 + 15 s).
+/// - With 65 s, or with a read-idle timeout of 10 s, none does.
+///
+/// Runs with a controller manager failover are excluded, because a new leader restarts its timers. About ten runs of
+/// 200 running nodes give a standard error below 0.02.
+///
+/// There are no pods, and the controllers have a high rate limit. At the default rate, the requests about dead nodes
+/// and their pods delay the check of the running nodes until these have renewed their leases.
 #[test]
-fn living_nodes_turn_not_ready_as_the_timers_predict() {
+fn running_nodes_become_not_ready_as_the_timers_predict() {
     let lost = story(300).placed("a,b", "c", "b").zone_a_goes_dark().minutes(20);
     let mut lost = lost.set("controllers.qps", "10000").set("controllers.burst", "10000");
     lost.plan.deployments[0].replicas = 0;
-    let share = |story: &story::Story| {
+    let fraction = |story: &story::Story| {
         let undisturbed = |record: &sim_eks::Record| value(record, "controllers.failover").is_none();
         let records: Vec<_> = story.records(0..16).into_iter().filter(undisturbed).collect();
         assert!(records.len() >= 8, "{} of 16", records.len());
         records.iter().map(|record| measure(record, "nodes.not_ready_falsely.share")).sum::<f64>()
             / records.len() as f64
     };
-    let of = |path: &str, setting: &str| share(&lost.clone().set(path, setting));
-    let grace = |setting: &str| of("node_lifecycle.grace_period", setting);
+    let fraction_with = |path: &str, setting: &str| fraction(&lost.clone().set(path, setting));
+    let grace = |setting: &str| fraction_with("node_lifecycle.grace_period", setting);
     assert!((grace("40s") - 0.50).abs() < 0.06, "{}", grace("40s"));
     assert!((grace("50s") - 0.25).abs() < 0.06, "{}", grace("50s"));
     assert_eq!(grace("65s"), 0.0);
-    assert_eq!(of("connection.read_idle", "10s"), 0.0);
+    assert_eq!(fraction_with("connection.read_idle", "10s"), 0.0);
 }
 
-/// A new leader has no memory: where the controllers' leader dies with the zone, living nodes have renewed their leases
-/// before its grace for them ends, and the dead ones turn NotReady at failover, lists and a full grace.
+/// A new leader restarts every grace period. If the leader fails with the zone, running nodes renew their leases in
+/// time, and dead nodes become NotReady after the failover, the initial LISTs and a full grace period.
 #[test]
-fn a_new_controllers_leader_starts_every_clock_anew() {
+fn new_controller_manager_leader_restarts_every_grace_period() {
     let lost = story(300).placed("a,b", "c", "a").zone_a_goes_dark().minutes(20);
     let record = lost.record();
     assert_eq!(measure(&record, "nodes.not_ready_falsely"), 0.0);
@@ -215,9 +223,9 @@ fn a_new_controllers_leader_starts_every_clock_anew() {
     );
 }
 
-/// Probes look only; ties have no meaning; what is elided would have changed nothing.
+/// Metrics collection, the order of simultaneous events and the elision of events do not affect the results.
 #[test]
-fn neither_probes_nor_ties_nor_elisions_change_a_fact() {
+fn timeline_is_independent_of_metrics_tie_order_and_elided_events() {
     let lost = story(90).placed("a,b", "a", "a").with_externals().zone_a_goes_dark();
     let plain = lost.record();
     let silent = lost.clone().mode(|modes| modes.probes_off = true).record();
@@ -229,15 +237,15 @@ fn neither_probes_nor_ties_nor_elisions_change_a_fact() {
     ];
     for other in others {
         let record = lost.clone().mode(other).record();
-        assert_ne!(record.digest, plain.digest, "it must be carried out in another way");
+        assert_ne!(record.digest, plain.digest, "the mode must change the events");
         assert_eq!(record.timeline, plain.timeline);
         assert_eq!((record.measures, record.series), (plain.measures.clone(), plain.series.clone()));
     }
 }
 
-/// A model that skips work is not fast: lease renewals = living nodes x seconds / 10, within 1 %.
+/// Guards against shortcuts that skip work: lease renewals = running nodes x seconds / 10, within 1 %.
 #[test]
-fn every_living_node_renews_its_lease_every_ten_seconds() {
+fn every_running_node_renews_its_lease_every_ten_seconds() {
     let mut story = story(300).placed("b,c", "b", "b").set("node_group.replace_instances", "false");
     story.plan.warm_up = SimDuration::ZERO;
     story.plan.steps.push(sim_eks::plan::Step {
@@ -249,9 +257,9 @@ fn every_living_node_renews_its_lease_every_ten_seconds() {
     assert!((renewals / expected - 1.0).abs() < 0.01, "{renewals} against {expected}");
 }
 
-/// Nothing is created or lost, and nothing is held by the dead.
+/// Requests are conserved, and none stays stuck in a failed component.
 #[test]
-fn every_station_balances_at_the_end() {
+fn every_component_conserves_requests() {
     for (api_servers, etcd, controllers) in [("a,b", "a", "a"), ("b,c", "a", "b"), ("a,c", "b", "c")] {
         let record = story(60).placed(api_servers, etcd, controllers).with_externals().zone_a_goes_dark().record();
         for balance in &record.balances {
@@ -264,7 +272,7 @@ fn every_station_balances_at_the_end() {
 }
 
 #[test]
-fn a_clone_goes_on_as_its_original_and_a_branch_does_not() {
+fn cloned_run_continues_identically_and_a_branch_diverges() {
     use sim_study::Subject;
     let story = story(60).placed("a,b", "a", "a").zone_a_goes_dark();
     let mut original = story.start();
@@ -285,24 +293,24 @@ fn a_clone_goes_on_as_its_original_and_a_branch_does_not() {
 fn a_change_applied_to_a_fork_is_the_only_difference() {
     use sim_study::Subject;
     let story = story(60).placed("a,b", "a", "a").minutes(20);
-    let mut calm = story.start();
-    calm.run_until(at_minute(10)).expect("time goes on");
-    let mut dark = calm.clone();
-    dark.apply(&Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
-    for run in [&mut calm, &mut dark] {
+    let mut baseline = story.start();
+    baseline.run_until(at_minute(10)).expect("time goes on");
+    let mut zone_failure = baseline.clone();
+    zone_failure.apply(&Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
+    for run in [&mut baseline, &mut zone_failure] {
         run.run_until(at_minute(20)).expect("time goes on");
     }
-    assert!(dark.level() > calm.level());
-    let (calm, dark) = (calm.finish(), dark.finish());
-    assert!(fact(&calm, "zone/dark").is_none() && fact(&dark, "zone/dark").is_some());
+    assert!(zone_failure.level() > baseline.level());
+    let (baseline, zone_failure) = (baseline.finish(), zone_failure.finish());
+    assert!(fact(&baseline, "zone/dark").is_none() && fact(&zone_failure, "zone/dark").is_some());
     let planned = story.zone_a_goes_dark().record();
-    assert_eq!(measure(&dark, "etcd.election"), measure(&planned, "etcd.election"), "from one identical past");
+    assert_eq!(measure(&zone_failure, "etcd.election"), measure(&planned, "etcd.election"), "from one identical past");
 }
 
-/// etcd's answers may come after their request was given up, or another member was asked: a seat must not be handed back
-/// twice. Leaders that die again and again, far apart, make such answers.
+/// etcd may respond after a request has timed out or moved to another member. Its seats must not be released twice.
+/// Repeated leader failures with a high round-trip time produce such responses.
 #[test]
-fn late_answers_of_etcd_hand_no_seat_back_twice() {
+fn late_etcd_responses_do_not_release_seats_twice() {
     let mut story = story(12).with_externals().minutes(12).set("network.rtt_between_zones", "100ms");
     for second in (300..500).step_by(10) {
         let change = Change::EtcdMemberLoss { zone: None, lasts: Some(SimDuration::from_secs(3)) };
@@ -334,11 +342,11 @@ fn without_a_quorum_lists_fail_too_and_the_outages_last_to_the_end() {
         assert!((1180.0..=1201.0).contains(&outage), "{class}: {outage}");
     }
     assert_eq!(measure(&record, "etcd.writes_lost"), 0.0, "the leader never died");
-    assert!(measure(&record, "controllers.failover") > 1180.0, "nobody acts to the end");
+    assert!(measure(&record, "controllers.failover") > 1180.0, "no leader until the end");
 }
 
 #[test]
-fn power_alone_does_not_bring_back_what_another_fault_holds_down() {
+fn restoring_power_does_not_restart_a_server_with_another_active_fault() {
     let held = story(6).placed("a,b", "c", "b").minutes(60);
     let held = held.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: None }).zone_a_goes_dark();
     let record = held.record();
@@ -346,28 +354,37 @@ fn power_alone_does_not_bring_back_what_another_fault_holds_down() {
     assert!(fact(&record, "API server in eu-west-1a is responding again").is_none());
 }
 
-/// A SYN is repeated after 1, 3, 7 and 15 s: a dial whose address comes back meanwhile need not be given up.
+/// A SYN is retransmitted after 1, 3, 7 and 15 s, so a dial succeeds if its address recovers in that time.
 #[test]
-fn a_waiting_dial_hears_that_its_address_is_back() {
+fn hanging_dial_succeeds_when_its_address_recovers() {
     let mut lost = story(0).placed("a,b", "c", "b").with_externals().minutes(12).set("api_server.start_time", "0s");
     lost = lost.at(6, Change::ApiServerLoss { zone: Some(ZoneId(0)), lasts: Some(SimDuration::from_secs(5)) });
     let longest = |story: &story::Story| verb(&story.record(), "admin", "get").latency_s.expect("some succeed")[3];
-    let heard = longest(&lost.clone().set("admin.interval", "100ms"));
-    assert!((3.0..8.0).contains(&heard), "a SYN sent just after the loss is heard at its third repetition: {heard}");
-    let deaf = longest(&lost.set("admin.interval", "100ms").set("connection.syn_retry", "1m"));
-    assert!((15.0..15.5).contains(&deaf), "{deaf}");
+    let with_retransmission = longest(&lost.clone().set("admin.interval", "100ms"));
+    assert!(
+        (3.0..8.0).contains(&with_retransmission),
+        "a SYN sent just after the loss gets through at its third retransmission: {with_retransmission}"
+    );
+    let without_retransmission = longest(&lost.set("admin.interval", "100ms").set("connection.syn_retry", "1m"));
+    assert!((15.0..15.5).contains(&without_retransmission), "{without_retransmission}");
 }
 
-/// What two dark zones held together tells one case from another; a zone that is slow has its cases too.
+/// A case is defined by the components in all affected zones together. An impaired zone has cases too.
 #[test]
-fn cases_tell_what_all_struck_zones_held() {
-    let dark = |zone| Change::ZonePowerLoss { zone: ZoneId(zone), lasts: Some(SimDuration::from_mins(1)) };
+fn case_label_lists_the_components_of_all_affected_zones() {
+    let zone_failure = |zone| Change::ZonePowerLoss { zone: ZoneId(zone), lasts: Some(SimDuration::from_mins(1)) };
     let placed = |servers: &str, leader: &str, controllers: &str| {
-        story(3).placed(servers, leader, controllers).minutes(7).at(6, dark(0)).at(6, dark(1)).record().case
+        story(3)
+            .placed(servers, leader, controllers)
+            .minutes(7)
+            .at(6, zone_failure(0))
+            .at(6, zone_failure(1))
+            .record()
+            .case
     };
     assert_eq!(placed("a,b", "c", "a").label, "the zones held all API servers and the controllers' leader");
     assert_eq!(placed("a,c", "b", "c").label, "the zones held an API server and the etcd leader");
-    let grey = Change::ZoneImpairment { zone: ZoneId(0), latency: Law::constant(0.04), loss: 0.0, lasts: None };
-    let case = story(3).minutes(7).at(6, grey).record().case;
+    let impairment = Change::ZoneImpairment { zone: ZoneId(0), latency: Law::constant(0.04), loss: 0.0, lasts: None };
+    let case = story(3).minutes(7).at(6, impairment).record().case;
     assert!(case.probability < 0.5 && case.label.starts_with("the zone held"), "{case:?}");
 }

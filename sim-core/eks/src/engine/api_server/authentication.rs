@@ -131,7 +131,7 @@ mod tests {
         assert_eq!(
             result_with(Trouble::Slow(PATIENCE)),
             Verdict { known: false, after: PATIENCE },
-            "too late is no answer"
+            "a late response is a failure"
         );
         sts.recovers();
         assert!(sts.ask(CALM, PATIENCE).known);

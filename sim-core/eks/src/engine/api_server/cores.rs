@@ -163,7 +163,7 @@ impl Cores {
         if self.cores[at].generation != generation {
             return None;
         }
-        let running = self.cores[at].job.expect("a core rings for its job");
+        let running = self.cores[at].job.expect("a core with a timer has a job");
         let ended = now >= running.ends;
         if ended {
             self.left += 1;
@@ -240,7 +240,7 @@ impl Cores {
     /// Brings each core's timer forward to the end of its current slice, because a job has started to wait.
     fn end_slices(&mut self, now: SimTime) {
         for core in 0..self.cores.len() {
-            let running = self.cores[core].job.expect("nobody waits before an idle core");
+            let running = self.cores[core].job.expect("jobs queue only when all cores are busy");
             let slices = now.saturating_since(running.since).as_nanos() / self.slice.as_nanos();
             let end = running.since + self.slice * (slices + 1);
             if end < running.rings {
@@ -252,7 +252,7 @@ impl Cores {
     fn ring(&mut self, core: usize, at: SimTime) {
         let state = &mut self.cores[core];
         state.generation += 1;
-        let running = state.job.as_mut().expect("only a busy core rings");
+        let running = state.job.as_mut().expect("only a busy core has a timer");
         running.rings = at;
         self.rings.push(Ring { core: core as u8, generation: state.generation, at });
     }
@@ -309,7 +309,7 @@ mod tests {
         for slot in 0..2 {
             cores.arrive(at_ms(0), request(slot), MS * 5);
         }
-        assert_eq!(cores.wait(), SimDuration::ZERO, "the cores are taken, and nobody waits");
+        assert_eq!(cores.wait(), SimDuration::ZERO, "all cores are busy, and the queue is empty");
         for slot in 2..11 {
             cores.arrive(at_ms(0), request(slot), MS * 1000);
         }
@@ -331,14 +331,14 @@ mod tests {
             })
             .collect();
         assert_eq!(costs, [MS * 3, MS * 2, MS]);
-        assert_eq!(cores.next_ring().map(|ring| ring.at), Some(at_ms(1)), "it delays nobody");
+        assert_eq!(cores.next_ring().map(|ring| ring.at), Some(at_ms(1)), "it delays no job");
     }
 
     #[test]
     fn short_job_preempts_long_job_at_end_of_slice() {
         let (sojourns, events) = run(1, [(at_ms(0), MS * 1000), (at_ms(503), MS * 2)].into_iter());
         assert_eq!(sojourns, [MS * 1002, MS * 9], "it comes 7 ms before the end of a slice");
-        assert_eq!(events, 4, "the slices of a job that nobody waits behind are no events");
+        assert_eq!(events, 4, "slices have no events while the queue is empty");
     }
 
     #[test]

@@ -353,7 +353,7 @@ mod tests {
         assert_eq!([1, 2, 3].map(arrive), [Admission::Queued(0), Admission::Queued(0), Admission::Rejected]);
         assert!(flow.give_up(at(2), SYSTEM, 0, request(1)) && !flow.give_up(at(2), SYSTEM, 0, request(1)));
         flow.leave(at(3), seat);
-        let (next, seat) = flow.next_seated().expect("somebody waits");
+        let (next, seat) = flow.next_seated().expect("a request is queued");
         assert_eq!((next, seat.waited), (request(2), SimDuration::from_secs(2)));
         flow.leave(at(4), seat);
         assert!(flow.next_seated().is_none() && flow.balance(String::new()).holds());

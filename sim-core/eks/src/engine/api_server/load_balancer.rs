@@ -290,7 +290,7 @@ mod tests {
 
     fn fails(balancer: &mut Nlb, node: ZoneId, server: u16) {
         let server = ApiServerId(server);
-        assert_eq!(balancer.checked(node, server, false), None, "one failed check is none");
+        assert_eq!(balancer.checked(node, server, false), None, "one failed check is not enough");
         let (healthy, change) = balancer.checked(node, server, false).expect("the second one counts");
         assert!(!healthy);
         balancer.route(node, server, change);
@@ -326,9 +326,13 @@ mod tests {
         balancer.address_dies(A);
         assert_eq!(balancer.answer(), both.without(Address::balancer(A)));
         fails(&mut balancer, C, 1);
-        assert_eq!(balancer.answer(), both.without(Address::balancer(A)), "no healthy target: the living node stays");
+        assert_eq!(
+            balancer.answer(),
+            both.without(Address::balancer(A)),
+            "no healthy target: the reachable node stays"
+        );
         balancer.address_lives(A);
-        assert_eq!(balancer.answer(), both, "a must pass its checks anew, so both are as bad");
+        assert_eq!(balancer.answer(), both, "a must pass its checks again, so both are as bad");
         for _ in 0..5 {
             balancer.checked(A, ApiServerId(0), true);
         }
@@ -344,6 +348,9 @@ mod tests {
         let mut on = balancer(true, &[A, C]);
         fails(&mut on, C, 1);
         assert!((0..50).all(|_| on.choose(C, &mut draw) == Some(ApiServerId(0))));
-        assert!((0..50).any(|_| on.choose(A, &mut draw) == Some(ApiServerId(1))), "each node has its own verdict");
+        assert!(
+            (0..50).any(|_| on.choose(A, &mut draw) == Some(ApiServerId(1))),
+            "each node has its own health status"
+        );
     }
 }

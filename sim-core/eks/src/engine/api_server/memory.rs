@@ -60,9 +60,9 @@ mod tests {
         assert!(memory.takes(gib, gib) && memory.takes(gib, gib) && !memory.takes(1, gib));
         memory.frees(gib);
         assert!(memory.takes(gib - 1, gib));
-        assert!(memory.look(gib) > 1.0, "what was asked for, beyond what there is");
+        assert!(memory.look(gib) > 1.0, "the peak demand exceeded the capacity");
         memory.frees(gib);
-        assert_eq!(memory.look(gib), 1.0, "what was held when the window began");
+        assert_eq!(memory.look(gib), 1.0, "the usage at the start of the window");
         assert_eq!(memory.look(gib), 2.0 / 3.0, "the cache and a GiB of the three that the base leaves");
         memory.is_lost();
         assert!(memory.takes(2 * gib, gib));

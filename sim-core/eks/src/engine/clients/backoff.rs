@@ -44,7 +44,11 @@ mod tests {
         let at = |seconds: u64| SimTime::ZERO + SimDuration::from_secs(seconds);
         let delays: Vec<u64> = (0..8).map(|n| backoff.failed(at(n), 0.0, &parameters).as_nanos() / 1_000_000).collect();
         assert_eq!(delays, [800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
-        assert_eq!(backoff.failed(at(127), 1.0, &parameters), SimDuration::from_secs(60), "twice the pause at most");
+        assert_eq!(
+            backoff.failed(at(127), 1.0, &parameters),
+            SimDuration::from_secs(60),
+            "jitter at most doubles the delay"
+        );
         assert_eq!(
             backoff.failed(at(248), 0.5, &parameters),
             SimDuration::from_millis(1200),

@@ -86,7 +86,7 @@ mod tests {
         assert_eq!(
             client.job_failed(8, &retry),
             Some(SimDuration::from_secs(5)),
-            "another job of that number begins anew"
+            "another job of that number starts with the first delay"
         );
     }
 }

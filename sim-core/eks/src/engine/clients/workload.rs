@@ -103,6 +103,6 @@ mod tests {
         assert!(process.ends() && !process.ends() && !process.is_running());
         process.starts();
         let later = SimTime::ZERO + SimDuration::from_millis(1);
-        assert_eq!((process.turn(later), process.generation()), (later, 4), "a new life has all its tokens");
+        assert_eq!((process.turn(later), process.generation()), (later, 4), "a restart refills the bucket");
     }
 }

@@ -262,7 +262,7 @@ mod tests {
         lease.act();
         lease.stop(new, at(20), None);
         lease.start(old, at(20));
-        assert!(!lease.look(old, at(34)) && lease.look(old, at(35)), "this one was not given back");
+        assert!(!lease.look(old, at(34)) && lease.look(old, at(35)), "this one was not released");
     }
 
     #[test]

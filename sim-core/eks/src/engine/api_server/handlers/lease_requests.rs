@@ -139,7 +139,7 @@ impl World {
             let Some((at, server)) = due.min().filter(|(at, _)| *at <= now) else { return };
             let (server, caller) = (ApiServerId(server), Caller::Component(component, ApiServerId(server)));
             let completed =
-                *self.skipped_tries(component, server).made().expect("skipped tries follow one that was made");
+                *self.skipped_tries(component, server).made().expect("skipped attempts follow a completed one");
             if completed.latest < counted_from && counted_from <= at {
                 self.count_made_tries(now, component, server);
             }

@@ -266,7 +266,7 @@ impl World {
             self.deregister_target(now, old, calendar);
             self.instance_goes(now, old, cause, calendar);
         }
-        let roll = self.api.fleet.roll_mut().expect("it goes on");
+        let roll = self.api.fleet.roll_mut().expect("an update is in progress");
         roll.removed += 1;
         let planned = roll.next_removal();
         let next = planned.max(now + self.model.parameters.control_plane.restart_gap);
@@ -311,7 +311,7 @@ impl World {
 
     /// Rolls back an update whose new instances did not become healthy.
     fn roll_returns(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.api.fleet.roll_mut().expect("it goes on").returning = true;
+        self.api.fleet.roll_mut().expect("an update is in progress").returning = true;
         let Some(roll) = self.api.fleet.end_roll() else { return };
         let cause = self.note_roll(now, roll.cause, EventKind::ControlPlaneReturns, || {
             "EKS rolls back the control plane update: the new API servers did not become healthy".to_owned()
