@@ -212,25 +212,9 @@ fn unknown_or_incomplete(name: &str) -> LawError {
 fn unknown_law(name: &str) -> LawError {
     let found = excerpt(name);
     let lower = found.to_lowercase();
-    let distances = SIGNATURES.map(|known| (edit_distance(&lower, known.name), known.name));
+    let distances = SIGNATURES.map(|known| (strsim::levenshtein(&lower, known.name), known.name));
     let nearest = distances.into_iter().min().filter(|&(distance, name)| distance <= name.len() / 3);
     LawError::UnknownLaw { found, nearest: nearest.map(|(_, name)| name) }
-}
-
-/// Returns the Levenshtein distance between two words.
-fn edit_distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, &y) in b.iter().enumerate() {
-            let changed = diagonal + usize::from(x != y);
-            diagonal = row[j + 1];
-            row[j + 1] = changed.min(diagonal + 1).min(row[j] + 1);
-        }
-    }
-    row[b.len()]
 }
 
 /// Truncates input to 40 characters, to keep error messages readable.
