@@ -218,7 +218,7 @@ impl Row<'_> {
     }
 }
 
-/// Whether a cell stands for a missing value.
+/// Whether a cell denotes a missing value.
 pub(crate) fn is_null(cell: &str) -> bool {
     NULLS.iter().any(|null| cell.eq_ignore_ascii_case(null))
 }

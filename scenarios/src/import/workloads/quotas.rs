@@ -38,7 +38,7 @@ pub(super) struct Quotas {
 #[derive(Debug)]
 struct Quota {
     table: Table,
-    /// `priorities` or `except_priorities`, with the names of PriorityClasses. `None` stands for the pods without one.
+    /// `priorities` or `except_priorities`, with the names of PriorityClasses. `None` matches the pods without one.
     classes: BTreeMap<&'static str, (Line, Vec<Option<String>>)>,
 }
 

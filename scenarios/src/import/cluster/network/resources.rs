@@ -57,7 +57,7 @@ pub(super) struct NatGateway {
     pub subnet: Option<String>,
     pub is_available: bool,
     pub is_regional: bool,
-    /// Its public addresses, each with its zone if the gateway is regional.
+    /// The gateway's public addresses, each with its zone if the gateway is regional.
     pub addresses: Vec<(Option<String>, String)>,
 }
 
