@@ -228,7 +228,7 @@ impl Run {
             measures.extend(world.cluster.fargate.measures());
         }
         measures.extend(cost.further_measures(&world.model));
-        measures.extend(world.memory_measures());
+        measures.extend(world.cluster.memory.measures());
         if world.model.weighs_consolidation() {
             let counted_from = SimTime::ZERO + world.model.warm_up;
             measures.extend(world.cluster.karpenter.refused.measures(now, counted_from));

@@ -1,10 +1,38 @@
-//! kubelet
+//! The kubelet and the resources of its node: heartbeats, the pod lifecycle, probes, images, memory, disk and CPU.
+//!
+//! It follows upstream's `pkg/kubelet`: the node lease and status loops, `SyncPod`, the prober, the image manager, the
+//! eviction manager, graceful node shutdown and the cgroup hierarchy of the QoS classes. The lease period has no jitter
+//! of its own: its phase is random, and response latency shifts it.
+//!
+//! `cpu` is the only CPU model. Once a second it divides each node's CPU among requests, `load`, stress and starting
+//! containers, and passes each pod's allocation to the request stream. A node with constant usage is dormant, and its
+//! seconds are accounted for in bulk. A run in which nothing uses CPU has no CPU state. Likewise, memory events exist
+//! only if some pod's usage differs from its request.
+//!
+//! Left out: soft eviction thresholds, swap, the page cache and the memory of system daemons.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `client` | the API client state: lease backoff and pending status updates |
+//! | `view` | read-only access to the pods, nodes and faults that decisions need |
+//! | `pod_startup`, `startup_probes` | the duration of a start, and the probes that can kill it |
+//! | `image_store`, `image_puller`, `registry` | the pull queue of a node, pull speed and backoff, registry rate limits |
+//! | `memory`, `node_memory` | usage, leaks, eviction and OOM kill ranking, restart backoff |
+//! | `cpu`, `load` | CPU sharing and accounting, and a workload's CPU demand |
+//!
+//! Entry points: `start_kubelet`, `stop_kubelet`, `handle_kubelet_event` and `on_kubelet_response` for heartbeats;
+//! `handle_pod_event`, `sync_pod`, `mark_pod_deleted` and `restart_container` for pods; `begin_graceful_shutdown`;
+//! `sync_pod_cpu` and `sync_cpu`; `track_pod_memory` and `sync_pressure_taints`.
 
 pub(crate) mod client;
 pub(crate) mod cpu;
 pub(crate) mod handlers;
+pub(crate) mod image_puller;
 pub(crate) mod image_store;
 pub(crate) mod load;
 pub(crate) mod memory;
+pub(crate) mod node_memory;
+pub(crate) mod pod_startup;
 pub(crate) mod registry;
 pub(crate) mod startup_probes;
+pub(crate) mod view;

@@ -18,7 +18,7 @@ pub(crate) mod pods;
 pub(crate) mod schedule;
 pub(crate) mod selection;
 pub(crate) mod stop_conditions;
-pub(crate) mod stress;
+
 pub(crate) mod timeline;
 
 use crate::cause::Cause;
@@ -30,7 +30,7 @@ use crate::engine::network::zones::Impairment;
 use crate::engine::world::World;
 use crate::fault::Effect::*;
 use crate::fault::{Effect, Fault, Target};
-use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::ids::{PodId, WorkloadId};
 pub(crate) use aws::AwsCall;
 pub(crate) use network::impaired;
 use sim_kernel::SimTime;
@@ -281,13 +281,6 @@ impl World {
 
     /// The active faults on a pod, its volume, or the resources of its node.
     pub(crate) fn faults_on(&self, pod: PodId) -> impl Iterator<Item = &ActiveFault> {
-        let touches =
-            move |fault: &&ActiveFault| fault.touches(&self.cluster.pods[pod.index()], self.cluster.volumes.of(pod));
-        self.faults.active().filter(touches)
-    }
-
-    /// The active faults on a node's network, CPU, memory or disk.
-    pub(crate) fn faults_on_node(&self, node: NodeId) -> impl Iterator<Item = &ActiveFault> {
-        self.faults.active().filter(move |fault| fault.impairs(node))
+        self.faults.on_pod(&self.cluster, pod)
     }
 }

@@ -4,11 +4,13 @@
 //! nodes. Requests run in `sim-traffic`, within the shares that [`node::NodeCpu::plan`] allocates. All other work is
 //! modelled as a fluid that shares the remaining CPU.
 
+mod allocation;
 pub(crate) mod instance;
 pub(crate) mod node;
 pub(crate) mod profile;
 mod samples;
 pub(crate) mod sharing;
+mod tenancy;
 pub(crate) mod tenant;
 pub(crate) mod usage;
 
@@ -16,6 +18,7 @@ use crate::ids::{NodeId, PodId};
 use node::{NodeCpu, Syncs};
 use profile::Profile;
 use samples::Samples;
+use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 use tenant::Tenant;
 use usage::PodUsage;
@@ -44,6 +47,24 @@ impl Cpu {
 
     pub fn tenants(&self) -> impl Iterator<Item = &Tenant> {
         self.nodes.values().flat_map(|node| &node.tenants)
+    }
+
+    /// Returns whether a CPU shortage would affect any pod.
+    pub fn has_users(&self) -> bool {
+        self.profiles.iter().any(|profile| profile.uses_cpu() || profile.startup.is_some())
+    }
+
+    /// Returns when a pod's application began to start, and the time it has since lost to CPU shortage.
+    pub fn startup_delay(&self, now: SimTime, pod: PodId, node: NodeId) -> Option<(SimTime, SimDuration)> {
+        self.tenant(pod, node)?.startup.map(|startup| (startup.began, startup.delay(now)))
+    }
+
+    /// Returns whether a pod's readiness probe is failing because of CPU starvation.
+    pub fn is_starved_unready(&self, pod: PodId, node: NodeId) -> bool {
+        let Some(tenant) = self.tenant(pod, node) else { return false };
+        tenant
+            .probers
+            .is_some_and(|[readiness, _]| readiness.fails(self.profiles[tenant.workload.index()].readiness_probe))
     }
 
     /// Brings the totals of all dormant nodes up to the latest sync.

@@ -9,3 +9,13 @@ pub(crate) mod image_pull;
 pub(crate) mod memory;
 pub(crate) mod pod_lifecycle;
 pub(crate) mod startup_probes;
+
+use crate::engine::kubelet::view::KubeletView;
+use crate::engine::world::World;
+
+impl World {
+    #[inline]
+    fn kubelet_view(&self) -> KubeletView<'_> {
+        KubeletView { model: &self.model, key: self.key, cluster: &self.cluster, faults: &self.faults }
+    }
+}

@@ -1,7 +1,10 @@
 //! A workload's CPU demand, summed over its pods, and its value at the last metrics scrape.
 
 use crate::cause::Cause;
-use sim_kernel::{SimDuration, SimTime};
+use crate::model::Model;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+const SCRAPE_PHASE: Purpose = Purpose::new("autoscaler/scrape");
 
 /// The CPU demand of a workload over time.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +39,11 @@ impl Load {
 pub fn last_scrape(now: SimTime, period: SimDuration, phase: SimDuration) -> SimTime {
     let scrapes = (now.as_nanos() + period.as_nanos() - phase.as_nanos()) / period.as_nanos();
     SimTime::from_nanos((scrapes * period.as_nanos() + phase.as_nanos()).saturating_sub(period.as_nanos()))
+}
+
+/// Returns the offset of metrics-server's scrapes within their period.
+pub(crate) fn scrape_phase(model: &Model, key: RunKey) -> SimDuration {
+    model.parameters.hpa.metrics_period.scaled(key.draw(SCRAPE_PHASE, 0, 0).uniform())
 }
 
 #[cfg(test)]

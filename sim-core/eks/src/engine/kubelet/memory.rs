@@ -10,8 +10,10 @@
 
 use crate::cause::Cause;
 use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::measures::count;
 use crate::plan::SYSTEM_CLUSTER_CRITICAL;
 use sim_kernel::{SimDuration, SimTime};
+use sim_study::Measure;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -267,6 +269,14 @@ impl Watch {
             self.last_short = None;
         }
         (was.is_some() != self.last_short.is_some()).then_some(is_short)
+    }
+}
+
+impl Memory {
+    /// Returns the metrics in the order of [`crate::record::MEMORY_MEASURES`], or none if memory usage is not tracked.
+    pub(crate) fn measures(&self) -> Vec<Measure> {
+        let measures = [count("memory.evicted", self.evicted), count("memory.killed", self.killed)];
+        measures.into_iter().filter(|_| self.is_watched).collect()
     }
 }
 

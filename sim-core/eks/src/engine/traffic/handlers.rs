@@ -6,13 +6,12 @@
 //! ```
 
 pub(crate) mod addresses;
-pub(crate) mod aggregation;
+
 pub(crate) mod credentials;
 pub(crate) mod dependencies;
 pub(crate) mod dns_lookups;
 pub(crate) mod environment;
-pub(crate) mod fail_open;
-pub(crate) mod faults;
+
 pub(crate) mod pod_faults;
 pub(crate) mod pods;
 pub(crate) mod polling;
@@ -21,6 +20,7 @@ pub(crate) mod timeline;
 
 use crate::engine::event::steps::TrafficStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::traffic::aggregation;
 use crate::engine::traffic::state::Serving;
 use crate::engine::world::World;
 use crate::ids::PodId;
@@ -64,7 +64,7 @@ impl World {
     #[cold]
     pub(crate) fn traffic(&mut self, now: SimTime, step: TrafficStep, calendar: &mut Calendar) {
         match step {
-            _ if self.serving.is_none() => {} // a short copy of the run, for `run/branches.rs`
+            _ if self.serving.is_none() => {} // a short copy of the run without traffic; see `run/branches.rs`
             TrafficStep::Sync => self.traffic_syncs(now, calendar),
             TrafficStep::Sigterm(pod, life) => self.server_gets_sigterm(now, pod, life),
         }
@@ -77,7 +77,9 @@ impl World {
         self.balancers_look_for_addresses(now);
         self.traffic_follows_surroundings(now);
         self.update_proxy_watches(now);
-        self.pod_targets_fail_open(now);
+        if let Some(serving) = &mut self.serving {
+            serving.update_fail_open(now, &self.cluster);
+        }
         self.note_load_balancers(now);
         self.note_failed_requests(now);
         self.controller_checks_gates(now, calendar);

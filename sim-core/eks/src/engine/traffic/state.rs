@@ -2,14 +2,19 @@
 //! server pods.
 
 use super::dns_lookups::LookUps;
-use super::proxies::PodProxy;
+use super::proxies::{PodProxy, Role};
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::{Containers, Object};
+use crate::engine::kubelet::pod_startup::PodStartup;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::traffic::Probe;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{Purpose, SimDuration, SimTime};
 use sim_traffic::{Change, Endpoint, Process, Traffic};
 use std::collections::{BTreeMap, BTreeSet};
+
+const PROBE_PHASE: Purpose = Purpose::new("traffic/probe-phase");
 
 /// The stream of requests, and the pods that serve them.
 #[derive(Clone)]
@@ -157,6 +162,41 @@ impl Serving {
             self.stream.change(now, Change::Endpoint(sim_traffic::PodId(pod.0), endpoint));
             self.forget_if_over(pod);
         }
+    }
+
+    /// Starts the readiness and liveness probes of a pod that begins to serve, each at a random phase.
+    pub fn start_probes(&mut self, now: SimTime, pod: PodId, startup: PodStartup<'_>) {
+        let entry = self.pods.get_mut(&pod).expect("a pod is added to the stream before it serves");
+        let planned = &startup.model.traffic.servers[entry.server];
+        let mut draw = startup.key.draw(PROBE_PHASE, startup.pod.entity(), u64::from(startup.pod.life()));
+        entry.readiness = Prober::starting(now, planned.readiness_probe, draw.uniform());
+        entry.liveness = Prober::starting(now + startup.liveness_delay_left(), planned.liveness_probe, draw.uniform());
+    }
+
+    pub fn proxy_in(&self, pod: PodId) -> Option<PodProxy> {
+        self.proxies[self.pods.get(&pod)?.server]
+    }
+
+    /// Starts the sidecar of a pod whose containers have started, if it has one.
+    pub fn start_sidecar(&mut self, now: SimTime, pod: PodId) {
+        if self.proxy_in(pod).is_some_and(|proxy| !matches!(proxy.role, Role::Gateway { .. })) {
+            self.stream.set_sidecar(now, sim_traffic::PodId(pod.0), true);
+        }
+    }
+
+    /// Returns the running pods of a workload that have more than `limit` requests in flight.
+    pub fn overloaded_pods(&mut self, now: SimTime, cluster: &ClusterState, workload: usize, limit: u64) -> Vec<PodId> {
+        // A peak triggers the limit, and sampling could miss it.
+        self.stream.stop_aggregating(now);
+        let reader = self.stream.at(now);
+        let runs = |pod: &PodId| {
+            let state = &cluster.pods[pod.index()];
+            (state.deployment.index(), state.object(), state.containers())
+                == (workload, Object::Bound, Containers::Running)
+        };
+        let has_more =
+            |pod: &PodId| reader.pod(sim_traffic::PodId(pod.0)).is_some_and(|load| u64::from(load.in_flight) > limit);
+        self.pods.keys().copied().filter(runs).filter(has_more).collect()
     }
 
     fn forget_if_over(&mut self, pod: PodId) {

@@ -33,7 +33,7 @@ impl World {
 
     /// Whether no packet leaves or reaches a node.
     pub(crate) fn is_isolated(&self, node: NodeId) -> bool {
-        self.faults_on_node(node).any(ActiveFault::isolates_nodes)
+        self.faults.on_node(node).any(ActiveFault::isolates_nodes)
     }
 
     /// The partition of some nodes has begun or ended: their connections fall silent, or carry on.

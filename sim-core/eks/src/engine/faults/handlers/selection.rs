@@ -212,7 +212,7 @@ impl World {
             }
             (Target::Nodes(_), Delay(_) | Loss(_)) => !has_traffic && self.model.webhooks.is_empty() && dns.is_none(),
             (Target::ClusterDns, _) => !has_traffic && dns.is_none(),
-            (Target::Nodes(_), StressNode { memory: 0.0, .. }) => !self.has_cpu_users(),
+            (Target::Nodes(_), StressNode { memory: 0.0, .. }) => !self.cpu.as_ref().is_some_and(|cpu| cpu.has_users()),
             (Target::Zone(_), Delay(_)) | (Target::LoadBalancerController | Target::HealthChecks, _) => !has_traffic,
             _ => false,
         }

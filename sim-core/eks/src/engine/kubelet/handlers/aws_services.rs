@@ -26,7 +26,7 @@ impl World {
     }
 
     /// Schedules another sync of a pod that cannot reach `service`, with exponential backoff.
-    pub(crate) fn pod_waits(
+    pub(crate) fn retry_pod_start(
         &mut self,
         now: SimTime,
         pod: PodId,
@@ -36,7 +36,7 @@ impl World {
     ) {
         self.note_no_service(now, node, service);
         let life = self.cluster.pods[pod.index()].life();
-        let backoff = self.image_back_off(pod);
+        let backoff = self.image_puller().back_off(pod);
         calendar.schedule(now + backoff, Event::Pod(pod, life, PodStep::Seen));
     }
 

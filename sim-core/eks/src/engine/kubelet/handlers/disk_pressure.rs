@@ -12,7 +12,6 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::memory::Watch;
 use crate::engine::scheduler::framework::disk_pressure;
 use crate::engine::world::World;
-use crate::fault::Effect;
 use crate::ids::NodeId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
@@ -20,9 +19,9 @@ use sim_kernel::SimTime;
 impl World {
     /// Schedules the next disk check: after the cleanup of the last evicted pod, or else at the next monitoring period.
     pub(crate) fn await_disk_look(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let periodic = self.look_from(node, SimTime::from_nanos(now.as_nanos() + 1));
-        let check = self.disk(node).cleaned_up.filter(|at| *at > now).unwrap_or(periodic);
-        calendar.schedule(check, Event::Disk(node, self.disk(node).awaits(Some(check))));
+        let periodic = self.kubelet_view().next_eviction_check(node, SimTime::from_nanos(now.as_nanos() + 1));
+        let check = self.faults.disk(node).cleaned_up.filter(|at| *at > now).unwrap_or(periodic);
+        calendar.schedule(check, Event::Disk(node, self.faults.disk(node).awaits(Some(check))));
     }
 
     #[cold]
@@ -33,19 +32,22 @@ impl World {
         generation: u32,
         calendar: &mut Calendar,
     ) {
-        if !self.disk(node).rings(generation) || self.cluster.nodes[node.index()].instance() == Instance::Terminated {
+        if !self.faults.disk(node).rings(generation)
+            || self.cluster.nodes[node.index()].instance() == Instance::Terminated
+        {
             return;
         }
-        let (full, transition) = (self.why_disk_is_full(node), self.model.parameters.eviction.transition);
+        let eviction = &self.model.parameters.eviction;
+        let (full, transition) = (self.faults.disk_pressure_cause(node, eviction.disk_free), eviction.transition);
         if self.kubelet_runs(node) {
-            if self.disk(node).looks(now, full.is_some(), transition).is_some() {
+            if self.faults.disk(node).looks(now, full.is_some(), transition).is_some() {
                 self.disk_pressure_changes(now, node, full, calendar);
             }
             if full.is_some() {
                 self.evict_for_disk(now, node, calendar);
             }
         }
-        if full.is_some() || self.disk(node).last_short.is_some() {
+        if full.is_some() || self.faults.disk(node).last_short.is_some() {
             self.await_disk_look(now, node, calendar);
         }
     }
@@ -62,31 +64,22 @@ impl World {
     fn disk_pressure_changes(&mut self, now: SimTime, node: NodeId, full: Option<Cause>, calendar: &mut Calendar) {
         let (cause, kind, text) = match full {
             Some(cause) => (cause, EventKind::DiskPressure, "node reports DiskPressure and accepts no new pods"),
-            None => (self.disk(node).story, EventKind::DiskRelief, "node no longer reports DiskPressure"),
+            None => (self.faults.disk(node).story, EventKind::DiskRelief, "node no longer reports DiskPressure"),
         };
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
-        self.disk(node).story = event;
+        self.faults.disk(node).story = event;
         self.status_differs(now, node, event, calendar);
     }
 
     fn evict_for_disk(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some(victim) = self.evictable(node).into_iter().min_by_key(|tenant| tenant.priority) else { return };
-        let (workload, cause) = (self.cluster.pods[victim.pod.index()].deployment, self.disk(node).story);
+        let Some(victim) = self.kubelet_view().evictable(node).into_iter().min_by_key(|tenant| tenant.priority) else {
+            return;
+        };
+        let (workload, cause) = (self.cluster.pods[victim.pod.index()].deployment, self.faults.disk(node).story);
         let text = || {
             format!("kubelet evicts {} pod: the node is low on disk space", self.model.workload_name(workload.index()))
         };
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DiskEvicted, workload, text);
-        self.disk(node).cleaned_up = Some(self.kubelet_evicts(now, victim.pod, event, calendar));
-    }
-
-    /// Returns the cause of the fault that pushes free disk space below the eviction threshold, if any.
-    fn why_disk_is_full(&self, node: NodeId) -> Option<Cause> {
-        let threshold = self.model.parameters.eviction.disk_free;
-        let fills = |effect: &Effect| matches!(effect, Effect::FillDisk(used) if used + threshold > 1.0);
-        self.faults_on_node(node).find(|fault| fills(&fault.effect)).map(|fault| fault.cause)
-    }
-
-    fn disk(&mut self, node: NodeId) -> &mut Watch {
-        self.faults.disks.entry(node).or_default()
+        self.faults.disk(node).cleaned_up = Some(self.kubelet_evicts(now, victim.pod, event, calendar));
     }
 }

@@ -8,7 +8,7 @@
 //!
 //! Services list a pod until its kubelet has reported its end (kubernetes/kubernetes issue 116965).
 
-use crate::engine::cluster::pod::{Containers, Object, Pod};
+use crate::engine::cluster::pod::Pod;
 use crate::engine::event::steps::{InstanceStep, PodStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -23,7 +23,7 @@ const WAITS_SINCE: u32 = 34;
 impl World {
     /// Starts a graceful shutdown if the node supports it and runs pods. Returns whether the shutdown is delayed.
     pub(crate) fn shutdown_waits_for_pods(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
-        let pods = self.pods_to_stop(node);
+        let pods = self.kubelet_view().pods_to_stop(node);
         if pods.is_empty() || !self.shuts_down_gracefully(node) {
             return false;
         }
@@ -44,16 +44,6 @@ impl World {
         let life = self.cluster.nodes[node.index()].life();
         calendar.schedule(now + stopped + end, Event::Instance(node, life, InstanceStep::Drained));
         true
-    }
-
-    /// Returns the running pods of a node, except DaemonSet pods, which run until the node is gone.
-    fn pods_to_stop(&self, node: NodeId) -> Vec<PodId> {
-        let runs = |pod: &PodId| {
-            let state = &self.cluster.pods[pod.index()];
-            let is_over = matches!(state.containers(), Containers::Absent | Containers::Stopping | Containers::Stopped);
-            state.object() == Object::Bound && !state.is_daemon() && !is_over
-        };
-        self.cluster.nodes[node.index()].pods().iter().copied().filter(runs).collect()
     }
 
     fn shuts_down_gracefully(&self, node: NodeId) -> bool {

@@ -18,7 +18,7 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 use std::hint::black_box;
 
 const LEASE_PHASE: Purpose = Purpose::new("kubelet/lease-phase");
-const STATUS_PHASE: Purpose = Purpose::new("kubelet/status-phase");
+
 const INFORMED: Purpose = Purpose::new("kubelet/informed");
 const REPORT_PHASE: Purpose = Purpose::new("kubelet/report-phase");
 
@@ -147,17 +147,9 @@ impl World {
         if !kubelet.disagrees(cause) {
             return;
         }
-        let next = self.next_status_round(now, node);
+        let next = self.kubelet_view().next_status_check(now, node);
         let generation = self.clients.kubelets[node.index()].generation();
         calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::CompareStatus));
-    }
-
-    /// Returns the time of the kubelet's first periodic status check after `now`.
-    fn next_status_round(&self, now: SimTime, node: NodeId) -> SimTime {
-        let interval = self.model.parameters.kubelet.status_update_interval;
-        let phase = interval.scaled(self.key.draw(STATUS_PHASE, u64::from(node.0), 0).uniform());
-        let rounds = now.saturating_since(SimTime::ZERO + phase).as_nanos() / interval.as_nanos();
-        SimTime::ZERO + phase + interval * (rounds + 1)
     }
 
     /// Prefetches the table rows that a kubelet's next timer reads. In large clusters each row is a cache miss, and

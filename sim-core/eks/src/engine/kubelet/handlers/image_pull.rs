@@ -13,20 +13,17 @@ use crate::cause::Cause;
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
+use crate::engine::kubelet::image_puller::ImagePuller;
 use crate::engine::kubelet::image_store::{ImageKey, PullSize, Waiter};
 use crate::engine::kubelet::registry::{EcrCalls, Source};
 use crate::engine::metrics::timeline::Message;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
-use crate::ids::{ImageId, NodeId, PodId};
+use crate::ids::{NodeId, PodId};
 use crate::plan::{AwsService, Registry};
-use crate::quantity::MIB;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
-const REQUESTS: Purpose = Purpose::new("image/requests");
-const SPEED: Purpose = Purpose::new("image/speed");
-const PAUSE: Purpose = Purpose::new("image/back-off");
 const INIT: Purpose = Purpose::new("pod/init-container");
 
 /// The AWS services that a pull from ECR needs.
@@ -47,23 +44,9 @@ enum Refusal {
     NoInternet,
 }
 
-/// Returns the factor by which a pull is slower than network and disk allow. The slowest 1% of pulls get
-/// `slowest_share` of the full speed. The factor is the upper half of a log-normal distribution, because the rates are
-/// hard limits.
-fn slowdown(slowest_share: f64, normal: f64) -> f64 {
-    const Z_99: f64 = 2.326_347_874;
-    libm::exp(-libm::log(slowest_share) / Z_99 * normal.max(0.0))
-}
-
 impl World {
-    /// Returns whether a pod needs no pull or init container, so that its container starts right after the sandbox.
-    pub(crate) fn has_all_images(&self, pod: PodId, node: NodeId) -> bool {
-        let state = &self.cluster.pods[pod.index()];
-        let start = self.model.pod_start(state.deployment);
-        let main_image = (self.cluster.images.own(state.deployment), state.revision);
-        start.init_containers.is_empty()
-            && !start.image.always
-            && self.cluster.nodes[node.index()].has_image(main_image)
+    pub(super) fn image_puller(&mut self) -> ImagePuller<'_> {
+        ImagePuller { model: &self.model, key: self.key, cluster: &mut self.cluster, metrics: &mut self.metrics }
     }
 
     /// Returns the first AWS service needed for ECR pulls that is unreachable from `site`.
@@ -71,23 +54,11 @@ impl World {
         self.network_view().first_unreachable(site, &ECR)
     }
 
-    /// Returns the image that a pod needs next, and whether its pull policy is `Always`.
-    fn next_image(&self, pod: PodId) -> (ImageKey, bool) {
-        let state = &self.cluster.pods[pod.index()];
-        let (images, workload) = (&self.cluster.images, state.deployment);
-        let init = self.cluster.image_stores.progress_of(pod).inits as usize;
-        let main_image = images.own(workload);
-        let inits = self.model.pod_start(workload).init_containers.len();
-        let id = if init < inits { images.of_init(workload, init) } else { main_image };
-        let revision = if id == main_image { state.revision } else { 0 };
-        ((id, revision), self.model.pod_start(workload).image.always)
-    }
-
     /// Starts the pod's next container if its image is cached. Otherwise starts or joins a pull.
     pub(crate) fn pod_needs_image(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (Some(node), life) = (state.node, state.life()) else { return };
-        let (image, always) = self.next_image(pod);
+        let (image, always) = self.kubelet_view().next_image(pod);
         let is_cached = self.cluster.nodes[node.index()].has_image(image);
         if is_cached && !always {
             return self.container_starts(now, pod, calendar);
@@ -97,21 +68,9 @@ impl World {
             progress.waits_since = Some(now);
             self.metrics.images.pod_waits();
         }
-        let size = if is_cached { PullSize::default() } else { self.pull_size(image.0, pod) };
+        let size = if is_cached { PullSize::default() } else { self.image_puller().pull_size(image.0, pod) };
         self.cluster.image_stores.of(node).wants(image, size, (pod, life));
         self.pulls_go_on(now, node, calendar);
-    }
-
-    /// Draws the size of a pull. A slow pull is modelled as a larger one.
-    fn pull_size(&mut self, image: ImageId, pod: PodId) -> PullSize {
-        let state = &mut self.cluster.pods[pod.index()];
-        let mut draw = self.key.draw(SPEED, state.entity(), state.next_draw());
-        let parameters = &self.model.parameters.image;
-        let mib = self.cluster.images.image(image).size_mib.unwrap_or(parameters.size_mib);
-        let slower = slowdown(parameters.slowest_share, draw.normal());
-        let (download, layers) = (mib as f64 * MIB * slower, parameters.layers as f64);
-        let unpacked = download * parameters.unpacked;
-        PullSize { download, unpack: unpacked * (layers - 1.0) / layers, last: unpacked / layers }
     }
 
     /// Starts the queued pulls that may run on a node, and schedules the next progress event.
@@ -152,22 +111,10 @@ impl World {
             Registry::Internet => _ = self.way_to_registries(node)?,
         }
         if !is_cached {
-            self.note_pull(now, pod, image.0);
+            self.image_puller().record_pull(now, pod, image.0);
             self.bill_pull(now, node, image.0);
         }
-        Ok(now + self.registry_takes(pod))
-    }
-
-    /// Returns the registry's response time. A pod's first request uses its start times, and later ones are drawn
-    /// separately.
-    fn registry_takes(&mut self, pod: PodId) -> SimDuration {
-        let progress = self.cluster.image_stores.progress_of(pod);
-        if progress.failures == 0 && progress.inits == 0 {
-            return self.start_times(pod).registry;
-        }
-        let state = &mut self.cluster.pods[pod.index()];
-        let (entity, ordinal) = (state.entity(), state.next_draw());
-        self.model.parameters.image.request_time.duration(&mut self.key.draw(REQUESTS, entity, ordinal))
+        Ok(now + self.image_puller().registry_latency(pod))
     }
 
     fn ask_ecr(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), Refusal> {
@@ -220,29 +167,8 @@ impl World {
             return;
         }
         self.note_refusal(now, pod, node, refusal);
-        let delay = self.image_back_off(pod);
+        let delay = self.image_puller().back_off(pod);
         calendar.schedule(now + delay, Event::Pod(pod, life, PodStep::NeedsImage));
-    }
-
-    /// Counts a failed pod start and returns the retry delay: whole pod syncs until the exponential backoff has
-    /// expired.
-    pub(crate) fn image_back_off(&mut self, pod: PodId) -> SimDuration {
-        let progress = self.cluster.image_stores.progress(pod);
-        let doublings = u32::from(progress.failures).min(20);
-        progress.failures = progress.failures.saturating_add(1);
-        if progress.failures == 1 {
-            self.metrics.images.pod_backs_off();
-        }
-        let kubelet = &self.model.parameters.kubelet;
-        let back_off = kubelet.image_backoff_base.scaled(f64::from(1u32 << doublings)).min(kubelet.image_backoff_max);
-        let state = &mut self.cluster.pods[pod.index()];
-        let (entity, ordinal) = (state.entity(), state.next_draw());
-        let mut draw = self.key.draw(PAUSE, entity, ordinal);
-        let mut delay = kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
-        while delay < back_off {
-            delay += kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
-        }
-        delay
     }
 
     /// Advances a node's pulls and starts the containers whose images are complete.
@@ -303,17 +229,6 @@ impl World {
         }
     }
 
-    /// Records a pull in the timeline, if the image has a configured size.
-    fn note_pull(&mut self, now: SimTime, pod: PodId, image: ImageId) {
-        let details = self.cluster.images.image(image);
-        let Some(size) = details.size_mib else { return };
-        let state = &self.cluster.pods[pod.index()];
-        let name =
-            details.name.clone().unwrap_or_else(|| self.model.workload_name(state.deployment.index()).to_owned());
-        let note = || format!("node pulls image {name} ({size} MiB)");
-        self.metrics.timeline.record(now, Weight::Step, state.story, EventKind::ImagePull, u64::from(image.0), note);
-    }
-
     fn note_refusal(&mut self, now: SimTime, pod: PodId, node: NodeId, refusal: Refusal) {
         let outage = self.outage_of_registries().filter(|_| refusal == Refusal::NoInternet);
         let cause = outage.map_or(self.cluster.pods[pod.index()].story, |outage| outage.cause);
@@ -346,17 +261,5 @@ impl World {
         let note = || Message::from(format!("pod is in ImagePullBackOff: {text}")).with_reason(&text);
         let kept_by = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodNoImage, subject, note);
         self.cluster.pods[pod.index()].way.kept_by = kept_by;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn slowest_percentile_of_pulls_has_a_quarter_of_the_speed() {
-        assert!((slowdown(0.25, 2.326_347_874) - 4.0).abs() < 1e-9);
-        assert_eq!((slowdown(0.25, 0.0), slowdown(1.0, 3.0)), (1.0, 1.0));
-        assert_eq!(slowdown(0.25, -2.0), 1.0, "no pull is faster than the disk");
     }
 }

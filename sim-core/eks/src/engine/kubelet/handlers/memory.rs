@@ -10,26 +10,21 @@
 //! A check is scheduled only when it can have an effect. If all pods use what they request, there are no events.
 
 use crate::cause::Cause;
-use crate::engine::cluster::pod::{Containers, Object, Pod};
+use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::kubelet::memory::{Leak, Tenant, Usage, Watch, reach, reach_limit, to_evict, to_kill, used};
+use crate::engine::kubelet::memory::{Leak, Usage, Watch, reach, reach_limit, to_evict, to_kill, used};
+use crate::engine::kubelet::node_memory::{MIB, bytes, uses_memory};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
-use crate::measures::count;
 use crate::record::{EventKind, Weight};
 use crate::spec::{Spec, StepSpec};
 use sim_kernel::{Purpose, SimTime};
-use sim_study::Measure;
 use std::collections::BTreeSet;
 
-const LOOK_PHASE: Purpose = Purpose::new("memory/look-phase");
 const GROWTH: Purpose = Purpose::new("memory/growth");
 const CLEANUP: Purpose = Purpose::new("memory/cleanup");
-
-/// A mebibyte, in bytes.
-const MIB: u64 = 1 << 20;
 
 impl World {
     /// Tracks the initial pods whose usage differs from their request, and schedules each kubelet's first check.
@@ -46,7 +41,7 @@ impl World {
             }
         }
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            let check = self.look_from(node, SimTime::ZERO);
+            let check = self.kubelet_view().next_eviction_check(node, SimTime::ZERO);
             let generation = self.watch(node).awaits(Some(check));
             calendar.schedule(check, Event::Memory(node, generation));
         }
@@ -132,7 +127,7 @@ impl World {
         if !watch.rings(generation) || !self.cluster.nodes[node.index()].lives() {
             return;
         }
-        while let Some(pod) = self.pod_to_kill(now, node) {
+        while let Some(pod) = self.kubelet_view().oom_victim(now, node) {
             self.container_is_killed(now, node, pod, calendar);
         }
         if watch.look.is_some_and(|check| check <= now) {
@@ -143,9 +138,10 @@ impl World {
 
     /// Schedules a node's next possible OOM kill or eviction check, if there is one.
     fn await_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let (tenants, [allocatable, all]) = (self.tenants(node), self.memory_of(node));
+        let view = self.kubelet_view();
+        let (tenants, [allocatable, all]) = (view.memory_tenants(node), view.memory_thresholds(node));
         let uses = used(&tenants, now);
-        let kill = match self.pod_to_kill(now, node) {
+        let kill = match view.oom_victim(now, node) {
             Some(_) => Some(now),
             None if uses < all => reach(&tenants, now, all),
             None => None,
@@ -156,7 +152,8 @@ impl World {
         };
         let watch = *self.watch(node);
         let relief = watch.last_short.map(|last| last + self.model.parameters.eviction.transition);
-        let periodic = [short, relief].into_iter().flatten().min().map(|from| self.look_from(node, from));
+        let periodic =
+            [short, relief].into_iter().flatten().min().map(|from| self.kubelet_view().next_eviction_check(node, from));
         let check = watch.cleaned_up.or(periodic);
         let generation = self.watch(node).awaits(check);
         if let Some(at) = [kill, reach_limit(&tenants, now), check].into_iter().flatten().min() {
@@ -168,7 +165,8 @@ impl World {
     fn container_is_killed(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
-        let limit = self.limit_of(workload).filter(|limit| self.usage_of(pod).at(now) > *limit);
+        let view = self.kubelet_view();
+        let limit = view.memory_limit(workload).filter(|limit| view.memory_usage(pod).at(now) > *limit);
         let cause = self.memory_trouble(node, pod);
         let (kind, why) = match limit {
             Some(limit) => (EventKind::MemoryLimit, format!("it exceeded its memory limit of {} MiB", limit / MIB)),
@@ -208,14 +206,17 @@ impl World {
 
     /// Updates the MemoryPressure condition, and evicts one pod if memory is low.
     fn kubelet_looks_at_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let (tenants, [allocatable, _]) = (self.tenants(node), self.memory_of(node));
+        let view = self.kubelet_view();
+        let (tenants, [allocatable, _]) = (view.memory_tenants(node), view.memory_thresholds(node));
         let is_short = used(&tenants, now) > allocatable;
-        let victim = is_short.then(|| to_evict(&self.evictable(node), now)).flatten();
+        let victim = is_short.then(|| to_evict(&view.evictable(node), now)).flatten();
         let transition = self.model.parameters.eviction.transition;
         if let Some(is_short) = self.watch(node).looks(now, is_short, transition) {
             let (zone, watch) = (self.cluster.zone_of(node), *self.watch(node));
-            let worst = to_kill(&tenants, now, is_short); // though another one may have to go
-            let cause = worst.map_or(watch.story, |worst| self.memory_trouble(node, worst)).max(self.memory_hog(node));
+            let worst = to_kill(&tenants, now, is_short); // the cause, though another pod may be evicted
+            let cause = worst
+                .map_or(watch.story, |worst| self.memory_trouble(node, worst))
+                .max(self.faults.memory_stress_cause(node));
             let (kind, what) = match is_short {
                 true => (EventKind::MemoryPressure, "reports MemoryPressure"),
                 false => (EventKind::MemoryRelief, "no longer reports MemoryPressure"),
@@ -280,89 +281,10 @@ impl World {
     fn memory_trouble(&mut self, node: NodeId, pod: PodId) -> Cause {
         let state = &self.cluster.pods[pod.index()];
         let leak = self.cluster.memory.leak_of(state.deployment).and_then(|leak| leak.story);
-        state.story.max(leak).max(self.memory_hog(node)).or(self.watch(node).story)
+        state.story.max(leak).max(self.faults.memory_stress_cause(node)).or(self.watch(node).story)
     }
 
     fn watch(&mut self, node: NodeId) -> &mut Watch {
         self.cluster.memory.node(node, self.cluster.nodes[node.index()].life())
     }
-
-    /// Returns the time of a kubelet's first periodic eviction check at or after `from`.
-    pub(crate) fn look_from(&self, node: NodeId, from: SimTime) -> SimTime {
-        let period = self.model.parameters.eviction.period;
-        let phase = period.scaled(self.key.draw(LOOK_PHASE, u64::from(node.0), 0).uniform());
-        let first = SimTime::ZERO + phase;
-        first + period * from.saturating_since(first).as_nanos().div_ceil(period.as_nanos())
-    }
-
-    /// Returns the eviction threshold and the total memory for a node's pods, in bytes. On Fargate nothing is evicted,
-    /// and the total is the pod's size minus the Kubernetes overhead.
-    fn memory_of(&self, node: NodeId) -> [u64; 2] {
-        if self.is_micro_vm(node) {
-            let pod = self.cluster.nodes[node.index()].pods().first();
-            let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
-            let usable =
-                size.map(|size| size.memory_mib.saturating_sub(self.model.parameters.cost.fargate_overhead_mib));
-            // A pod may use all that it requests; the kill comes a byte later.
-            return [u64::MAX, usable.map_or(u64::MAX, |mib| bytes(mib) + 1)];
-        }
-        let allocatable = self.model.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
-        let left = allocatable - self.memory_stress_on(node);
-        [left, left + self.model.parameters.eviction.memory_mib].map(bytes)
-    }
-
-    fn pod_to_kill(&self, now: SimTime, node: NodeId) -> Option<PodId> {
-        let tenants = self.tenants(node);
-        to_kill(&tenants, now, used(&tenants, now) >= self.memory_of(node)[1])
-    }
-
-    fn limit_of(&self, workload: WorkloadId) -> Option<u64> {
-        self.model.deployments.get(workload.index())?.control.memory.limit_mib.map(bytes)
-    }
-
-    fn usage_of(&self, pod: PodId) -> Usage {
-        let request = self.cluster.placement.needs_of(self.cluster.pods[pod.index()].deployment)[1];
-        let usage = self.cluster.memory.usage_of(pod).unwrap_or(Usage::steady(bytes(request.unsigned_abs())));
-        usage.plus(bytes(self.stress_in(pod, SimTime::MAX).memory_mib))
-    }
-
-    /// Returns the pods that a kubelet may evict. DaemonSet pods are excluded, because they would be recreated at once.
-    pub(crate) fn evictable(&self, node: NodeId) -> Vec<Tenant> {
-        let stays = |tenant: &Tenant| tenant.is_critical() || self.cluster.pods[tenant.pod.index()].is_daemon();
-        self.tenants(node).into_iter().filter(|tenant| !tenant.is_leaving && !stays(tenant)).collect()
-    }
-
-    /// Returns the pods that use memory on a node.
-    fn tenants(&self, node: NodeId) -> Vec<Tenant> {
-        let pods = self.cluster.nodes[node.index()].pods().iter().copied();
-        let running = pods.filter(|pod| uses_memory(&self.cluster.pods[pod.index()]));
-        let tenant = |pod: PodId| {
-            let state = &self.cluster.pods[pod.index()];
-            Tenant {
-                pod,
-                uses: self.usage_of(pod),
-                requests: bytes(self.cluster.placement.needs_of(state.deployment)[1].unsigned_abs()),
-                limit: self.limit_of(state.deployment),
-                priority: self.admitted_priority(state),
-                is_leaving: state.object() != Object::Bound || state.containers() == Containers::Stopping,
-            }
-        };
-        running.map(tenant).collect()
-    }
-
-    /// Returns the metrics in the order of [`crate::record::MEMORY_MEASURES`], or none if memory usage is not tracked.
-    pub(crate) fn memory_measures(&self) -> Vec<Measure> {
-        let memory = &self.cluster.memory;
-        let measures = [count("memory.evicted", memory.evicted), count("memory.killed", memory.killed)];
-        measures.into_iter().filter(|_| memory.is_watched).collect()
-    }
-}
-
-fn bytes(mib: u64) -> u64 {
-    mib.saturating_mul(MIB)
-}
-
-/// Returns whether a pod's containers are running, ready or not.
-fn uses_memory(pod: &Pod) -> bool {
-    matches!(pod.containers(), Containers::Started | Containers::Running | Containers::Stopping)
 }

@@ -17,19 +17,7 @@ use crate::ids::{NodeId, PodId};
 use crate::record::{EventKind, WaitPhase, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
-const START: Purpose = Purpose::new("pod/start");
 const REPORT_RETRY: Purpose = Purpose::new("pod/report-retry");
-
-/// The durations of the phases of a pod start.
-pub(crate) struct StartTimes {
-    sandbox: SimDuration,
-    /// The registry's response time for the first image, if it is pulled.
-    pub(crate) registry: SimDuration,
-    /// The time to create and start the main container.
-    start: SimDuration,
-    /// The time from the container's start to its first successful readiness probe.
-    pub(crate) probe: SimDuration,
-}
 
 impl World {
     /// Handles a step of a pod's lifecycle. Container steps of an earlier generation are ignored.
@@ -109,16 +97,13 @@ impl World {
                 calendar.schedule(now, Event::Pod(pod, life, PodStep::Stopped));
             }
             (Object::Terminating, Containers::Absent | Containers::Stopped) => {
-                self.confirm_end(now, pod, node, calendar);
+                // The object is removed only after the volume is unmounted.
+                let is_mounted = self.keeps_volume(now, pod, node, calendar);
+                if !is_mounted {
+                    self.report(now, pod, node, ApiOp::RemovePod(pod), calendar);
+                }
             }
             _ => {}
-        }
-    }
-
-    /// Removes the pod object once its volume is unmounted.
-    fn confirm_end(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
-        if !self.keeps_volume(now, pod, node, calendar) {
-            self.report(now, pod, node, ApiOp::RemovePod(pod), calendar);
         }
     }
 
@@ -128,7 +113,7 @@ impl World {
         }
         if self.brings_network(&self.cluster.pods[pod.index()]) {
             return match self.unmet_need(pod, node) {
-                Some(service) => self.pod_waits(now, pod, node, service, calendar),
+                Some(service) => self.retry_pod_start(now, pod, node, service, calendar),
                 None => self.start_network(now, pod, node, calendar),
             };
         }
@@ -144,9 +129,10 @@ impl World {
         state.way.starts = now;
         let life = state.life();
         self.start_needs_no_more(pod);
-        let sandbox = (now + self.start_times(pod).sandbox).max(self.node_has_cpu_for_start(now, node));
+        let sandbox_time = self.kubelet_view().startup(pod).times().sandbox;
+        let sandbox = (now + sandbox_time).max(self.node_has_cpu_for_start(now, node));
         self.observe_start(now, pod, WaitPhase::ImagePull);
-        match self.has_all_images(pod, node) {
+        match self.kubelet_view().has_all_images(pod, node) {
             true => self.own_container_starts(sandbox, pod, calendar),
             false => calendar.schedule(sandbox, Event::Pod(pod, life, PodStep::NeedsImage)),
         }
@@ -159,7 +145,7 @@ impl World {
             return now;
         }
         let work = self.model.parameters.pod.start_cpu;
-        let share = self.runtime_takes_cpu(node, work);
+        let share = self.cpu.as_deref_mut().map_or(f64::INFINITY, |cpu| cpu.add_runtime_work(node, work));
         let state = &mut self.cluster.nodes[node.index()];
         let milli_cpu = share.min(self.model.cluster.offering(state.offering).allocatable.milli_cpu as f64).max(1.0);
         state.starts_pod(now, work.scaled(1000.0 / milli_cpu))
@@ -168,11 +154,12 @@ impl World {
     /// Starts a pod's main container at `from`.
     pub(crate) fn own_container_starts(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.observe_start(from, pod, WaitPhase::Starting);
-        let times = self.start_times(pod);
+        let startup = self.kubelet_view().startup(pod);
+        let times = startup.times();
         let state = &self.cluster.pods[pod.index()];
         let (life, started) = (state.life(), from + times.start);
         let probe = if state.is_served() {
-            self.time_until_ready_or_killed(pod, times.probe, SimDuration::ZERO)
+            startup.time_until_ready_or_killed(times.probe, SimDuration::ZERO)
         } else {
             SimDuration::ZERO
         };
@@ -181,24 +168,6 @@ impl World {
         }
         calendar.schedule(started, Event::Pod(pod, life, PodStep::Started));
         calendar.schedule(started + probe, Event::Pod(pod, life, PodStep::Ready));
-    }
-
-    /// Draws the durations of a pod start, excluding image downloads.
-    pub(crate) fn start_times(&self, pod: PodId) -> StartTimes {
-        let state = &self.cluster.pods[pod.index()];
-        let mut draw = self.key.draw(START, state.entity(), u64::from(state.life()));
-        let parameters = &self.model.parameters.pod;
-        let sandbox = parameters.sandbox_time.duration(&mut draw);
-        let registry = self.model.parameters.image.request_time.duration(&mut draw);
-        let start = parameters.start_time.duration(&mut draw);
-        let default_delay = parameters.readiness_delay.duration(&mut draw);
-        let readiness = self.model.pod_start(state.deployment).readiness;
-        StartTimes {
-            sandbox,
-            registry,
-            start,
-            probe: readiness.map_or(default_delay, |readiness| readiness.passes_after()),
-        }
     }
 
     fn report(&mut self, now: SimTime, pod: PodId, node: NodeId, op: ApiOp, calendar: &mut Calendar) {

@@ -2,7 +2,10 @@
 //! controllers.
 
 use crate::engine::cluster::node::Ready;
+use crate::engine::faults::state::Faults;
 use crate::engine::network::zones::Place;
+use crate::engine::network::zones::Zones;
+use crate::engine::traffic::fail_open::node_targets_fail_open;
 use crate::engine::world::World;
 use crate::fault::Target;
 use crate::ids::{Component, NodeId};
@@ -15,7 +18,7 @@ const EXCLUSION_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-bal
 
 impl World {
     pub(super) fn traffic_follows_nodes(&mut self, now: SimTime) {
-        self.serving().keeps_unknown_nodes = self.node_targets_fail_open();
+        self.serving().keeps_unknown_nodes = node_targets_fail_open(&self.model, &self.cluster);
         (0..self.cluster.node_count()).for_each(|node| self.traffic_follows_node(now, NodeId(node)));
     }
 
@@ -57,9 +60,9 @@ impl World {
         let mut states = Vec::new();
         for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
             states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !self.zones.has_power(zone) });
-            states.push(self.link_for_traffic(None, zone));
-            states.push(self.link_inside(zone));
-            states.extend((0..zone.0).map(|other| self.link_for_traffic(Some(ZoneId(other)), zone)));
+            states.push(link_between(&self.zones, None, zone));
+            states.push(link_within(&self.faults, zone));
+            states.extend((0..zone.0).map(|other| link_between(&self.zones, Some(ZoneId(other)), zone)));
         }
         let away = self.cluster.shift.away().filter(|_| self.model.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
@@ -67,7 +70,7 @@ impl World {
         states.push(Change::Dns { loss: self.dns_now().lost_by_replicas, time });
         states.push(Change::DnsErrors(self.dns_errors()));
         let (in_tree, out_of_tree) = (
-            self.leader(Component::CloudControllerManager).is_some() && !self.targets_are_frozen(),
+            self.leader(Component::CloudControllerManager).is_some() && !self.faults.are_targets_frozen(),
             self.lb_controller_works(),
         );
         let lacks_addresses = self.serving().lacks_addresses;
@@ -77,36 +80,18 @@ impl World {
                 works: if planned.kind.is_in_tree() { in_tree } else { out_of_tree },
             });
             states.push(Change::CanGrow(balancer, !(lacks_addresses && planned.kind.grows_by_nodes())));
-            states.push(Change::ChecksFail(balancer, self.share_of_failing_checks()));
+            states.push(Change::ChecksFail(balancer, self.faults.health_check_error_rate()));
         }
         for (service, planned) in (0..).map(ServiceId).zip(&self.model.traffic.servers) {
-            states.push(Change::ServiceImpaired(service, self.impairment_of(planned.deployment)));
+            states.push(Change::ServiceImpaired(service, self.faults.impairment_of(planned.deployment)));
         }
         self.serving().set_surroundings(now, states);
-    }
-
-    /// Returns the round-trip delay and loss to a zone, from another zone or from the internet.
-    fn link_for_traffic(&self, from: Option<ZoneId>, to: ZoneId) -> Change {
-        let leg = (from.map_or(Place::Internet(0), Place::Zone), to);
-        Change::Link {
-            from: from.map(|zone| sim_traffic::ZoneId(zone.0)),
-            to: sim_traffic::ZoneId(to.0),
-            delay: self.zones.mean_added_latency(leg) * 2,
-            loss: if self.zones.passes(leg) { self.zones.loss(&[leg, leg]) } else { 1.0 },
-        }
-    }
-
-    /// Returns the round-trip delay within a zone.
-    fn link_inside(&self, zone: ZoneId) -> Change {
-        let delay = self.faults.delay(Target::Zone(zone));
-        let zone = sim_traffic::ZoneId(zone.0);
-        Change::Link { from: Some(zone), to: zone, delay, loss: 0.0 }
     }
 
     /// Returns whether the AWS Load Balancer Controller has a pod and reaches the API server and the ELB API. In EKS
     /// Auto Mode, AWS runs it.
     pub(super) fn lb_controller_works(&self) -> bool {
-        if self.targets_are_frozen() {
+        if self.faults.are_targets_frozen() {
             return false;
         }
         let controller = self.serving.as_ref().and_then(|serving| serving.controller);
@@ -121,4 +106,22 @@ impl World {
         };
         self.model.has_auto_mode() || has_pod && (0..self.cluster.node_count()).map(NodeId).any(is_connected)
     }
+}
+
+/// Returns the round-trip delay and loss to a zone, from another zone or from the internet.
+fn link_between(zones: &Zones, from: Option<ZoneId>, to: ZoneId) -> Change {
+    let leg = (from.map_or(Place::Internet(0), Place::Zone), to);
+    Change::Link {
+        from: from.map(|zone| sim_traffic::ZoneId(zone.0)),
+        to: sim_traffic::ZoneId(to.0),
+        delay: zones.mean_added_latency(leg) * 2,
+        loss: if zones.passes(leg) { zones.loss(&[leg, leg]) } else { 1.0 },
+    }
+}
+
+/// Returns the round-trip delay within a zone.
+fn link_within(faults: &Faults, zone: ZoneId) -> Change {
+    let delay = faults.delay(Target::Zone(zone));
+    let zone = sim_traffic::ZoneId(zone.0);
+    Change::Link { from: Some(zone), to: zone, delay, loss: 0.0 }
 }

@@ -1,7 +1,6 @@
 //! Applies faults on individual pods and nodes to the servers in the stream.
 
 use crate::cause::Cause;
-use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
@@ -55,25 +54,11 @@ impl World {
             _ => None,
         };
         for (workload, in_flight, cause) in self.faults.active().filter_map(limit).collect::<Vec<_>>() {
-            for pod in self.pods_with_more_requests(now, workload, in_flight) {
+            let Some(serving) = &mut self.serving else { return };
+            for pod in serving.overloaded_pods(now, &self.cluster, workload, in_flight) {
                 let why = "too many requests are in flight";
                 self.container_is_oom_killed(now, pod, cause, (EventKind::MemoryLimit, why), calendar);
             }
         }
-    }
-
-    fn pods_with_more_requests(&mut self, now: SimTime, workload: usize, limit: u64) -> Vec<PodId> {
-        let Some(serving) = self.serving.as_deref_mut() else { return Vec::new() };
-        // A peak triggers the limit, and sampling could miss it.
-        serving.stream.stop_aggregating(now);
-        let reader = serving.stream.at(now);
-        let runs = |pod: &PodId| {
-            let state = &self.cluster.pods[pod.index()];
-            (state.deployment.index(), state.object(), state.containers())
-                == (workload, Object::Bound, Containers::Running)
-        };
-        let has_more =
-            |pod: &PodId| reader.pod(sim_traffic::PodId(pod.0)).is_some_and(|load| u64::from(load.in_flight) > limit);
-        serving.pods.keys().copied().filter(runs).filter(has_more).collect()
     }
 }

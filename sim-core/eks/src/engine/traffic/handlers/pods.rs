@@ -9,18 +9,17 @@ use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::event::steps::TrafficStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::kubelet::pod_startup::PodStartup;
 use crate::engine::metrics::timeline::Involved;
-use crate::engine::traffic::state::{Gate, Prober, ServingPod};
+use crate::engine::traffic::state::{Gate, ServingPod};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::objects::TerminationStep;
 use crate::plan::traffic::{OnSigterm, Reuse};
 use crate::quantity::show_duration;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimTime};
+use sim_kernel::SimTime;
 use sim_traffic::{Change, Endpoint, Process, ServiceId};
-
-const PROBE_PHASE: Purpose = Purpose::new("traffic/probe-phase");
 
 impl World {
     /// Updates a pod's server in the stream after the pod has changed.
@@ -55,8 +54,10 @@ impl World {
         }
         let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));
         if is_up && !was_up {
-            self.probes_start(now, pod, server);
-            self.start_sidecar(now, pod);
+            let startup = PodStartup { model: &self.model, key: self.key, pod: &self.cluster.pods[pod.index()] };
+            let serving = self.serving.as_mut().expect("the plan has traffic");
+            serving.start_probes(now, pod, startup);
+            serving.start_sidecar(now, pod);
         }
         let runs = (object, containers) == (Object::Bound, Containers::Running);
         if was_up && !runs {
@@ -82,8 +83,9 @@ impl World {
 
     fn add_server(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
         self.traffic_follows_node(now, node);
+        let Some(serving) = &self.serving else { return };
         let mut gated = self.model.traffic.load_balancers.iter().filter(|each| each.readiness_gate);
-        let has_gate = gated.any(|each| self.frontends_of(server).contains(&each.server));
+        let has_gate = gated.any(|each| serving.frontends[server].contains(&each.server));
         let gate = if has_gate && !self.cluster.pods[pod.index()].is_ready() { Gate::Closed } else { Gate::Open };
         let added = Change::PodAdded {
             pod: sim_traffic::PodId(pod.0),
@@ -93,21 +95,6 @@ impl World {
         };
         self.serving().stream.change(now, added);
         self.serving().pods.insert(pod, ServingPod::new(server, node, gate));
-    }
-
-    /// The servers through which requests reach a server's pods.
-    fn frontends_of(&self, server: usize) -> &[usize] {
-        self.serving.as_ref().map_or(&[], |serving| &serving.frontends[server])
-    }
-
-    fn probes_start(&mut self, now: SimTime, pod: PodId, server: usize) {
-        let (state, planned) = (&self.cluster.pods[pod.index()], &self.model.traffic.servers[server]);
-        let mut draw = self.key.draw(PROBE_PHASE, state.entity(), u64::from(state.life()));
-        let probes = [planned.readiness_probe, planned.liveness_probe];
-        let from = [now, now + self.liveness_delay_left(pod)];
-        let probers = [0, 1].map(|kind| Prober::starting(from[kind], probes[kind], draw.uniform()));
-        let entry = self.serving().pods.get_mut(&pod).expect("the stream knows a pod that starts to serve");
-        [entry.readiness, entry.liveness] = probers;
     }
 
     /// Sends a pod's endpoint state to the stream after its EndpointSlice has been written.
@@ -125,8 +112,10 @@ impl World {
             let cause = self.trouble_of_server(server, Some(node));
             self.note_server(now, server, cause, EventKind::TrafficEndpointRemoved, "is no longer a ready endpoint");
             self.note_stuck_connections(now, server, node, cause);
-            if !self.serving().pods.values().any(|other| (other.server, other.endpoint) == (server, Endpoint::Ready)) {
-                self.pod_targets_fail_open(now);
+            if let Some(serving) = &mut self.serving
+                && !serving.pods.values().any(|other| (other.server, other.endpoint) == (server, Endpoint::Ready))
+            {
+                serving.update_fail_open(now, &self.cluster);
             }
         } else if before != Endpoint::Ready && endpoint == Endpoint::Ready && now > SimTime::ZERO {
             let cause = self.cluster.pods[pod.index()].story;
@@ -136,6 +125,7 @@ impl World {
 
     /// Records that gRPC clients stay connected to a failed node. Removing an endpoint affects only new connections.
     fn note_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
+        let Some(serving) = &self.serving else { return };
         // A sidecar drops the connection together with the endpoint.
         let is_multiplexed = |frontend: &usize| {
             self.model.traffic.calls().any(|call| {
@@ -143,7 +133,7 @@ impl World {
                 call.to == *frontend && call.client.connections == Reuse::Multiplexed && !is_balanced
             })
         };
-        if !self.cluster.nodes[node.index()].lives() && self.frontends_of(server).iter().any(is_multiplexed) {
+        if !self.cluster.nodes[node.index()].lives() && serving.frontends[server].iter().any(is_multiplexed) {
             let limit = show_duration(self.model.parameters.app_client.dead_after);
             let what = format!("is down, but gRPC clients keep their connections to it open for {limit}");
             self.note_server(now, server, cause, EventKind::TrafficConnectionKept, &what);

@@ -18,7 +18,9 @@ impl World {
     /// Returns whether a running pod is held unready by a closed readiness gate or a failing readiness probe.
     pub(crate) fn is_kept_unready(&self, pod: PodId) -> bool {
         let Some(entry) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else {
-            return self.is_starved_unready(pod);
+            return self.cpu.as_ref().is_some_and(|cpu| {
+                self.cluster.pods[pod.index()].node.is_some_and(|node| cpu.is_starved_unready(pod, node))
+            });
         };
         entry.gate != Gate::Open || entry.readiness.fails(self.model.traffic.servers[entry.server].readiness_probe)
     }

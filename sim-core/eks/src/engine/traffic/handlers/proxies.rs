@@ -9,7 +9,7 @@
 use crate::engine::cluster::pod::Containers;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::network::zones::Place;
-use crate::engine::traffic::proxies::{PodProxy, Role};
+use crate::engine::traffic::proxies::Role;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
@@ -18,24 +18,12 @@ use sim_traffic::Process;
 use std::collections::BTreeMap;
 
 impl World {
-    fn proxy_in(&self, pod: PodId) -> Option<PodProxy> {
-        let serving = self.serving.as_ref()?;
-        serving.proxies[serving.pods.get(&pod)?.server]
-    }
-
-    /// Starts the sidecar of a pod whose containers have started, if it has one.
-    pub(super) fn start_sidecar(&mut self, now: SimTime, pod: PodId) {
-        if self.proxy_in(pod).is_some_and(|proxy| !matches!(proxy.role, Role::Gateway { .. })) {
-            self.serving().stream.set_sidecar(now, sim_traffic::PodId(pod.0), true);
-        }
-    }
-
     /// Starts the shutdown of a pod's proxy at `from`. Returns how long the pod's server ignores SIGTERM.
     ///
     /// The kubelet stops ordinary containers in parallel, each after its own preStop hook, and native sidecars after
     /// them (`killContainersWithSyncResult` in kuberuntime_container.go).
     pub(super) fn stop_proxy(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) -> SimDuration {
-        match self.proxy_in(pod).map(|proxy| proxy.role) {
+        match self.serving.as_ref().and_then(|serving| serving.proxy_in(pod)).map(|proxy| proxy.role) {
             Some(Role::Gateway { shutdown_delay }) => return shutdown_delay,
             Some(Role::ClassicSidecar { exits_after }) => {
                 calendar.schedule(from + exits_after, Event::SidecarExits(pod, self.cluster.pods[pod.index()].life()));

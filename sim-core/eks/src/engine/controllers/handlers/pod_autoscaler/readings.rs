@@ -3,7 +3,7 @@
 
 use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::controllers::pod_autoscaler::{PodGroups, Readings};
-use crate::engine::kubelet::load::last_scrape;
+use crate::engine::kubelet::load::{last_scrape, scrape_phase};
 use crate::engine::world::World;
 use crate::ids::{PodId, WorkloadId};
 use crate::objects::{CPU_INITIALIZATION_PERIOD, MetricResource};
@@ -13,7 +13,7 @@ impl World {
     /// Returns the samples of the last scrape, for the resources that the workload's autoscaler uses.
     pub(super) fn autoscaler_readings(&self, now: SimTime, workload: WorkloadId) -> Readings {
         let period = self.model.parameters.hpa.metrics_period;
-        let scrape = last_scrape(now, period, self.scrape_phase());
+        let scrape = last_scrape(now, period, scrape_phase(&self.model, self.key));
         let autoscaler = &self.cluster.autoscalers[workload.index()];
         let mut readings = Readings::default();
         if autoscaler.follows(MetricResource::Cpu) {
@@ -70,7 +70,7 @@ impl World {
                 continue;
             }
             let base = self.cluster.memory.usage_of(id).map_or(default_usage, |usage| usage.at(scrape) >> 20);
-            let used = base.saturating_add(self.stress_in(id, scrape).memory_mib);
+            let used = base.saturating_add(self.faults.stress_in(&self.cluster, id, scrape).memory_mib);
             groups.add((ran_at(pod, scrape) || pod.containers() == Containers::Started).then_some(used));
         }
         groups

@@ -1,36 +1,12 @@
 //! Probes of pods that have a `load` but no traffic. A probe waits behind the pod's unserved load.
 
 use crate::engine::event::Calendar;
-use crate::engine::kubelet::cpu::profile::Profile;
-use crate::engine::traffic::state::Prober;
 use crate::engine::world::World;
-use crate::ids::{PodId, WorkloadId};
+use crate::ids::WorkloadId;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimTime};
-
-const PHASE: Purpose = Purpose::new("cpu/probe-phase");
+use sim_kernel::SimTime;
 
 impl World {
-    /// Creates the readiness and liveness probe workers for a container that has started running.
-    pub(super) fn load_probers(&self, now: SimTime, pod: PodId, profile: &Profile) -> Option<[Prober; 2]> {
-        profile.readiness_probe.or(profile.liveness_probe)?;
-        let state = &self.cluster.pods[pod.index()];
-        let mut draw = self.key.draw(PHASE, state.entity(), u64::from(state.life()));
-        Some([
-            Prober::starting(now, profile.readiness_probe, draw.uniform()),
-            Prober::starting(now + self.liveness_delay_left(pod), profile.liveness_probe, draw.uniform()),
-        ])
-    }
-
-    /// Returns whether a pod's readiness probe is failing because of CPU starvation.
-    pub(crate) fn is_starved_unready(&self, pod: PodId) -> bool {
-        let Some((cpu, node)) = self.cpu.as_deref().zip(self.cluster.pods[pod.index()].node) else { return false };
-        let Some(tenant) = cpu.tenant(pod, node) else { return false };
-        tenant
-            .probers
-            .is_some_and(|[readiness, _]| readiness.fails(cpu.profiles[tenant.workload.index()].readiness_probe))
-    }
-
     pub(super) fn kubelets_probe_loaded_pods(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let (mut unready, mut to_report, mut to_restart) = (Vec::new(), Vec::new(), Vec::new());
@@ -44,9 +20,10 @@ impl World {
             to_report.extend(
                 (has_changed || fails && self.cluster.pods[tenant.pod.index()].is_ready()).then_some(tenant.pod),
             );
-            let has_turned = liveness.run(now, profile.liveness_probe, || wait);
+            let has_liveness_changed = liveness.run(now, profile.liveness_probe, || wait);
             to_restart.extend(
-                (has_turned && liveness.fails(profile.liveness_probe)).then_some((tenant.pod, tenant.workload)),
+                (has_liveness_changed && liveness.fails(profile.liveness_probe))
+                    .then_some((tenant.pod, tenant.workload)),
             );
         }
         for workload in unready {

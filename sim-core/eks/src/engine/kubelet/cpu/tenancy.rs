@@ -1,82 +1,78 @@
 //! Keeps a node's CPU tenants in sync with its pods and stress faults.
 
-use super::plan_node;
+use super::Cpu;
+use super::allocation::plan_node;
+use super::instance::{Credits, baseline_mbps};
+use super::node::{Machine, NodeCpu};
+use super::profile::Qos;
+use super::tenant::{Requests, Startup, Tenant};
+use super::usage::PodUsage;
 use crate::engine::cluster::pod::{Containers, Object};
-use crate::engine::kubelet::cpu::Cpu;
-use crate::engine::kubelet::cpu::instance::{Credits, baseline_mbps};
-use crate::engine::kubelet::cpu::node::{Machine, NodeCpu};
-use crate::engine::kubelet::cpu::profile::Qos;
-use crate::engine::kubelet::cpu::tenant::{Requests, Startup, Tenant};
-use crate::engine::kubelet::cpu::usage::PodUsage;
-use crate::engine::world::World;
+use crate::engine::kubelet::view::KubeletView;
+use crate::engine::traffic::state::Serving;
 use crate::ids::{NodeId, PodId};
 use crate::objects::InstanceLimits;
 use sim_kernel::SimTime;
 
-impl World {
-    /// Updates the CPU model after a pod has changed, or a fault on the pod or its node has begun or ended.
-    #[inline]
-    pub(crate) fn cpu_follows_pod(&mut self, now: SimTime, pod: PodId) {
-        if self.cpu.is_some()
-            && let Some(node) = self.cluster.pods[pod.index()].node
-            && !self.follow_idle_pod(pod, node)
-        {
-            self.update_tenants(now, node);
-        }
-    }
-
+impl Cpu {
     /// Fast path for a pod that uses no CPU: it changes only a cgroup weight, which has no effect while every demand is
     /// met. Returns whether the fast path applied, so that the node needs no new allocation.
-    fn follow_idle_pod(&mut self, pod: PodId, id: NodeId) -> bool {
-        let Some(cpu) = self.cpu.as_deref().filter(|_| !self.model.objects.exact) else { return false };
-        if self.uses_cpu(cpu, pod) || self.cpu_stress_on(id) > 0.0 {
+    pub fn try_sync_idle_pod(&mut self, view: KubeletView<'_>, pod: PodId, id: NodeId) -> bool {
+        if view.model.objects.exact || view.uses_cpu(self, pod) || view.faults.cpu_stress_on(id) > 0.0 {
             return false;
         }
-        let Some(node) = cpu.nodes.get(&id) else { return true };
+        let Some(node) = self.nodes.get(&id) else { return true };
         if node.stress > 0.0 || !node.keeps_its_plan() || node.tenants.iter().any(|tenant| tenant.pod == pod) {
             return false;
         }
-        let requests = self.burstable_requests(cpu, id);
-        if let Some(node) = self.cpu.as_deref_mut().and_then(|cpu| cpu.nodes.get_mut(&id)) {
+        let requests = view.burstable_requests(self, id);
+        if let Some(node) = self.nodes.get_mut(&id) {
             node.burstable_requests = requests;
         }
         true
     }
 
-    pub(super) fn update_tenants(&mut self, now: SimTime, id: NodeId) {
-        let Some(mut cpu) = self.cpu.take() else { return };
-        let host = &self.cluster.nodes[id.index()];
-        let pods: Vec<PodId> = host.pods().iter().copied().filter(|pod| self.uses_cpu(&cpu, *pod)).collect();
-        let stress = if host.lives() && !self.is_micro_vm(id) { self.cpu_stress_on(id) } else { 0.0 };
-        let existing = cpu.nodes.remove(&id);
+    /// Rebuilds a node's tenants from its pods and faults, and reallocates its CPU.
+    pub fn update_tenants(
+        &mut self,
+        view: KubeletView<'_>,
+        mut serving: Option<&mut Serving>,
+        now: SimTime,
+        id: NodeId,
+    ) {
+        let host = &view.cluster.nodes[id.index()];
+        let pods: Vec<PodId> = host.pods().iter().copied().filter(|pod| view.uses_cpu(self, *pod)).collect();
+        let stress = if host.lives() && !view.cluster.is_micro_vm(id) { view.faults.cpu_stress_on(id) } else { 0.0 };
+        let existing = self.nodes.remove(&id);
         if existing.is_some() || !pods.is_empty() || stress > 0.0 {
-            let new = || Box::new(NodeCpu::new(now, self.machine(now, id, pods.first().copied())));
+            let new = || Box::new(NodeCpu::new(now, view.machine(now, id, pods.first().copied())));
             let mut node = existing.unwrap_or_else(new);
-            node.wake(cpu.syncs, &cpu.profiles);
-            (cpu.are_loads_spread, cpu.are_samples_current) = (false, false);
+            node.wake(self.syncs, &self.profiles);
+            (self.are_loads_spread, self.are_samples_current) = (false, false);
             let is_current = |tenant: &Tenant| {
-                pods.contains(&tenant.pod) && self.cluster.pods[tenant.pod.index()].entity() == tenant.entity
+                pods.contains(&tenant.pod) && view.cluster.pods[tenant.pod.index()].entity() == tenant.entity
             };
-            node.tenants.extract_if(.., |tenant| !is_current(tenant)).for_each(|tenant| cpu.retire(tenant));
+            node.tenants.extract_if(.., |tenant| !is_current(tenant)).for_each(|tenant| self.retire(tenant));
             for pod in pods {
                 let at = node.tenants.iter().position(|tenant| tenant.pod == pod).unwrap_or_else(|| {
-                    let state = &self.cluster.pods[pod.index()];
+                    let state = &view.cluster.pods[pod.index()];
                     let usage = PodUsage::new(state.deployment, state.number(), id);
                     node.tenants.push(Tenant::new(pod, state.entity(), usage));
                     node.tenants.len() - 1
                 });
-                self.update_tenant(now, &cpu, &mut node.tenants[at]);
+                view.update_tenant(now, self, serving.as_deref_mut(), &mut node.tenants[at]);
             }
             node.stress = stress * node.machine.cores;
-            node.burstable_requests = self.burstable_requests(&cpu, id);
+            node.burstable_requests = view.burstable_requests(self, id);
             node.is_outdated = true;
-            let stream = self.serving.as_deref_mut().map(|serving| &mut serving.stream);
-            plan_node(now, id, &mut node, &cpu.profiles, stream);
-            cpu.nodes.insert(id, node);
+            let stream = serving.map(|serving| &mut serving.stream);
+            plan_node(now, id, &mut node, &self.profiles, stream);
+            self.nodes.insert(id, node);
         }
-        self.cpu = Some(cpu);
     }
+}
 
+impl KubeletView<'_> {
     /// Returns whether a pod's containers are running and have any configured CPU usage.
     fn uses_cpu(&self, cpu: &Cpu, pod: PodId) -> bool {
         let state = &self.cluster.pods[pod.index()];
@@ -87,24 +83,24 @@ impl World {
         let profile = &cpu.profiles[state.deployment.index()];
         profile.uses_cpu()
             || state.containers() == Containers::Started && profile.startup.is_some()
-            || self.stress_in(pod, SimTime::MAX).milli_cpu > 0
+            || self.faults.stress_in(self.cluster, pod, SimTime::MAX).milli_cpu > 0
     }
 
-    fn update_tenant(&mut self, now: SimTime, cpu: &Cpu, tenant: &mut Tenant) {
+    fn update_tenant(&self, now: SimTime, cpu: &Cpu, serving: Option<&mut Serving>, tenant: &mut Tenant) {
         let (state, profile) = (&self.cluster.pods[tenant.pod.index()], &cpu.profiles[tenant.workload.index()]);
         let runs = (state.object(), state.containers()) == (Object::Bound, Containers::Running);
         tenant.takes_load = profile.has_load && runs && state.is_ready();
-        tenant.stress = self.stress_in(tenant.pod, SimTime::MAX).milli_cpu as f64;
+        tenant.stress = self.faults.stress_in(self.cluster, tenant.pod, SimTime::MAX).milli_cpu as f64;
         tenant.startup = match state.containers() {
             Containers::Started => tenant.startup.or(profile.startup.map(|startup| Startup::new(now, startup))),
             _ => None,
         };
         tenant.probers =
-            if runs { tenant.probers.or_else(|| self.load_probers(now, tenant.pod, profile)) } else { None };
+            if runs { tenant.probers.or_else(|| self.startup(tenant.pod).load_probers(now, profile)) } else { None };
         // A starting pod serves nothing, and its share would be taken from the others.
         if tenant.requests.is_none()
             && state.containers() != Containers::Started
-            && let Some(serving) = self.serving.as_deref_mut().filter(|serving| serving.pods.contains_key(&tenant.pod))
+            && let Some(serving) = serving.filter(|serving| serving.pods.contains_key(&tenant.pod))
         {
             tenant.requests = serving.stream.at(now).pod_cpu(sim_traffic::PodId(tenant.pod.0)).map(Requests::new);
         }
@@ -119,7 +115,7 @@ impl World {
 
     /// Returns the capacity of a node. `pod` is any pod on it, which on Fargate determines the size.
     fn machine(&self, now: SimTime, node: NodeId, pod: Option<PodId>) -> Machine {
-        if self.is_micro_vm(node) {
+        if self.cluster.is_micro_vm(node) {
             let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
             let milli_cpu = size.map_or(1, |size| size.milli_cpu);
             let (cores, network_mbps) = (milli_cpu as f64, baseline_mbps("", milli_cpu / 1000));

@@ -1,0 +1,62 @@
+//! The combined effect of the active faults on a pod, a node or a load balancer.
+
+use super::state::{ActiveFault, Faults};
+use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::Pod;
+use crate::engine::kubelet::memory::Watch;
+use crate::fault::{Effect, Target};
+use crate::ids::{NodeId, PodId};
+use crate::model::Model;
+use sim_traffic::Impairment;
+
+/// The maximum combined slowdown of several faults.
+const SLOWDOWN_MAX: f64 = 1e6;
+
+impl Faults {
+    /// Returns the active faults on a node's network, CPU, memory or disk.
+    pub(crate) fn on_node(&self, node: NodeId) -> impl Iterator<Item = &ActiveFault> {
+        self.active().filter(move |fault| fault.impairs(node))
+    }
+
+    /// Returns the active faults on a pod, its volume, or the resources of its node.
+    pub(crate) fn on_pod<'a>(&'a self, cluster: &'a ClusterState, pod: PodId) -> impl Iterator<Item = &'a ActiveFault> {
+        self.active().filter(move |fault| fault.touches(&cluster.pods[pod.index()], cluster.volumes.of(pod)))
+    }
+
+    /// Returns the cause of the fault that pushes free disk space below the eviction threshold, if any.
+    pub(crate) fn disk_pressure_cause(&self, node: NodeId, threshold: f64) -> Option<Cause> {
+        let fills = |effect: &Effect| matches!(effect, Effect::FillDisk(used) if used + threshold > 1.0);
+        self.on_node(node).find(|fault| fills(&fault.effect)).map(|fault| fault.cause)
+    }
+
+    /// Returns the kubelet's disk eviction state for a node.
+    pub(crate) fn disk(&mut self, node: NodeId) -> &mut Watch {
+        self.disks.entry(node).or_default()
+    }
+
+    pub(crate) fn are_targets_frozen(&self) -> bool {
+        self.find(Target::LoadBalancerController, Effect::Stop).is_some()
+    }
+
+    pub(crate) fn health_check_error_rate(&self) -> f64 {
+        self.errors(Target::HealthChecks)
+    }
+
+    pub(crate) fn impairment_of(&self, workload: usize) -> Impairment {
+        self.on(Target::Workload(workload)).fold(Impairment::NONE, |sum, fault| match fault.effect {
+            Effect::Degrade { slowdown, errors, .. } => Impairment {
+                slowdown: (sum.slowdown * slowdown).min(SLOWDOWN_MAX),
+                errors: 1.0 - (1.0 - sum.errors) * (1.0 - errors),
+            },
+            _ => sum,
+        })
+    }
+
+    /// Returns the priority that a pod was given at its creation.
+    pub(crate) fn priority_of(&self, model: &Model, pod: &Pod) -> i32 {
+        let changed =
+            self.priorities.iter().rfind(|(since, workload, _)| *workload == pod.deployment && *since < pod.created);
+        changed.map_or_else(|| model.priority(pod.deployment.index()), |(.., priority)| *priority)
+    }
+}

@@ -1,0 +1,49 @@
+//! Stress faults: processes that compete with pods for CPU and memory, as stress-ng does.
+//!
+//! Stress in a container shares the container's limits and appears in its metrics. Stress on a node appears in no pod's
+//! metrics, and the cgroup weights still give each pod the CPU that it requests.
+
+use super::state::Faults;
+use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
+use crate::fault::Effect;
+use crate::ids::{NodeId, PodId};
+use crate::quantity::Resources;
+use sim_kernel::SimTime;
+
+impl Faults {
+    /// Returns the demand of the stress faults in a pod's current container that had begun by the time `by`.
+    pub(crate) fn stress_in(&self, cluster: &ClusterState, pod: PodId, by: SimTime) -> Resources {
+        let state = &cluster.pods[pod.index()];
+        let alive = self.on_pod(cluster, pod).filter(|fault| fault.pods.get(&state.entity()) == Some(&state.life()));
+        alive.fold(Resources::default(), |sum, fault| match fault.effect {
+            Effect::Stress(uses) if fault.since <= by => Resources {
+                milli_cpu: sum.milli_cpu.saturating_add(uses.milli_cpu),
+                memory_mib: sum.memory_mib.saturating_add(uses.memory_mib),
+            },
+            _ => sum,
+        })
+    }
+
+    /// Returns the fraction of a node's CPU that stress outside the pods demands.
+    pub(crate) fn cpu_stress_on(&self, node: NodeId) -> f64 {
+        self.node_stress(node).0.min(1.0)
+    }
+
+    /// Returns the MiB of an EC2 node's allocatable memory that stress uses.
+    pub(crate) fn memory_stress_on(&self, node: NodeId, allocatable_mib: u64) -> u64 {
+        ((self.node_stress(node).1 * allocatable_mib as f64) as u64).min(allocatable_mib)
+    }
+
+    fn node_stress(&self, node: NodeId) -> (f64, f64) {
+        self.on_node(node).fold((0.0, 0.0), |sum, fault| match fault.effect {
+            Effect::StressNode { cpu, memory } => (sum.0 + cpu, sum.1 + memory),
+            _ => sum,
+        })
+    }
+
+    /// Returns the cause of the memory stress on a node, if any.
+    pub(crate) fn memory_stress_cause(&self, node: NodeId) -> Cause {
+        self.on_node(node).find(|fault| fault.effect.takes_memory())?.cause
+    }
+}

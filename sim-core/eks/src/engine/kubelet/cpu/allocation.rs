@@ -1,0 +1,93 @@
+//! Distributes loads among pods, applies the resulting CPU allocations, and samples them for metrics-server.
+
+use super::Cpu;
+use super::node::NodeCpu;
+use super::profile::Profile;
+use super::tenant::{Grant, Tenant};
+use crate::engine::kubelet::load::Load;
+use crate::engine::traffic::state::Serving;
+use crate::ids::NodeId;
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::Traffic;
+
+impl Cpu {
+    /// Divides each workload's `load` among its ready pods, and reallocates the CPU of outdated nodes.
+    pub fn spread_loads(&mut self, now: SimTime, loads: &[Load], serving: Option<&mut Serving>) {
+        if !std::mem::replace(&mut self.are_loads_spread, true) {
+            divide_loads(self, loads);
+        }
+        let mut stream = serving.map(|serving| &mut serving.stream);
+        for (id, node) in self.nodes.iter_mut().filter(|(_, node)| node.is_outdated) {
+            self.are_samples_current = false;
+            plan_node(now, *id, node, &self.profiles, stream.as_deref_mut());
+        }
+    }
+
+    /// Takes metrics-server's samples. Unless `is_exact`, the previous ones are reused if nothing has changed.
+    pub fn scrape(&mut self, now: SimTime, is_exact: bool) {
+        if std::mem::replace(&mut self.are_samples_current, true) && !is_exact {
+            return self.samples.repeat(now);
+        }
+        let tenants = self.nodes.values_mut().flat_map(|node| &mut node.tenants);
+        let samples = tenants.filter_map(|it| Some((it.pod, it.sample(&self.profiles[it.workload.index()])?)));
+        self.samples.replace(now, samples);
+    }
+
+    /// Adds the container runtime's `work` for a pod start. Returns the most millicores that the runtime can use.
+    pub(crate) fn add_runtime_work(&mut self, node: NodeId, work: SimDuration) -> f64 {
+        let Some(state) = self.nodes.get_mut(&node) else { return f64::INFINITY };
+        state.wake(self.syncs, &self.profiles);
+        state.runtime_work += 1000.0 * work.as_secs_f64();
+        state.is_outdated = true;
+        state.runtime_share(&self.profiles)
+    }
+}
+
+/// Divides each workload's `load` among its ready pods.
+fn divide_loads(cpu: &mut Cpu, loads: &[Load]) {
+    let mut ready = vec![0_u32; cpu.profiles.len()];
+    cpu.tenants().for_each(|tenant| ready[tenant.workload.index()] += u32::from(tenant.takes_load));
+    let share = |((load, profile), ready): ((&Load, &Profile), u32)| {
+        let request_load = profile.server.map_or(0, |server| server.load_of_requests);
+        load.current().saturating_sub(request_load) as f64 / f64::from(ready)
+    };
+    let shares: Vec<f64> = loads.iter().zip(&cpu.profiles).zip(ready).map(share).collect();
+    let load_of = |tenant: &Tenant| if tenant.takes_load { shares[tenant.workload.index()] } else { 0.0 };
+    for node in cpu.nodes.values_mut() {
+        if node.tenants.iter().any(|tenant| tenant.load != load_of(tenant)) {
+            node.wake(cpu.syncs, &cpu.profiles);
+            node.tenants.iter_mut().for_each(|tenant| tenant.load = load_of(tenant));
+            node.is_outdated = true;
+        }
+    }
+}
+
+/// Reallocates a node's CPU and sends the changed grants to the stream.
+pub(super) fn plan_node(
+    now: SimTime,
+    id: NodeId,
+    node: &mut NodeCpu,
+    profiles: &[Profile],
+    stream: Option<&mut Traffic>,
+) {
+    if !node.is_outdated {
+        return;
+    }
+    node.plan(now, profiles);
+    let Some(stream) = stream else { return };
+    if let Some(pool) = node.pool.filter(|pool| node.told_pool.replace(*pool) != Some(*pool)) {
+        stream.set_node_cpu(now, sim_traffic::NodeId(id.0), pool);
+    }
+    for tenant in &mut node.tenants {
+        let Some(requests) = &mut tenant.requests else { continue };
+        let Some(grant) = requests.grant.filter(|grant| requests.told != Some(*grant)) else { continue };
+        let pod = sim_traffic::PodId(tenant.pod.0);
+        let limit = |grant: Grant| (grant.quota, grant.running_percent);
+        if requests.told.replace(grant).map(limit) != Some(limit(grant)) {
+            stream.set_cpu_window(now, pod, f64::from(grant.running_percent) / 100.0);
+            stream.change(now, sim_traffic::Change::PodCpu(pod, grant.quota));
+        }
+        stream.set_cpu_share(now, pod, grant.share, grant.borrows);
+        stream.set_cpu_allowance(now, pod, grant.allowance);
+    }
+}

@@ -1,0 +1,103 @@
+//! The random parts of an image pull: its speed, the registry's latency, and the backoff after a failure.
+
+use super::image_store::PullSize;
+use super::pod_startup::PodStartup;
+use crate::engine::cluster::ClusterState;
+use crate::engine::metrics::Metrics;
+use crate::ids::{ImageId, PodId};
+use crate::model::Model;
+use crate::quantity::MIB;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+const REQUESTS: Purpose = Purpose::new("image/requests");
+const SPEED: Purpose = Purpose::new("image/speed");
+const BACKOFF: Purpose = Purpose::new("image/back-off");
+
+/// The state that a pod's image pulls draw from and report to.
+pub(crate) struct ImagePuller<'a> {
+    pub model: &'a Model,
+    pub key: RunKey,
+    pub cluster: &'a mut ClusterState,
+    pub metrics: &'a mut Metrics,
+}
+
+impl ImagePuller<'_> {
+    /// Draws the size of a pull. A slow pull is modelled as a larger one.
+    pub(crate) fn pull_size(&mut self, image: ImageId, pod: PodId) -> PullSize {
+        let state = &mut self.cluster.pods[pod.index()];
+        let mut draw = self.key.draw(SPEED, state.entity(), state.next_draw());
+        let parameters = &self.model.parameters.image;
+        let mib = self.cluster.images.image(image).size_mib.unwrap_or(parameters.size_mib);
+        let slower = slowdown(parameters.slowest_share, draw.normal());
+        let (download, layers) = (mib as f64 * MIB * slower, parameters.layers as f64);
+        let unpacked = download * parameters.unpacked;
+        PullSize { download, unpack: unpacked * (layers - 1.0) / layers, last: unpacked / layers }
+    }
+
+    /// Returns the registry's response time. A pod's first request uses its start times, and later ones are drawn
+    /// separately.
+    pub(crate) fn registry_latency(&mut self, pod: PodId) -> SimDuration {
+        let progress = self.cluster.image_stores.progress_of(pod);
+        if progress.failures == 0 && progress.inits == 0 {
+            return PodStartup { model: self.model, key: self.key, pod: &self.cluster.pods[pod.index()] }
+                .times()
+                .registry;
+        }
+        let state = &mut self.cluster.pods[pod.index()];
+        let (entity, ordinal) = (state.entity(), state.next_draw());
+        self.model.parameters.image.request_time.duration(&mut self.key.draw(REQUESTS, entity, ordinal))
+    }
+
+    /// Counts a failed pod start and returns the retry delay: whole pod syncs until the exponential backoff has
+    /// expired.
+    pub(crate) fn back_off(&mut self, pod: PodId) -> SimDuration {
+        let progress = self.cluster.image_stores.progress(pod);
+        let doublings = u32::from(progress.failures).min(20);
+        progress.failures = progress.failures.saturating_add(1);
+        if progress.failures == 1 {
+            self.metrics.images.pod_backs_off();
+        }
+        let kubelet = &self.model.parameters.kubelet;
+        let back_off = kubelet.image_backoff_base.scaled(f64::from(1u32 << doublings)).min(kubelet.image_backoff_max);
+        let state = &mut self.cluster.pods[pod.index()];
+        let (entity, ordinal) = (state.entity(), state.next_draw());
+        let mut draw = self.key.draw(BACKOFF, entity, ordinal);
+        let mut delay = kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
+        while delay < back_off {
+            delay += kubelet.sandbox_retry.duration(&mut draw) + kubelet.pod_pace;
+        }
+        delay
+    }
+
+    /// Records a pull in the timeline, if the image has a configured size.
+    pub(crate) fn record_pull(&mut self, now: SimTime, pod: PodId, image: ImageId) {
+        let details = self.cluster.images.image(image);
+        let Some(size) = details.size_mib else { return };
+        let state = &self.cluster.pods[pod.index()];
+        let name =
+            details.name.clone().unwrap_or_else(|| self.model.workload_name(state.deployment.index()).to_owned());
+        let text = || format!("node pulls image {name} ({size} MiB)");
+        self.metrics.timeline.record(now, Weight::Step, state.story, EventKind::ImagePull, u64::from(image.0), text);
+    }
+}
+
+/// Returns the factor by which a pull is slower than network and disk allow. The slowest 1% of pulls get
+/// `slowest_share` of the full speed. The factor is the upper half of a log-normal distribution, because the rates are
+/// hard limits.
+fn slowdown(slowest_share: f64, normal: f64) -> f64 {
+    const Z_99: f64 = 2.326_347_874;
+    libm::exp(-libm::log(slowest_share) / Z_99 * normal.max(0.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slowest_percentile_of_pulls_has_a_quarter_of_the_speed() {
+        assert!((slowdown(0.25, 2.326_347_874) - 4.0).abs() < 1e-9);
+        assert_eq!((slowdown(0.25, 0.0), slowdown(1.0, 3.0)), (1.0, 1.0));
+        assert_eq!(slowdown(0.25, -2.0), 1.0, "no pull is faster than the disk");
+    }
+}

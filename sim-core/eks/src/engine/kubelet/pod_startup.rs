@@ -1,0 +1,100 @@
+//! The timing of a pod's start: its phases, and when its probes make it ready or kill it.
+
+use super::cpu::profile::Profile;
+use super::startup_probes::{StartOutcome, start_outcome};
+use crate::engine::cluster::pod::Pod;
+use crate::engine::traffic::state::Prober;
+use crate::model::Model;
+use crate::plan::Readiness;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+const START: Purpose = Purpose::new("pod/start");
+const PHASE: Purpose = Purpose::new("pod/start-probe-phase");
+const LOAD_PROBE_PHASE: Purpose = Purpose::new("cpu/probe-phase");
+
+/// The durations of the phases of a pod start.
+pub(crate) struct StartTimes {
+    pub(crate) sandbox: SimDuration,
+    /// The registry's response time for the first image, if it is pulled.
+    pub(crate) registry: SimDuration,
+    /// The time to create and start the main container.
+    pub(crate) start: SimDuration,
+    /// The time from the container's start to its first successful readiness probe.
+    pub(crate) probe: SimDuration,
+}
+
+/// The start of a pod's current containers. Draws are keyed by the container generation, so repeated calls agree.
+#[derive(Clone, Copy)]
+pub(crate) struct PodStartup<'a> {
+    pub model: &'a Model,
+    pub key: RunKey,
+    pub pod: &'a Pod,
+}
+
+impl PodStartup<'_> {
+    /// Draws the durations of a pod start, excluding image downloads.
+    pub(crate) fn times(&self) -> StartTimes {
+        let mut draw = self.key.draw(START, self.pod.entity(), u64::from(self.pod.life()));
+        let parameters = &self.model.parameters.pod;
+        let sandbox = parameters.sandbox_time.duration(&mut draw);
+        let registry = self.model.parameters.image.request_time.duration(&mut draw);
+        let start = parameters.start_time.duration(&mut draw);
+        let default_delay = parameters.readiness_delay.duration(&mut draw);
+        let readiness = self.model.pod_start(self.pod.deployment).readiness;
+        StartTimes {
+            sandbox,
+            registry,
+            start,
+            probe: readiness.map_or(default_delay, |readiness| readiness.passes_after()),
+        }
+    }
+
+    /// Returns the time from the start of the containers until they are ready or killed. `readiness` is when the
+    /// readiness probe alone would first succeed; the kubelet runs it immediately after the startup probe succeeds.
+    /// `delay` is the time lost to CPU shortage.
+    pub(crate) fn time_until_ready_or_killed(&self, readiness: SimDuration, delay: SimDuration) -> SimDuration {
+        match (self.outcome(delay), self.delayed_readiness(delay)) {
+            (StartOutcome::Killed(after, _), _) => after,
+            (StartOutcome::Started(after), Some(probe)) if after >= probe.initial_delay.max(probe.answers_after) => {
+                after
+            }
+            (StartOutcome::Started(after), _) => after.max(readiness),
+        }
+    }
+
+    pub(crate) fn delayed_readiness(&self, delay: SimDuration) -> Option<Readiness> {
+        let probe = self.model.pod_start(self.pod.deployment).readiness?;
+        Some(Readiness { answers_after: probe.answers_after + delay, ..probe })
+    }
+
+    /// Returns the remainder of the liveness probe's initial delay when a new container becomes ready.
+    pub(crate) fn liveness_delay_left(&self) -> SimDuration {
+        if self.pod.life() == 0 {
+            return SimDuration::ZERO; // the pod started before the run
+        }
+        let main = self.model.containers_of(self.pod.deployment.index()).iter().find(|container| container.is_main);
+        let Some(probe) = main.and_then(|main| main.liveness_probe.as_ref()) else { return SimDuration::ZERO };
+        let passed = self.time_until_ready_or_killed(self.times().probe, SimDuration::ZERO);
+        SimDuration::from_nanos(probe.initial_delay.as_nanos().saturating_sub(passed.as_nanos()))
+    }
+
+    /// Returns the start's outcome, which is constant for one `delay` and container generation. An application without
+    /// a configured start time responds immediately.
+    pub(crate) fn outcome(&self, delay: SimDuration) -> StartOutcome {
+        let readiness = self.delayed_readiness(delay);
+        let answers_after = readiness.map_or(SimDuration::ZERO, |readiness| readiness.answers_after);
+        let phase = self.key.draw(PHASE, self.pod.entity(), u64::from(self.pod.life())).uniform();
+        start_outcome(self.model.containers_of(self.pod.deployment.index()), answers_after, phase)
+    }
+
+    /// Creates the readiness and liveness probe workers for a container that has started running.
+    pub(crate) fn load_probers(&self, now: SimTime, profile: &Profile) -> Option<[Prober; 2]> {
+        profile.readiness_probe.or(profile.liveness_probe)?;
+
+        let mut draw = self.key.draw(LOAD_PROBE_PHASE, self.pod.entity(), u64::from(self.pod.life()));
+        Some([
+            Prober::starting(now, profile.readiness_probe, draw.uniform()),
+            Prober::starting(now + self.liveness_delay_left(), profile.liveness_probe, draw.uniform()),
+        ])
+    }
+}

@@ -1,0 +1,47 @@
+//! Nodes that are not Ready may only have lost the API server, so controllers do not empty a load balancer because of them.
+//!
+//! Sources: kubernetes-sigs/aws-load-balancer-controller, pkg/backend/endpoint_resolver.go (EndpointsFailOpen); for the cloud
+//! controller manager, kubernetes/enhancements KEP-3458.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::Ready;
+use crate::engine::cluster::pod::Object;
+use crate::engine::traffic::state::{Gate, Serving};
+use crate::ids::PodId;
+use crate::model::Model;
+use crate::plan::traffic::TargetType;
+use sim_kernel::SimTime;
+use sim_traffic::{Endpoint, Process};
+
+impl Serving {
+    /// Keeps pods on nodes with Ready=Unknown as IP targets while their Service has no ready endpoint.
+    pub fn update_fail_open(&mut self, now: SimTime, cluster: &ClusterState) {
+        let mut has_ready = vec![false; self.frontends.len()];
+        self.pods.values().for_each(|entry| has_ready[entry.server] |= entry.endpoint == Endpoint::Ready);
+        let is_empty = |service: &usize| !self.backends[*service].iter().any(|backend| has_ready[*backend]);
+        let is_needed: Vec<bool> = self.frontends.iter().map(|services| services.iter().any(is_empty)).collect();
+        let mut changed: Vec<(PodId, Endpoint)> = Vec::new();
+        for (pod, entry) in &mut self.pods {
+            let is_unknown = || cluster.nodes[entry.node.index()].ready() == Some(Ready::Unknown);
+            let stays = is_needed[entry.server]
+                && (entry.process, entry.gate) == (Process::Serving, Gate::Open)
+                && cluster.pods[pod.index()].object() == Object::Bound
+                && (entry.fails_open || is_unknown());
+            let stayed = std::mem::replace(&mut entry.fails_open, stays);
+            match entry.endpoint {
+                Endpoint::Absent if stays => changed.push((*pod, Endpoint::Gated)),
+                Endpoint::Gated if stayed && !stays => changed.push((*pod, Endpoint::Absent)),
+                _ => {}
+            }
+        }
+        changed.into_iter().for_each(|(pod, endpoint)| self.set_endpoint(now, pod, endpoint));
+    }
+}
+
+/// Returns whether nodes with Ready=Unknown stay instance targets: always with the cloud controller manager, and
+/// with the AWS Load Balancer Controller while no node is Ready. A plan with both follows the latter.
+pub(super) fn node_targets_fail_open(model: &Model, cluster: &ClusterState) -> bool {
+    let mut balancers = model.traffic.load_balancers.iter();
+    balancers.all(|each| each.kind.is_in_tree() || each.targets() == TargetType::Ip)
+        || cluster.nodes.iter().all(|node| node.ready() != Some(Ready::True))
+}
