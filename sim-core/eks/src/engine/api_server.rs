@@ -1,4 +1,30 @@
-//! api_server
+//! The API servers of the EKS control plane, and the Network Load Balancer in front of them.
+//!
+//! A request is authenticated, admitted by API Priority and Fairness, run on the server's cores, reviewed by admission
+//! webhooks and passed to etcd, as in kube-apiserver. EKS replaces failed instances, scales a standard control plane
+//! and upgrades it with rolling updates. Not modelled: garbage collection, the 3 MiB request limit, and the changes that
+//! mutating webhooks make.
+//!
+//! The *plain path* simulates each step of a request, and is the oracle of the tests. While the control plane is healthy
+//! and lightly loaded, routine requests take the *fast path*, which reuses the latency and cost of a recent plain
+//! request. Samples include contention and need no second model of etcd. Timers, authentication and the effects of writes
+//! are shared by both paths, so a fault finds them in the same phase. `Objects::exact` selects the plain path for a whole
+//! run. A handler that schedules something that can fail requests must announce it with `SteadyState::expect_change`.
+//!
+//! | Files | Contents |
+//! | --- | --- |
+//! | `state`, `server`, `fleet`, `scaling` | the API tier, one API server, its instances and their size |
+//! | `requests`, `request_costs` | the requests in flight, and their seats and CPU time |
+//! | `authentication`, `flow_control`, `webhooks` | the stages that can reject a request |
+//! | `cores`, `memory`, `watch_cache`, `watchers` | the resources of one API server |
+//! | `load_balancer`, `health` | the NLB, and the health of its targets |
+//! | `fast_path` | the state and samples of the fast path |
+//!
+//! Entry points:
+//!
+//! - Requests: `send_api_request`, `renew_node_lease`, `finish_on_server`, and `fan_out_to_watchers` after a commit.
+//! - Events: `handle_request_event`, `handle_server_event`, `handle_nlb_event` and `handle_nlb_target_event`.
+//! - Operations: `start_upgrade`, `start_tier_change`, `start_rolling_restart` and `set_control_plane_zonal_shift`.
 
 pub(crate) mod authentication;
 pub(crate) mod cores;
@@ -6,8 +32,10 @@ pub(crate) mod fast_path;
 pub(crate) mod fleet;
 pub(crate) mod flow_control;
 pub(crate) mod handlers;
+pub(crate) mod health;
 pub(crate) mod load_balancer;
 pub(crate) mod memory;
+pub(crate) mod request_costs;
 pub(crate) mod requests;
 pub(crate) mod scaling;
 pub(crate) mod server;

@@ -1,7 +1,30 @@
-//! clients
+//! The clients of the Kubernetes API, and their connections to the API servers.
+//!
+//! Clients behave like client-go. They resolve the endpoint, dial its addresses in turn, and share one HTTP/2 connection
+//! among their requests. They detect a dead path only through timeouts and the HTTP/2 health check. Informers list, watch,
+//! resume and back off like its reflector. Not modelled: HTTP/2 flow control, a separate request for each informer of a
+//! client, and filtered watches of agents and operators.
+//!
+//! | Files | Contents |
+//! | --- | --- |
+//! | `state` | all clients, and the timeouts of their requests |
+//! | `connections`, `dial` | the connection table, and the DNS lookup and handshakes of a dial |
+//! | `informer`, `backoff` | list-and-watch state |
+//! | `external`, `exec_streams` | administrators, CI systems and `kubectl exec` |
+//! | `workload` | agents and operators that run on the nodes |
+//! | `submitter`, `runaway` | the load generator, and clients that fill etcd |
+//! | `outage` | the periods in which all requests of a client failed |
+//!
+//! Entry points:
+//!
+//! - Connections: `dial`, `handle_connection_event`, `mark_broken_connections`, `retry_hanging_dials` and
+//!   `abandon_connection`.
+//! - Watches: `start_kubelet_watches`, `handle_watch_event`, and `watch_delay`, which every watcher uses.
+//! - Clients: `on_command_due`, `handle_worker_event`, `on_trace_pod_arrival` and `on_churn_due`.
 
 pub(crate) mod backoff;
 pub(crate) mod connections;
+pub(crate) mod dial;
 pub(crate) mod exec_streams;
 pub(crate) mod external;
 pub(crate) mod handlers;

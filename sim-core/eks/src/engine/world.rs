@@ -136,7 +136,7 @@ impl World {
         self.scaling_runs(calendar);
         self.support_runs_out(calendar);
         self.kubelets_run(calendar);
-        self.identities_are_known();
+        self.api.fill_token_caches(&self.model.parameters, self.key, &self.clients, &self.connections);
         self.workloads_run(calendar);
         self.candidates_run(calendar);
         for component in Component::ALL {
@@ -145,7 +145,7 @@ impl World {
         for client in 0..self.clients.externals.len() as u32 {
             self.external_waits(SimTime::ZERO, client, calendar);
         }
-        self.webhooks_are_listed();
+        self.api.webhooks.initialize(&self.model, &self.cluster);
         self.dns_begins();
         self.daemon_sets_wait(calendar);
         self.creation_begins(calendar);

@@ -376,7 +376,7 @@ fn scheduler_releases_its_lease_on_shutdown_and_controller_manager_does_not() {
     };
     let upgrade = story(6).placed("a,b", "c", "b").at(10, Change::UpgradeControlPlane);
     let record = upgrade.record();
-    let [scheduler, controllers] = ["kube-scheduler", "kube-controller-manager"].map(|of| takes_over(&record, of));
+    let [scheduler, controllers] = ["kube-scheduler", "kube-controller-manager"].map(|name| takes_over(&record, name));
     assert!(scheduler < 9.0, "a standby's next poll, and its lists: {scheduler}");
     assert!((12.0..27.0).contains(&controllers), "{controllers}");
     let kept = upgrade.clone().set("leader_election.scheduler_releases", "false").record();

@@ -5,9 +5,19 @@
 //! OIDC tokens are verified by signature in the API server, without STS. Not modelled: STS rate limits, coalescing of
 //! concurrent lookups, and caching of rejections.
 
+use crate::api_op::Caller;
 use crate::cause::Cause;
-use crate::ids::NodeId;
-use sim_kernel::{SimDuration, SimTime};
+use crate::engine::api_server::state::Api;
+use crate::engine::clients::connections::{ConnectionState, Connections};
+use crate::engine::clients::state::Clients;
+use crate::engine::faults::state::Faults;
+use crate::fault::{Effect, Target};
+use crate::ids::{ApiServerId, NodeId};
+use crate::parameters::Parameters;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+const TOKEN: Purpose = Purpose::new("authentication/token");
+const MEMORY: Purpose = Purpose::new("authentication/memory");
 
 /// The Security Token Service, as seen by the API servers' token webhook.
 #[derive(Clone, Copy, Debug, Default)]
@@ -62,6 +72,19 @@ impl Sts {
         };
         Verdict { known: known && after < timeout, after: after.min(timeout) }
     }
+
+    /// Updates STS from its active faults. A hang takes precedence over refusals, and refusals over delays, which add
+    /// up.
+    pub(crate) fn sync_with_faults(&mut self, faults: &Faults) {
+        let silent = faults.find(Target::Sts, Effect::Stop).map(|fault| (Trouble::Silent, fault.cause));
+        let refuses = faults.find(Target::Sts, Effect::OUTAGE).map(|fault| (Trouble::Refuses, fault.cause));
+        let delay = Trouble::Slow(faults.delay(Target::Sts));
+        let slow = faults.on(Target::Sts).last().map(|fault| (delay, fault.cause));
+        match silent.or(refuses).or(slow) {
+            Some((trouble, cause)) => self.fails(trouble, cause),
+            None => self.recovers(),
+        }
+    }
 }
 
 /// One API server's cache of authenticated kubelet tokens.
@@ -89,6 +112,50 @@ impl TokenCache {
     pub fn forgets_all(&mut self) {
         self.known_until.clear();
     }
+}
+
+impl Api {
+    /// Caches a verified token. Only kubelets reuse their tokens.
+    pub(crate) fn cache_token(
+        &mut self,
+        parameters: &Parameters,
+        key: RunKey,
+        now: SimTime,
+        caller: Caller,
+        server: ApiServerId,
+    ) {
+        if let Caller::Kubelet(node) = caller {
+            let expires_at = now + parameters.authentication.cache_ttl;
+            let renewed_at = next_token_renewal(parameters, key, node, now);
+            self.token_caches[server.index()].learns(node, renewed_at, expires_at);
+        }
+    }
+
+    /// Fills the token caches with the kubelets that are connected at time zero, each with a random remaining TTL.
+    pub(crate) fn fill_token_caches(
+        &mut self,
+        parameters: &Parameters,
+        key: RunKey,
+        clients: &Clients,
+        connections: &Connections,
+    ) {
+        let ttl = parameters.authentication.cache_ttl;
+        for node in (0..clients.kubelets.len() as u32).map(NodeId) {
+            let connection = connections.at(clients.kubelets[node.index()].connection);
+            let ConnectionState::Open { server, .. } = connection.state else { continue };
+            let remaining: SimDuration = ttl.scaled(key.draw(MEMORY, u64::from(node.0), 0).uniform());
+            let renewed_at = next_token_renewal(parameters, key, node, SimTime::ZERO);
+            self.token_caches[server.index()].learns(node, renewed_at, SimTime::ZERO + remaining);
+        }
+    }
+}
+
+/// Returns when a kubelet next renews its token. Renewals are periodic, with a random phase for each kubelet.
+pub(crate) fn next_token_renewal(parameters: &Parameters, key: RunKey, node: NodeId, now: SimTime) -> SimTime {
+    let renewal = parameters.authentication.token_renewal;
+    let phase = renewal.scaled(key.draw(TOKEN, u64::from(node.0), 0).uniform());
+    let tokens = (now + phase).as_nanos() / renewal.as_nanos();
+    SimTime::ZERO + renewal * (tokens + 1) - phase
 }
 
 #[cfg(test)]

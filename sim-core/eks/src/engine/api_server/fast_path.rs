@@ -4,15 +4,25 @@
 pub(crate) mod samples;
 pub(crate) mod skipped_lease_requests;
 
-use crate::api_op::Level;
+use crate::api_op::{ApiOp, Caller, Level, Work};
+use crate::engine::api_server::state::Api;
+use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::network::dns::Addresses;
 use crate::ids::{ApiServerId, Component, MemberId, RequestRef};
-use crate::objects::steady_state::{BURST, CHECK_PERIOD, MARGIN, SAMPLED_SHARES};
+use crate::model::Model;
+use crate::objects::steady_state::{
+    BURST, CACHED_SAMPLES_MIN, CHECK_PERIOD, LATENCY_MAX, MARGIN, SAMPLED_SHARES, SAMPLES_MIN, SEATS_FREE_MIN,
+    SEATS_USED_MAX, SLICE, UTILIZATION_MAX,
+};
+use crate::parameters::Parameters;
 use crate::plan::ZoneId;
 use samples::{EtcdRead, RequestSample, RequestSamples};
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 use skipped_lease_requests::SkippedTries;
 use std::collections::BTreeSet;
+
+const SLICES: Purpose = Purpose::new("resampling/slices");
+pub(crate) const PICK: Purpose = Purpose::new("request/sample");
 
 /// The state of the fast path.
 #[derive(Clone, Debug, Default)]
@@ -226,6 +236,118 @@ impl SteadyState {
 
     pub fn resampled(&self, slot: u32) -> Resampled {
         self.resampled[slot as usize].expect("a request on the fast path has its sample")
+    }
+
+    /// Measures the load since the last measurement, including that of the fast path. Returns whether it is light.
+    pub(crate) fn measure_load(&mut self, api: &Api, etcd: &EtcdCluster, now: SimTime) -> bool {
+        let seconds = now.saturating_since(std::mem::replace(&mut self.measured_at, now)).as_secs_f64();
+        let mut is_light = true;
+        for (server, server_state) in api.servers.iter().zip(&mut self.servers) {
+            let cpu = server.cores.busy_time();
+            let used = cpu.as_secs_f64() - std::mem::replace(&mut server_state.cpu, cpu).as_secs_f64();
+            is_light &= used <= UTILIZATION_MAX * seconds * server.cores.count() as f64;
+            for level in Level::ALL {
+                let (seats, demand) = (server.flow_control.seats(level), server.flow_control.seats_wanted(level));
+                let used = demand - std::mem::replace(&mut server_state.seats[level.index()], demand);
+                server_state.is_busy[level.index()] = used > SEATS_USED_MAX * seconds * seats as f64;
+            }
+        }
+        self.etcd_cpu.resize(etcd.raft.ids().count(), 0.0);
+        for ((cpu, cores), before) in etcd.machines.wanted().zip(&mut self.etcd_cpu) {
+            is_light &= cpu - std::mem::replace(before, cpu) <= UTILIZATION_MAX * seconds * cores;
+        }
+        is_light
+    }
+
+    /// Whether a request of a level would get a seat and a core of a healthy API server at once.
+    #[inline]
+    pub(crate) fn can_serve_immediately(&self, api: &Api, id: ApiServerId, level: Level) -> bool {
+        let server = &api.servers[id.index()];
+        let server_state = self.servers.get(id.index());
+        server_state.is_some_and(|server_state| server_state.is_healthy && !server_state.is_busy[level.index()])
+            && server.flow_control.has_free_seats(level, SEATS_FREE_MIN)
+            && server.cores.has_idle_core()
+    }
+
+    /// Picks a sample for a request with the request's own draw. Returns `None` if the request should become a sample.
+    #[inline]
+    pub(crate) fn pick_sample(
+        &mut self,
+        key: RunKey,
+        now: SimTime,
+        server: ApiServerId,
+        op: ApiOp,
+        (entity, ordinal): (u64, u64),
+    ) -> Option<RequestSample> {
+        if self.is_sampled_time(key, now) {
+            return None;
+        }
+        let samples = &self.servers[server.index()].samples;
+        let min_samples = if op.work() == Work::Cached { CACHED_SAMPLES_MIN } else { SAMPLES_MIN };
+        samples.pick(op.verb().0, min_samples, &mut key.draw(PICK, entity, ordinal)).copied()
+    }
+
+    /// Whether all requests that begin at this time take the plain path, to become samples.
+    #[inline]
+    pub(crate) fn is_sampled_time(&mut self, key: RunKey, at: SimTime) -> bool {
+        let slice = at.as_nanos() / SLICE.as_nanos();
+        let (_, rank) = match self.slice {
+            Some(cached) if cached.0 == slice => cached,
+            _ => *self.slice.insert((slice, key.draw(SLICES, 0, slice).uniform())),
+        };
+        rank < self.sampled_share()
+    }
+
+    /// Returns the samples for a caller's requests, or `None` if they no longer reach this API server.
+    pub(crate) fn samples_mut(&mut self, caller: Caller, server: ApiServerId) -> Option<&mut RequestSamples> {
+        let Caller::External(client) = caller else {
+            return self.servers.get_mut(server.index()).map(|state| &mut state.samples);
+        };
+        let state = &mut self.clients[client as usize];
+        state.servers.contains(&server).then_some(&mut state.samples)
+    }
+
+    /// Closes the fast path and clears its samples, because a sampled request failed, queued or was slow although all
+    /// checks passed.
+    #[cold]
+    pub(crate) fn invalidate_samples(&mut self, now: SimTime) {
+        self.close(now);
+        self.forget_samples();
+    }
+
+    /// Charges the watch fan-out of `count` lease writes. No client resumes a watch of leases, so the watch caches are
+    /// not updated.
+    #[inline(always)]
+    pub(crate) fn record_lease_fan_out(&mut self, parameters: &Parameters, api: &mut Api, count: u64) {
+        for (server, state) in api.servers.iter_mut().zip(&self.servers) {
+            if server.is_up() {
+                server.cores.wakes(parameters.api_server.wake_up_cpu * count);
+                server.cores.collects(state.lease_fan_out * count);
+            }
+        }
+    }
+
+    /// Returns the skipped attempts of a candidate.
+    pub(crate) fn attempts_mut(&mut self, component: Component, server: ApiServerId) -> &mut SkippedTries {
+        &mut self.servers[server.index()].skipped_tries[component.index()]
+    }
+
+    /// Whether a lease has a holder whose renewals succeed, and come often enough that no standby can find it expired.
+    pub(crate) fn is_lease_secure(&self, parameters: &Parameters, api: &Api, component: Component) -> bool {
+        let timing = &parameters.leader_election;
+        let longest_interval = timing.retry_period.scaled(1.0 + timing.jitter) + LATENCY_MAX;
+        let is_healthy =
+            |(holder, _): (ApiServerId, u32)| self.servers.get(holder.index()).is_some_and(|state| state.is_healthy);
+        longest_interval < timing.renew_deadline
+            && longest_interval * 2 < timing.lease_duration
+            && api.leader(component).is_some_and(is_healthy)
+    }
+
+    /// Returns the time before which the attempts from `first` on must have their next event.
+    pub(crate) fn end_of_skipping(&self, model: &Model, first: SimTime) -> SimTime {
+        let window = model.window();
+        let end_of_window = SimTime::ZERO + window * (first.as_nanos() / window.as_nanos() + 1);
+        end_of_window.min(model.end()).min(self.open_until())
     }
 }
 

@@ -5,10 +5,14 @@
 //! healthy.
 
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::ids::ApiServerId;
+use crate::parameters::Parameters;
 use crate::quantity::Tier;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 use std::collections::VecDeque;
+
+const TIME: Purpose = Purpose::new("control-plane/roll-time");
 
 /// The lifecycle state of an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -212,6 +216,24 @@ impl Fleet {
                 *server = new;
             }
         }
+    }
+
+    /// Draws the planned duration of the next rolling update.
+    pub(crate) fn update_duration(&self, parameters: &Parameters, key: RunKey, reason: Reason) -> SimDuration {
+        let control_plane = &parameters.control_plane;
+        let distribution = match reason {
+            Reason::Upgrade => &control_plane.upgrade_time,
+            Reason::Tier => &control_plane.tier_time,
+            Reason::Scaling => &parameters.scaling.delay,
+            Reason::Access => &parameters.endpoint.update_time,
+        };
+        distribution.duration(&mut key.draw(TIME, u64::from(self.rolls()), 0))
+    }
+
+    /// Returns the number of minor versions by which the oldest kubelet lags the API servers.
+    pub(crate) fn kubelet_version_skew(&self, cluster: &ClusterState) -> u32 {
+        let groups = cluster.groups.iter().filter(|group| group.has() > 0);
+        groups.map(|group| self.kind().minor - group.kubelet).max().unwrap_or(0)
     }
 }
 

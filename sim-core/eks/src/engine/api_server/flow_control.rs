@@ -14,10 +14,10 @@ mod level;
 mod retry_after;
 mod width;
 
-use crate::api_op::Level;
+use crate::api_op::{ApiOp, Caller, Level, Work};
 use crate::engine::conservation::Balance;
 use crate::ids::RequestRef;
-use crate::parameters::FlowControlParameters;
+use crate::parameters::{FlowControlParameters, Parameters};
 pub use dealer::{Hand, deal};
 use demand::{Claim, share_out};
 use level::{LevelConfig, PriorityLevel};
@@ -307,6 +307,16 @@ fn config(level: Level, parameters: &FlowControlParameters) -> LevelConfig {
         queue_length: p.queue_length,
         widest: p.widest_request,
         estimated_service: p.estimated_service,
+    }
+}
+
+/// Returns the priority level of a request.
+#[inline]
+pub(crate) fn priority_level(parameters: &Parameters, caller: Caller, op: ApiOp) -> Level {
+    match op.flow_schema(caller).level() {
+        level if parameters.flow_control.enabled || level == Level::Exempt => level,
+        _ if op.work() == Work::Write => FlowControl::WRITES,
+        _ => FlowControl::READS,
     }
 }
 

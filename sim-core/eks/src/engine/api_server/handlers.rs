@@ -1,4 +1,4 @@
-//! Event handlers.
+//! The event handlers for API requests on the plain and fast paths, and for the lifecycle of API servers.
 
 pub(crate) mod admission;
 pub(crate) mod authentication;

@@ -1,6 +1,7 @@
 //! The memory of an API server: a base amount, the watch cache, and the buffers of LISTs in progress.
 
-use crate::parameters::ApiServerParameters;
+use crate::engine::cluster::ClusterState;
+use crate::parameters::{ApiServerParameters, Parameters};
 
 /// The memory of one API server, in bytes.
 #[derive(Clone, Copy, Debug)]
@@ -45,6 +46,17 @@ impl Memory {
         let peak = std::mem::replace(&mut self.peak, used).max(used);
         peak as f64 / self.capacity.saturating_sub(self.base).max(1) as f64
     }
+}
+
+/// Returns the memory that an API server's watch cache uses, in bytes.
+pub(crate) fn watch_cache_memory(parameters: &Parameters, cluster: &ClusterState) -> u64 {
+    (cached_bytes(parameters, cluster) as f64 * parameters.api_server.cache_memory_factor) as u64
+}
+
+/// Returns the total size of the objects in a watch cache, in bytes.
+fn cached_bytes(parameters: &Parameters, cluster: &ClusterState) -> u64 {
+    let (bytes, nodes) = (&parameters.object_bytes, u64::from(cluster.node_count()));
+    cluster.pod_objects() * bytes.pod + nodes * (bytes.node + bytes.lease)
 }
 
 #[cfg(test)]

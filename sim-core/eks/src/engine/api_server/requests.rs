@@ -6,9 +6,14 @@
 use super::flow_control::Seat;
 use crate::api_op::{ApiOp, Caller, Level, Outcome, Verb, Work};
 use crate::cause::Cause;
-use crate::engine::clients::connections::NONE;
+use crate::engine::clients::connections::{Connections, NONE};
+use crate::engine::event::Event;
+use crate::engine::event::steps::RequestStep;
 use crate::ids::{ApiServerId, MemberId, RequestRef};
-use sim_kernel::{SimDuration, SimTime};
+use crate::parameters::Parameters;
+use sim_kernel::{Draw, Purpose, RunKey, SimDuration, SimTime};
+
+const GOAWAY: Purpose = Purpose::new("request/goaway");
 
 /// The progress of a request between its client and the API server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -259,6 +264,87 @@ impl Requests {
     /// Returns the number of requests in flight.
     pub fn in_flight(&self) -> usize {
         self.table.len() - self.free.len()
+    }
+
+    /// Returns the random draws of a request for one purpose.
+    #[inline]
+    pub(crate) fn draw(&self, key: RunKey, slot: u32, purpose: Purpose) -> Draw {
+        let request = self.at(slot);
+        key.draw(purpose, request.entity, request.ordinal)
+    }
+
+    /// Returns the event for a step of a request.
+    #[inline]
+    pub(crate) fn step_event(&self, slot: u32, step: RequestStep) -> Event {
+        Event::Request(self.life(slot), step)
+    }
+
+    /// Whether the API server sends a GOAWAY with its response.
+    pub(crate) fn gets_goaway(&self, parameters: &Parameters, key: RunKey, slot: u32) -> bool {
+        let chance = parameters.connection.goaway_chance;
+        chance > 0.0 && self.draw(key, slot, GOAWAY).chance(chance)
+    }
+
+    /// Appends a request to the list of its connection.
+    #[inline]
+    pub(crate) fn attach(&mut self, connections: &mut Connections, slot: u32, connection: u32) {
+        let entry = connections.at_mut(connection);
+        let before = std::mem::replace(&mut entry.last, slot);
+        if before == NONE {
+            entry.first = slot;
+        } else {
+            self.at_mut(before).next = slot;
+        }
+        self.at_mut(slot).previous = before;
+    }
+
+    /// Removes a request from the list of its connection.
+    #[inline]
+    pub(crate) fn detach(&mut self, connections: &mut Connections, slot: u32) {
+        let request = self.at(slot);
+        let (connection, previous, next) = (request.connection, request.previous, request.next);
+        match previous {
+            NONE => connections.at_mut(connection).first = next,
+            before => self.at_mut(before).next = next,
+        }
+        match next {
+            NONE => connections.at_mut(connection).last = previous,
+            after => self.at_mut(after).previous = previous,
+        }
+    }
+
+    /// Returns the slots of the requests on a connection, oldest first.
+    pub(crate) fn on_connection(&self, connections: &Connections, connection: u32) -> Vec<u32> {
+        let mut slots = Vec::new();
+        let mut slot = connections.at(connection).first;
+        while slot != NONE {
+            slots.push(slot);
+            slot = self.at(slot).next;
+        }
+        slots
+    }
+
+    /// Holds a response whose path drops all packets. TCP retransmits it until it gets through or the connection
+    /// closes.
+    pub(crate) fn hold_response(&mut self, connections: &mut Connections, now: SimTime, slot: u32) {
+        let request = self.at_mut(slot);
+        request.passage = Passage::AnswerHeld;
+        connections.at_mut(request.connection).unheard.get_or_insert(now);
+    }
+
+    /// Ends the server side of a request without a response.
+    pub(crate) fn drop_from_server(&mut self, slot: u32) {
+        self.at_mut(slot).standing = Standing::Outside;
+        self.free_if_over(slot);
+    }
+
+    /// Ends the server side of each of these requests that still exists.
+    pub(crate) fn drop_all_from_server(&mut self, dropped: Vec<RequestRef>) {
+        for request in dropped {
+            if self.lives(request) {
+                self.drop_from_server(request.slot);
+            }
+        }
     }
 }
 

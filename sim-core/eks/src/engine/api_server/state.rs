@@ -3,8 +3,9 @@
 use crate::cause::Cause;
 use crate::control_plane_placement::{CONTROL_PLANE_ZONES, Placement};
 use crate::engine::api_server::authentication::{Sts, TokenCache};
-use crate::engine::api_server::fleet::Fleet;
+use crate::engine::api_server::fleet::{Fleet, Role};
 use crate::engine::api_server::load_balancer::Nlb;
+use crate::engine::api_server::requests::Requests;
 use crate::engine::api_server::scaling::Scaling;
 use crate::engine::api_server::server::ApiServer;
 use crate::engine::api_server::watchers::Audience;
@@ -12,11 +13,15 @@ use crate::engine::api_server::webhooks::Webhooks;
 use crate::engine::clients::backoff::Backoff;
 use crate::engine::clients::outage::Outage;
 use crate::engine::leader_election::lease::LeaderLease;
+use crate::engine::network::zones::Zones;
 use crate::engine::settings::{kind_at_start, parameters_of};
 use crate::ids::{ApiServerId, Component};
-use crate::plan::Plan;
-use sim_kernel::SimDuration;
+use crate::parameters::Parameters;
+use crate::plan::{Plan, ZoneId};
+use sim_kernel::{Purpose, RunKey, SimDuration};
 use std::collections::BTreeMap;
+
+const ZONE: Purpose = Purpose::new("server/zone");
 
 /// The control plane, without etcd.
 #[derive(Clone)]
@@ -79,6 +84,59 @@ impl Api {
             loopbacks: Vec::new(),
             failover_time: None,
         }
+    }
+
+    /// Whether a request's API server process is still the one that it was sent to.
+    pub(crate) fn is_same_process(&self, requests: &Requests, slot: u32) -> bool {
+        let request = requests.at(slot);
+        self.servers[request.server.index()].life() == request.server_life
+    }
+
+    /// Picks a zone that is up and has the fewest API servers. If all zones are down, returns the zone of `server`.
+    pub(crate) fn zone_for_launch(&self, zones: &Zones, key: RunKey, server: ApiServerId) -> ZoneId {
+        let servers_in = |zone: &ZoneId| {
+            let count = |role| self.fleet.with(role).filter(|id| self.servers[id.index()].zone == *zone).count();
+            count(Role::Serving) + count(Role::Launching)
+        };
+        let healthy_zones = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
+        let Some(fewest) = healthy_zones().map(|zone| servers_in(&zone)).min() else {
+            return self.servers[server.index()].zone;
+        };
+        let best: Vec<ZoneId> = healthy_zones().filter(|zone| servers_in(zone) == fewest).collect();
+        best[key.draw(ZONE, u64::from(server.0), 0).below(best.len() as u64) as usize]
+    }
+
+    /// Returns the zones for `count` new instances: those of the old ones, except that a zone that is down is replaced.
+    pub(crate) fn zones_for_update(&self, zones: &Zones, old: &[ApiServerId], count: usize) -> Vec<ZoneId> {
+        let mut chosen: Vec<ZoneId> = Vec::new();
+        for index in 0..count {
+            let predecessor = old.get(index).copied();
+            let same_zone =
+                predecessor.map(|server| self.servers[server.index()].zone).filter(|zone| zones.has_power(*zone));
+            let servers_in = |zone: &ZoneId| chosen.iter().filter(|taken| *taken == zone).count();
+            let healthy_zones = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
+            let fewest = healthy_zones.min_by_key(|zone| (servers_in(zone), zone.0));
+            chosen.push(same_zone.or(fewest).unwrap_or(ZoneId(0)));
+        }
+        chosen
+    }
+
+    /// Returns the higher of the CPU utilization since the last evaluation and the current seat utilization.
+    pub(crate) fn utilization(&mut self, parameters: &Parameters) -> f64 {
+        let period = parameters.scaling.period.as_secs_f64();
+        let serving: Vec<usize> = self.fleet.with(Role::Serving).map(|server| server.index()).collect();
+        let (mut cpu, mut cores, mut in_flight, mut seats) = (0.0, 0.0, 0.0, 0.0);
+        for server in serving {
+            let process = &mut self.servers[server];
+            cpu += process.cpu_since_asked().as_secs_f64();
+            cores += process.cores.count() as f64;
+            in_flight += process.flow_control.inside() as f64;
+            seats += process.seats as f64;
+        }
+        if cores == 0.0 {
+            return 0.0;
+        }
+        (cpu / (cores * period)).max(in_flight / seats)
     }
 }
 

@@ -1,5 +1,13 @@
 //! The watchers of one API server.
 
+use crate::api_op::{ApiOp, Resource};
+use crate::engine::api_server::state::Api;
+use crate::engine::clients::state::Clients;
+use crate::engine::cluster::ClusterState;
+use crate::ids::{ApiServerId, Component, NodeId};
+use crate::parameters::Parameters;
+use sim_kernel::SimDuration;
+
 /// The number of clients that watch through one API server.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Audience {
@@ -7,4 +15,63 @@ pub struct Audience {
     pub kubelets: u32,
     /// Workload clients that watch all pods.
     pub workloads: u32,
+}
+
+impl Api {
+    /// Returns the number of watchers of a resource on an API server, as APF counts them: the components that lead
+    /// there, kube-proxies and workload clients. Kubelets' watches of their own pods are indexed by node, and do not
+    /// count.
+    pub(crate) fn watcher_count(&self, resource: Resource, server: ApiServerId) -> u64 {
+        let watching: &[Component] = match resource {
+            Resource::Pods => &[Component::ControllerManager, Component::Scheduler],
+            Resource::Nodes => &Component::ALL,
+            Resource::Leases | Resource::Workloads | Resource::EndpointSlices => &[Component::ControllerManager],
+            Resource::Applied => &[],
+        };
+        let leads_here = |component: &&Component| self.leader(**component).is_some_and(|(leader, _)| leader == server);
+        let components = watching.iter().filter(leads_here).count() as u64;
+        let counts = &self.audiences[server.index()];
+        match resource {
+            Resource::Pods => components + u64::from(counts.workloads),
+            Resource::EndpointSlices => components + u64::from(counts.kubelets),
+            _ => components,
+        }
+    }
+
+    /// Returns one API server's CPU time for delivering one lease write to its watch cache and watchers.
+    pub(crate) fn lease_fan_out_cpu(&self, parameters: &Parameters, server: ApiServerId) -> SimDuration {
+        let renewal = ApiOp::RenewLease(NodeId(0));
+        let watchers = self.watcher_count(Resource::Leases, server);
+        renewal.caching_cpu(renewal.object_bytes(parameters), parameters)
+            + parameters.api_server.watch_event_cpu * watchers
+    }
+}
+
+/// Returns the API server that sends a change to the kubelet of the affected node or pod. APF does not count this
+/// watcher.
+pub(crate) fn kubelet_watch_server(cluster: &ClusterState, clients: &Clients, op: ApiOp) -> Option<ApiServerId> {
+    let node = match op {
+        ApiOp::ReportPodStarted(pod)
+        | ApiOp::ReportPodReady(pod)
+        | ApiOp::ReportPodUnready(pod)
+        | ApiOp::ReportPodFinished(pod)
+        | ApiOp::MarkPodNotReady(pod, _)
+        | ApiOp::DeletePod(pod, _)
+        | ApiOp::DeleteReplica(pod, _)
+        | ApiOp::EvictPod(pod)
+        | ApiOp::DeleteAnyPod(pod)
+        | ApiOp::DeleteFinishedPod(pod)
+        | ApiOp::ForceDeletePod(pod)
+        | ApiOp::RemovePod(pod) => cluster.pods[pod.index()].node,
+        ApiOp::BindPod(_, node)
+        | ApiOp::BindToMicroVm(_, node)
+        | ApiOp::ReportStatus(node)
+        | ApiOp::MarkNotReady(node)
+        | ApiOp::RemoveTaints(node)
+        | ApiOp::TaintNoExecute(node)
+        | ApiOp::CordonNode(node)
+        | ApiOp::UncordonNode(node) => Some(node),
+        _ => None,
+    };
+    clients.kubelets.get(node?.index())?.informer.server()
 }

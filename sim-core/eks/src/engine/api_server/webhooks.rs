@@ -4,9 +4,16 @@
 //! of its Service, including pods that are down but still listed. Not modelled: persistent connections, parallel calls,
 //! and reinvocation after mutations.
 
+use crate::api_op::{ApiOp, Work};
 use crate::cause::Cause;
-use crate::ids::PodId;
-use crate::plan::{Webhook, WebhookTrouble};
+use crate::engine::cluster::ClusterState;
+use crate::engine::faults::state::Faults;
+use crate::engine::network::view::NetworkView;
+use crate::engine::network::vpc::SiteId;
+use crate::fault::{Effect, Target};
+use crate::ids::{ApiServerId, PodId, WorkloadId};
+use crate::model::Model;
+use crate::plan::{Webhook, WebhookRules, WebhookTrouble};
 use sim_kernel::SimDuration;
 
 /// All webhooks of a cluster, in call order.
@@ -124,6 +131,63 @@ impl Webhooks {
             None if !is_reachable || latency >= timeout => Reply { answered: false, after: timeout },
             None => Reply { answered: true, after: latency },
         }
+    }
+
+    /// Initializes the endpoints and exemptions of each webhook at time zero.
+    pub(crate) fn initialize(&mut self, model: &Model, cluster: &ClusterState) {
+        self.set_exempt(model.webhook_exemptions());
+        for webhook in &model.webhooks {
+            let Some(deployment) = webhook.deployment else { continue };
+            let pods = (0..).map(PodId).zip(cluster.pods.iter());
+            for (id, _) in pods.filter(|(_, pod)| pod.deployment.index() == deployment && pod.standing().listed) {
+                self.lists(deployment, id, true);
+            }
+        }
+    }
+
+    /// Updates a webhook's state from its active faults. A hang takes precedence over refusals.
+    pub(crate) fn sync_with_faults(&mut self, faults: &Faults, webhook: usize) {
+        let failure = |effect, trouble| Some((trouble, faults.find(Target::Webhook(webhook), effect)?.cause));
+        match failure(Effect::Stop, WebhookTrouble::Silent).or(failure(Effect::OUTAGE, WebhookTrouble::Refuses)) {
+            Some((trouble, cause)) => self.fails(webhook, trouble, cause),
+            None => self.recovers(webhook),
+        }
+    }
+
+    /// Whether any webhook matches a request.
+    #[inline]
+    pub(crate) fn any_matches(&self, model: &Model, cluster: &ClusterState, op: ApiOp) -> bool {
+        (0..model.webhooks.len()).any(|webhook| self.matches(model, cluster, webhook, op))
+    }
+
+    /// Whether a webhook is called for a request.
+    pub(crate) fn matches(&self, model: &Model, cluster: &ClusterState, webhook: usize, op: ApiOp) -> bool {
+        // On a new cluster, a webhook is installed after its pods. Otherwise it would block the pods that nodes need.
+        if model.creation.is_some() && self.awaits_first_pod(webhook) {
+            return false;
+        }
+        match workload_of_new_pod(cluster, op) {
+            Some(workload) => self.intercepts(webhook, workload.index()),
+            None => model.webhooks[webhook].rules == WebhookRules::All && op.work() == Work::Write,
+        }
+    }
+}
+
+impl NetworkView<'_> {
+    /// Whether an API server can reach a webhook's pods on the nodes of a site. That depends on its network interface,
+    /// the links between the zones, and the security group rules.
+    pub(crate) fn can_reach_webhook(&self, webhook: usize, server: ApiServerId, site: SiteId) -> bool {
+        let interface = self.network.interfaces.of(server).filter(|place| self.can_interface_reach(*place, site));
+        interface.is_some() && self.vpc.admits_webhook(webhook, site)
+    }
+}
+
+/// Returns the workload for which a request creates a pod, if it creates one.
+pub(crate) fn workload_of_new_pod(cluster: &ClusterState, op: ApiOp) -> Option<WorkloadId> {
+    match op {
+        ApiOp::CreatePod(set) | ApiOp::CreateStatefulPod(set) => Some(cluster.replica_sets[set.index()].deployment),
+        ApiOp::CreateDaemonPod(id, _) | ApiOp::CreateJobPod(id) => Some(id),
+        _ => None,
     }
 }
 

@@ -6,7 +6,7 @@
 //! of a successful ping is neglected. Streams and flow control windows are not modelled.
 
 use crate::cause::Cause;
-use crate::engine::network::dns::{Address, Addresses};
+use crate::engine::network::dns::{Address, Addressed, Addresses};
 use crate::engine::network::zones::Origin;
 use crate::ids::{ApiServerId, Component, ConnectionRef, NodeId};
 use sim_kernel::{SimDuration, SimTime};
@@ -241,6 +241,33 @@ impl Connections {
     /// Returns the number of slots, including free ones.
     pub fn slots(&self) -> u32 {
         self.table.len() as u32
+    }
+
+    /// Returns the numbers of a client class's open connections through the load balancer and through network
+    /// interfaces.
+    pub(crate) fn count_open(&self, class: &str) -> (usize, usize) {
+        let mut through = (0, 0);
+        for slot in 0..self.slots() {
+            let connection = self.at(slot);
+            let ConnectionState::Open { through: address, .. } = connection.state else { continue };
+            if class_of(connection.owner) == class {
+                match address.of() {
+                    Addressed::Balancer(_) => through.0 += 1,
+                    Addressed::Interface(_) => through.1 += 1,
+                }
+            }
+        }
+        through
+    }
+}
+
+fn class_of(owner: Owner) -> &'static str {
+    match owner {
+        Owner::Kubelet(_) => "kubelet",
+        Owner::Component(..) => "component",
+        Owner::Workload(_) => "workload",
+        Owner::External(_) => "external",
+        Owner::Submitter => "submitter",
     }
 }
 

@@ -7,7 +7,11 @@ use crate::cause::Cause;
 use crate::engine::network::dns::Address;
 use crate::engine::network::zones::Origin;
 use crate::ids::{ApiServerId, NodeId};
+use crate::measures::measure;
+use crate::model::Model;
+use crate::plan::ExternalClient;
 use sim_kernel::{SimDuration, SimTime};
+use sim_study::Measure;
 
 /// One stream.
 #[derive(Clone, Copy, Debug)]
@@ -85,6 +89,17 @@ impl Streams {
         let hung = stream.silent.map_or(SimDuration::ZERO, |(since, _)| now.saturating_since(since));
         self.longest_hang = self.longest_hang.max(hung);
         *if is_broken { &mut self.broken } else { &mut self.ended } += 1;
+    }
+
+    /// Returns the metrics of `kubectl exec`, which have no value if no client runs it.
+    pub(crate) fn metrics(&self, model: &Model) -> [Measure; 3] {
+        let has_exec_client = model.clients.iter().any(|client| client.class == ExternalClient::Exec);
+        let if_used = |value: f64| has_exec_client.then_some(value);
+        [
+            measure("exec.failed", if_used(self.failed as f64)),
+            measure("exec.broken", if_used(self.broken as f64)),
+            measure("exec.hang.longest", if_used(self.longest_hang.as_secs_f64())),
+        ]
     }
 }
 

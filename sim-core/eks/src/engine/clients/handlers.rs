@@ -1,4 +1,4 @@
-//! Event handlers.
+//! The event handlers for connections and watches, and for each kind of API client.
 
 pub(crate) mod churn;
 pub(crate) mod connection;

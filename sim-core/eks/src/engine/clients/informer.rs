@@ -11,7 +11,11 @@
 
 use super::backoff::Backoff;
 use crate::ids::ApiServerId;
-use sim_kernel::SimTime;
+use crate::parameters::Parameters;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+const WATCH_TIME: Purpose = Purpose::new("watches/time");
+const BOOKMARK: Purpose = Purpose::new("watches/bookmark");
 
 /// The informers of one client.
 #[derive(Clone, Copy, Debug, Default)]
@@ -89,10 +93,28 @@ impl Informer {
     }
 }
 
+/// Draws the time after which the API server ends a client's watch of this generation.
+pub(crate) fn watch_timeout(parameters: &Parameters, key: RunKey, entity: u64, generation: u32) -> SimDuration {
+    parameters.informer.watch_time.duration(&mut key.draw(WATCH_TIME, entity, u64::from(generation)))
+}
+
+/// Returns the time of the last change or bookmark that a client received before its connection failed.
+pub(crate) fn last_bookmark(
+    parameters: &Parameters,
+    key: RunKey,
+    now: SimTime,
+    entity: u64,
+    silent_since: Option<SimTime>,
+) -> SimTime {
+    let until = silent_since.unwrap_or(now);
+    let fraction = key.draw(BOOKMARK, entity, until.as_nanos()).uniform();
+    let age = parameters.informer.bookmark_period.scaled(fraction);
+    SimTime::ZERO + until.saturating_since(SimTime::ZERO + age)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sim_kernel::SimDuration;
 
     #[test]
     fn informer_lists_first_and_resumes_from_the_last_seen_revision() {

@@ -9,7 +9,7 @@ use crate::engine::clients::workload::{Process, Worker};
 use crate::engine::event::Calendar;
 use crate::engine::kubelet::client::Kubelet;
 use crate::engine::network::vpc::{SiteId, Vpc};
-use crate::engine::network::zones::{Origin, Place};
+use crate::engine::network::zones::{Origin, Place, Zones};
 use crate::engine::settings::runaways;
 use crate::plan::{ExternalClient, Plan, ZoneId};
 use sim_kernel::{Lane, SimDuration};
@@ -51,6 +51,11 @@ impl Clients {
             lanes: Lanes::new(plan, calendar),
             retry_after: SimDuration::ZERO,
         }
+    }
+
+    /// Whether a client's host is in a zone without power.
+    pub(crate) fn is_host_down(&self, zones: &Zones, client: u32) -> bool {
+        matches!(self.externals[client as usize].origin.place, Place::Zone(zone) if !zones.has_power(zone))
     }
 }
 

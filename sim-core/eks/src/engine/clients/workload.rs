@@ -4,10 +4,25 @@
 //! Not modelled: the pods of these programs, and their rescheduling when a node fails.
 
 use super::informer::Informer;
+use crate::api_op::Caller;
 use crate::engine::clients::outage::Outage;
-use crate::ids::NodeId;
-use sim_kernel::SimTime;
+use crate::engine::clients::state::Clients;
+use crate::engine::cluster::ClusterState;
+use crate::ids::{NodeId, WorkloadId};
+use crate::model::Model;
+use crate::parameters::Parameters;
 use sim_kernel::stations::TokenBucket;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+const PACE: Purpose = Purpose::new("workload/pace");
+
+/// The pods that a LIST examines.
+pub(crate) struct ListedPods {
+    /// The number of pods in the response.
+    pub(crate) returned: u64,
+    /// The number of pods that were examined but did not match.
+    pub(crate) skipped: u64,
+}
 
 /// One process of a workload client.
 #[derive(Clone, Debug)]
@@ -89,10 +104,65 @@ pub(crate) fn worker_entity(worker: u32) -> u64 {
     7 << 32 | u64::from(worker)
 }
 
+impl Clients {
+    /// Adds a stopped process of a workload client on a node, with its workers. Returns its index.
+    pub(crate) fn add_process(&mut self, model: &Model, client: u32, node: NodeId) -> u32 {
+        let workload = &model.workloads[client as usize];
+        let (process, worker) = (self.processes.len() as u32, self.workers.len() as u32);
+        let limit = (workload.qps as f64, workload.burst);
+        self.processes.push(Process::new(client, node, 0, worker, limit));
+        self.workers.extend((0..workload.workers).map(|_| Worker::new(process)));
+        if self.processes_on.len() <= node.index() {
+            self.processes_on.resize(node.index() + 1, Vec::new());
+        }
+        self.processes_on[node.index()].push(process);
+        process
+    }
+
+    /// Returns the indices of a process's workers.
+    pub(crate) fn workers_of(&self, model: &Model, process: u32) -> std::ops::Range<u32> {
+        let state = &self.processes[process as usize];
+        state.worker..state.worker + model.workloads[state.client as usize].workers
+    }
+
+    /// Draws a worker's processing time between two requests.
+    pub(crate) fn think_time(&self, parameters: &Parameters, key: RunKey, worker: u32) -> SimDuration {
+        let ordinal = u64::from(self.workers[worker as usize].requests);
+        parameters.workload.pace.duration(&mut key.draw(PACE, u64::from(worker), ordinal))
+    }
+
+    /// Counts the pods that a worker's LIST examines. The watch cache has indexes for nodes and namespaces, but
+    /// compares labels pod by pod.
+    pub(crate) fn listed_pods(&self, model: &Model, cluster: &ClusterState, caller: Caller) -> ListedPods {
+        let Caller::Workload(worker) = caller else { unreachable!("workers list by selection") };
+        let process = &self.processes[self.workers[worker as usize].process as usize];
+        let selection = &model.workloads[process.client as usize].selection;
+        let mut listed = ListedPods { returned: 0, skipped: 0 };
+        let mut examine = |workload: WorkloadId, pods: u64| {
+            let planned = model.deployments.get(workload.index()); // DaemonSets are in kube-system, without labels
+            let is_in_namespace = selection.is_in_namespace(planned.map_or("kube-system", |spec| &spec.namespace));
+            let has_labels =
+                planned.map_or(selection.labels.is_empty(), |spec| selection.has_labels(&spec.control.labels));
+            if is_in_namespace && has_labels {
+                listed.returned += pods;
+            } else if is_in_namespace || selection.own_node {
+                listed.skipped += pods;
+            }
+        };
+        if selection.own_node {
+            let pods = cluster.nodes[process.node.index()].pods().iter();
+            pods.for_each(|pod| examine(cluster.pods[pod.index()].deployment, 1));
+        } else {
+            let workloads = model.deployments.len() + cluster.daemon_sets.len();
+            (0..workloads as u32).map(WorkloadId).for_each(|id| examine(id, cluster.pods.objects_of(id)));
+        }
+        listed
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sim_kernel::SimDuration;
 
     #[test]
     fn a_process_sends_its_burst_and_then_at_its_rate() {

@@ -12,15 +12,14 @@ use crate::cause::Cause;
 use crate::engine::api_server::state::Start;
 use crate::engine::event::steps::CandidateStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::leader_election::candidates::{PHASE, entity};
 use crate::engine::leader_election::lease::CandidateState;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
 use crate::quantity::show_elapsed;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimDuration, SimTime};
+use sim_kernel::{Purpose, SimTime};
 
-const PHASE: Purpose = Purpose::new("leadership/phase");
-const PAUSE: Purpose = Purpose::new("leadership/pause");
 const RESTART: Purpose = Purpose::new("leadership/restart");
 const SYNC: Purpose = Purpose::new("leadership/sync");
 const LISTS: Purpose = Purpose::new("leadership/lists");
@@ -29,7 +28,7 @@ impl World {
     /// Returns a component's active leader and its term, or `None` while the lease is vacant or its holder is still
     /// starting.
     pub(crate) fn leader(&self, component: Component) -> Option<(ApiServerId, u32)> {
-        self.api.leases[component.index()].acting()
+        self.api.leader(component)
     }
 
     /// Starts the candidates that exist at time zero, each at a random phase.
@@ -40,23 +39,14 @@ impl World {
             let renews = period.scaled(self.key.draw(PHASE, entity(component, holder), 0).uniform());
             self.api.leases[component.index()].holder_ran(holder, renews, period);
             for server in self.server_ids() {
-                let next = if server == holder { renews } else { self.standby_ran(component, server, period - renews) };
+                let next = if server == holder {
+                    renews
+                } else {
+                    self.api.start_standby(&self.model.parameters, self.key, component, server, period - renews)
+                };
                 calendar.schedule(SimTime::ZERO + next, Event::Candidate(component, server, 0, CandidateStep::Tries));
             }
         }
-    }
-
-    /// Draws the initial phase of a standby whose holder renewed `renewed` ago, and returns the time until its next
-    /// poll. The interval is length-biased, since time zero is more likely to fall in a long one.
-    fn standby_ran(&mut self, component: Component, server: ApiServerId, renewed: SimDuration) -> SimDuration {
-        let parameters = &self.model.parameters.leader_election;
-        let mut draw = self.key.draw(PHASE, entity(component, server), 0);
-        let phase = draw.uniform();
-        let max_factor = 1.0 + parameters.jitter;
-        let delay = parameters.retry_period.scaled((1.0 + draw.uniform() * (max_factor * max_factor - 1.0)).sqrt());
-        let next = delay.scaled(phase);
-        self.api.leases[component.index()].standby_ran(server, next, delay, renewed);
-        next
     }
 
     /// Handles an event of a candidate. Ignores events of an earlier generation.
@@ -247,7 +237,10 @@ impl World {
         }
         let generation = lease.generation(server);
         calendar.schedule(deadline, Event::Candidate(component, server, generation, CandidateStep::GivesUp));
-        self.holder_polls(now, component, server, calendar);
+        // The retry is due one retry period after the start of the failed attempt, which may be in the past.
+        let (_, last_attempt) = lease.last_try(server);
+        let next = last_attempt + self.model.parameters.leader_election.retry_period;
+        self.candidate_tries_at(next.max(now), component, server, calendar);
     }
 
     fn gives_up(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
@@ -275,20 +268,6 @@ impl World {
         calendar.schedule(now + time, Event::Candidate(component, server, generation, CandidateStep::Restarted));
     }
 
-    /// Releases the leases that an instance holds at a graceful shutdown, for the components that are configured to.
-    pub(crate) fn leases_are_given_back(&mut self, server: ApiServerId) {
-        let parameters = &self.model.parameters.leader_election;
-        for component in Component::ALL {
-            let releases = match component {
-                Component::Scheduler => parameters.scheduler_releases,
-                Component::ControllerManager | Component::CloudControllerManager => parameters.controllers_release,
-            };
-            if releases {
-                self.api.leases[component.index()].release(server);
-            }
-        }
-    }
-
     /// Stops a candidate and abandons its requests. If it was the active leader, the component stops.
     pub(crate) fn candidate_stops(&mut self, now: SimTime, component: Component, server: ApiServerId, cause: Cause) {
         self.make_skipped_tries(now, component);
@@ -306,27 +285,10 @@ impl World {
     fn candidate_pauses(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &self.api.leases[component.index()];
         if lease.state(server) != CandidateState::Down {
-            let delay = self.pause_after_try(component, server, lease.last_try(server).0);
+            let delay =
+                self.api.retry_delay(&self.model.parameters, self.key, component, server, lease.last_try(server).0);
             self.candidate_tries_at(now + delay, component, server, calendar);
         }
-    }
-
-    /// Returns the delay after the response to attempt number `attempt`: the retry period, with jitter for a standby.
-    #[inline]
-    pub(crate) fn pause_after_try(&self, component: Component, server: ApiServerId, attempt: u32) -> SimDuration {
-        let parameters = &self.model.parameters.leader_election;
-        if let CandidateState::Holder { .. } = self.api.leases[component.index()].state(server) {
-            return parameters.retry_period;
-        }
-        let fraction = self.key.draw(PAUSE, entity(component, server), u64::from(attempt)).uniform();
-        parameters.retry_period.scaled(1.0 + parameters.jitter * fraction)
-    }
-
-    /// Schedules a holder's retry one retry period after its failed attempt, or immediately if that time has passed.
-    fn holder_polls(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
-        let (_, last_attempt) = self.api.leases[component.index()].last_try(server);
-        let next = last_attempt + self.model.parameters.leader_election.retry_period;
-        self.candidate_tries_at(next.max(now), component, server, calendar);
     }
 
     pub(crate) fn candidate_tries_at(
@@ -339,8 +301,4 @@ impl World {
         let generation = self.api.leases[component.index()].generation(server);
         calendar.schedule(at, Event::Candidate(component, server, generation, CandidateStep::Tries));
     }
-}
-
-fn entity(component: Component, server: ApiServerId) -> u64 {
-    (component.index() as u64) << 8 | u64::from(server.0)
 }

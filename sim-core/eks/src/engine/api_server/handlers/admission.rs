@@ -9,17 +9,15 @@
 //! Calls to a webhook's pods leave through the API server's network interface in the cluster subnets. That network
 //! delay is part of the webhook's latency.
 
-use crate::api_op::{ApiOp, Outcome, Work};
+use crate::api_op::Outcome;
 use crate::cause::Cause;
 use crate::engine::api_server::webhooks::{Backend, Reply};
 use crate::engine::event::Calendar;
 use crate::engine::event::steps::RequestStep;
 use crate::engine::metrics::timeline::Message;
-use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
-use crate::fault::{Effect, Target};
-use crate::ids::{ApiServerId, PodId, WorkloadId};
-use crate::plan::{WebhookRules, WebhookTrouble};
+use crate::fault::Target;
+use crate::ids::{ApiServerId, PodId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -32,7 +30,7 @@ impl World {
         let mut latency = SimDuration::ZERO;
         let mut is_called = false;
         for webhook in 0..self.model.webhooks.len() {
-            if !self.webhook_matches(webhook, op) {
+            if !self.api.webhooks.matches(&self.model, &self.cluster, webhook, op) {
                 continue;
             }
             is_called = true;
@@ -45,53 +43,13 @@ impl World {
             let request = self.requests.at_mut(slot);
             request.trouble = request.trouble.or(cause); // the client may time out first
             if !self.model.webhooks[webhook].ignores_failure && !self.model.parameters.webhook.ignore_failures {
-                return calendar.schedule(now + latency, self.at_step(slot, RequestStep::NotAdmitted));
+                return calendar.schedule(now + latency, self.requests.step_event(slot, RequestStep::NotAdmitted));
             }
         }
         if is_called {
-            return calendar.schedule(now + latency, self.at_step(slot, RequestStep::Reviewed));
+            return calendar.schedule(now + latency, self.requests.step_event(slot, RequestStep::Reviewed));
         }
         self.ask_etcd(now, slot, calendar);
-    }
-
-    /// Initializes the endpoints and exemptions of each webhook at time zero.
-    pub(crate) fn webhooks_are_listed(&mut self) {
-        self.api.webhooks.set_exempt(self.model.webhook_exemptions());
-        for webhook in &self.model.webhooks {
-            let Some(deployment) = webhook.deployment else { continue };
-            let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
-            for (id, _) in pods.filter(|(_, pod)| pod.deployment.index() == deployment && pod.standing().listed) {
-                self.api.webhooks.lists(deployment, id, true);
-            }
-        }
-    }
-
-    /// Whether any webhook matches a request.
-    #[inline]
-    pub(crate) fn has_webhook_for(&self, op: ApiOp) -> bool {
-        (0..self.model.webhooks.len()).any(|webhook| self.webhook_matches(webhook, op))
-    }
-
-    fn webhook_matches(&self, webhook: usize, op: ApiOp) -> bool {
-        // On a new cluster, a webhook is installed after its pods. Otherwise it would block the pods that nodes need.
-        if self.model.creation.is_some() && self.api.webhooks.awaits_first_pod(webhook) {
-            return false;
-        }
-        match self.creates_pod_of(op) {
-            Some(workload) => self.api.webhooks.intercepts(webhook, workload.index()),
-            None => self.model.webhooks[webhook].rules == WebhookRules::All && op.work() == Work::Write,
-        }
-    }
-
-    /// Returns the workload for which a request creates a pod, if it creates one.
-    pub(crate) fn creates_pod_of(&self, op: ApiOp) -> Option<WorkloadId> {
-        match op {
-            ApiOp::CreatePod(set) | ApiOp::CreateStatefulPod(set) => {
-                Some(self.cluster.replica_sets[set.index()].deployment)
-            }
-            ApiOp::CreateDaemonPod(id, _) | ApiOp::CreateJobPod(id) => Some(id),
-            _ => None,
-        }
     }
 
     fn call_webhook(&self, slot: u32, webhook: usize) -> Reply {
@@ -114,15 +72,7 @@ impl World {
     fn webhook_hears(&self, webhook: usize, server: ApiServerId, pod: PodId) -> bool {
         let pod = &self.cluster.pods[pod.index()];
         let site = pod.node.map(|node| self.origin_of(node).site);
-        pod.standing().serving && site.is_some_and(|site| self.webhook_is_reached(webhook, server, site))
-    }
-
-    /// Whether an API server can reach a webhook's pods on the nodes of a site. That depends on its network interface,
-    /// the links between the zones, and the security group rules.
-    pub(crate) fn webhook_is_reached(&self, webhook: usize, server: ApiServerId, site: SiteId) -> bool {
-        let interface =
-            self.network.interfaces.of(server).filter(|place| self.network_view().can_interface_reach(*place, site));
-        interface.is_some() && self.vpc.admits_webhook(webhook, site)
+        pod.standing().serving && site.is_some_and(|site| self.network_view().can_reach_webhook(webhook, server, site))
     }
 
     fn note_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
@@ -160,10 +110,6 @@ impl World {
 
     /// Updates a webhook's state from its active faults. A hang takes precedence over refusals.
     pub(crate) fn webhook_follows_faults(&mut self, webhook: usize) {
-        let failure = |effect, trouble| Some((trouble, self.faults.find(Target::Webhook(webhook), effect)?.cause));
-        match failure(Effect::Stop, WebhookTrouble::Silent).or(failure(Effect::OUTAGE, WebhookTrouble::Refuses)) {
-            Some((trouble, cause)) => self.api.webhooks.fails(webhook, trouble, cause),
-            None => self.api.webhooks.recovers(webhook),
-        }
+        self.api.webhooks.sync_with_faults(&self.faults, webhook)
     }
 }

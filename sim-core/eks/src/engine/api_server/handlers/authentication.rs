@@ -10,18 +10,13 @@
 //! has a new token, which is never in the cache.
 
 use crate::api_op::{Caller, Outcome};
-use crate::engine::api_server::authentication::Trouble;
-use crate::engine::clients::connections::ConnectionState;
 use crate::engine::event::Calendar;
 use crate::engine::event::steps::RequestStep;
 use crate::engine::world::World;
-use crate::fault::{Effect, Target};
-use crate::ids::{ApiServerId, NodeId};
+use crate::ids::ApiServerId;
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const STS: Purpose = Purpose::new("authentication/sts");
-const TOKEN: Purpose = Purpose::new("authentication/token");
-const MEMORY: Purpose = Purpose::new("authentication/memory");
 
 impl World {
     /// Authenticates a request that has arrived at its API server.
@@ -31,14 +26,14 @@ impl World {
             return self.request_arrives(now, slot, calendar);
         }
         let parameters = &self.model.parameters.authentication;
-        let latency = parameters.sts_latency.duration(&mut self.draw_for(slot, STS));
+        let latency = parameters.sts_latency.duration(&mut self.requests.draw(self.key, slot, STS));
         let review = self.api.sts.ask(latency, parameters.webhook_timeout);
         let refusal = self.credentials_are_refused(now, self.requests.at(slot).caller);
         let cause = refusal.unwrap_or(self.api.sts.cause());
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);
         let step = if review.known && refusal.is_none() { RequestStep::Authenticated } else { RequestStep::Refused };
-        calendar.schedule(now + review.after, self.at_step(slot, step));
+        calendar.schedule(now + review.after, self.requests.step_event(slot, step));
     }
 
     /// Whether an API server can authenticate a caller without calling STS.
@@ -71,7 +66,7 @@ impl World {
         if latency > limit {
             return None;
         }
-        self.remember_caller(arrives + latency, caller, server);
+        self.api.cache_token(&self.model.parameters, self.key, arrives + latency, caller, server);
         Some(latency)
     }
 
@@ -83,16 +78,8 @@ impl World {
     /// Caches a caller that STS has verified, and passes its request on to flow control.
     pub(crate) fn authenticated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        self.remember_caller(now, request.caller, request.server);
+        self.api.cache_token(&self.model.parameters, self.key, now, request.caller, request.server);
         self.request_arrives(now, slot, calendar);
-    }
-
-    fn remember_caller(&mut self, now: SimTime, caller: Caller, server: ApiServerId) {
-        if let Caller::Kubelet(node) = caller {
-            let expires_at = now + self.model.parameters.authentication.cache_ttl;
-            let renewed_at = self.token_renewed(node, now);
-            self.api.token_caches[server.index()].learns(node, renewed_at, expires_at);
-        }
     }
 
     /// Responds with 401 to a caller whose token could not be verified.
@@ -103,36 +90,9 @@ impl World {
         self.respond(now, slot, Outcome::Unauthorized, calendar);
     }
 
-    /// Returns when a kubelet next renews its token. Renewals are periodic, with a random phase for each kubelet.
-    fn token_renewed(&self, node: NodeId, now: SimTime) -> SimTime {
-        let renewal = self.model.parameters.authentication.token_renewal;
-        let phase = renewal.scaled(self.key.draw(TOKEN, u64::from(node.0), 0).uniform());
-        let tokens = (now + phase).as_nanos() / renewal.as_nanos();
-        SimTime::ZERO + renewal * (tokens + 1) - phase
-    }
-
-    /// Fills the token caches with the kubelets that are connected at time zero, each with a random remaining TTL.
-    pub(crate) fn identities_are_known(&mut self) {
-        let ttl = self.model.parameters.authentication.cache_ttl;
-        for node in (0..self.clients.kubelets.len() as u32).map(NodeId) {
-            let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
-            let ConnectionState::Open { server, .. } = connection.state else { continue };
-            let remaining: SimDuration = ttl.scaled(self.key.draw(MEMORY, u64::from(node.0), 0).uniform());
-            let renewed_at = self.token_renewed(node, SimTime::ZERO);
-            self.api.token_caches[server.index()].learns(node, renewed_at, SimTime::ZERO + remaining);
-        }
-    }
-
     /// Updates STS from its active faults. A hang takes precedence over refusals, and refusals over delays, which add
     /// up.
     pub(crate) fn sts_follows_faults(&mut self) {
-        let silent = self.faults.find(Target::Sts, Effect::Stop).map(|fault| (Trouble::Silent, fault.cause));
-        let refuses = self.faults.find(Target::Sts, Effect::OUTAGE).map(|fault| (Trouble::Refuses, fault.cause));
-        let delay = Trouble::Slow(self.faults.delay(Target::Sts));
-        let slow = self.faults.on(Target::Sts).last().map(|fault| (delay, fault.cause));
-        match silent.or(refuses).or(slow) {
-            Some((trouble, cause)) => self.api.sts.fails(trouble, cause),
-            None => self.api.sts.recovers(),
-        }
+        self.api.sts.sync_with_faults(&self.faults)
     }
 }

@@ -4,10 +4,10 @@
 //! Nothing reacts to these requests within milliseconds. So each is counted and takes effect when it is sent, and its
 //! client's next timer starts from when the response would arrive.
 
-use super::resampling::PICK;
 use crate::api_op::{ApiOp, Caller, Outcome, Resource, Work};
-use crate::engine::api_server::fast_path::Resampled;
 use crate::engine::api_server::fast_path::samples::RequestSample;
+use crate::engine::api_server::fast_path::{PICK, Resampled};
+use crate::engine::api_server::flow_control::priority_level;
 use crate::engine::clients::connections::Owner;
 use crate::engine::cluster::Watcher;
 use crate::engine::event::Calendar;
@@ -67,8 +67,8 @@ impl World {
             return None;
         }
         let (connection, identity) = (self.connection_of(caller), self.next_identity(caller));
-        let server = self.connected_server(now, connection, self.level_of(caller, op))?;
-        let sample = self.pick(now, server, op, identity)?;
+        let server = self.connected_server(now, connection, priority_level(&self.model.parameters, caller, op))?;
+        let sample = self.steady_state.pick_sample(self.key, now, server, op, identity)?;
         let resampled = self.authenticate_at_once(now, caller, sample, identity)?;
         let connection = self.connections.at_mut(connection);
         (connection.last_sent, connection.last_read) = (now, now + resampled.latency());
@@ -82,7 +82,7 @@ impl World {
     fn resample_command(&mut self, now: SimTime, client: u32, op: ApiOp) -> Option<Resampled> {
         let caller = Caller::External(client);
         let is_routine = self.is_steady(now) && self.is_routine_request(caller, op);
-        if !is_routine || !self.dials_at_once(now, client, op) || self.is_sampled_time(now) {
+        if !is_routine || !self.dials_at_once(now, client, op) || self.steady_state.is_sampled_time(self.key, now) {
             return None;
         }
         let identity @ (entity, ordinal) = self.next_identity(caller);
@@ -94,7 +94,7 @@ impl World {
     /// Whether a routine command on the plain path should be recorded as a sample.
     pub(crate) fn lacks_command_sample(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         self.dials_at_once(now, client, op)
-            && (self.is_sampled_time(now)
+            && (self.steady_state.is_sampled_time(self.key, now)
                 || self.steady_state.clients[client as usize].samples.count(op.verb().0) < COMMAND_SAMPLES_MIN)
     }
 
@@ -107,7 +107,7 @@ impl World {
         let addresses = self.ask_resolver(now, Owner::External(client), origin);
         let examined = (addresses, self.steady_state.checks);
         if self.steady_state.clients[client as usize].examined != examined {
-            let servers = self.servers_behind(origin, addresses);
+            let servers = self.network_view().servers_behind(origin, addresses);
             let state = &mut self.steady_state.clients[client as usize];
             if (state.examined.0, &state.servers) != (addresses, &servers) {
                 state.samples.clear();
@@ -119,9 +119,10 @@ impl World {
             state.listed_pods = pods;
             state.samples.forget(op.verb().0);
         }
-        let level = self.level_of(Caller::External(client), op);
+        let level = priority_level(&self.model.parameters, Caller::External(client), op);
         let servers = &self.steady_state.clients[client as usize].servers;
-        !servers.is_empty() && servers.iter().all(|server| self.serves_at_once(*server, level))
+        !servers.is_empty()
+            && servers.iter().all(|server| self.steady_state.can_serve_immediately(&self.api, *server, level))
     }
 
     /// Authenticates a request, the last condition for completing it inline. On success, consumes its draw ordinal.
@@ -161,7 +162,7 @@ impl World {
         self.count_served(begun, caller, op, resampled, count);
         if op.work() == Work::Write && op.resource() == Resource::Leases {
             self.book_writes(now, op, count);
-            self.book_lease_fan_out(count);
+            self.steady_state.record_lease_fan_out(&self.model.parameters, &mut self.api, count);
         }
         self.metrics.requests.succeed_at_once(now, (begun, resampled.latency()), op, count);
     }
@@ -173,17 +174,5 @@ impl World {
         self.steady_state.unlogged_writes += count;
         self.etcd.revisions.write(now, op.resource());
         self.etcd.database.write((parameters.object_bytes.revision + op.object_bytes(parameters)) * count);
-    }
-
-    /// Charges the watch fan-out of `count` lease writes. No client resumes a watch of leases, so the watch caches are
-    /// not updated.
-    #[inline(always)]
-    fn book_lease_fan_out(&mut self, count: u64) {
-        for (server, state) in self.api.servers.iter_mut().zip(&self.steady_state.servers) {
-            if server.is_up() {
-                server.cores.wakes(self.model.parameters.api_server.wake_up_cpu * count);
-                server.cores.collects(state.lease_fan_out * count);
-            }
-        }
     }
 }

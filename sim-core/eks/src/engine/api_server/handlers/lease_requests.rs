@@ -7,10 +7,9 @@
 //!
 //! A skipped attempt keeps its own time and its effect on the lease, so a fault finds the timers in their true phase.
 
-use super::resampling::PICK;
 use crate::api_op::{ApiOp, Caller, Outcome};
-use crate::engine::api_server::fast_path::Resampled;
-use crate::engine::api_server::fast_path::skipped_lease_requests::{MadeTries, SkippedTries};
+use crate::engine::api_server::fast_path::skipped_lease_requests::MadeTries;
+use crate::engine::api_server::fast_path::{PICK, Resampled};
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
@@ -78,20 +77,28 @@ impl World {
     ) {
         let latency = self.steady_state.servers[server.index()].samples.mean_latency(op.verb().0);
         let (mut attempts, _) = self.api.leases[component.index()].last_try(server);
-        let mut next = now + latency + self.pause_after_try(component, server, attempts);
-        let end = if self.is_lease_secure(component) { self.end_of_skipping(next) } else { now };
+        let mut next =
+            now + latency + self.api.retry_delay(&self.model.parameters, self.key, component, server, attempts);
+        let end = if self.steady_state.is_lease_secure(&self.model.parameters, &self.api, component) {
+            self.steady_state.end_of_skipping(&self.model, next)
+        } else {
+            now
+        };
         loop {
-            let after = next + latency + self.pause_after_try(component, server, attempts + 1);
-            if after >= end || self.is_sampled_time(next) {
+            let after = next
+                + latency
+                + self.api.retry_delay(&self.model.parameters, self.key, component, server, attempts + 1);
+            if after >= end || self.steady_state.is_sampled_time(self.key, next) {
                 break;
             }
-            self.skipped_tries(component, server).skip(next);
+            self.steady_state.attempts_mut(component, server).skip(next);
             (next, attempts) = (after, attempts + 1);
         }
         let caller = Caller::Component(component, server);
-        if self.skipped_tries(component, server).next().is_some() {
+        if self.steady_state.attempts_mut(component, server).next().is_some() {
             let (sample, generation) = (resampled.sample, self.api.leases[component.index()].generation(server));
-            self.skipped_tries(component, server)
+            self.steady_state
+                .attempts_mut(component, server)
                 .enclose(MadeTries { aim: op, generation, sample, count: 1, latest: now }, next);
             self.steady_state.skips_tries = true;
             self.book_load(caller, op, &sample);
@@ -100,25 +107,6 @@ impl World {
             self.complete(now, caller, op, &resampled);
         }
         self.candidate_tries_at(next, component, server, calendar);
-    }
-
-    /// Whether a lease has a holder whose renewals succeed, and come often enough that no standby can find it expired.
-    fn is_lease_secure(&self, component: Component) -> bool {
-        let timing = &self.model.parameters.leader_election;
-        let longest_interval = timing.retry_period.scaled(1.0 + timing.jitter) + LATENCY_MAX;
-        let is_healthy = |(holder, _): (ApiServerId, u32)| {
-            self.steady_state.servers.get(holder.index()).is_some_and(|state| state.is_healthy)
-        };
-        longest_interval < timing.renew_deadline
-            && longest_interval * 2 < timing.lease_duration
-            && self.leader(component).is_some_and(is_healthy)
-    }
-
-    /// Returns the time before which the attempts from `first` on must have their next event.
-    fn end_of_skipping(&self, first: SimTime) -> SimTime {
-        let window = self.model.window();
-        let end_of_window = SimTime::ZERO + window * (first.as_nanos() / window.as_nanos() + 1);
-        end_of_window.min(self.model.end()).min(self.steady_state.open_until())
     }
 
     /// Applies a component's skipped attempts before it sends another request, since they share one sequence of
@@ -138,12 +126,15 @@ impl World {
             let due = all.filter_map(|(id, state)| Some((state.skipped_tries[component.index()].next()?, id)));
             let Some((at, server)) = due.min().filter(|(at, _)| *at <= now) else { return };
             let (server, caller) = (ApiServerId(server), Caller::Component(component, ApiServerId(server)));
-            let completed =
-                *self.skipped_tries(component, server).made().expect("skipped attempts follow a completed one");
+            let completed = *self
+                .steady_state
+                .attempts_mut(component, server)
+                .made()
+                .expect("skipped attempts follow a completed one");
             if completed.latest < counted_from && counted_from <= at {
                 self.count_made_tries(now, component, server);
             }
-            self.skipped_tries(component, server).make_next();
+            self.steady_state.attempts_mut(component, server).make_next();
             // Each attempt picks its own sample. Reusing one would exaggerate the peaks of the load.
             let (entity, ordinal) = self.identity(caller);
             let samples = &self.steady_state.servers[server.index()].samples;
@@ -160,7 +151,7 @@ impl World {
 
     fn count_made_tries(&mut self, now: SimTime, component: Component, server: ApiServerId) {
         if let Some(MadeTries { aim: op, sample, count, latest, .. }) =
-            self.skipped_tries(component, server).take_made()
+            self.steady_state.attempts_mut(component, server).take_made()
         {
             let resampled = Resampled { sample, authentication: SimDuration::ZERO };
             self.count_successes(now, (latest, Caller::Component(component, server), op), &resampled, count);
@@ -174,11 +165,13 @@ impl World {
             let attempts = &self.steady_state.servers[server.index()].skipped_tries[component.index()];
             let Some(completed) = attempts.made().filter(|_| attempts.next().is_some()) else { return true };
             self.api.leases[component.index()].is_current(server, completed.generation)
-                && self.is_server_healthy(server)
-                && self.leader(component).is_some_and(|(holder, _)| self.is_server_healthy(holder))
+                && self.control_plane_health().is_server_healthy(server)
+                && self
+                    .leader(component)
+                    .is_some_and(|(holder, _)| self.control_plane_health().is_server_healthy(holder))
         };
         let servers = || (0..self.steady_state.servers.len() as u16).map(ApiServerId);
-        self.is_control_plane_healthy(now)
+        self.control_plane_health().is_healthy(now)
             && Component::ALL
                 .into_iter()
                 .all(|component| servers().all(|server_id| would_succeed(component, server_id)))
@@ -193,16 +186,12 @@ impl World {
             for server in (0..self.steady_state.servers.len() as u16).map(ApiServerId) {
                 self.count_made_tries(now, component, server);
                 let generation = self.api.leases[component.index()].generation(server);
-                let attempts = self.skipped_tries(component, server);
+                let attempts = self.steady_state.attempts_mut(component, server);
                 let is_current = attempts.made().is_some_and(|completed| completed.generation == generation);
                 if let Some(next) = attempts.cancel().filter(|_| is_current) {
                     self.candidate_tries_at(next, component, server, calendar);
                 }
             }
         }
-    }
-
-    fn skipped_tries(&mut self, component: Component, server: ApiServerId) -> &mut SkippedTries {
-        &mut self.steady_state.servers[server.index()].skipped_tries[component.index()]
     }
 }

@@ -19,7 +19,7 @@ use crate::engine::event::steps::{Part, ServerStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::parameters_of;
 use crate::engine::world::World;
-use crate::ids::{ApiServerId, Component, RequestRef};
+use crate::ids::{ApiServerId, Component};
 use crate::parameters::Parameters;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
@@ -28,7 +28,6 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const DETECTION: Purpose = Purpose::new("server/detection");
 const LAUNCH: Purpose = Purpose::new("server/launch");
 const RESTART: Purpose = Purpose::new("server/restart");
-const ZONE: Purpose = Purpose::new("server/zone");
 
 impl World {
     /// Handles a lifecycle event of an API server. Ignores events of an earlier generation.
@@ -132,25 +131,16 @@ impl World {
             format!("API server in {name} exits{suffix}")
         });
         let dropped = self.api.servers[server.index()].crash(now, cause);
-        self.drop_all_from_server(dropped);
+        self.requests.drop_all_from_server(dropped);
         self.reset_by_the_machine(now, server, cause, calendar);
         if is_leaving {
-            self.leases_are_given_back(server);
+            self.api.release_leases(&self.model.parameters, server);
             return self.instance_goes(now, server, cause, calendar);
         }
         let generation = self.api.servers[server.index()].life();
         let draw = &mut self.key.draw(RESTART, u64::from(server.0), u64::from(generation));
         let time = self.model.parameters.api_server.restart_time.duration(draw);
         calendar.schedule(now + time, Event::Start(Part::ApiServer(server), generation));
-    }
-
-    /// Ends the server side of each of these requests that still exists.
-    pub(crate) fn drop_all_from_server(&mut self, dropped: Vec<RequestRef>) {
-        for request in dropped {
-            if self.requests.lives(request) {
-                self.drop_from_server(request.slot);
-            }
-        }
     }
 
     /// Stops the control plane components on an instance.
@@ -165,7 +155,7 @@ impl World {
     pub(crate) fn instance_goes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         self.components_end(now, server, cause);
         let dropped = self.api.servers[server.index()].die(now, cause);
-        self.drop_all_from_server(dropped);
+        self.requests.drop_all_from_server(dropped);
         self.api.fleet.set_role(server, Role::Gone);
         self.interface_goes(now, server, cause, calendar);
     }
@@ -202,7 +192,8 @@ impl World {
 
     fn replace_server(&mut self, now: SimTime, server: ApiServerId, kind: Kind, cause: Cause, calendar: &mut Calendar) {
         let old = self.api.servers[server.index()].zone;
-        let zone = if self.zones.has_power(old) { old } else { self.zone_for_launch(server) };
+        let zone =
+            if self.zones.has_power(old) { old } else { self.api.zone_for_launch(&self.zones, self.key, server) };
         let (from, to) = (self.zone_name(old), self.zone_name(zone));
         let recorded = self.metrics.timeline.record(
             now,
@@ -216,21 +207,6 @@ impl World {
             self.api.fleet.replace(server, new);
             self.deregister_target(now, server, calendar);
         }
-    }
-
-    /// Picks a zone that is up and has the fewest API servers. If all zones are down, returns the zone of `server`.
-    pub(crate) fn zone_for_launch(&self, server: ApiServerId) -> ZoneId {
-        let servers_in = |zone: &ZoneId| {
-            let count =
-                |role| self.api.fleet.with(role).filter(|id| self.api.servers[id.index()].zone == *zone).count();
-            count(Role::Serving) + count(Role::Launching)
-        };
-        let healthy_zones = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| self.zones.has_power(*zone));
-        let Some(fewest) = healthy_zones().map(|zone| servers_in(&zone)).min() else {
-            return self.api.servers[server.index()].zone;
-        };
-        let best: Vec<ZoneId> = healthy_zones().filter(|zone| servers_in(zone) == fewest).collect();
-        best[self.key.draw(ZONE, u64::from(server.0), 0).below(best.len() as u64) as usize]
     }
 
     /// Launches an API server instance, and extends every per-server table. Returns `None` if the run has used up its

@@ -9,13 +9,11 @@
 //!
 //! Each DNS update publishes the health status at that moment. Resolvers follow within the record's TTL.
 
-use crate::engine::api_server::server::LinkState;
-use crate::engine::etcd::raft::View;
+use crate::engine::api_server::health::{CheckResponse, ControlPlaneHealth, check_entity};
 use crate::engine::event::steps::{NlbStep, TargetStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::network::dns::{Addressed, Addresses};
 use crate::engine::network::vpc::DnsView;
-use crate::engine::network::zones::Place;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
 use crate::plan::ZoneId;
@@ -26,23 +24,23 @@ const ADDRESS_CHECK: Purpose = Purpose::new("nlb/address-check");
 const PUBLICATION: Purpose = Purpose::new("nlb/publication");
 const ROUTING: Purpose = Purpose::new("nlb/routing");
 const CHECK_PHASE: Purpose = Purpose::new("nlb/check-phase");
-const CHECK_WAY: Purpose = Purpose::new("nlb/check-way");
 const REGISTRATION: Purpose = Purpose::new("nlb/registration");
 const DEREGISTRATION: Purpose = Purpose::new("nlb/deregistration");
-const CHECK_ETCD: Purpose = Purpose::new("nlb/check-etcd");
-
-/// A target's response to a health check.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Answer {
-    Passes,
-    Refuses,
-    /// The target does not respond.
-    Silent,
-    /// `/readyz` is blocked on etcd.
-    Waits,
-}
 
 impl World {
+    /// Returns the view that decides whether API servers and etcd members are healthy.
+    #[inline]
+    pub(crate) fn control_plane_health(&self) -> ControlPlaneHealth<'_> {
+        ControlPlaneHealth {
+            model: &self.model,
+            key: self.key,
+            zones: &self.zones,
+            api: &self.api,
+            etcd: &self.etcd,
+            faults: &self.faults,
+        }
+    }
+
     /// Starts all health checks at time zero, each at a random phase.
     pub(crate) fn checks_run(&mut self, calendar: &mut Calendar) {
         for node in self.api.nlb.zones().collect::<Vec<_>>() {
@@ -204,10 +202,11 @@ impl World {
             TargetStep::CheckEnds => {
                 let timeout = self.model.parameters.nlb.health_check_timeout;
                 let begun = SimTime::ZERO + now.saturating_since(SimTime::ZERO + timeout);
-                let is_late = self.check_is_late(begun, node, server);
+                let is_late = self.control_plane_health().is_check_too_slow(begun, node, server);
                 // The target may have recovered during the check: the SYN and the etcd call of `/readyz` are both
                 // retried.
-                let passed = !is_late && self.answer(now, node, server) == Answer::Passes;
+                let passed =
+                    !is_late && self.control_plane_health().check_response(now, node, server) == CheckResponse::Passes;
                 self.check_ends(now, server, node, number, passed, calendar);
             }
         }
@@ -221,61 +220,14 @@ impl World {
         if !from_end {
             calendar.schedule(now + interval, Event::Target(server, node, round, TargetStep::CheckBegins));
         }
-        let duration = match self.answer(now, node, server) {
-            _ if self.check_is_late(now, node, server) => timeout,
-            Answer::Passes => return self.check_ends(now, server, node, round, true, calendar),
-            Answer::Refuses => return self.check_ends(now, server, node, round, false, calendar),
-            Answer::Silent => timeout,
-            Answer::Waits => etcd_timeout,
+        let duration = match self.control_plane_health().check_response(now, node, server) {
+            _ if self.control_plane_health().is_check_too_slow(now, node, server) => timeout,
+            CheckResponse::Passes => return self.check_ends(now, server, node, round, true, calendar),
+            CheckResponse::Refuses => return self.check_ends(now, server, node, round, false, calendar),
+            CheckResponse::NoResponse => timeout,
+            CheckResponse::BlockedOnEtcd => etcd_timeout,
         };
         calendar.schedule(now + duration, Event::Target(server, node, round, TargetStep::CheckEnds));
-    }
-
-    /// Whether latency and packet loss between a node and its target make a check that starts at `begun` time out.
-    fn check_is_late(&self, begun: SimTime, node: ZoneId, server: ApiServerId) -> bool {
-        if !self.zones.is_impaired() {
-            return false;
-        }
-        let to = self.api.servers[server.index()].zone;
-        let legs = [(Place::Zone(node), to)];
-        let draw = &mut self.key.draw(CHECK_WAY, check_entity(node, server), begun.as_nanos());
-        let handshakes = self.handshake_over(&legs, self.zones.mean(node, to), draw);
-        let request = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
-        let response = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
-        handshakes + request + response > self.model.parameters.nlb.health_check_timeout
-    }
-
-    /// Returns a target's response to a health check from a node at `now`.
-    fn answer(&self, now: SimTime, node: ZoneId, server: ApiServerId) -> Answer {
-        let process = &self.api.servers[server.index()];
-        if process.is_silent() || !self.zones.reaches(node, process.zone) {
-            return Answer::Silent;
-        }
-        let checks_readyz = self.model.parameters.nlb.check_readyz;
-        match (process.listens(), checks_readyz && !process.is_ready()) {
-            (false, _) | (true, true) => Answer::Refuses,
-            (true, false) if checks_readyz && !self.etcd_answers(now, server) => Answer::Waits,
-            _ => Answer::Passes,
-        }
-    }
-
-    /// Returns the number of etcd members that are up.
-    pub(crate) fn living_members(&self) -> usize {
-        self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member)).count()
-    }
-
-    /// Whether the etcd check of an API server's `/readyz` succeeds.
-    fn etcd_answers(&self, now: SimTime, server: ApiServerId) -> bool {
-        let process = &self.api.servers[server.index()];
-        let draw = &mut self.key.draw(CHECK_ETCD, u64::from(server.0), now.as_nanos());
-        let Some(member) = process.choose_member(now, draw) else { return false };
-        let passes = process.links[member.index()].state == LinkState::Ready;
-        if self.etcd.has_journal() {
-            return passes && self.etcd.raft.is_up(member);
-        }
-        let alive = self.living_members();
-        let has_leader = matches!(self.etcd.raft.view(member), View::Leads | View::Follows(_));
-        passes && has_leader && 2 * alive > self.etcd.raft.ids().count()
     }
 
     fn check_ends(
@@ -356,9 +308,4 @@ fn balancers(answer: Addresses) -> impl Iterator<Item = ZoneId> {
         Addressed::Balancer(zone) => Some(zone),
         Addressed::Interface(_) => None,
     })
-}
-
-/// Returns the entity of the draws for a node's checks of a target.
-fn check_entity(node: ZoneId, server: ApiServerId) -> u64 {
-    u64::from(server.0) << 8 | u64::from(node.0)
 }

@@ -11,8 +11,8 @@
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::api_server::requests::{Passage, Request, Standing};
-use crate::engine::clients::connections::NONE;
 use crate::engine::clients::connections::{ConnectionState, Owner};
+use crate::engine::clients::dial::delay_over;
 use crate::engine::event::steps::{ConnectionStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{Involved, Message};
@@ -24,7 +24,6 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
 
 const WAY_THERE: Purpose = Purpose::new("request/way-there");
-const GOAWAY: Purpose = Purpose::new("request/goaway");
 const WAY_BACK: Purpose = Purpose::new("request/way-back");
 const REPEATED: Purpose = Purpose::new("request/way-back-repeated");
 
@@ -39,7 +38,7 @@ impl World {
         let body_bytes = self.etcd.bytes_written(&self.model.parameters, caller, op);
         let request = self.requests.at_mut(slot);
         (request.cause, request.body_bytes) = (cause, body_bytes);
-        self.put_on_connection(slot, connection);
+        self.requests.attach(&mut self.connections, slot, connection);
         if !self.etcd.is_runaway(caller) {
             self.metrics.requests.begins(now, op);
         }
@@ -80,8 +79,8 @@ impl World {
             RequestStep::Committed(attempt) => return self.request_committed(now, slot, attempt, calendar),
             _ => {}
         }
-        if !self.server_lives_on(slot) {
-            return self.drop_from_server(slot); // its API server has failed
+        if !self.api.is_same_process(&self.requests, slot) {
+            return self.requests.drop_from_server(slot); // its API server has failed
         }
         let current = self.requests.at(slot).etcd_try;
         match step {
@@ -101,16 +100,6 @@ impl World {
             RequestStep::EtcdFailed(attempt) if attempt == current => self.etcd_failed(now, slot, calendar),
             _ => {}
         }
-    }
-
-    /// The draws of a request for one purpose.
-    pub(crate) fn draw_for(&self, slot: u32, purpose: Purpose) -> Draw {
-        let request = self.requests.at(slot);
-        self.key.draw(purpose, request.entity, request.ordinal)
-    }
-
-    pub(crate) fn at_step(&self, slot: u32, step: RequestStep) -> Event {
-        Event::Request(self.requests.life(slot), step)
     }
 
     /// Sends a request on its open connection. If the path drops all packets, the request stays with its client.
@@ -134,8 +123,8 @@ impl World {
         (request.passage, request.standing) = (Passage::Sent, Standing::Arriving);
         request.server = server;
         request.server_life = self.api.servers[server.index()].life();
-        let delay = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
-        calendar.schedule(now + delay, self.at_step(slot, RequestStep::Arrives));
+        let delay = self.way(caller, origin, through, server, &mut self.requests.draw(self.key, slot, WAY_THERE));
+        calendar.schedule(now + delay, self.requests.step_event(slot, RequestStep::Arrives));
     }
 
     /// Records a send on a request's connection. Returns whether the load balancer had dropped the flow as idle.
@@ -161,7 +150,7 @@ impl World {
     ) {
         let (caller, connection) = (self.requests.at(slot).caller, self.requests.at(slot).connection);
         let origin = self.connections.at(connection).origin;
-        let delay = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
+        let delay = self.way(caller, origin, through, server, &mut self.requests.draw(self.key, slot, WAY_THERE));
         self.metrics.timeline.record(now, Weight::Step, None, EventKind::NlbIdle, (), || {
             "the control plane's NLB resets a connection after its idle timeout".to_owned()
         });
@@ -182,7 +171,7 @@ impl World {
             return self.model.parameters.network.loopback.duration(draw);
         }
         let legs = self.network_view().legs(origin, through, server);
-        let delay = self.over(&legs, through, draw);
+        let delay = delay_over(&self.model.parameters, &self.zones, &legs, through, draw);
         self.zones.impaired(delay, &legs, draw)
     }
 
@@ -202,11 +191,12 @@ impl World {
         let connection = self.connections.at(request.connection);
         let ConnectionState::Open { through, silent, .. } = connection.state else { return };
         if silent.is_some() {
-            return self.hold_answer(now, slot);
+            return self.requests.hold_response(&mut self.connections, now, slot);
         }
         request.passage = Passage::AnswerSent;
-        let delay = self.way(caller, connection.origin, through, server, &mut self.draw_for(slot, WAY_BACK));
-        calendar.schedule(now + delay, self.at_step(slot, RequestStep::Answered));
+        let delay =
+            self.way(caller, connection.origin, through, server, &mut self.requests.draw(self.key, slot, WAY_BACK));
+        calendar.schedule(now + delay, self.requests.step_event(slot, RequestStep::Answered));
     }
 
     /// Returns the network delay of a request's response, or `None` unless its client is waiting on a working
@@ -215,15 +205,7 @@ impl World {
         let Request { caller, server, connection, .. } = *Some(self.requests.at(slot)).filter(|it| it.is_awaited())?;
         let connection = self.connections.at(connection);
         let ConnectionState::Open { through, silent: None, .. } = connection.state else { return None };
-        Some(self.way(caller, connection.origin, through, server, &mut self.draw_for(slot, WAY_BACK)))
-    }
-
-    /// Holds a response whose path drops all packets. TCP retransmits it until it gets through or the connection
-    /// closes.
-    fn hold_answer(&mut self, now: SimTime, slot: u32) {
-        let request = self.requests.at_mut(slot);
-        request.passage = Passage::AnswerHeld;
-        self.connections.at_mut(request.connection).unheard.get_or_insert(now);
+        Some(self.way(caller, connection.origin, through, server, &mut self.requests.draw(self.key, slot, WAY_BACK)))
     }
 
     /// Delivers a held response whose retransmission at `at` gets through.
@@ -238,8 +220,8 @@ impl World {
         let request = self.requests.at_mut(slot);
         request.passage = Passage::AnswerSent;
         let (caller, server) = (request.caller, request.server);
-        let delay = self.way(caller, origin, through, server, &mut self.draw_for(slot, REPEATED));
-        calendar.schedule(at + delay, self.at_step(slot, RequestStep::Answered));
+        let delay = self.way(caller, origin, through, server, &mut self.requests.draw(self.key, slot, REPEATED));
+        calendar.schedule(at + delay, self.requests.step_event(slot, RequestStep::Answered));
     }
 
     pub(crate) fn answer_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
@@ -251,20 +233,16 @@ impl World {
             return; // the client has stopped waiting
         }
         if silent {
-            return self.hold_answer(now, slot); // the path failed while the response was in flight
+            // The path failed while the response was in flight.
+            return self.requests.hold_response(&mut self.connections, now, slot);
         }
         connection.last_read = now;
-        let (connection_slot, has_goaway) = (request.connection, self.server_goes_away(slot));
+        let (connection_slot, has_goaway) =
+            (request.connection, self.requests.gets_goaway(&self.model.parameters, self.key, slot));
         self.finish(now, slot, outcome, calendar);
         if has_goaway {
             self.goes_away(now, connection_slot, calendar);
         }
-    }
-
-    /// Whether the API server sends a GOAWAY with its response.
-    pub(crate) fn server_goes_away(&self, slot: u32) -> bool {
-        let chance = self.model.parameters.connection.goaway_chance;
-        chance > 0.0 && self.draw_for(slot, GOAWAY).chance(chance)
     }
 
     /// Times a request out at its client. The API server knows the deadline, and cancels the request too.
@@ -284,7 +262,7 @@ impl World {
 
     /// Removes a request from its connection, and records its outcome in the metrics.
     pub(crate) fn end_for_client(&mut self, now: SimTime, slot: u32, outcome: Outcome) -> (Caller, ApiOp, Cause) {
-        self.take_off_connection(slot);
+        self.requests.detach(&mut self.connections, slot);
         let request = self.requests.at_mut(slot);
         request.passage = Passage::Over;
         let (caller, op, begun, cause) = (request.caller, request.aim, request.begun, request.cause);
@@ -294,7 +272,7 @@ impl World {
         if outcome.is_error() {
             self.count_api_failure(now, slot, outcome, trouble);
             if self.steady_state.is_sampled(self.requests.life(slot)) {
-                self.distrust_samples(now);
+                self.steady_state.invalidate_samples(now);
             }
         }
         self.requests.free_if_over(slot);
@@ -321,48 +299,16 @@ impl World {
 
     /// Whether a request's API server process is still the one that it was sent to.
     pub(crate) fn server_lives_on(&self, slot: u32) -> bool {
-        let request = self.requests.at(slot);
-        self.api.servers[request.server.index()].life() == request.server_life
+        self.api.is_same_process(&self.requests, slot)
     }
 
     /// Ends the server side of a request without a response.
     pub(crate) fn drop_from_server(&mut self, slot: u32) {
-        self.requests.at_mut(slot).standing = Standing::Outside;
-        self.requests.free_if_over(slot);
-    }
-
-    fn put_on_connection(&mut self, slot: u32, connection: u32) {
-        let entry = self.connections.at_mut(connection);
-        let before = std::mem::replace(&mut entry.last, slot);
-        if before == NONE {
-            entry.first = slot;
-        } else {
-            self.requests.at_mut(before).next = slot;
-        }
-        self.requests.at_mut(slot).previous = before;
-    }
-
-    fn take_off_connection(&mut self, slot: u32) {
-        let request = self.requests.at(slot);
-        let (connection, previous, next) = (request.connection, request.previous, request.next);
-        match previous {
-            NONE => self.connections.at_mut(connection).first = next,
-            before => self.requests.at_mut(before).next = next,
-        }
-        match next {
-            NONE => self.connections.at_mut(connection).last = previous,
-            after => self.requests.at_mut(after).previous = previous,
-        }
+        self.requests.drop_from_server(slot)
     }
 
     /// Returns the slots of the requests on a connection, oldest first.
     pub(crate) fn requests_on(&self, connection: u32) -> Vec<u32> {
-        let mut slots = Vec::new();
-        let mut slot = self.connections.at(connection).first;
-        while slot != NONE {
-            slots.push(slot);
-            slot = self.requests.at(slot).next;
-        }
-        slots
+        self.requests.on_connection(&self.connections, connection)
     }
 }

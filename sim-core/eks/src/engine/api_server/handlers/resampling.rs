@@ -12,8 +12,8 @@
 
 use crate::api_op::{ApiOp, Caller, Level, Resource, Work};
 use crate::engine::api_server::fast_path::Resampled;
-use crate::engine::api_server::fast_path::samples::{EtcdRead, RequestSample, RequestSamples};
-use crate::engine::api_server::flow_control::{Seat, Width};
+use crate::engine::api_server::fast_path::samples::{EtcdRead, RequestSample};
+use crate::engine::api_server::flow_control::{Seat, Width, priority_level};
 use crate::engine::api_server::requests::{Passage, Request};
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::clients::connections::NONE;
@@ -21,13 +21,8 @@ use crate::engine::event::steps::RequestStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
-use crate::objects::steady_state::{
-    CACHED_SAMPLES_MIN, IN_FLIGHT_MAX, LATENCY_MAX, LISTED_PODS_MAX, SAMPLES_MIN, SERVICE_MAX, SLICE,
-};
-use sim_kernel::{Purpose, SimDuration, SimTime};
-
-const SLICES: Purpose = Purpose::new("resampling/slices");
-pub(crate) const PICK: Purpose = Purpose::new("request/sample");
+use crate::objects::steady_state::{IN_FLIGHT_MAX, LATENCY_MAX, LISTED_PODS_MAX, SERVICE_MAX};
+use sim_kernel::{SimDuration, SimTime};
 
 impl World {
     /// Puts a new request on the fast path if it is eligible. Returns whether it did.
@@ -44,12 +39,15 @@ impl World {
             }
             return false;
         }
-        let Some(server) = self.connected_server(now, connection, self.level_of(caller, op)) else { return false };
-        let Some(sample) = self.pick(now, server, op, (entity, ordinal)) else {
+        let Some(server) = self.connected_server(now, connection, priority_level(&self.model.parameters, caller, op))
+        else {
+            return false;
+        };
+        let Some(sample) = self.steady_state.pick_sample(self.key, now, server, op, (entity, ordinal)) else {
             self.steady_state.mark_sampled(reference);
             return false;
         };
-        if self.server_goes_away(slot) {
+        if self.requests.gets_goaway(&self.model.parameters, self.key, slot) {
             return false;
         }
         let (arrives, to) = (now + sample.outbound, (caller, sample.server));
@@ -65,34 +63,6 @@ impl World {
         let due = if has_prompt_watchers(op) { served } else { served + sample.inbound };
         calendar.schedule(due, Event::Resampled(reference));
         true
-    }
-
-    /// Picks a sample for a request with the request's own draw. Returns `None` if the request should become a sample.
-    #[inline]
-    pub(crate) fn pick(
-        &mut self,
-        now: SimTime,
-        server: ApiServerId,
-        op: ApiOp,
-        (entity, ordinal): (u64, u64),
-    ) -> Option<RequestSample> {
-        if self.is_sampled_time(now) {
-            return None;
-        }
-        let samples = &self.steady_state.servers[server.index()].samples;
-        let min_samples = if op.work() == Work::Cached { CACHED_SAMPLES_MIN } else { SAMPLES_MIN };
-        samples.pick(op.verb().0, min_samples, &mut self.key.draw(PICK, entity, ordinal)).copied()
-    }
-
-    /// Whether all requests that begin at this time take the plain path, to become samples.
-    #[inline]
-    pub(crate) fn is_sampled_time(&mut self, at: SimTime) -> bool {
-        let slice = at.as_nanos() / SLICE.as_nanos();
-        let (_, rank) = match self.steady_state.slice {
-            Some(cached) if cached.0 == slice => cached,
-            _ => *self.steady_state.slice.insert((slice, self.key.draw(SLICES, 0, slice).uniform())),
-        };
-        rank < self.steady_state.sampled_share()
     }
 
     /// Whether a request is of a frequent kind, is about one small object or a few, and cannot be refused.
@@ -111,7 +81,10 @@ impl World {
             ApiOp::CreatePod(_) => self.model.objects.resource_quotas.is_empty(),
             _ => false,
         };
-        is_listed && (op.work() != Work::Write || !self.etcd.database.is_nearly_full() && !self.has_webhook_for(op))
+        is_listed
+            && (op.work() != Work::Write
+                || !self.etcd.database.is_nearly_full()
+                    && !self.api.webhooks.any_matches(&self.model, &self.cluster, op))
     }
 
     /// Returns the API server of a long-lived connection, if a request on it would be served immediately.
@@ -119,7 +92,7 @@ impl World {
     pub(crate) fn connected_server(&mut self, now: SimTime, slot: u32, level: Level) -> Option<ApiServerId> {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { server, silent: None, .. } = connection.state else { return None };
-        if connection.is_forgotten || !self.serves_at_once(server, level) {
+        if connection.is_forgotten || !self.steady_state.can_serve_immediately(&self.api, server, level) {
             return None;
         }
         let next = |request: &u32| Some(self.requests.at(*request).next).filter(|next| *next != NONE);
@@ -155,7 +128,9 @@ impl World {
         }
         self.requests.at_mut(slot).passage = Passage::AnswerSent;
         match has_prompt_watchers(op) {
-            true => calendar.schedule(now + resampled.sample.inbound, self.at_step(slot, RequestStep::Answered)),
+            true => {
+                calendar.schedule(now + resampled.sample.inbound, self.requests.step_event(slot, RequestStep::Answered))
+            }
             false => self.answer_arrives(now, slot, calendar),
         }
     }
@@ -165,14 +140,17 @@ impl World {
     fn could_still_succeed(&self, now: SimTime, slot: u32) -> bool {
         let Request { server, connection, .. } = *self.requests.at(slot);
         let is_silent = matches!(self.connections.at(connection).state, ConnectionState::Open { silent: Some(_), .. });
-        !is_silent && self.server_lives_on(slot) && self.is_control_plane_healthy(now) && self.is_server_healthy(server)
+        !is_silent
+            && self.api.is_same_process(&self.requests, slot)
+            && self.control_plane_health().is_healthy(now)
+            && self.control_plane_health().is_server_healthy(server)
     }
 
     /// Records the seats and the CPU time that the plain path would have used.
     #[inline(always)]
     pub(crate) fn book_load(&mut self, caller: Caller, op: ApiOp, sample: &RequestSample) {
         self.steady_state.requests += 1;
-        let level = self.level_of(caller, op);
+        let level = priority_level(&self.model.parameters, caller, op);
         let server = &mut self.api.servers[sample.server.index()];
         server.flow_control.book(level, sample.service * u64::from(sample.seats));
         server.cores.wakes(self.model.parameters.api_server.wake_up_cpu);
@@ -199,7 +177,7 @@ impl World {
         count: u64,
     ) {
         let Resampled { sample, authentication } = resampled;
-        let (level, arrived) = (self.level_of(caller, op), begun + sample.outbound);
+        let (level, arrived) = (priority_level(&self.model.parameters, caller, op), begun + sample.outbound);
         self.metrics.flow.seated_at_once(arrived, level, count);
         self.metrics.api_causes.add_cpu(arrived, self.kind_of(caller), op.class(), sample.cpu * count);
         let served = arrived + *authentication + sample.service;
@@ -230,7 +208,7 @@ impl World {
         // A consistent LIST may also wait for its watch cache.
         let is_list = op.work() == Work::List;
         if service > SERVICE_MAX && !is_list || seat.waited > SimDuration::ZERO {
-            return self.distrust_samples(now);
+            return self.steady_state.invalidate_samples(now);
         }
         let Some(inbound) = self.way_back(slot).filter(|_| !self.steady_state.is_closed(now)) else { return };
         let is_write = op.work() == Work::Write;
@@ -242,33 +220,17 @@ impl World {
             in_etcd: now.saturating_since(at_member),
             inbound,
             first_read: self.steady_state.first_read(slot),
-            cpu: self.cpu_time(slot),
-            handshake_cpu: matches!(caller, Caller::External(_)).then(|| self.handshake_cpu(connection)),
+            cpu: self.request_costs().cpu_time(slot),
+            handshake_cpu: matches!(caller, Caller::External(_))
+                .then(|| self.connections.handshake_cpu(&self.model.parameters, self.key, connection)),
             etcd_cpu: self.etcd.machines.cpu_of(member, leader, self.etcd_pace(slot), is_write),
         };
         self.steady_state.samples_taken += 1;
-        let Some(samples) = self.samples_of(caller, server) else { return };
+        let Some(samples) = self.steady_state.samples_mut(caller, server) else { return };
         match (is_list || seat.width == Width::ONE) && sample.latency() <= LATENCY_MAX {
             true => samples.add(op.verb().0, sample),
             false => samples.forget(op.verb().0),
         }
-    }
-
-    /// Returns the samples for a caller's requests, or `None` if they no longer reach this API server.
-    fn samples_of(&mut self, caller: Caller, server: ApiServerId) -> Option<&mut RequestSamples> {
-        let Caller::External(client) = caller else {
-            return self.steady_state.servers.get_mut(server.index()).map(|state| &mut state.samples);
-        };
-        let state = &mut self.steady_state.clients[client as usize];
-        state.servers.contains(&server).then_some(&mut state.samples)
-    }
-
-    /// Closes the fast path and clears its samples, because a sampled request failed, queued or was slow although all
-    /// checks passed.
-    #[cold]
-    pub(crate) fn distrust_samples(&mut self, now: SimTime) {
-        self.steady_state.close(now);
-        self.steady_state.forget_samples();
     }
 }
 

@@ -4,7 +4,7 @@
 //! Scaling: evaluate CPU, seats and node count -> too small, or too large for long -> rolling update to another size
 //! ```
 
-use crate::engine::api_server::fleet::{Kind, Reason, Role};
+use crate::engine::api_server::fleet::{Kind, Reason};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::step_for;
 use crate::engine::world::World;
@@ -28,7 +28,7 @@ impl World {
     #[cold]
     pub(crate) fn scaling_looks(&mut self, now: SimTime, calendar: &mut Calendar) {
         calendar.schedule(now + self.model.parameters.scaling.period, Event::Scaling);
-        let used = self.share_in_use();
+        let used = self.api.utilization(&self.model.parameters);
         let kind = self.api.fleet.kind();
         if self.api.fleet.roll().is_some() || kind.tier != Tier::Standard {
             return;
@@ -46,23 +46,5 @@ impl World {
                 )
             });
         self.roll_begins(now, Reason::Scaling, Kind { step, ..kind }, cause, calendar);
-    }
-
-    /// Returns the higher of the CPU utilization since the last evaluation and the current seat utilization.
-    fn share_in_use(&mut self) -> f64 {
-        let period = self.model.parameters.scaling.period.as_secs_f64();
-        let serving: Vec<usize> = self.api.fleet.with(Role::Serving).map(|server| server.index()).collect();
-        let (mut cpu, mut cores, mut in_flight, mut seats) = (0.0, 0.0, 0.0, 0.0);
-        for server in serving {
-            let process = &mut self.api.servers[server];
-            cpu += process.cpu_since_asked().as_secs_f64();
-            cores += process.cores.count() as f64;
-            in_flight += process.flow_control.inside() as f64;
-            seats += process.seats as f64;
-        }
-        if cores == 0.0 {
-            return 0.0;
-        }
-        (cpu / (cores * period)).max(in_flight / seats)
     }
 }

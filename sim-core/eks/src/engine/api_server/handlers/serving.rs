@@ -6,30 +6,43 @@
 //!               '------- the client's or the server's timeout expires: the request is canceled
 //! ```
 
-use crate::api_op::{ApiOp, Call, Caller, Level, Outcome, Resource, Verb, Work};
+use crate::api_op::{ApiOp, Level, Outcome, Verb, Work};
 use crate::engine::api_server::cores::Job;
-use crate::engine::api_server::flow_control::FlowControl;
-use crate::engine::api_server::flow_control::{Admission, Listed, Seat, Width};
+use crate::engine::api_server::flow_control::{Admission, Seat, priority_level};
+use crate::engine::api_server::memory::watch_cache_memory;
+use crate::engine::api_server::request_costs::RequestCosts;
 use crate::engine::api_server::requests::{Request, Standing};
+use crate::engine::api_server::watchers::kubelet_watch_server;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{ApiServerId, Component, NodeId, RequestRef};
+use crate::ids::{ApiServerId, RequestRef};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimDuration, SimTime};
-
-const CPU: Purpose = Purpose::new("request/cpu");
-const FLOW: Purpose = Purpose::new("flow-control/flow");
+use sim_kernel::{SimDuration, SimTime};
 
 impl World {
+    /// Returns the view that computes the costs of requests.
+    #[inline]
+    pub(crate) fn request_costs(&self) -> RequestCosts<'_> {
+        RequestCosts {
+            model: &self.model,
+            key: self.key,
+            requests: &self.requests,
+            api: &self.api,
+            etcd: &self.etcd,
+            clients: &self.clients,
+            cluster: &self.cluster,
+        }
+    }
+
     /// Passes an authenticated request to API Priority and Fairness.
     pub(crate) fn request_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if !self.requests.at(slot).is_awaited() {
-            return self.drop_from_server(slot); // the client has already timed out
+            return self.requests.drop_from_server(slot); // the client has already timed out
         }
         let reference = self.requests.life(slot);
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
-        let level = self.level_of(caller, op);
-        let (flow, width) = (self.flow_of(slot), self.width_of(slot, level));
+        let level = priority_level(&self.model.parameters, caller, op);
+        let (flow, width) = (self.request_costs().flow_hash(slot), self.request_costs().width(slot, level));
         let timeouts = self.clients.lanes.patience(caller, op);
         if !timeouts.is_clients {
             calendar.schedule_in_lane(timeouts.lane, Event::ServerDeadline(reference));
@@ -43,91 +56,6 @@ impl World {
             Admission::Rejected => self.reject(now, slot, level, calendar),
         }
         self.seats_change(now, server, calendar);
-    }
-
-    /// Returns the priority level of a request.
-    #[inline]
-    pub(crate) fn level_of(&self, caller: Caller, op: ApiOp) -> Level {
-        match op.flow_schema(caller).level() {
-            level if self.model.parameters.flow_control.enabled || level == Level::Exempt => level,
-            _ if op.work() == Work::Write => FlowControl::WRITES,
-            _ => FlowControl::READS,
-        }
-    }
-
-    /// Returns the hash of a request's flow: its flow schema, and its user or namespace.
-    fn flow_of(&self, slot: u32) -> u64 {
-        let Request { caller, aim: op, .. } = *self.requests.at(slot);
-        let schema = op.flow_schema(caller);
-        let distinguisher = if schema.is_by_namespace() { self.namespace_of(op) } else { op.user(caller).number() };
-        self.key.draw(FLOW, schema as u64, distinguisher).next_u64()
-    }
-
-    fn width_of(&self, slot: u32, level: Level) -> Width {
-        let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
-        let parameters = &self.model.parameters;
-        let max_seats = self.api.servers[server.index()].flow_control.widest(level);
-        match op.work() {
-            _ if !parameters.flow_control.enabled => Width::ONE,
-            Work::QuorumRead | Work::Stream => Width::ONE,
-            Work::Cached if op.verb_kind() != Verb::List => Width::ONE,
-            Work::List | Work::Cached => {
-                let flow_control = &parameters.flow_control;
-                let by_bytes = flow_control.list_seats_by_bytes.holds(self.api.fleet.at(server).kind.minor, 34);
-                let objects = match op {
-                    ApiOp::Workload(Call::List, _) => self.cluster.pod_objects(), // regardless of its selector
-                    _ => self.answer_objects(caller, op),
-                };
-                let bytes = objects * op.object_bytes(parameters);
-                Width::of_list(Listed { objects, bytes, streamed: true, by_bytes }, max_seats, flow_control)
-            }
-            Work::Write => Width::of_write(self.audience(op.resource(), server), max_seats, &parameters.flow_control),
-        }
-    }
-
-    /// Returns the number of watchers of a resource on an API server, as APF counts them: the components that lead
-    /// there, kube-proxies and workload clients. Kubelets' watches of their own pods are indexed by node, and do not
-    /// count.
-    pub(crate) fn audience(&self, resource: Resource, server: ApiServerId) -> u64 {
-        let watching: &[Component] = match resource {
-            Resource::Pods => &[Component::ControllerManager, Component::Scheduler],
-            Resource::Nodes => &Component::ALL,
-            Resource::Leases | Resource::Workloads | Resource::EndpointSlices => &[Component::ControllerManager],
-            Resource::Applied => &[],
-        };
-        let leads_here = |component: &&Component| self.leader(**component).is_some_and(|(leader, _)| leader == server);
-        let components = watching.iter().filter(leads_here).count() as u64;
-        let audience = &self.api.audiences[server.index()];
-        match resource {
-            Resource::Pods => components + u64::from(audience.workloads),
-            Resource::EndpointSlices => components + u64::from(audience.kubelets),
-            _ => components,
-        }
-    }
-
-    /// Returns the index of the namespace that a controller's request acts on.
-    fn namespace_of(&self, op: ApiOp) -> u64 {
-        let deployment = match op {
-            ApiOp::DeletePod(pod, _)
-            | ApiOp::EvictPod(pod)
-            | ApiOp::DeleteReplica(pod, _)
-            | ApiOp::DeleteStatefulPod(pod, _)
-            | ApiOp::ForceDeletePod(pod)
-            | ApiOp::NominatePod(pod)
-            | ApiOp::BindPod(pod, _)
-            | ApiOp::BindToMicroVm(pod, _) => self.cluster.pods[pod.index()].deployment,
-            ApiOp::CreatePod(set)
-            | ApiOp::CreateStatefulPod(set)
-            | ApiOp::ReportReplicaSet(set)
-            | ApiOp::ReportStatefulSet(set)
-            | ApiOp::ScaleReplicaSet(set, _) => self.cluster.replica_sets[set.index()].deployment,
-            ApiOp::CreateReplicaSet(deployment, _)
-            | ApiOp::ReportDeployment(deployment)
-            | ApiOp::CreateJobPod(deployment)
-            | ApiOp::ReportJob(deployment) => deployment,
-            _ => return u64::MAX, // cluster-scoped, or not owned by a workload
-        };
-        self.api.namespaces.get(deployment.index()).map_or(u64::MAX, |first| u64::from(*first))
     }
 
     /// Rejects a request with 429 and `Retry-After`.
@@ -167,7 +95,7 @@ impl World {
         let Request { standing, server, server_life, .. } = *self.requests.at(slot);
         let process = &mut self.api.servers[server.index()];
         if process.life() != server_life {
-            return self.drop_from_server(slot);
+            return self.requests.drop_from_server(slot);
         }
         match standing {
             Standing::Outside | Standing::Arriving | Standing::Cancelled(_) => return,
@@ -194,7 +122,7 @@ impl World {
         }
         self.takes_memory(now, slot, calendar);
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
-        let cpu = self.cpu_time(slot);
+        let cpu = self.request_costs().cpu_time(slot);
         if !self.etcd.is_runaway(caller) {
             self.metrics.api_causes.add_cpu(now, self.kind_of(caller), op.class(), cpu);
         }
@@ -216,13 +144,13 @@ impl World {
     /// Allocates memory for the response to a LIST, and schedules an OOM kill if it does not fit.
     fn takes_memory(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
-        if op.verb_kind() != Verb::List || self.is_streamed(op, server) {
+        if op.verb_kind() != Verb::List || self.request_costs().is_streamed(op, server) {
             return;
         }
         let parameters = &self.model.parameters;
-        let response_bytes = self.answer_objects(caller, op) * op.object_bytes(parameters);
+        let response_bytes = self.request_costs().response_objects(caller, op) * op.object_bytes(parameters);
         let bytes = (response_bytes as f64 * parameters.api_server.list_memory_factor) as u64;
-        let cache = self.cache_memory();
+        let cache = watch_cache_memory(&self.model.parameters, &self.cluster);
         self.requests.at_mut(slot).memory = bytes;
         if !self.api.servers[server.index()].memory.takes(bytes, cache) {
             let after_this_instant = now + SimDuration::from_nanos(1); // after all other events at `now`
@@ -230,23 +158,9 @@ impl World {
         }
     }
 
-    /// Whether an informer gets its initial objects as a stream (WatchList) instead of a LIST response.
-    fn is_streamed(&self, op: ApiOp, server: ApiServerId) -> bool {
-        let client = match op {
-            ApiOp::ListWatched(node) => {
-                let group = self.cluster.groups.get(self.cluster.nodes[node.index()].group.index());
-                // Fargate kubelets match the API server
-                group.map_or(self.api.fleet.at(server).kind.minor, |group| group.kubelet)
-            }
-            ApiOp::FillInformers(..) => self.api.fleet.at(server).kind.minor,
-            _ => return false,
-        };
-        self.model.parameters.informer.streams.holds(client, 35)
-    }
-
     /// Returns the memory that an API server's watch cache uses, in bytes.
     pub(crate) fn cache_memory(&self) -> u64 {
-        (self.cached_bytes() as f64 * self.model.parameters.api_server.cache_memory_factor) as u64
+        watch_cache_memory(&self.model.parameters, &self.cluster)
     }
 
     /// Rejects a seated request with 429. The caller dispatches the requests that get its seats.
@@ -258,12 +172,6 @@ impl World {
             self.leave_seats(now, slot, seat, calendar);
         }
         self.respond(now, slot, Outcome::TooManyRequests, calendar);
-    }
-
-    /// Returns the total size of the objects in a watch cache, in bytes.
-    fn cached_bytes(&self) -> u64 {
-        let (bytes, nodes) = (&self.model.parameters.object_bytes, u64::from(self.cluster.node_count()));
-        self.cluster.pod_objects() * bytes.pod + nodes * (bytes.node + bytes.lease)
     }
 
     /// OOM-kills an API server's process.
@@ -299,12 +207,12 @@ impl World {
         let parameters = &parameters.api_server;
         let (per_watcher, batch, wake_up) =
             (parameters.watch_event_cpu, parameters.watch_batch_cpu, parameters.wake_up_cpu);
-        let kubelet_server = self.tells_kubelet(op);
+        let kubelet_server = kubelet_watch_server(&self.cluster, &self.clients, op);
         for server in self.server_ids() {
             if !self.api.servers[server.index()].is_up() {
                 continue;
             }
-            let watchers = self.audience(op.resource(), server) + u64::from(kubelet_server == Some(server));
+            let watchers = self.api.watcher_count(op.resource(), server) + u64::from(kubelet_server == Some(server));
             let process = &mut self.api.servers[server.index()];
             process.watch_cache.changes(now, op.resource());
             let cpu = decoding + per_watcher * watchers;
@@ -316,43 +224,6 @@ impl World {
                 self.run_job(now, server, Job::FanOut, cpu, calendar);
             }
         }
-    }
-
-    /// Returns one API server's CPU time in [`World::fan_out`] for the write of a lease.
-    pub(crate) fn lease_fan_out(&self, server: ApiServerId) -> SimDuration {
-        let (parameters, renewal) = (&self.model.parameters, ApiOp::RenewLease(NodeId(0)));
-        let watchers = self.audience(Resource::Leases, server);
-        renewal.caching_cpu(renewal.object_bytes(parameters), parameters)
-            + parameters.api_server.watch_event_cpu * watchers
-    }
-
-    /// Returns the API server that sends a change to the kubelet of the affected node or pod. APF does not count this
-    /// watcher.
-    fn tells_kubelet(&self, op: ApiOp) -> Option<ApiServerId> {
-        let node = match op {
-            ApiOp::ReportPodStarted(pod)
-            | ApiOp::ReportPodReady(pod)
-            | ApiOp::ReportPodUnready(pod)
-            | ApiOp::ReportPodFinished(pod)
-            | ApiOp::MarkPodNotReady(pod, _)
-            | ApiOp::DeletePod(pod, _)
-            | ApiOp::DeleteReplica(pod, _)
-            | ApiOp::EvictPod(pod)
-            | ApiOp::DeleteAnyPod(pod)
-            | ApiOp::DeleteFinishedPod(pod)
-            | ApiOp::ForceDeletePod(pod)
-            | ApiOp::RemovePod(pod) => self.cluster.pods[pod.index()].node,
-            ApiOp::BindPod(_, node)
-            | ApiOp::BindToMicroVm(_, node)
-            | ApiOp::ReportStatus(node)
-            | ApiOp::MarkNotReady(node)
-            | ApiOp::RemoveTaints(node)
-            | ApiOp::TaintNoExecute(node)
-            | ApiOp::CordonNode(node)
-            | ApiOp::UncordonNode(node) => Some(node),
-            _ => None,
-        };
-        self.clients.kubelets.get(node?.index())?.informer.server()
     }
 
     /// Starts the queued requests that have got seats, and sets the borrowing timer if requests are still queued.
@@ -467,39 +338,9 @@ impl World {
         }
     }
 
-    pub(crate) fn cpu_time(&self, slot: u32) -> SimDuration {
-        let Request { aim: op, caller, server, .. } = *self.requests.at(slot);
-        let (objects, parameters) = (self.answer_objects(caller, op), &self.model.parameters);
-        let bytes =
-            if self.etcd.is_runaway(caller) { self.requests.at(slot).body_bytes } else { op.object_bytes(parameters) };
-        let draw = &mut self.draw_for(slot, CPU);
-        if self.is_streamed(op, server) {
-            return op.cpu_uncompressed(caller, (objects, bytes), parameters, draw);
-        }
-        let mut cpu = op.cpu(caller, (objects, bytes), parameters, draw);
-        if let Some(bytes) = self.listed_by_etcd(slot) {
-            cpu += SimDuration::from_secs_f64(bytes as f64 * 1e-6 / parameters.api_server.cache_mb_per_s);
-        }
-        match op {
-            ApiOp::Workload(Call::List, _) => {
-                cpu + parameters.api_server.list_skip_cpu * self.pods_listed(caller).skipped
-            }
-            _ => cpu,
-        }
-    }
-
     /// Returns the bytes that etcd reads for a consistent LIST, unless the watch cache serves such LISTs.
     pub(crate) fn listed_by_etcd(&self, slot: u32) -> Option<u64> {
-        let Request { aim: op, caller, .. } = *self.requests.at(slot);
-        if self.model.parameters.api_server.lists_from_cache || op.work() != Work::List {
-            return None;
-        }
-        let objects = if matches!(op, ApiOp::Workload(..)) {
-            self.cluster.pod_objects()
-        } else {
-            self.answer_objects(caller, op)
-        };
-        Some(objects * op.object_bytes(&self.model.parameters))
+        self.request_costs().etcd_list_bytes(slot)
     }
 
     /// Finishes a seated request: passes its seats on and sends the response.

@@ -1,24 +1,16 @@
 //! Whether the control plane is so healthy and lightly loaded that a routine request can only succeed, and quickly.
 //!
 //! The default is no. An event that [`leaves_control_plane_alone`] does not list forces a new check, and a fault that
-//! [`acts_through_state`] does not list closes the fast path while it is active. The fast path itself is in
-//! `resampling.rs`.
+//! `health.rs` does not list closes the fast path while it is active. The fast path itself is in `resampling.rs`.
 
-use crate::api_op::Level;
 use crate::collection::is_api_latency;
 use crate::engine::api_server::fast_path::EtcdLayout;
-use crate::engine::api_server::server::LinkState;
+use crate::engine::api_server::health::spares_requests;
 use crate::engine::event::steps::{CandidateStep, EtcdStep, StorageStep, TargetStep};
 use crate::engine::event::{Calendar, Event};
-use crate::engine::faults::state::ActiveFault;
-use crate::engine::network::dns::Addresses;
-use crate::engine::network::zones::Origin;
 use crate::engine::world::World;
-use crate::fault::{Action, Effect, Target};
-use crate::ids::{ApiServerId, MemberId};
-use crate::objects::steady_state::{
-    LATENCY_MAX, SEATS_FREE_MIN, SEATS_USED_MAX, SLOW_STEPS_MAX, STEP_MAX, TIMEOUT_MIN, UTILIZATION_MAX,
-};
+use crate::fault::Action;
+use crate::objects::steady_state::{LATENCY_MAX, SLOW_STEPS_MAX, STEP_MAX, TIMEOUT_MIN};
 use crate::parameters::Parameters;
 use crate::plan::Change;
 use sim_kernel::{Law, SimTime};
@@ -89,12 +81,13 @@ impl World {
         self.steady_state.begin_check(now);
         self.steady_state.servers.resize_with(self.api.servers.len(), Default::default);
         let is_periodic = self.steady_state.is_load_outdated(now);
-        let is_light = !is_periodic || self.measure_load(now);
-        if !is_light || !self.is_control_plane_healthy(now) {
+        let is_light = !is_periodic || self.steady_state.measure_load(&self.api, &self.etcd, now);
+        if !is_light || !self.control_plane_health().is_healthy(now) {
             return self.steady_state.close(now);
         }
         for server in self.server_ids() {
-            let (is_healthy, lease_fan_out) = (self.is_server_healthy(server), self.lease_fan_out(server));
+            let is_healthy = self.control_plane_health().is_server_healthy(server);
+            let lease_fan_out = self.api.lease_fan_out_cpu(&self.model.parameters, server);
             let server_state = &mut self.steady_state.servers[server.index()];
             // Only a periodic check detects a recovery, so that its time does not depend on which events come in
             // between.
@@ -103,84 +96,10 @@ impl World {
                 (server_state.is_healthy, server_state.lease_fan_out) = (is_healthy, lease_fan_out);
             }
         }
-        let zone = |member| self.is_member_healthy(member).then(|| self.etcd.zone_of(member));
+        let zone = |member| self.control_plane_health().is_member_healthy(member).then(|| self.etcd.zone_of(member));
         let members = self.etcd.raft.ids().map(zone).collect();
         let routes = if self.etcd.is_load_balanced() { self.etcd.routes.clone() } else { Vec::new() };
         self.steady_state.set_etcd(EtcdLayout { leader: self.etcd.raft.leader(), members, routes });
-    }
-
-    /// Measures the load since the last measurement, including that of the fast path. Returns whether it is light.
-    fn measure_load(&mut self, now: SimTime) -> bool {
-        let state = &mut self.steady_state;
-        let seconds = now.saturating_since(std::mem::replace(&mut state.measured_at, now)).as_secs_f64();
-        let mut is_light = true;
-        for (server, server_state) in self.api.servers.iter().zip(&mut state.servers) {
-            let cpu = server.cores.busy_time();
-            let used = cpu.as_secs_f64() - std::mem::replace(&mut server_state.cpu, cpu).as_secs_f64();
-            is_light &= used <= UTILIZATION_MAX * seconds * server.cores.count() as f64;
-            for level in Level::ALL {
-                let (seats, demand) = (server.flow_control.seats(level), server.flow_control.seats_wanted(level));
-                let used = demand - std::mem::replace(&mut server_state.seats[level.index()], demand);
-                server_state.is_busy[level.index()] = used > SEATS_USED_MAX * seconds * seats as f64;
-            }
-        }
-        state.etcd_cpu.resize(self.etcd.raft.ids().count(), 0.0);
-        for ((cpu, cores), before) in self.etcd.machines.wanted().zip(&mut state.etcd_cpu) {
-            is_light &= cpu - std::mem::replace(before, cpu) <= UTILIZATION_MAX * seconds * cores;
-        }
-        is_light
-    }
-
-    /// Whether no fault or etcd problem affects all API servers.
-    pub(crate) fn is_control_plane_healthy(&self, now: SimTime) -> bool {
-        self.faults.active().all(acts_through_state)
-            && self.etcd.repairing.is_none()
-            && self.etcd.raft.is_settled(now + STEP_MAX)
-    }
-
-    /// Whether an API server is ready, and every etcd member that it may call answers.
-    pub(crate) fn is_server_healthy(&self, id: ApiServerId) -> bool {
-        let server = &self.api.servers[id.index()];
-        let state = |member: MemberId| server.links[member.index()].state;
-        let is_called = |member: &MemberId| self.etcd.has_link(id, *member) && state(*member) != LinkState::Broken;
-        let mut called = self.etcd.raft.ids().filter(is_called).peekable();
-        server.is_ready()
-            && !server.is_silent()
-            && server.watch_cache.is_filled()
-            && called.peek().is_some()
-            && called.all(|member| {
-                state(member) == LinkState::Ready
-                    && self.is_member_healthy(member)
-                    && self.zones.reaches(server.zone, self.etcd.zone_of(member))
-            })
-    }
-
-    fn is_member_healthy(&self, member: MemberId) -> bool {
-        self.etcd.raft.serves(member) && self.etcd.raft.is_in_step(member)
-    }
-
-    /// Whether a request of a level would get a seat and a core of a healthy API server at once.
-    #[inline]
-    pub(crate) fn serves_at_once(&self, id: ApiServerId, level: Level) -> bool {
-        let server = &self.api.servers[id.index()];
-        let server_state = self.steady_state.servers.get(id.index());
-        server_state.is_some_and(|server_state| server_state.is_healthy && !server_state.is_busy[level.index()])
-            && server.flow_control.has_free_seats(level, SEATS_FREE_MIN)
-            && server.cores.has_idle_core()
-    }
-
-    /// Returns the API servers that a dial to these addresses may reach, or an empty list if any such dial could fail.
-    pub(crate) fn servers_behind(&self, origin: Origin, addresses: Addresses) -> Vec<ApiServerId> {
-        let mut servers = Vec::new();
-        for address in addresses.iter() {
-            let targets = self.network_view().targets(address);
-            let is_reached = |server: &ApiServerId| self.network_view().is_path_up(origin, address, *server);
-            if !self.vpc.admits(origin.site, address) || targets.is_empty() || !targets.iter().all(is_reached) {
-                return Vec::new();
-            }
-            servers.extend(targets);
-        }
-        servers
     }
 }
 
@@ -235,37 +154,6 @@ fn leaves_control_plane_alone(event: &Event) -> bool {
             | Volume(..)
             | Memory(..)
     )
-}
-
-/// Whether a fault is known to affect API requests either not at all, or only through state that is checked: stopped
-/// processes, blocked paths and unresponsive connections.
-fn acts_through_state(fault: &ActiveFault) -> bool {
-    use Effect::*;
-    let is_checked = match fault.target {
-        Target::Zone(_) => {
-            matches!(fault.effect, Stop | Partition | PartitionFromZones | ShiftEndpoint | ShiftCluster | OutOfService)
-        }
-        Target::ApiServer(_) | Target::EtcdMembers(_) | Target::NatGateways(_) | Target::Interfaces(_) => {
-            fault.effect == Stop
-        }
-        Target::Nodes(_) | Target::Kubelets(_) => {
-            matches!(fault.effect, Stop | Restart | Terminate { .. } | Reclaim | Partition)
-        }
-        _ => false,
-    };
-    is_checked || spares_requests(&fault.target, &fault.effect)
-}
-
-/// Whether a fault is known to neither fail nor delay an API request.
-fn spares_requests(target: &Target, effect: &Effect) -> bool {
-    match (target, effect) {
-        (_, Effect::RevokeCredentials { .. }) => false,
-        (_, Effect::ImpairBorder { latency, loss }) => latency.as_constant() == Some(0.0) && *loss == 0.0,
-        (Target::Pods(_) | Target::Volumes(_) | Target::Workload(_) | Target::Dependency(_), _)
-        | (Target::ClusterDns | Target::LoadBalancerController | Target::HealthChecks, _)
-        | (Target::Launches(_) | Target::VcpuQuota { .. } | Target::Registries | Target::Ebs(_), _) => true,
-        _ => false,
-    }
 }
 
 /// Whether an objective is about a metric that the fast path estimates, and so may understate. The error of a latency is a

@@ -9,20 +9,21 @@
 //! version until their node group is updated. Kubelets may be up to three minor versions older than the API servers.
 
 use crate::cause::Cause;
-use crate::control_plane_placement::CONTROL_PLANE_ZONES;
 use crate::engine::api_server::fleet::{Kind, Reason, Role, Roll};
+use crate::engine::cluster::ClusterState;
 use crate::engine::ec2::auto_scaling_group::NodeGroup;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::step_for;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
-use crate::plan::{Support, ZoneId};
+use crate::model::Model;
+use crate::parameters::Parameters;
+use crate::plan::Support;
 use crate::quantity::Tier;
 use crate::quantity::{GIGABYTE, show_elapsed};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimDuration, SimTime};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
-const TIME: Purpose = Purpose::new("control-plane/roll-time");
 const FORCED: Purpose = Purpose::new("control-plane/forced-upgrade");
 
 /// Minor versions by which a kubelet may be older than the API servers; two for kubelets before 1.25.
@@ -38,15 +39,11 @@ impl World {
         let (version, parameters) = (self.model.cluster.version, &self.model.parameters);
         let from = Support::forced_from(version, parameters.control_plane.extended_support);
         let Some(days) = from.map(|from| from.days_since(parameters.cost.date)) else { return };
-        let at = i128::from(days) * 86_400_000_000_000 + i128::from(self.forced_upgrade_delay(0).as_nanos());
+        let at = i128::from(days) * 86_400_000_000_000
+            + i128::from(forced_upgrade_delay(&self.model.parameters, self.key, 0).as_nanos());
         if let Some(at) = u64::try_from(at).ok().map(SimTime::from_nanos).filter(|at| *at < self.model.end()) {
             calendar.schedule(at, Event::SupportEnded(0));
         }
-    }
-
-    fn forced_upgrade_delay(&self, attempt: u32) -> SimDuration {
-        let distribution = &self.model.parameters.control_plane.forced_upgrade_delay;
-        distribution.duration(&mut self.key.draw(FORCED, u64::from(attempt), 0))
     }
 
     /// Runs the forced upgrade, unless the cluster has already been upgraded. Retries later if the update is rejected.
@@ -62,7 +59,7 @@ impl World {
             old.minor, kind.minor
         );
         if !self.update_begins(now, Reason::Upgrade, kind, text, calendar) {
-            let retry_at = now + self.forced_upgrade_delay(attempt + 1);
+            let retry_at = now + forced_upgrade_delay(&self.model.parameters, self.key, attempt + 1);
             calendar.schedule(retry_at, Event::SupportEnded(attempt + 1));
         }
     }
@@ -70,7 +67,7 @@ impl World {
     /// Starts an upgrade of the control plane to the next minor version, unless the version skew forbids it.
     pub(crate) fn upgrade_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         let kind = Kind { minor: self.api.fleet.kind().minor + 1, ..self.api.fleet.kind() };
-        if let Some((group, kubelet)) = self.too_old_for(kind.minor) {
+        if let Some((group, kubelet)) = group_blocking_upgrade(&self.model, &self.cluster, kind.minor) {
             let (subject, name) = (u64::from(self.api.fleet.rolls()) + 1, &self.model.cluster.node_groups[group].name);
             let text = || {
                 format!(
@@ -111,19 +108,9 @@ impl World {
         self.update_begins(now, Reason::Tier, kind, text, calendar);
     }
 
-    /// Returns the index and minor version of a managed node group whose kubelets would be too old for API servers at
-    /// `minor`.
-    fn too_old_for(&self, minor: u32) -> Option<(usize, u32)> {
-        let groups = self.cluster.groups.iter().zip(&self.model.cluster.node_groups);
-        let is_too_old = |group: &NodeGroup| group.has() > 0 && group.kubelet + allowed_skew(group.kubelet) < minor;
-        let at = { groups }.position(|(group, planned)| planned.managed && is_too_old(group))?;
-        Some((at, self.cluster.groups[at].kubelet))
-    }
-
     /// Returns the number of minor versions by which the oldest kubelet lags the API servers.
     pub(crate) fn versions_behind(&self) -> u32 {
-        let groups = self.cluster.groups.iter().filter(|group| group.has() > 0);
-        groups.map(|group| self.api.fleet.kind().minor - group.kubelet).max().unwrap_or(0)
+        self.api.fleet.kubelet_version_skew(&self.cluster)
     }
 
     /// Starts an update, unless EKS rejects it. Returns whether it has started.
@@ -170,14 +157,7 @@ impl World {
 
     /// Draws the planned duration of the next rolling update.
     pub(crate) fn roll_time(&self, reason: Reason) -> SimDuration {
-        let control_plane = &self.model.parameters.control_plane;
-        let distribution = match reason {
-            Reason::Upgrade => &control_plane.upgrade_time,
-            Reason::Tier => &control_plane.tier_time,
-            Reason::Scaling => &self.model.parameters.scaling.delay,
-            Reason::Access => &self.model.parameters.endpoint.update_time,
-        };
-        distribution.duration(&mut self.key.draw(TIME, u64::from(self.api.fleet.rolls()), 0))
+        self.api.fleet.update_duration(&self.model.parameters, self.key, reason)
     }
 
     /// Starts a rolling update by launching all new instances.
@@ -189,14 +169,14 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        let duration = self.roll_time(reason);
+        let duration = self.api.fleet.update_duration(&self.model.parameters, self.key, reason);
         let old: Vec<ApiServerId> =
             self.api.fleet.with(Role::Serving).chain(self.api.fleet.with(Role::Launching)).collect();
         let count = match kind.tier == self.api.fleet.kind().tier {
             true => self.api.fleet.wanted(),
             false => self.parameters_of(kind).api_server.count as usize,
         };
-        let zones = self.zones_like(&old, count);
+        let zones = self.api.zones_for_update(&self.zones, &old, count);
         let new: Vec<ApiServerId> =
             zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, calendar)).collect();
         if new.len() < count {
@@ -218,22 +198,6 @@ impl World {
         let next = roll.next_removal();
         let generation = self.api.fleet.begin_roll(roll, desired);
         calendar.schedule(next, Event::Roll(generation));
-    }
-
-    /// Returns the zones for `count` new instances: those of the old ones, except that a zone that is down is replaced.
-    fn zones_like(&self, old: &[ApiServerId], count: usize) -> Vec<ZoneId> {
-        let mut zones: Vec<ZoneId> = Vec::new();
-        for index in 0..count {
-            let predecessor = old.get(index).copied();
-            let no_change_reason = predecessor
-                .map(|server| self.api.servers[server.index()].zone)
-                .filter(|zone| self.zones.has_power(*zone));
-            let servers_in = |zone: &ZoneId| zones.iter().filter(|taken| *taken == zone).count();
-            let healthy_zones = (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| self.zones.has_power(*zone));
-            let fewest = healthy_zones.min_by_key(|zone| (servers_in(zone), zone.0));
-            zones.push(no_change_reason.or(fewest).unwrap_or(ZoneId(0)));
-        }
-        zones
     }
 
     /// Advances the rolling update: removes the next old instance, completes, rolls back or waits. Ignores stale
@@ -294,7 +258,7 @@ impl World {
         if roll.reason == Reason::Upgrade {
             self.pools_follow_upgrade(now, cause, calendar);
         }
-        let skew = self.versions_behind();
+        let skew = self.api.fleet.kubelet_version_skew(&self.cluster);
         if roll.reason == Reason::Upgrade && skew > 0 {
             let note =
                 || format!("nodes stay on Kubernetes 1.{} until their node groups are updated", roll.kind.minor - skew);
@@ -321,7 +285,7 @@ impl World {
         for server in failed {
             self.instance_goes(now, server, cause, calendar);
         }
-        let zones = self.zones_like(&roll.old[..roll.removed], roll.removed);
+        let zones = self.api.zones_for_update(&self.zones, &roll.old[..roll.removed], roll.removed);
         let kind = self.api.fleet.kind();
         let new = zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, calendar)).collect();
         let rollback = Roll { kind, began: now, old: serving, new, removed: 0, returning: false, cause, ..roll };
@@ -332,4 +296,19 @@ impl World {
         let subject = u64::from(self.api.fleet.rolls());
         self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text).or(cause)
     }
+}
+
+/// Draws the delay before an attempt at a forced upgrade.
+fn forced_upgrade_delay(parameters: &Parameters, key: RunKey, attempt: u32) -> SimDuration {
+    let distribution = &parameters.control_plane.forced_upgrade_delay;
+    distribution.duration(&mut key.draw(FORCED, u64::from(attempt), 0))
+}
+
+/// Returns the index and minor version of a managed node group whose kubelets would be too old for API servers at
+/// `minor`.
+fn group_blocking_upgrade(model: &Model, cluster: &ClusterState, minor: u32) -> Option<(usize, u32)> {
+    let groups = cluster.groups.iter().zip(&model.cluster.node_groups);
+    let is_too_old = |group: &NodeGroup| group.has() > 0 && group.kubelet + allowed_skew(group.kubelet) < minor;
+    let at = { groups }.position(|(group, planned)| planned.managed && is_too_old(group))?;
+    Some((at, cluster.groups[at].kubelet))
 }

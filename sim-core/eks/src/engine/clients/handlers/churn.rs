@@ -12,7 +12,8 @@ use crate::engine::cluster::pod::Object;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::PodId;
-use sim_kernel::{Purpose, SimDuration, SimTime};
+use crate::model::Model;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
 const TURN: Purpose = Purpose::new("churn/turn");
 const VICTIM: Purpose = Purpose::new("churn/victim");
@@ -28,21 +29,13 @@ impl World {
                 self.clients.submitter.connection =
                     self.open_from_start(Owner::Submitter, self.origin_of_submitter(), calendar);
             }
-            calendar.schedule(self.turn_of_churn(0), Event::Churn(0));
+            calendar.schedule(deletion_time(&self.model, self.key, 0), Event::Churn(0));
         }
-    }
-
-    /// Returns the time of deletion `number`, which is uniformly random within its interval.
-    fn turn_of_churn(&self, number: u32) -> SimTime {
-        let interval = SimDuration::from_secs_f64(2.0 / self.model.churn);
-        SimTime::ZERO
-            + interval * u64::from(number)
-            + interval.scaled(self.key.draw(TURN, u64::from(number), 0).uniform())
     }
 
     /// Deletes a random running pod, and schedules the next deletion.
     pub(crate) fn churn(&mut self, now: SimTime, number: u32, calendar: &mut Calendar) {
-        calendar.schedule(self.turn_of_churn(number + 1).max(now), Event::Churn(number + 1));
+        calendar.schedule(deletion_time(&self.model, self.key, number + 1).max(now), Event::Churn(number + 1));
         let pods = self.cluster.pods.len() as u64;
         let mut draw = self.key.draw(VICTIM, u64::from(number), 0);
         let picks = (0..DRAWS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
@@ -54,4 +47,10 @@ impl World {
             self.call(now, Caller::Churn(number), ApiOp::DeleteAnyPod(pod), None, calendar);
         }
     }
+}
+
+/// Returns the time of deletion `number`, which is uniformly random within its interval.
+fn deletion_time(model: &Model, key: RunKey, number: u32) -> SimTime {
+    let interval = SimDuration::from_secs_f64(2.0 / model.churn);
+    SimTime::ZERO + interval * u64::from(number) + interval.scaled(key.draw(TURN, u64::from(number), 0).uniform())
 }

@@ -14,29 +14,21 @@ use crate::engine::api_server::cores::Job;
 use crate::engine::api_server::server::ApiServer;
 use crate::engine::clients::connections::NONE;
 use crate::engine::clients::connections::{ConnectionState, Far, Owner};
+use crate::engine::clients::dial::{ENDPOINT_PART, GOAWAY_PART, RESET_PART, entity_of, next_syn, resolver_index};
 use crate::engine::event::steps::ConnectionStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Message;
 use crate::engine::network::dns::{Address, Addressed, Addresses};
 use crate::engine::network::vpc::SiteId;
-use crate::engine::network::zones::{Leg, Origin, Place};
+use crate::engine::network::zones::{Origin, Place};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component, ConnectionRef};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
+use sim_kernel::{Draw, Purpose, SimTime};
 
-const DIAL: Purpose = Purpose::new("connection/dial");
 const TARGET: Purpose = Purpose::new("connection/target");
 const FIRST: Purpose = Purpose::new("connection/first");
-/// The sub-stream of a dial's draws for the server's GOAWAY.
-const GOAWAY_PART: u64 = 127;
-/// The sub-stream for a reset.
-const RESET_PART: u64 = 125;
-/// The sub-stream for the choice of an endpoint of the `kubernetes` Service.
-const ENDPOINT_PART: u64 = 124;
-/// The sub-stream for the server's CPU time in the TLS handshake.
-const HANDSHAKE_PART: u64 = 126;
 
 impl World {
     /// Returns the connection for a caller's next request. An external client gets a new one each time.
@@ -63,24 +55,15 @@ impl World {
     pub(crate) fn open_from_start(&mut self, owner: Owner, origin: Origin, calendar: &mut Calendar) -> u32 {
         let slot = self.connections.add(owner, origin);
         let mut draw = self.key.draw(FIRST, entity_of(owner), 0);
-        let addresses = self.addresses_for(owner, origin);
+        let addresses = self.network_view().published_addresses(owner, origin);
         let Some(through) = (!addresses.is_empty()).then(|| addresses.nth(draw.below(addresses.len()))).flatten()
         else {
             return slot;
         };
-        let Far::Answers(server) = self.behind(origin, through, &mut draw) else { return slot };
+        let Far::Answers(server) = self.network_view().peer_behind(origin, through, &mut draw) else { return slot };
         let reference = self.connections.open(slot, through, server, (0, 0));
         self.watch_for_silence(SimTime::ZERO, reference, calendar);
         slot
-    }
-
-    /// Returns the published addresses that a client dials: pods use the `kubernetes` Service, and all others the
-    /// endpoint's DNS name.
-    fn addresses_for(&self, owner: Owner, origin: Origin) -> Addresses {
-        match owner {
-            Owner::Workload(_) => self.network.interfaces.endpoints(),
-            _ => self.network.dns.published(self.vpc.view(origin.site)),
-        }
     }
 
     /// Opens the loopback connection of a component on an API server instance.
@@ -99,27 +82,8 @@ impl World {
         }
         let reference = self.connections.turn(slot, ConnectionState::Resolving { since: now });
         self.connections.at_mut(slot).dials += 1;
-        let lookup = self.lookup(now, slot);
+        let lookup = self.network_view().lookup_time(self.key, &self.connections, now, slot);
         calendar.schedule(now + lookup, Event::Connection(reference, ConnectionStep::Resolved));
-    }
-
-    /// Draws the duration of a DNS lookup. If a zone's resolver must query over an impaired link, lost queries are
-    /// retried.
-    fn lookup(&self, now: SimTime, slot: u32) -> SimDuration {
-        let dns = &self.model.parameters.dns;
-        let mut draw = self.dial_draw(slot, 0);
-        let time = dns.lookup_time.duration(&mut draw);
-        let connection = self.connections.at(slot);
-        if matches!(connection.owner, Owner::Workload(_)) {
-            return self.model.parameters.network.loopback.duration(&mut draw); // the Service's address needs no lookup
-        }
-        let Place::Zone(zone) = connection.origin.place else { return time };
-        if !self.zones.is_impaired() || !self.network.dns.is_stale(zone.index(), now + time) {
-            return time;
-        }
-        let border = [(Place::Internet(0), zone); 2]; // query and response
-        let round_trip = time + self.zones.added_latency(&border, &mut draw);
-        round_trip + self.zones.repeats(self.zones.loss(&border), dns.retry, &mut draw)
     }
 
     /// Handles a step of a connection. Ignores steps of an earlier generation.
@@ -162,7 +126,7 @@ impl World {
         let connection = self.connections.at(slot);
         if matches!(connection.owner, Owner::Workload(_)) {
             let endpoints = self.network.interfaces.endpoints();
-            let draw = &mut self.dial_draw(slot, ENDPOINT_PART);
+            let draw = &mut self.connections.dial_draw(self.key, slot, ENDPOINT_PART);
             let chosen = (!endpoints.is_empty()).then(|| endpoints.nth(draw.below(endpoints.len()))).flatten();
             return chosen.map_or(Addresses::default(), |address| Addresses::default().with(address));
         }
@@ -172,26 +136,8 @@ impl World {
     /// Resolves the endpoint's DNS name with a client's resolver.
     pub(crate) fn ask_resolver(&mut self, now: SimTime, owner: Owner, Origin { place, site, .. }: Origin) -> Addresses {
         let is_cut_off = matches!(place, Place::Zone(zone) if !self.zones.passes((Place::Internet(0), zone)));
-        let (resolver, view) = (self.resolver_of(owner, place), self.vpc.view(site));
+        let (resolver, view) = (resolver_index(&self.model, owner, place), self.vpc.view(site));
         self.network.dns.resolve(resolver, now, view, is_cut_off)
-    }
-
-    /// Returns a sub-stream of the draws for a connection's latest dial.
-    fn dial_draw(&self, slot: u32, part: u64) -> Draw {
-        let connection = self.connections.at(slot);
-        let dial = u64::from(connection.dials);
-        let number = u64::from(connection.number);
-        self.key.draw(DIAL, entity_of(connection.owner), number << 24 | dial << 8 | part)
-    }
-
-    /// Nodes use the resolver of their zone, external clients that of their host.
-    pub(crate) fn resolver_of(&self, owner: Owner, place: Place) -> usize {
-        match (owner, place) {
-            (Owner::External(client), _) | (_, Place::Internet(client)) => {
-                self.model.cluster.zones.len() + client as usize
-            }
-            (_, Place::Zone(zone)) => zone.index(),
-        }
     }
 
     /// Dials one of the remaining addresses. If none is left, the dial fails with the outcome of the last attempt.
@@ -204,12 +150,12 @@ impl World {
         failed: Outcome,
         calendar: &mut Calendar,
     ) {
-        let mut draw = self.dial_draw(slot, 1 + rest.len());
+        let mut draw = self.connections.dial_draw(self.key, slot, 1 + rest.len());
         let Some(address) = (!rest.is_empty()).then(|| rest.nth(draw.below(rest.len()))).flatten() else {
             return self.dial_failed(now, slot, failed, calendar);
         };
         let origin = self.connections.at(slot).origin;
-        let peer = self.behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
+        let peer = self.network_view().peer_behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
         let ends = since + self.model.parameters.connection.dial_timeout;
         let until = now + ends.saturating_since(now) / rest.len();
         let state =
@@ -231,13 +177,14 @@ impl World {
         let origin = self.connections.at(slot).origin;
         let (at, step) = match peer {
             Far::Answers(server) => {
-                let opens = now + self.handshake(origin, address, server, draw);
+                let opens = now + self.network_view().handshake_time(origin, address, server, draw);
                 let in_time = opens < until.max(now);
                 if in_time { (opens, ConnectionStep::Opened) } else { (until.max(now), ConnectionStep::AddressSilent) }
             }
-            Far::Refuses(server) => {
-                (now + self.one_way(origin, address, server, draw) * 2, ConnectionStep::AddressRefused)
-            }
+            Far::Refuses(server) => (
+                now + self.network_view().one_way_delay(origin, address, server, draw) * 2,
+                ConnectionStep::AddressRefused,
+            ),
             Far::Silent => (until.max(now), ConnectionStep::AddressSilent),
         };
         calendar.schedule(at, Event::Connection(reference, step));
@@ -253,7 +200,7 @@ impl World {
         let state = ConnectionState::Dialing { since: now, address, rest, far: peer, tried: now, until: now };
         let reference = self.connections.turn(slot, state);
         let parameters = &self.model.parameters;
-        let mut draw = self.dial_draw(slot, 0);
+        let mut draw = self.connections.dial_draw(self.key, slot, 0);
         let round_trip = parameters.network.loopback.duration(&mut draw) * 2;
         let (time, step) = match up {
             true => (round_trip * (1 + parameters.connection.tls_round_trips), ConnectionStep::Opened),
@@ -272,10 +219,10 @@ impl World {
             else {
                 continue;
             };
-            let mut draw = self.dial_draw(slot, 128 + rest.len());
+            let mut draw = self.connections.dial_draw(self.key, slot, 128 + rest.len());
             let origin = self.connections.at(slot).origin;
-            let peer = self.behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
-            let retransmitted_at = self.next_syn(tried, now);
+            let peer = self.network_view().peer_behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
+            let retransmitted_at = next_syn(&self.model.parameters, tried, now);
             if peer != Far::Silent && retransmitted_at < until {
                 let state = ConnectionState::Dialing { since, address, rest, far: peer, tried, until };
                 self.address_tried(retransmitted_at, slot, state, &mut draw, calendar);
@@ -283,73 +230,10 @@ impl World {
         }
     }
 
-    /// Returns the next retransmission of a SYN that was first sent at `first_sent`. The interval doubles each time.
-    fn next_syn(&self, first_sent: SimTime, now: SimTime) -> SimTime {
-        let mut interval = self.model.parameters.connection.syn_retry;
-        let mut next = first_sent + interval;
-        while next < now {
-            interval = interval * 2;
-            next += interval;
-        }
-        next
-    }
-
     /// Returns the peer that a client finds behind an address. It gets no response if rules or routes block the path,
     /// or if anything on it is down or partitioned.
     pub(crate) fn behind(&self, origin: Origin, address: Address, draw: &mut Draw) -> Far {
-        let target = self.vpc.admits(origin.site, address).then(|| self.target_of(address, draw)).flatten();
-        let Some(server) = target.filter(|server| self.network_view().is_path_up(origin, address, *server)) else {
-            return Far::Silent;
-        };
-        if self.api.servers[server.index()].listens() { Far::Answers(server) } else { Far::Refuses(server) }
-    }
-
-    /// Picks the API server that gets a new flow to an address.
-    fn target_of(&self, address: Address, draw: &mut Draw) -> Option<ApiServerId> {
-        match address.of() {
-            Addressed::Balancer(zone) => self.zones.has_power(zone).then(|| self.api.nlb.choose(zone, draw)).flatten(),
-            Addressed::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
-                let targets = self.api.nlb.choices_anywhere();
-                (!targets.is_empty()).then(|| targets[draw.below(targets.len() as u64) as usize])
-            }
-            Addressed::Interface(place) => Some(self.network.interfaces.at(place).server),
-        }
-    }
-
-    /// Draws the one-way delay to an API server behind an address, without impairments.
-    fn one_way(&self, origin: Origin, address: Address, server: ApiServerId, draw: &mut Draw) -> SimDuration {
-        let legs = self.network_view().legs(origin, address, server);
-        self.over(&legs, address, draw)
-    }
-
-    /// Draws the delay of one message over these legs, including the load balancer's latency but no impairments.
-    pub(crate) fn over(&self, legs: &[Leg], address: Address, draw: &mut Draw) -> SimDuration {
-        let to_node = self.zones.clear_delay(legs[0], draw);
-        let in_node = match address.of() {
-            Addressed::Balancer(_) => self.model.parameters.nlb.added_latency.duration(draw),
-            Addressed::Interface(_) => SimDuration::ZERO,
-        };
-        legs[1..].iter().fold(to_node + in_node, |delay, leg| delay + self.zones.clear_delay(*leg, draw))
-    }
-
-    /// Draws the duration of the TCP and TLS handshakes.
-    fn handshake(&self, origin: Origin, address: Address, server: ApiServerId, draw: &mut Draw) -> SimDuration {
-        let legs = self.network_view().legs(origin, address, server);
-        let one_way = self.over(&legs, address, draw);
-        self.handshake_over(&legs, one_way, draw)
-    }
-
-    /// Draws the duration of the TCP and TLS handshakes over these legs, whose delay without impairments is `one_way`.
-    pub(crate) fn handshake_over(&self, legs: &[Leg], one_way: SimDuration, draw: &mut Draw) -> SimDuration {
-        let parameters = &self.model.parameters.connection;
-        let messages = 2 * parameters.tls_round_trips;
-        if !self.zones.is_impaired() {
-            return one_way * (2 + messages);
-        }
-        let delivery_rate = 1.0 - self.zones.loss(legs); // the SYN is retransmitted if it or the SYN-ACK is lost
-        let syn = self.zones.repeats(1.0 - delivery_rate * delivery_rate, parameters.syn_retry, draw);
-        let tcp = one_way * 2 + self.zones.added_latency(legs, draw) + self.zones.added_latency(legs, draw);
-        syn + tcp + (0..messages).map(|_| self.zones.impaired(one_way, legs, draw)).sum()
+        self.network_view().peer_behind(origin, address, draw)
     }
 
     #[cold]
@@ -416,9 +300,10 @@ impl World {
         let is_behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
         let dead =
             || self.api.servers.iter().filter(is_behind).find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
-        let own = self.vpc.zone_of(origin.site).and_then(|own| self.faults.stories[own.index()]);
+        let client_zone =
+            self.vpc.zone_of(origin.site).and_then(|client_zone| self.faults.stories[client_zone.index()]);
         // It may have recovered by now, so fall back on the latest events in the two zones.
-        gateway.or(lost).or(zone_outage).or_else(dead).or(self.faults.stories[zone.index()]).or(own)
+        gateway.or(lost).or(zone_outage).or_else(dead).or(self.faults.stories[zone.index()]).or(client_zone)
     }
 
     /// Submits the CPU work of a handshake whose round trips are done. If the server has failed in the meantime, the
@@ -432,19 +317,14 @@ impl World {
         if !is_reachable || !self.api.servers[server.index()].listens() {
             let peer = if is_reachable { Far::Refuses(server) } else { Far::Silent };
             let state = ConnectionState::Dialing { since, address, rest, far: peer, tried, until };
-            let mut draw = self.dial_draw(slot, 0);
+            let mut draw = self.connections.dial_draw(self.key, slot, 0);
             return self.address_tried(now, slot, state, &mut draw, calendar);
         }
         let reference = self.connections.life(slot);
         let parameters = &self.model.parameters.connection;
-        let cpu = self.handshake_cpu(slot);
+        let cpu = self.connections.handshake_cpu(&self.model.parameters, self.key, slot);
         calendar.schedule(now + parameters.tls_timeout, Event::Connection(reference, ConnectionStep::HandshakeSilent));
         self.run_job(now, server, Job::Handshake(reference), cpu, calendar);
-    }
-
-    /// Returns the API server's CPU time for the TLS handshake of a connection's latest dial.
-    pub(crate) fn handshake_cpu(&self, slot: u32) -> SimDuration {
-        self.model.parameters.connection.tls_cpu.duration(&mut self.dial_draw(slot, HANDSHAKE_PART))
     }
 
     /// Opens a connection after the CPU work of its handshake, unless its client has timed out, and sends its requests.
@@ -457,12 +337,13 @@ impl World {
         else {
             return;
         };
-        let reference = self.connections.open(slot, address, server, self.lives_on(address, server));
+        let reference =
+            self.connections.open(slot, address, server, self.network_view().remote_generations(address, server));
         let connection = self.connections.at_mut(slot);
         connection.last_read = now;
         connection.cause = None;
         self.watch_for_silence(now, reference, calendar);
-        for request in self.requests_on(slot) {
+        for request in self.requests.on_connection(&self.connections, slot) {
             self.send(now, request, calendar);
         }
     }
@@ -484,7 +365,7 @@ impl World {
 
     fn dial_failed(&mut self, now: SimTime, slot: u32, failed: Outcome, calendar: &mut Calendar) {
         self.connections.turn(slot, ConnectionState::Closed);
-        for request in self.requests_on(slot) {
+        for request in self.requests.on_connection(&self.connections, slot) {
             self.finish(now, request, failed, calendar);
         }
     }
@@ -501,7 +382,7 @@ impl World {
         });
         self.connections.turn(slot, ConnectionState::Closed);
         self.connections.at_mut(slot).cause = cause;
-        for request in self.requests_on(slot) {
+        for request in self.requests.on_connection(&self.connections, slot) {
             self.finish(now, request, Outcome::ConnectionLost, calendar);
         }
         let reset = kind == EventKind::ConnectionReset;
@@ -510,7 +391,7 @@ impl World {
 
     /// Returns the current generations of an address's zone and of an API server.
     pub(crate) fn lives_on(&self, through: Address, server: ApiServerId) -> (u32, u32) {
-        (self.zones.losses(self.network.zone_of_address(through)), self.api.servers[server.index()].life())
+        self.network_view().remote_generations(through, server)
     }
 
     /// Marks every open connection whose path has failed as unresponsive. Its client finds out only through its timers.
@@ -617,7 +498,8 @@ impl World {
                 continue;
             }
             let origin = connection.origin;
-            let delay = self.one_way(origin, through, server, &mut self.dial_draw(slot, RESET_PART));
+            let draw = &mut self.connections.dial_draw(self.key, slot, RESET_PART);
+            let delay = self.network_view().one_way_delay(origin, through, server, draw);
             let passes = self.network_view().can_reach_address(origin, through);
             let connection = self.connections.at_mut(slot);
             (connection.cause, connection.is_forgotten) = (cause, true);
@@ -635,7 +517,8 @@ impl World {
             if matches!(connection.owner, Owner::Component(..)) || server != target {
                 continue;
             }
-            let delay = self.one_way(connection.origin, through, server, &mut self.dial_draw(slot, GOAWAY_PART));
+            let draw = &mut self.connections.dial_draw(self.key, slot, GOAWAY_PART);
+            let delay = self.network_view().one_way_delay(connection.origin, through, server, draw);
             calendar.schedule(now + delay, Event::Connection(self.connections.life(slot), ConnectionStep::GoAway));
         }
     }
@@ -685,18 +568,7 @@ impl World {
     /// Returns the numbers of a client class's open connections through the load balancer and through network
     /// interfaces.
     pub(crate) fn open_connections(&self, class: &str) -> (usize, usize) {
-        let mut through = (0, 0);
-        for slot in 0..self.connections.slots() {
-            let connection = self.connections.at(slot);
-            let ConnectionState::Open { through: address, .. } = connection.state else { continue };
-            if class_of(connection.owner) == class {
-                match address.of() {
-                    Addressed::Balancer(_) => through.0 += 1,
-                    Addressed::Interface(_) => through.1 += 1,
-                }
-            }
-        }
-        through
+        self.connections.count_open(class)
     }
 
     /// Closes the connection of a client that has died and abandons its requests, including those on a retired
@@ -704,7 +576,7 @@ impl World {
     pub(crate) fn abandon(&mut self, now: SimTime, slot: u32) {
         let before = self.connections.at_mut(slot).before.take();
         self.connections.turn(slot, ConnectionState::Closed);
-        for request in self.requests_on(slot) {
+        for request in self.requests.on_connection(&self.connections, slot) {
             self.end_for_client(now, request, Outcome::Abandoned);
         }
         if let Some(before) = before.filter(|before| self.connections.at(before.slot).retired) {
@@ -716,27 +588,6 @@ impl World {
 /// Returns the location of a component on an API server instance.
 fn on_control_plane(zone: ZoneId) -> Origin {
     Origin::new(Place::Zone(zone), SiteId::CONTROL_PLANE)
-}
-
-/// Returns the entity of a connection's random draws.
-fn entity_of(owner: Owner) -> u64 {
-    match owner {
-        Owner::Kubelet(node) => u64::from(node.0),
-        Owner::Component(component, server) => 1 << 32 | (component.index() as u64) << 8 | u64::from(server.0),
-        Owner::Workload(process) => 8 << 32 | u64::from(process),
-        Owner::External(client) => 2 << 32 | u64::from(client),
-        Owner::Submitter => 3 << 32,
-    }
-}
-
-fn class_of(owner: Owner) -> &'static str {
-    match owner {
-        Owner::Kubelet(_) => "kubelet",
-        Owner::Component(..) => "component",
-        Owner::Workload(_) => "workload",
-        Owner::External(_) => "external",
-        Owner::Submitter => "submitter",
-    }
 }
 
 fn class_name(owner: Owner) -> (&'static str, u64) {

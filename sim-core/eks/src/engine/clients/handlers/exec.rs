@@ -10,19 +10,20 @@
 
 use crate::api_op::{ApiOp, Outcome};
 use crate::cause::Cause;
+use crate::engine::api_server::requests::Requests;
 use crate::engine::clients::connections::{ConnectionState, Owner};
+use crate::engine::clients::dial::handshake_over;
+use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::{RequestStep, StreamStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::network::dns::Addressed;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::vpc::Target;
-use crate::engine::network::zones::{Legs, Place};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, NodeId};
-use crate::measures::measure;
-use crate::plan::{ExternalClient, Network};
+use crate::plan::Network;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimDuration, SimTime};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 use sim_study::Measure;
 
 const NODE: Purpose = Purpose::new("exec/node");
@@ -53,7 +54,7 @@ impl World {
     #[cold]
     pub(crate) fn dial_kubelet(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let server = self.requests.at(slot).server;
-        let Some(node) = self.node_to_enter(slot) else {
+        let Some(node) = pick_exec_node(self.key, &self.requests, &self.cluster, slot) else {
             // the API reports that the pod does not exist
             return self.leave_server(now, slot, Outcome::Succeeded, calendar);
         };
@@ -64,24 +65,13 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecUnreached, u64::from(site.0), || {
                 format!("kubectl exec fails because the API server cannot reach the kubelet: {reason}")
             });
-            return calendar.schedule(now + timeout, self.at_step(slot, RequestStep::StreamFails));
+            return calendar.schedule(now + timeout, self.requests.step_event(slot, RequestStep::StreamFails));
         }
-        let legs = self.legs_to_kubelet(server, node);
-        let mut draw = self.draw_for(slot, DIAL);
+        let legs = self.network_view().legs_to_kubelet(&self.cluster, server, node);
+        let mut draw = self.requests.draw(self.key, slot, DIAL);
         let one_way = legs.iter().map(|leg| self.zones.clear_delay(*leg, &mut draw)).sum();
-        let opens = self.handshake_over(&legs, one_way, &mut draw);
-        calendar.schedule(now + opens, self.at_step(slot, RequestStep::StreamOpens(node)));
-    }
-
-    /// Picks the node of a command's pod, at random among the registered nodes that have pods.
-    fn node_to_enter(&self, slot: u32) -> Option<NodeId> {
-        let is_candidate = |node: &NodeId| {
-            let state = &self.cluster.nodes[node.index()];
-            state.ready().is_some() && !state.pods().is_empty()
-        };
-        let nodes: Vec<NodeId> = (0..self.cluster.node_count()).map(NodeId).filter(is_candidate).collect();
-        let mut draw = self.draw_for(slot, NODE);
-        (!nodes.is_empty()).then(|| nodes[draw.below(nodes.len() as u64) as usize])
+        let opens = handshake_over(&self.model.parameters, &self.zones, &legs, one_way, &mut draw);
+        calendar.schedule(now + opens, self.requests.step_event(slot, RequestStep::StreamOpens(node)));
     }
 
     /// Returns why an API server cannot open a connection to a kubelet, or `None` if it can.
@@ -107,15 +97,6 @@ impl World {
         }
         let reaches = self.zones.reaches(self.network.interfaces.at(place).zone, nodes_zone);
         (!reaches).then(|| format!("a network partition isolates {name}"))
-    }
-
-    fn legs_to_kubelet(&self, server: ApiServerId, node: NodeId) -> Legs {
-        let zone = self.api.servers[server.index()].zone;
-        let interface_zone =
-            self.network.interfaces.of(server).map_or(zone, |place| self.network.interfaces.at(place).zone);
-        let to = self.cluster.zone_of(node);
-        let zones = [interface_zone, to];
-        Legs::over(Place::Zone(zone), if interface_zone == zone { &zones[1..] } else { &zones })
     }
 
     /// Opens a stream once the kubelet has accepted it, and completes its request.
@@ -203,13 +184,17 @@ impl World {
 
     /// Returns the metrics of `kubectl exec`, which have no value if no client runs it.
     pub(crate) fn exec_measures(&self) -> [Measure; 3] {
-        let has_exec_client = self.model.clients.iter().any(|client| client.class == ExternalClient::Exec);
-        let if_used = |value: f64| has_exec_client.then_some(value);
-        let streams = &self.clients.streams;
-        [
-            measure("exec.failed", if_used(streams.failed as f64)),
-            measure("exec.broken", if_used(streams.broken as f64)),
-            measure("exec.hang.longest", if_used(streams.longest_hang.as_secs_f64())),
-        ]
+        self.clients.streams.metrics(&self.model)
     }
+}
+
+/// Picks the node of a command's pod, at random among the registered nodes that have pods.
+fn pick_exec_node(key: RunKey, requests: &Requests, cluster: &ClusterState, slot: u32) -> Option<NodeId> {
+    let is_candidate = |node: &NodeId| {
+        let state = &cluster.nodes[node.index()];
+        state.ready().is_some() && !state.pods().is_empty()
+    };
+    let nodes: Vec<NodeId> = (0..cluster.node_count()).map(NodeId).filter(is_candidate).collect();
+    let mut draw = requests.draw(key, slot, NODE);
+    (!nodes.is_empty()).then(|| nodes[draw.below(nodes.len() as u64) as usize])
 }

@@ -41,7 +41,7 @@ impl World {
     /// Runs a client's command, and schedules the next one.
     pub(crate) fn external(&mut self, now: SimTime, client: u32, command: u32, calendar: &mut Calendar) {
         self.external_waits(now, client, calendar);
-        if self.host_is_dead(client) {
+        if self.clients.is_host_down(&self.zones, client) {
             return self
                 .metrics
                 .clients
@@ -57,11 +57,6 @@ impl World {
             }
         };
         self.run_command(now, client, op, calendar);
-    }
-
-    /// Whether a client's host is in a zone without power.
-    fn host_is_dead(&self, client: u32) -> bool {
-        matches!(self.clients.externals[client as usize].origin.place, Place::Zone(zone) if !self.zones.has_power(zone))
     }
 
     /// Abandons the commands of clients whose hosts lose power with a zone. Their users see an outage that the API's
@@ -83,7 +78,7 @@ impl World {
 
     /// Retries a CI job.
     pub(crate) fn ci_retry(&mut self, now: SimTime, client: u32, job: u32, calendar: &mut Calendar) {
-        if self.host_is_dead(client) {
+        if self.clients.is_host_down(&self.zones, client) {
             return;
         }
         self.call(now, Caller::External(client), ApiOp::Apply(job), None, calendar);

@@ -9,9 +9,9 @@
 //! One request represents all informers of a node, including kube-proxy's. It costs their combined CPU time, on one
 //! seat. Upstream, each informer has its own seat, backoff and watch timeout.
 
-use crate::api_op::{ApiOp, Call, Caller, Outcome, Resource};
+use crate::api_op::{ApiOp, Caller, Outcome, Resource};
 use crate::engine::clients::connections::{ConnectionState, Owner};
-use crate::engine::clients::informer::Next;
+use crate::engine::clients::informer::{Next, last_bookmark, watch_timeout};
 use crate::engine::cluster::Watcher;
 use crate::engine::event::steps::WatchStep;
 use crate::engine::event::{Calendar, Event};
@@ -22,10 +22,8 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const WATCH_HEARTBEAT: Purpose = Purpose::new("watch/heartbeat");
 const WATCH_POD: Purpose = Purpose::new("watch/pod");
 const WATCH_KEY: Purpose = Purpose::new("watch/key");
-const WATCH_TIME: Purpose = Purpose::new("watches/time");
 const PHASE: Purpose = Purpose::new("watches/phase");
 const PAUSE: Purpose = Purpose::new("watches/pause");
-const BOOKMARK: Purpose = Purpose::new("watches/bookmark");
 
 /// The resources that a kubelet and its node's kube-proxy watch.
 const WATCHED: [Resource; 3] = [Resource::Pods, Resource::Nodes, Resource::EndpointSlices];
@@ -38,18 +36,9 @@ impl World {
         kubelet.informer.lists(SimTime::ZERO);
         let generation = kubelet.informer.watches(server);
         self.api.audiences[server.index()].kubelets += 1;
-        let time = self.watch_time(u64::from(node.0), generation);
+        let time = watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
         let remaining = time.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform());
         calendar.schedule(SimTime::ZERO + remaining, Event::Watches(node, generation, WatchStep::Ended));
-    }
-
-    /// Draws the time after which the API server ends a client's watch of this generation.
-    pub(crate) fn watch_time(&self, entity: u64, generation: u32) -> SimDuration {
-        self.model.parameters.informer.watch_time.duration(&mut self.key.draw(
-            WATCH_TIME,
-            entity,
-            u64::from(generation),
-        ))
     }
 
     /// Sends the next LIST or watch request of a kubelet's informers.
@@ -127,7 +116,7 @@ impl World {
         }
         let generation = kubelet.informer.watches(server);
         self.api.audiences[server.index()].kubelets += 1;
-        let ends = now + self.watch_time(u64::from(node.0), generation);
+        let ends = now + watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
         calendar.schedule(ends, Event::Watches(node, generation, WatchStep::Ended));
         self.kubelet_listed(now, node, calendar);
     }
@@ -162,7 +151,8 @@ impl World {
                 if self.clients.kubelets[node.index()].informer.server().is_none() {
                     return; // it is already retrying or backing off
                 }
-                let seen = reset.then(|| self.last_seen(now, u64::from(node.0), silent_since));
+                let seen = reset
+                    .then(|| last_bookmark(&self.model.parameters, self.key, now, u64::from(node.0), silent_since));
                 self.kubelet_hears_no_more(node, seen);
                 if reset {
                     self.kubelet_asks(now, node, calendar);
@@ -173,14 +163,6 @@ impl World {
             Owner::Workload(process) => self.workload_watch_breaks(now, process, silent_since, reset, calendar),
             _ => {}
         }
-    }
-
-    /// Returns the time of the last change or bookmark that a client received before its connection failed.
-    pub(crate) fn last_seen(&self, now: SimTime, entity: u64, silent_since: Option<SimTime>) -> SimTime {
-        let until = silent_since.unwrap_or(now);
-        let fraction = self.key.draw(BOOKMARK, entity, until.as_nanos()).uniform();
-        let age = self.model.parameters.informer.bookmark_period.scaled(fraction);
-        SimTime::ZERO + until.saturating_since(SimTime::ZERO + age)
     }
 
     /// Draws the time from a change that is committed now until its watcher observes it.
@@ -223,26 +205,7 @@ impl World {
         server.map_or(SimDuration::ZERO, |server| {
             let event = self.model.parameters.api_server.watch_event_cpu;
             let cores = &self.api.servers[server.index()].cores;
-            cores.wait() + cores.turn(event, self.audience(resource, server), fraction)
+            cores.wait() + cores.turn(event, self.api.watcher_count(resource, server), fraction)
         })
-    }
-
-    /// Returns the number of objects in a LIST response, or the number of watches that start together.
-    pub(crate) fn answer_objects(&self, caller: Caller, op: ApiOp) -> u64 {
-        let services = self.model.deployments.len() as u64;
-        let informer = &self.model.parameters.informer;
-        match op {
-            ApiOp::Workload(Call::List, _) => self.pods_listed(caller).answered,
-            ApiOp::BeginWatches(_) => informer.kubelet_watches,
-            ApiOp::Workload(Call::Watch, _) => 1,
-            ApiOp::ListWatched(node) => {
-                let pods = self.cluster.nodes[node.index()].pods().len() as u64;
-                pods + 2 * services + informer.kubelet_objects // Services and their EndpointSlices
-            }
-            ApiOp::FillInformers(..) => {
-                self.cluster.pod_objects() + u64::from(self.cluster.node_count()) + 3 * services
-            }
-            _ => self.cluster.pod_objects(),
-        }
     }
 }

@@ -8,28 +8,18 @@
 
 use crate::api_op::{ApiOp, Call, Caller, Outcome, Resource, User};
 use crate::engine::clients::connections::{ConnectionState, Owner};
-use crate::engine::clients::informer::Next;
+use crate::engine::clients::informer::{Next, last_bookmark, watch_timeout};
 use crate::engine::clients::workload::worker_entity;
-use crate::engine::clients::workload::{Process, Worker};
 use crate::engine::event::steps::WorkloadStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{NodeId, WorkloadId};
+use crate::ids::NodeId;
 use crate::plan::{Change, WorkloadCall};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
-/// The pods that a LIST examines.
-pub(crate) struct Listed {
-    /// The number of pods in the response.
-    pub(crate) answered: u64,
-    /// The number of pods that were examined but did not match.
-    pub(crate) skipped: u64,
-}
-
 const START: Purpose = Purpose::new("workload/start");
 const PHASE: Purpose = Purpose::new("workload/phase");
-const PACE: Purpose = Purpose::new("workload/pace");
 const PAUSE: Purpose = Purpose::new("workload/pause");
 
 impl World {
@@ -42,7 +32,7 @@ impl World {
                 if !self.cluster.nodes[node.index()].has_network() {
                     continue; // it starts when its node has joined
                 }
-                let process = self.add_process(client, node);
+                let process = self.clients.add_process(&self.model, client, node);
                 let origin = self.origin_of(node);
                 if !self.is_deployed(SimTime::ZERO, client) {
                     self.clients.processes[process as usize].connection =
@@ -52,29 +42,11 @@ impl World {
                 let connection = self.open_from_start(Owner::Workload(process), origin, calendar);
                 self.clients.processes[process as usize].connection = connection;
                 self.clients.processes[process as usize].starts();
-                for worker in self.workers_of(process) {
+                for worker in self.clients.workers_of(&self.model, process) {
                     self.worker_runs(worker, calendar);
                 }
             }
         }
-    }
-
-    fn add_process(&mut self, client: u32, node: NodeId) -> u32 {
-        let workload = &self.model.workloads[client as usize];
-        let (process, worker) = (self.clients.processes.len() as u32, self.clients.workers.len() as u32);
-        let limit = (workload.qps as f64, workload.burst);
-        self.clients.processes.push(Process::new(client, node, 0, worker, limit));
-        self.clients.workers.extend((0..workload.workers).map(|_| Worker::new(process)));
-        if self.clients.processes_on.len() <= node.index() {
-            self.clients.processes_on.resize(node.index() + 1, Vec::new());
-        }
-        self.clients.processes_on[node.index()].push(process);
-        process
-    }
-
-    fn workers_of(&self, process: u32) -> std::ops::Range<u32> {
-        let state = &self.clients.processes[process as usize];
-        state.worker..state.worker + self.model.workloads[state.client as usize].workers
     }
 
     fn worker_runs(&mut self, worker: u32, calendar: &mut Calendar) {
@@ -83,7 +55,9 @@ impl World {
         let state = &self.clients.processes[process as usize];
         let workload = &self.model.workloads[state.client as usize];
         if workload.does != WorkloadCall::Watch {
-            let first = SimTime::ZERO + workload.interval.scaled(fraction) + self.pace(worker);
+            let first = SimTime::ZERO
+                + workload.interval.scaled(fraction)
+                + self.clients.think_time(&self.model.parameters, self.key, worker);
             return calendar.schedule(first, Event::Workload(worker, state.generation(), WorkloadStep::Due));
         }
         let ConnectionState::Open { server, .. } = self.connections.at(state.connection).state else { return };
@@ -91,7 +65,8 @@ impl World {
         informer.lists(SimTime::ZERO);
         let generation = informer.watches(server);
         self.api.audiences[server.index()].workloads += 1;
-        let ends = SimTime::ZERO + self.watch_time(worker_entity(worker), generation).scaled(fraction);
+        let ends = SimTime::ZERO
+            + watch_timeout(&self.model.parameters, self.key, worker_entity(worker), generation).scaled(fraction);
         calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
     }
 
@@ -104,7 +79,7 @@ impl World {
                 if self.model.workloads[client as usize].replicas.is_some() {
                     continue; // a fixed set of replicas stays on its original nodes
                 }
-                let process = self.add_process(client, node);
+                let process = self.clients.add_process(&self.model, client, node);
                 let origin = self.origin_of(node);
                 self.clients.processes[process as usize].connection =
                     self.connections.add(Owner::Workload(process), origin);
@@ -161,9 +136,11 @@ impl World {
     fn process_starts(&mut self, now: SimTime, process: u32, calendar: &mut Calendar) {
         self.clients.processes[process as usize].starts();
         let generation = self.clients.processes[process as usize].generation();
-        for worker in self.workers_of(process) {
+        for worker in self.clients.workers_of(&self.model, process) {
             let mut draw = self.key.draw(START, u64::from(worker), u64::from(generation));
-            let starts = now + self.model.parameters.workload.start_spread.duration(&mut draw) + self.pace(worker);
+            let starts = now
+                + self.model.parameters.workload.start_spread.duration(&mut draw)
+                + self.clients.think_time(&self.model.parameters, self.key, worker);
             calendar.schedule(starts, Event::Workload(worker, generation, WorkloadStep::Due));
         }
     }
@@ -173,7 +150,7 @@ impl World {
             return;
         }
         self.abandon(now, self.clients.processes[process as usize].connection);
-        for worker in self.workers_of(process) {
+        for worker in self.clients.workers_of(&self.model, process) {
             self.worker_hears_no_more(worker, None);
         }
         self.clients.processes[process as usize].outage.ends(now);
@@ -232,34 +209,6 @@ impl World {
         self.call(now, Caller::Workload(worker), ApiOp::Workload(call, account), None, calendar);
     }
 
-    /// Counts the pods that a worker's LIST examines. The watch cache has indexes for nodes and namespaces, but
-    /// compares labels pod by pod.
-    pub(crate) fn pods_listed(&self, caller: Caller) -> Listed {
-        let Caller::Workload(worker) = caller else { unreachable!("workers list by selection") };
-        let process = &self.clients.processes[self.clients.workers[worker as usize].process as usize];
-        let selection = &self.model.workloads[process.client as usize].selection;
-        let mut listed = Listed { answered: 0, skipped: 0 };
-        let mut examine = |workload: WorkloadId, pods: u64| {
-            let planned = self.model.deployments.get(workload.index()); // DaemonSets are in kube-system, without labels
-            let is_in_namespace = selection.is_in_namespace(planned.map_or("kube-system", |spec| &spec.namespace));
-            let has_labels =
-                planned.map_or(selection.labels.is_empty(), |spec| selection.has_labels(&spec.control.labels));
-            if is_in_namespace && has_labels {
-                listed.answered += pods;
-            } else if is_in_namespace || selection.own_node {
-                listed.skipped += pods;
-            }
-        };
-        if selection.own_node {
-            let pods = self.cluster.nodes[process.node.index()].pods().iter();
-            pods.for_each(|pod| examine(self.cluster.pods[pod.index()].deployment, 1));
-        } else {
-            let workloads = self.model.deployments.len() + self.cluster.daemon_sets.len();
-            (0..workloads as u32).map(WorkloadId).for_each(|id| examine(id, self.cluster.pods.objects_of(id)));
-        }
-        listed
-    }
-
     /// Handles the outcome of a worker's request.
     pub(crate) fn workload_answered(
         &mut self,
@@ -300,7 +249,7 @@ impl World {
         }
         let generation = informer.watches(server);
         self.api.audiences[server.index()].workloads += 1;
-        let ends = now + self.watch_time(worker_entity(worker), generation);
+        let ends = now + watch_timeout(&self.model.parameters, self.key, worker_entity(worker), generation);
         calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
     }
 
@@ -318,13 +267,8 @@ impl World {
 
     fn worker_is_due(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
         let generation = self.clients.processes[self.clients.workers[worker as usize].process as usize].generation();
-        calendar.schedule(at + self.pace(worker), Event::Workload(worker, generation, WorkloadStep::Due));
-    }
-
-    /// Draws a worker's processing time between two requests.
-    fn pace(&self, worker: u32) -> sim_kernel::SimDuration {
-        let ordinal = u64::from(self.clients.workers[worker as usize].requests);
-        self.model.parameters.workload.pace.duration(&mut self.key.draw(PACE, u64::from(worker), ordinal))
+        let think_time = self.clients.think_time(&self.model.parameters, self.key, worker);
+        calendar.schedule(at + think_time, Event::Workload(worker, generation, WorkloadStep::Due));
     }
 
     fn worker_hears_no_more(&mut self, worker: u32, seen: Option<SimTime>) {
@@ -342,9 +286,10 @@ impl World {
         reset: bool,
         calendar: &mut Calendar,
     ) {
-        for worker in self.workers_of(process) {
+        for worker in self.clients.workers_of(&self.model, process) {
             if self.clients.workers[worker as usize].informer.server().is_some() {
-                let seen = reset.then(|| self.last_seen(now, worker_entity(worker), silent_since));
+                let seen = reset
+                    .then(|| last_bookmark(&self.model.parameters, self.key, now, worker_entity(worker), silent_since));
                 self.worker_hears_no_more(worker, seen);
                 self.worker_fails(now, worker, calendar);
             }

@@ -8,6 +8,7 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::api_server::webhooks::workload_of_new_pod;
 use crate::engine::cluster::pod::PodChange;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Message;
@@ -19,7 +20,7 @@ use sim_kernel::SimTime;
 impl World {
     /// Returns whether a quota refuses the pod that a request creates, and records a refusal in the timeline.
     pub(crate) fn quota_refuses(&mut self, now: SimTime, op: ApiOp, cause: Cause) -> bool {
-        let Some(workload) = self.creates_pod_of(op) else { return false };
+        let Some(workload) = workload_of_new_pod(&self.cluster, op) else { return false };
         let pods = &self.cluster.pods;
         let Some(refusal) = self.controllers.quotas.refusal(now, workload, |id| pods.objects_of(id)) else {
             return false;

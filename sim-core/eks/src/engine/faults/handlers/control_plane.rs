@@ -93,7 +93,7 @@ impl World {
     ) {
         self.faults.terminated.insert(server);
         let had = self.api.servers[server.index()].crash(now, cause);
-        self.drop_all_from_server(had);
+        self.requests.drop_all_from_server(had);
         self.reset_by_the_machine(now, server, cause, calendar);
         self.server_dies(now, server, cause, calendar);
     }
@@ -106,7 +106,7 @@ impl World {
         self.components_end(now, server, cause);
         self.api.token_caches[server.index()].forgets_all();
         let had = self.api.servers[server.index()].die(now, cause);
-        self.drop_all_from_server(had);
+        self.requests.drop_all_from_server(had);
         self.silence_broken(now, cause, calendar);
         self.interfaces_turn(now, cause, calendar);
         self.will_be_found_dead(now, server, calendar);
@@ -125,7 +125,7 @@ impl World {
             .or(cause);
         self.api.token_caches[server.index()].forgets_all();
         let had = self.api.servers[server.index()].crash(now, cause);
-        self.drop_all_from_server(had);
+        self.requests.drop_all_from_server(had);
         self.reset_by_the_machine(now, server, cause, calendar);
         self.interfaces_turn(now, cause, calendar);
         let life = self.api.servers[server.index()].life();

@@ -152,7 +152,7 @@ impl World {
             let process = &self.api.servers[server.index()];
             process.is_up() && !process.is_silent()
         };
-        let (members, alive) = (self.etcd.raft.ids().count(), self.living_members());
+        let (members, alive) = (self.etcd.raft.ids().count(), self.control_plane_health().members_up());
         self.server_ids().any(serves) && if self.etcd.has_journal() { alive > 0 } else { 2 * alive > members }
     }
 }

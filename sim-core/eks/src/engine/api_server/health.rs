@@ -1,0 +1,153 @@
+//! The health of the control plane, as seen by the load balancer's health checks and by the fast path.
+
+use crate::engine::api_server::server::LinkState;
+use crate::engine::api_server::state::Api;
+use crate::engine::clients::dial::handshake_over;
+use crate::engine::etcd::raft::View;
+use crate::engine::etcd::state::EtcdCluster;
+use crate::engine::faults::state::{ActiveFault, Faults};
+use crate::engine::network::zones::{Place, Zones};
+use crate::fault::{Effect, Target};
+use crate::ids::{ApiServerId, MemberId};
+use crate::model::Model;
+use crate::objects::steady_state::STEP_MAX;
+use crate::plan::ZoneId;
+use sim_kernel::{Purpose, RunKey, SimTime};
+
+const CHECK_DELAY: Purpose = Purpose::new("nlb/check-way");
+const CHECK_ETCD: Purpose = Purpose::new("nlb/check-etcd");
+
+/// A target's response to a health check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CheckResponse {
+    Passes,
+    Refuses,
+    /// The target does not respond.
+    NoResponse,
+    /// `/readyz` is blocked on etcd.
+    BlockedOnEtcd,
+}
+
+/// A read-only view of the state that determines whether the control plane is healthy.
+pub(crate) struct ControlPlaneHealth<'a> {
+    pub model: &'a Model,
+    pub key: RunKey,
+    pub zones: &'a Zones,
+    pub api: &'a Api,
+    pub etcd: &'a EtcdCluster,
+    pub faults: &'a Faults,
+}
+
+impl ControlPlaneHealth<'_> {
+    /// Whether no fault or etcd problem affects all API servers.
+    pub(crate) fn is_healthy(&self, now: SimTime) -> bool {
+        self.faults.active().all(is_covered_by_health_checks)
+            && self.etcd.repairing.is_none()
+            && self.etcd.raft.is_settled(now + STEP_MAX)
+    }
+
+    /// Whether an API server is ready, and every etcd member that it may call answers.
+    pub(crate) fn is_server_healthy(&self, id: ApiServerId) -> bool {
+        let server = &self.api.servers[id.index()];
+        let state = |member: MemberId| server.links[member.index()].state;
+        let is_called = |member: &MemberId| self.etcd.has_link(id, *member) && state(*member) != LinkState::Broken;
+        let mut called = self.etcd.raft.ids().filter(is_called).peekable();
+        server.is_ready()
+            && !server.is_silent()
+            && server.watch_cache.is_filled()
+            && called.peek().is_some()
+            && called.all(|member| {
+                state(member) == LinkState::Ready
+                    && self.is_member_healthy(member)
+                    && self.zones.reaches(server.zone, self.etcd.zone_of(member))
+            })
+    }
+
+    /// Whether an etcd member is serving and in sync with the leader.
+    pub(crate) fn is_member_healthy(&self, member: MemberId) -> bool {
+        self.etcd.raft.serves(member) && self.etcd.raft.is_in_step(member)
+    }
+
+    /// Returns a target's response to a health check from a node at `now`.
+    pub(crate) fn check_response(&self, now: SimTime, node: ZoneId, server: ApiServerId) -> CheckResponse {
+        let process = &self.api.servers[server.index()];
+        if process.is_silent() || !self.zones.reaches(node, process.zone) {
+            return CheckResponse::NoResponse;
+        }
+        let checks_readyz = self.model.parameters.nlb.check_readyz;
+        match (process.listens(), checks_readyz && !process.is_ready()) {
+            (false, _) | (true, true) => CheckResponse::Refuses,
+            (true, false) if checks_readyz && !self.passes_etcd_check(now, server) => CheckResponse::BlockedOnEtcd,
+            _ => CheckResponse::Passes,
+        }
+    }
+
+    /// Whether latency and packet loss between a node and its target make a check that starts at `begun` time out.
+    pub(crate) fn is_check_too_slow(&self, begun: SimTime, node: ZoneId, server: ApiServerId) -> bool {
+        if !self.zones.is_impaired() {
+            return false;
+        }
+        let to = self.api.servers[server.index()].zone;
+        let legs = [(Place::Zone(node), to)];
+        let draw = &mut self.key.draw(CHECK_DELAY, check_entity(node, server), begun.as_nanos());
+        let handshakes = handshake_over(&self.model.parameters, self.zones, &legs, self.zones.mean(node, to), draw);
+        let request = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
+        let response = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
+        handshakes + request + response > self.model.parameters.nlb.health_check_timeout
+    }
+
+    /// Whether the etcd check of an API server's `/readyz` succeeds.
+    pub(crate) fn passes_etcd_check(&self, now: SimTime, server: ApiServerId) -> bool {
+        let process = &self.api.servers[server.index()];
+        let draw = &mut self.key.draw(CHECK_ETCD, u64::from(server.0), now.as_nanos());
+        let Some(member) = process.choose_member(now, draw) else { return false };
+        let passes = process.links[member.index()].state == LinkState::Ready;
+        if self.etcd.has_journal() {
+            return passes && self.etcd.raft.is_up(member);
+        }
+        let alive = self.members_up();
+        let has_leader = matches!(self.etcd.raft.view(member), View::Leads | View::Follows(_));
+        passes && has_leader && 2 * alive > self.etcd.raft.ids().count()
+    }
+
+    /// Returns the number of etcd members that are up.
+    pub(crate) fn members_up(&self) -> usize {
+        self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member)).count()
+    }
+}
+
+/// Returns the entity of the draws for a node's checks of a target.
+pub(crate) fn check_entity(node: ZoneId, server: ApiServerId) -> u64 {
+    u64::from(server.0) << 8 | u64::from(node.0)
+}
+
+/// Whether a fault is known to affect API requests either not at all, or only through state that is checked: stopped
+/// processes, blocked paths and unresponsive connections.
+fn is_covered_by_health_checks(fault: &ActiveFault) -> bool {
+    use Effect::*;
+    let is_checked = match fault.target {
+        Target::Zone(_) => {
+            matches!(fault.effect, Stop | Partition | PartitionFromZones | ShiftEndpoint | ShiftCluster | OutOfService)
+        }
+        Target::ApiServer(_) | Target::EtcdMembers(_) | Target::NatGateways(_) | Target::Interfaces(_) => {
+            fault.effect == Stop
+        }
+        Target::Nodes(_) | Target::Kubelets(_) => {
+            matches!(fault.effect, Stop | Restart | Terminate { .. } | Reclaim | Partition)
+        }
+        _ => false,
+    };
+    is_checked || spares_requests(&fault.target, &fault.effect)
+}
+
+/// Whether a fault is known to neither fail nor delay an API request.
+pub(crate) fn spares_requests(target: &Target, effect: &Effect) -> bool {
+    match (target, effect) {
+        (_, Effect::RevokeCredentials { .. }) => false,
+        (_, Effect::ImpairBorder { latency, loss }) => latency.as_constant() == Some(0.0) && *loss == 0.0,
+        (Target::Pods(_) | Target::Volumes(_) | Target::Workload(_) | Target::Dependency(_), _)
+        | (Target::ClusterDns | Target::LoadBalancerController | Target::HealthChecks, _)
+        | (Target::Launches(_) | Target::VcpuQuota { .. } | Target::Registries | Target::Ebs(_), _) => true,
+        _ => false,
+    }
+}

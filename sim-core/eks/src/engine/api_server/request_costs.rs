@@ -1,0 +1,163 @@
+//! The cost of a request on an API server: its flow, its seats, the size of its response and its CPU time.
+
+use crate::api_op::{ApiOp, Call, Caller, Level, Verb, Work};
+use crate::engine::api_server::flow_control::{Listed, Width};
+use crate::engine::api_server::requests::{Request, Requests};
+use crate::engine::api_server::state::Api;
+use crate::engine::clients::state::Clients;
+use crate::engine::cluster::ClusterState;
+use crate::engine::etcd::state::EtcdCluster;
+use crate::ids::ApiServerId;
+use crate::model::Model;
+use sim_kernel::{Purpose, RunKey, SimDuration};
+
+const CPU: Purpose = Purpose::new("request/cpu");
+const FLOW: Purpose = Purpose::new("flow-control/flow");
+
+/// A read-only view of the state that determines the cost of a request.
+pub(crate) struct RequestCosts<'a> {
+    pub model: &'a Model,
+    pub key: RunKey,
+    pub requests: &'a Requests,
+    pub api: &'a Api,
+    pub etcd: &'a EtcdCluster,
+    pub clients: &'a Clients,
+    pub cluster: &'a ClusterState,
+}
+
+impl RequestCosts<'_> {
+    /// Returns the hash of a request's flow: its flow schema, and its user or namespace.
+    #[inline]
+    pub(crate) fn flow_hash(&self, slot: u32) -> u64 {
+        let Request { caller, aim: op, .. } = *self.requests.at(slot);
+        let schema = op.flow_schema(caller);
+        let distinguisher = if schema.is_by_namespace() { self.namespace_of(op) } else { op.user(caller).number() };
+        self.key.draw(FLOW, schema as u64, distinguisher).next_u64()
+    }
+
+    /// Returns the index of the namespace that a controller's request acts on.
+    #[inline]
+    pub(crate) fn namespace_of(&self, op: ApiOp) -> u64 {
+        let deployment = match op {
+            ApiOp::DeletePod(pod, _)
+            | ApiOp::EvictPod(pod)
+            | ApiOp::DeleteReplica(pod, _)
+            | ApiOp::DeleteStatefulPod(pod, _)
+            | ApiOp::ForceDeletePod(pod)
+            | ApiOp::NominatePod(pod)
+            | ApiOp::BindPod(pod, _)
+            | ApiOp::BindToMicroVm(pod, _) => self.cluster.pods[pod.index()].deployment,
+            ApiOp::CreatePod(set)
+            | ApiOp::CreateStatefulPod(set)
+            | ApiOp::ReportReplicaSet(set)
+            | ApiOp::ReportStatefulSet(set)
+            | ApiOp::ScaleReplicaSet(set, _) => self.cluster.replica_sets[set.index()].deployment,
+            ApiOp::CreateReplicaSet(deployment, _)
+            | ApiOp::ReportDeployment(deployment)
+            | ApiOp::CreateJobPod(deployment)
+            | ApiOp::ReportJob(deployment) => deployment,
+            _ => return u64::MAX, // cluster-scoped, or not owned by a workload
+        };
+        self.api.namespaces.get(deployment.index()).map_or(u64::MAX, |first| u64::from(*first))
+    }
+
+    /// Returns the seats that a request needs in a priority level.
+    #[inline]
+    pub(crate) fn width(&self, slot: u32, level: Level) -> Width {
+        let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
+        let parameters = &self.model.parameters;
+        let max_seats = self.api.servers[server.index()].flow_control.widest(level);
+        match op.work() {
+            _ if !parameters.flow_control.enabled => Width::ONE,
+            Work::QuorumRead | Work::Stream => Width::ONE,
+            Work::Cached if op.verb_kind() != Verb::List => Width::ONE,
+            Work::List | Work::Cached => {
+                let flow_control = &parameters.flow_control;
+                let by_bytes = flow_control.list_seats_by_bytes.holds(self.api.fleet.at(server).kind.minor, 34);
+                let objects = match op {
+                    ApiOp::Workload(Call::List, _) => self.cluster.pod_objects(), // regardless of its selector
+                    _ => self.response_objects(caller, op),
+                };
+                let bytes = objects * op.object_bytes(parameters);
+                Width::of_list(Listed { objects, bytes, streamed: true, by_bytes }, max_seats, flow_control)
+            }
+            Work::Write => {
+                Width::of_write(self.api.watcher_count(op.resource(), server), max_seats, &parameters.flow_control)
+            }
+        }
+    }
+
+    /// Returns the number of objects in a LIST response, or the number of watches that start together.
+    #[inline]
+    pub(crate) fn response_objects(&self, caller: Caller, op: ApiOp) -> u64 {
+        let services = self.model.deployments.len() as u64;
+        let informer = &self.model.parameters.informer;
+        match op {
+            ApiOp::Workload(Call::List, _) => self.clients.listed_pods(self.model, self.cluster, caller).returned,
+            ApiOp::BeginWatches(_) => informer.kubelet_watches,
+            ApiOp::Workload(Call::Watch, _) => 1,
+            ApiOp::ListWatched(node) => {
+                let pods = self.cluster.nodes[node.index()].pods().len() as u64;
+                pods + 2 * services + informer.kubelet_objects // Services and their EndpointSlices
+            }
+            ApiOp::FillInformers(..) => {
+                self.cluster.pod_objects() + u64::from(self.cluster.node_count()) + 3 * services
+            }
+            _ => self.cluster.pod_objects(),
+        }
+    }
+
+    /// Whether an informer gets its initial objects as a stream (WatchList) instead of a LIST response.
+    #[inline]
+    pub(crate) fn is_streamed(&self, op: ApiOp, server: ApiServerId) -> bool {
+        let client = match op {
+            ApiOp::ListWatched(node) => {
+                let group = self.cluster.groups.get(self.cluster.nodes[node.index()].group.index());
+                // A Fargate node has no group, and runs the API server's version.
+                group.map_or(self.api.fleet.at(server).kind.minor, |group| group.kubelet)
+            }
+            ApiOp::FillInformers(..) => self.api.fleet.at(server).kind.minor,
+            _ => return false,
+        };
+        self.model.parameters.informer.streams.holds(client, 35)
+    }
+
+    /// Draws the API server's CPU time for a request.
+    #[inline]
+    pub(crate) fn cpu_time(&self, slot: u32) -> SimDuration {
+        let Request { aim: op, caller, server, .. } = *self.requests.at(slot);
+        let (objects, parameters) = (self.response_objects(caller, op), &self.model.parameters);
+        let bytes =
+            if self.etcd.is_runaway(caller) { self.requests.at(slot).body_bytes } else { op.object_bytes(parameters) };
+        let draw = &mut self.requests.draw(self.key, slot, CPU);
+        if self.is_streamed(op, server) {
+            return op.cpu_uncompressed(caller, (objects, bytes), parameters, draw);
+        }
+        let mut cpu = op.cpu(caller, (objects, bytes), parameters, draw);
+        if let Some(bytes) = self.etcd_list_bytes(slot) {
+            cpu += SimDuration::from_secs_f64(bytes as f64 * 1e-6 / parameters.api_server.cache_mb_per_s);
+        }
+        match op {
+            ApiOp::Workload(Call::List, _) => {
+                cpu + parameters.api_server.list_skip_cpu
+                    * self.clients.listed_pods(self.model, self.cluster, caller).skipped
+            }
+            _ => cpu,
+        }
+    }
+
+    /// Returns the bytes that etcd reads for a consistent LIST, unless the watch cache serves such LISTs.
+    #[inline]
+    pub(crate) fn etcd_list_bytes(&self, slot: u32) -> Option<u64> {
+        let Request { aim: op, caller, .. } = *self.requests.at(slot);
+        if self.model.parameters.api_server.lists_from_cache || op.work() != Work::List {
+            return None;
+        }
+        let objects = if matches!(op, ApiOp::Workload(..)) {
+            self.cluster.pod_objects()
+        } else {
+            self.response_objects(caller, op)
+        };
+        Some(objects * op.object_bytes(&self.model.parameters))
+    }
+}

@@ -1,0 +1,207 @@
+//! The steps of dialing the API endpoint: the DNS lookup, the choice of an API server, and the TCP and TLS handshakes.
+
+use crate::engine::clients::connections::{Connections, Far, Owner};
+use crate::engine::cluster::ClusterState;
+use crate::engine::network::dns::{Address, Addressed, Addresses};
+use crate::engine::network::view::NetworkView;
+use crate::engine::network::zones::{Leg, Legs, Origin, Place, Zones};
+use crate::ids::{ApiServerId, NodeId};
+use crate::model::Model;
+use crate::parameters::Parameters;
+use sim_kernel::{Draw, Purpose, RunKey, SimDuration, SimTime};
+
+const DIAL: Purpose = Purpose::new("connection/dial");
+/// The sub-stream of a dial's draws for the server's GOAWAY.
+pub(crate) const GOAWAY_PART: u64 = 127;
+/// The sub-stream for a reset.
+pub(crate) const RESET_PART: u64 = 125;
+/// The sub-stream for the choice of an endpoint of the `kubernetes` Service.
+pub(crate) const ENDPOINT_PART: u64 = 124;
+/// The sub-stream for the server's CPU time in the TLS handshake.
+const HANDSHAKE_PART: u64 = 126;
+
+impl NetworkView<'_> {
+    /// Returns the published addresses that a client dials: pods use the `kubernetes` Service, and all others the
+    /// endpoint's DNS name.
+    pub(crate) fn published_addresses(&self, owner: Owner, origin: Origin) -> Addresses {
+        match owner {
+            Owner::Workload(_) => self.network.interfaces.endpoints(),
+            _ => self.network.dns.published(self.vpc.view(origin.site)),
+        }
+    }
+
+    /// Draws the duration of a DNS lookup. If a zone's resolver must query over an impaired link, lost queries are
+    /// retried.
+    pub(crate) fn lookup_time(&self, key: RunKey, connections: &Connections, now: SimTime, slot: u32) -> SimDuration {
+        let dns = &self.model.parameters.dns;
+        let mut draw = connections.dial_draw(key, slot, 0);
+        let time = dns.lookup_time.duration(&mut draw);
+        let connection = connections.at(slot);
+        if matches!(connection.owner, Owner::Workload(_)) {
+            return self.model.parameters.network.loopback.duration(&mut draw); // the Service's address needs no lookup
+        }
+        let Place::Zone(zone) = connection.origin.place else { return time };
+        if !self.zones.is_impaired() || !self.network.dns.is_stale(zone.index(), now + time) {
+            return time;
+        }
+        let border = [(Place::Internet(0), zone); 2]; // query and response
+        let round_trip = time + self.zones.added_latency(&border, &mut draw);
+        round_trip + self.zones.repeats(self.zones.loss(&border), dns.retry, &mut draw)
+    }
+
+    /// Returns the peer that a client finds behind an address. It gets no response if rules or routes block the path,
+    /// or if anything on it is down or partitioned.
+    pub(crate) fn peer_behind(&self, origin: Origin, address: Address, draw: &mut Draw) -> Far {
+        let target = self.vpc.admits(origin.site, address).then(|| self.pick_target(address, draw)).flatten();
+        let Some(server) = target.filter(|server| self.is_path_up(origin, address, *server)) else {
+            return Far::Silent;
+        };
+        if self.api.servers[server.index()].listens() { Far::Answers(server) } else { Far::Refuses(server) }
+    }
+
+    /// Picks the API server that gets a new flow to an address.
+    pub(crate) fn pick_target(&self, address: Address, draw: &mut Draw) -> Option<ApiServerId> {
+        match address.of() {
+            Addressed::Balancer(zone) => self.zones.has_power(zone).then(|| self.api.nlb.choose(zone, draw)).flatten(),
+            Addressed::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
+                let targets = self.api.nlb.choices_anywhere();
+                (!targets.is_empty()).then(|| targets[draw.below(targets.len() as u64) as usize])
+            }
+            Addressed::Interface(place) => Some(self.network.interfaces.at(place).server),
+        }
+    }
+
+    /// Returns the API servers that a dial to these addresses may reach, or an empty list if any such dial could fail.
+    pub(crate) fn servers_behind(&self, origin: Origin, addresses: Addresses) -> Vec<ApiServerId> {
+        let mut servers = Vec::new();
+        for address in addresses.iter() {
+            let targets = self.targets(address);
+            let is_reached = |server: &ApiServerId| self.is_path_up(origin, address, *server);
+            if !self.vpc.admits(origin.site, address) || targets.is_empty() || !targets.iter().all(is_reached) {
+                return Vec::new();
+            }
+            servers.extend(targets);
+        }
+        servers
+    }
+
+    /// Draws the one-way delay to an API server behind an address, without impairments.
+    pub(crate) fn one_way_delay(
+        &self,
+        origin: Origin,
+        address: Address,
+        server: ApiServerId,
+        draw: &mut Draw,
+    ) -> SimDuration {
+        let legs = self.legs(origin, address, server);
+        delay_over(&self.model.parameters, self.zones, &legs, address, draw)
+    }
+
+    /// Draws the duration of the TCP and TLS handshakes.
+    pub(crate) fn handshake_time(
+        &self,
+        origin: Origin,
+        address: Address,
+        server: ApiServerId,
+        draw: &mut Draw,
+    ) -> SimDuration {
+        let legs = self.legs(origin, address, server);
+        let one_way = delay_over(&self.model.parameters, self.zones, &legs, address, draw);
+        handshake_over(&self.model.parameters, self.zones, &legs, one_way, draw)
+    }
+
+    /// Returns the current generations of an address's zone and of an API server.
+    pub(crate) fn remote_generations(&self, through: Address, server: ApiServerId) -> (u32, u32) {
+        (self.zones.losses(self.network.zone_of_address(through)), self.api.servers[server.index()].life())
+    }
+
+    /// Returns the legs from an API server, through its network interface, to a kubelet.
+    pub(crate) fn legs_to_kubelet(&self, cluster: &ClusterState, server: ApiServerId, node: NodeId) -> Legs {
+        let zone = self.api.servers[server.index()].zone;
+        let interface_zone =
+            self.network.interfaces.of(server).map_or(zone, |place| self.network.interfaces.at(place).zone);
+        let to = cluster.zone_of(node);
+        let zones = [interface_zone, to];
+        Legs::over(Place::Zone(zone), if interface_zone == zone { &zones[1..] } else { &zones })
+    }
+}
+
+impl Connections {
+    /// Returns a sub-stream of the draws for a connection's latest dial.
+    pub(crate) fn dial_draw(&self, key: RunKey, slot: u32, part: u64) -> Draw {
+        let connection = self.at(slot);
+        let dial = u64::from(connection.dials);
+        let number = u64::from(connection.number);
+        key.draw(DIAL, entity_of(connection.owner), number << 24 | dial << 8 | part)
+    }
+
+    /// Returns the API server's CPU time for the TLS handshake of a connection's latest dial.
+    pub(crate) fn handshake_cpu(&self, parameters: &Parameters, key: RunKey, slot: u32) -> SimDuration {
+        parameters.connection.tls_cpu.duration(&mut self.dial_draw(key, slot, HANDSHAKE_PART))
+    }
+}
+
+/// Draws the delay of one message over these legs, including the load balancer's latency but no impairments.
+pub(crate) fn delay_over(
+    parameters: &Parameters,
+    zones: &Zones,
+    legs: &[Leg],
+    address: Address,
+    draw: &mut Draw,
+) -> SimDuration {
+    let to_node = zones.clear_delay(legs[0], draw);
+    let in_node = match address.of() {
+        Addressed::Balancer(_) => parameters.nlb.added_latency.duration(draw),
+        Addressed::Interface(_) => SimDuration::ZERO,
+    };
+    legs[1..].iter().fold(to_node + in_node, |delay, leg| delay + zones.clear_delay(*leg, draw))
+}
+
+/// Draws the duration of the TCP and TLS handshakes over these legs, whose delay without impairments is `one_way`.
+pub(crate) fn handshake_over(
+    parameters: &Parameters,
+    zones: &Zones,
+    legs: &[Leg],
+    one_way: SimDuration,
+    draw: &mut Draw,
+) -> SimDuration {
+    let parameters = &parameters.connection;
+    let messages = 2 * parameters.tls_round_trips;
+    if !zones.is_impaired() {
+        return one_way * (2 + messages);
+    }
+    let delivery_rate = 1.0 - zones.loss(legs); // the SYN is retransmitted if it or the SYN-ACK is lost
+    let syn = zones.repeats(1.0 - delivery_rate * delivery_rate, parameters.syn_retry, draw);
+    let tcp = one_way * 2 + zones.added_latency(legs, draw) + zones.added_latency(legs, draw);
+    syn + tcp + (0..messages).map(|_| zones.impaired(one_way, legs, draw)).sum()
+}
+
+/// Returns the next retransmission of a SYN that was first sent at `first_sent`. The interval doubles each time.
+pub(crate) fn next_syn(parameters: &Parameters, first_sent: SimTime, now: SimTime) -> SimTime {
+    let mut interval = parameters.connection.syn_retry;
+    let mut next = first_sent + interval;
+    while next < now {
+        interval = interval * 2;
+        next += interval;
+    }
+    next
+}
+
+/// Nodes use the resolver of their zone, external clients that of their host.
+pub(crate) fn resolver_index(model: &Model, owner: Owner, place: Place) -> usize {
+    match (owner, place) {
+        (Owner::External(client), _) | (_, Place::Internet(client)) => model.cluster.zones.len() + client as usize,
+        (_, Place::Zone(zone)) => zone.index(),
+    }
+}
+
+/// Returns the entity of a connection's random draws.
+pub(crate) fn entity_of(owner: Owner) -> u64 {
+    match owner {
+        Owner::Kubelet(node) => u64::from(node.0),
+        Owner::Component(component, server) => 1 << 32 | (component.index() as u64) << 8 | u64::from(server.0),
+        Owner::Workload(process) => 8 << 32 | u64::from(process),
+        Owner::External(client) => 2 << 32 | u64::from(client),
+        Owner::Submitter => 3 << 32,
+    }
+}
