@@ -1,4 +1,30 @@
-//! network
+//! The network: zones, the VPC, the API endpoint, pod IP addresses, DNS and zonal shifts. It follows the EKS and VPC
+//! user guides, and aws/amazon-vpc-cni-k8s for address pools.
+//!
+//! Reachability is decided in two steps, each in one place. Routes and security rules say what a new connection may do
+//! (`Vpc::ways`, recomputed after a change). `NetworkView::path_failure` says what on the path has failed. Connections,
+//! requests and `ekssim paths` all use these two, so they cannot disagree.
+//!
+//! Not modelled: the latency, bandwidth and port limits of NAT gateways and VPC endpoints, the VPC CNI's read-only EC2
+//! calls, and the effect of security groups on SSH and on traffic between pods, which only `ekssim paths` shows.
+//!
+//! | files | contents |
+//! | --- | --- |
+//! | `zones.rs`, `regions.rs`, `pod_link.rs` | latencies, power failures, partitions and packet loss |
+//! | `vpc.rs`, `vpc/`, `security_groups.rs`, `trace.rs` | routes, NAT gateways, security groups and endpoint access |
+//! | `view.rs`, `path_failure.rs`, `paths.rs` | reachability at one instant, and its description |
+//! | `interfaces.rs`, `dns.rs` | the EKS network interfaces and the endpoint's DNS records |
+//! | `vpc_cni.rs`, `coredns.rs`, `zonal_shift.rs` | address pools, cluster DNS and zonal shifts |
+//! | `state.rs` | the state apart from the zones and the VPC |
+//!
+//! Entry points:
+//!
+//! - Queries: `network_view` and `origin_of`.
+//! - Faults and changes: `partition_zone`, `heal_zone_partition`, `start_vpc_fault`, `end_vpc_fault`,
+//!   `change_security_group_rule`, `update_endpoint_access` and `start_zonal_shift`.
+//! - API servers: `attach_interface`, `detach_interface` and `sync_interfaces`.
+//! - Nodes and pods: `allocate_node_address`, `start_vpc_cni`, `assign_pod_address` and `release_pod_address`.
+//! - Metrics: `sample_reachability` and `sample_dns`.
 
 pub(crate) mod coredns;
 pub(crate) mod dns;

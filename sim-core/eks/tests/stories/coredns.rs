@@ -1,9 +1,9 @@
-//! CoreDNS: what it answers of what pods ask, and what its loss costs them.
+//! CoreDNS under load and after the loss of replicas.
 
 use crate::story::{Story, deployment, fact, measure, story};
 use sim_eks::plan::{Change, ZoneId};
 
-/// Six nodes with sixty pods and two replicas of CoreDNS, on two nodes.
+/// Returns a cluster of six nodes with 60 pods and two CoreDNS replicas on different nodes.
 fn with_coredns() -> Story {
     let mut story = story(6).minutes(30).placed("b,c", "b", "b");
     let mut coredns = deployment("coredns", 2);
@@ -13,12 +13,13 @@ fn with_coredns() -> Story {
 }
 
 #[test]
-fn a_calm_cluster_loses_no_query() {
+fn healthy_cluster_loses_no_queries() {
     let record = with_coredns().record();
     assert_eq!((measure(&record, "dns.names.failed"), measure(&record, "dns.delay.worst")), (0.0, 0.0));
-    // 60 pods, 1 name a second of which 0.2 are outside with four more look-ups, both families, over two replicas.
-    let wanted = 60.0 * (1.0 + 0.2 * 4.0) * 2.0 / 2.0 / 34_000.0;
-    assert!((measure(&record, "dns.utilization.peak") / wanted - 1.0).abs() < 1e-9);
+    // 60 pods with one lookup per second, of which 20 % are external and need four more queries; A and AAAA; two
+    // replicas.
+    let expected = 60.0 * (1.0 + 0.2 * 4.0) * 2.0 / 2.0 / 34_000.0;
+    assert!((measure(&record, "dns.utilization.peak") / expected - 1.0).abs() < 1e-9);
 }
 
 #[test]
@@ -34,10 +35,10 @@ fn more_replicas_help_where_cpu_is_the_limit() {
 }
 
 #[test]
-fn the_resolver_of_the_vpc_drops_what_is_beyond_its_limit() {
+fn vpc_resolver_drops_packets_above_its_limit() {
     let record = with_coredns().set("coredns.external_share", "1").set("coredns.names_per_second", "100").record();
-    // 60 x 100 names x 2 queries x 2 families x 0.1 that are not remembered: 2,400 a second. A client asks once more for the
-    // share s that is lost, so 2,400 (1 + s) (1 - s) = 2,048 pass.
+    // 60 pods x 100 names x 2 queries x 2 families x 0.1 cache misses = 2,400 per second. Clients retry the lost
+    // fraction s once, so 2,400 (1 + s) (1 - s) = 2,048 pass.
     let lost = f64::sqrt(1.0 - 2_048.0 / 2_400.0);
     let expected = (2_400.0 * (1.0 + lost) - 2_048.0) * 25.0 * 60.0;
     let dropped = measure(&record, "dns.resolver.dropped");
@@ -45,9 +46,9 @@ fn the_resolver_of_the_vpc_drops_what_is_beyond_its_limit() {
     assert!(fact(&record, "exceeds the VPC resolver's packet limit").is_some());
 }
 
-/// Dead replicas stay listed until their node is NotReady: what is sent to them waits for the client's time-out.
+/// A dead replica stays an endpoint until its node is NotReady, and queries to it wait for the client's timeout.
 #[test]
-fn a_lost_zone_takes_replicas_that_are_still_asked() {
+fn replicas_in_a_failed_zone_still_receive_queries() {
     let lost = |zone| {
         let record = with_coredns().at(10, Change::ZonePowerLoss { zone: ZoneId(zone), lasts: None }).record();
         (measure(&record, "dns.delay.worst"), measure(&record, "dns.names.failed"))

@@ -1,4 +1,4 @@
-//! What becomes of requests when etcd's members lose each other: cut off, split, without a quorum, and back.
+//! API requests during etcd partitions, quorum loss and recovery.
 
 use crate::story::{Story, at_minute, fact, failed, measure, story, value, verb};
 use sim_eks::Record;
@@ -13,37 +13,38 @@ fn loss(zone: u8, seconds: u64) -> Change {
     Change::EtcdMemberLoss { zone: Some(ZoneId(zone)), lasts: Some(SimDuration::from_secs(seconds)) }
 }
 
-/// API servers in b and c, the etcd leader in a, something at minute 10; nobody replaces what is dead.
+/// Returns a cluster with API servers in b and c and the etcd leader in a. `change` happens at minute 10, and failed
+/// members are not replaced.
 fn with(change: Change) -> Story {
     let story = story(120).placed("b,c", "a", "b").with_externals().set("control_plane.repair", "false");
     story.minutes(20).at(10, change)
 }
 
-/// Seconds from minute 10 to the first and the last of a fact.
+/// Returns the seconds from minute 10 to the first and last occurrence of a timeline event.
 fn after(record: &Record, text: &str) -> (f64, f64) {
-    let found = fact(record, text).unwrap_or_else(|| panic!("no fact says {text}"));
+    let found = fact(record, text).unwrap_or_else(|| panic!("no timeline event matches {text}"));
     let since = |at: sim_kernel::SimTime| at.saturating_since(at_minute(10)).as_secs_f64();
     (since(found.first), since(found.last))
 }
 
-/// etcd-io/raft, raft.go, `CheckQuorum`: a cut-off leader holds the writes that it got until it steps down after one to two
-/// election time-outs, while the others elect another one; who asks the cut-off member gets an error after 7 s.
+/// With `CheckQuorum` (etcd-io/raft, raft.go), an isolated leader holds its writes until it steps down after one to two
+/// election timeouts, while the others elect a new leader. Calls to the isolated member fail after 7 s.
 #[test]
-fn a_leader_that_is_cut_off_steps_down_while_the_others_elect_another() {
+fn isolated_leader_steps_down_and_is_replaced() {
     let record = with(partition(PartitionTarget::Leader, 60)).record();
     assert!((1.0..2.0).contains(&after(&record, "etcd/steps-down eu-west-1a").0));
     assert!((0.9..2.5).contains(&after(&record, "etcd/elected 2").0));
     let renewals = verb(&record, "kubelet", "renew node lease");
-    assert!(failed(renewals, "5xx") > 100, "a call in three asks the member in a: {:?}", renewals.failed);
+    assert!(failed(renewals, "5xx") > 100, "a third of the calls go to the member in a: {:?}", renewals.failed);
     let (first, last) = after(&record, "request/failed kubelet 5xx");
     assert!((7.0..7.3).contains(&first), "{first}");
-    assert!((59.0..67.3).contains(&last), "{last}: until it reaches the others again, and whoever it held");
+    assert!((59.0..67.3).contains(&last), "{last}: until the partition heals and its queued requests time out");
     assert!(fact(&record, "etcd/healed").is_some());
 }
 
-/// A follower that is cut off takes nothing from the others; with pre-vote it does not depose the leader when it is back.
+/// An isolated follower does not affect the others, and pre-vote keeps it from deposing the leader when it rejoins.
 #[test]
-fn a_follower_that_is_cut_off_changes_no_leader() {
+fn isolated_follower_causes_no_election() {
     let cut = with(partition(PartitionTarget::Zone(ZoneId(2)), 60));
     let record = cut.record();
     assert_eq!(value(&record, "etcd.election"), None);
@@ -55,7 +56,7 @@ fn a_follower_that_is_cut_off_changes_no_leader() {
 }
 
 #[test]
-fn members_that_are_all_apart_have_no_leader_and_elect_one_when_they_meet_again() {
+fn fully_partitioned_members_elect_a_leader_once_reconnected() {
     let record = with(partition(PartitionTarget::All, 60)).record();
     assert!((1.0..2.0).contains(&after(&record, "etcd/steps-down").0));
     let elected = after(&record, "etcd/elected 2");
@@ -64,9 +65,10 @@ fn members_that_are_all_apart_have_no_leader_and_elect_one_when_they_meet_again(
     assert!((7.0..70.0).contains(&after(&record, "request/failed kubelet 5xx").1));
 }
 
-/// Two of three members die: the leader steps down, every request waits or fails; one returns, and both elect.
+/// Two of three members fail, so the leader steps down and requests wait or fail. One member returns, and the two elect
+/// a leader.
 #[test]
-fn a_lost_quorum_returns_with_one_member() {
+fn one_restarted_member_restores_the_quorum() {
     let lost = with(loss(1, 60)).at(10, loss(2, 500));
     let record = lost.set("etcd.member_start_time", "10s").record();
     assert!((1.0..2.0).contains(&after(&record, "etcd/steps-down eu-west-1a").0));
@@ -76,32 +78,33 @@ fn a_lost_quorum_returns_with_one_member() {
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
-/// etcd-io/etcd server/config, `ReqTimeout`, and client/v3, which repeats no write: what a client sees of a leader's death comes from who holds its request. What a
-/// follower forwarded is lost; what waits at a follower for the next leader goes on; what is in other logs is committed.
+/// The effect of a leader failure depends on where a request is (etcd-io/etcd: `ReqTimeout` in server/config, and
+/// client/v3, which retries no write). A forwarded write is lost, a request queued at a follower continues with the
+/// next leader, and a replicated entry commits.
 #[test]
-fn who_holds_a_request_decides_what_becomes_of_it_when_the_leader_dies() {
-    let dies = |seed| {
+fn leader_failure_loses_forwarded_writes_but_not_queued_ones() {
+    let leader_fails = |seed| {
         let loss = Change::EtcdMemberLoss { zone: None, lasts: Some(SimDuration::from_secs(60)) };
         story(600).placed("b,c", "a", "b").with_externals().minutes(12).seed(seed).at(10, loss).record()
     };
-    let records: Vec<Record> = (0..12).map(dies).collect();
+    let records: Vec<Record> = (0..12).map(leader_fails).collect();
     let count = |text: &str| -> u64 { records.iter().filter_map(|record| fact(record, text)).map(|f| f.count).sum() };
     let forwarded = count("a follower had forwarded it to the failed leader");
     let waited = count("etcd/waited");
     let lost: f64 = records.iter().map(|record| measure(record, "etcd.writes_lost")).sum();
     assert!(
         forwarded > 100 && waited > 10,
-        "followers send on to the dead leader, until they know: {forwarded}, {waited}"
+        "followers forward to the failed leader until they time out: {forwarded}, {waited}"
     );
     assert!(lost >= forwarded as f64);
     let failed: u64 = records.iter().map(|record| failed(verb(record, "kubelet", "renew node lease"), "5xx")).sum();
-    assert!(failed as f64 >= 0.9 * lost, "each of them is an error after etcd's time-out: {failed} and {lost}");
+    assert!(failed as f64 >= 0.9 * lost, "each of them is an error after etcd's timeout: {failed} and {lost}");
 }
 
-/// Two zones are dark for twenty minutes: without a quorum nobody is evicted and nothing is written, and the pods of the
-/// living zone serve on. With the zones the members return, elect, and everything is as before.
+/// Two zones are down for 20 minutes. Without a quorum nothing is written or evicted, and the pods in the third zone
+/// keep serving. When the zones recover, the members elect a leader and the cluster returns to normal.
 #[test]
-fn two_zones_lost_cost_the_writes_and_their_own_pods_and_nothing_else() {
+fn losing_two_zones_stops_writes_but_not_the_third_zones_pods() {
     let lasts = Some(SimDuration::from_mins(20));
     let mut lost =
         story(60).placed("a,c", "a", "a").with_externals().minutes(60).set("node_group.replace_instances", "false");
@@ -110,21 +113,21 @@ fn two_zones_lost_cost_the_writes_and_their_own_pods_and_nothing_else() {
     }
     let record = lost.record();
     assert!(fact(&record, "etcd/not-replaced").is_some());
-    assert_eq!(measure(&record, "pods.evicted"), 0.0, "nobody is left who could evict");
+    assert_eq!(measure(&record, "pods.evicted"), 0.0, "no controller can evict");
     let elected = after(&record, "elected leader for term").0 / 60.0;
     assert!((20.0..22.0).contains(&elected), "when the second member is back: {elected} min");
     let outage = measure(&record, "api.outage.kubelet") / 60.0;
-    assert!((20.0..24.0).contains(&outage), "the kubelets of the living zone write nothing meanwhile: {outage} min");
+    assert!((20.0..24.0).contains(&outage), "kubelets in the healthy zone cannot write: {outage} min");
     assert_eq!(measure(&record, "pods.pending.end"), 0.0);
     let serving = measure(&record, "workload.availability");
-    assert!((0.55..0.9).contains(&serving), "a third serves on for 20 of 50 minutes, two thirds do not: {serving}");
+    assert!((0.55..0.9).contains(&serving), "a third keeps serving for 20 of 50 minutes, two thirds do not: {serving}");
     assert!(record.balances.iter().all(|balance| balance.holds()), "{:?}", record.balances);
 }
 
-/// A cut that is shorter than anybody's patience costs the commits under way some time, and nothing else: TCP repeats what was
-/// sent into it, 0.2 and 0.6 s later, and then the leader's entries and what followers had sent on get through.
+/// A partition shorter than the election timeout only delays the commits in flight. TCP retransmits after 0.2 and 0.6
+/// s, and the leader's entries and the forwarded writes then arrive.
 #[test]
-fn a_short_cut_delays_writes_and_loses_none() {
+fn short_partition_delays_writes_without_losing_any() {
     let mut cut = with(partition(PartitionTarget::Leader, 60));
     cut.plan.steps[0].change =
         Change::EtcdPartition { target: PartitionTarget::Leader, lasts: Some(SimDuration::from_millis(400)) };
@@ -134,13 +137,14 @@ fn a_short_cut_delays_writes_and_loses_none() {
     assert!(fact(&record, "etcd/steps-down").is_none());
     assert!(fact(&record, "etcd/elected regains").is_some(), "{:?}", value(&record, "etcd.election"));
     let longest = measure(&record, "etcd.election");
-    assert!((0.6..0.72).contains(&longest), "until TCP's second repetition: {longest}");
+    assert!((0.6..0.72).contains(&longest), "until TCP's second retransmission: {longest}");
 }
 
-/// Up to five seconds a connection between members bears a cut, and carries on when TCP next repeats; then they close it, lose what
-/// was on it, and dial anew every second: etcd-io/etcd server/etcdserver/api/rafthttp, `ConnReadTimeout`.
+/// A connection between members survives a partition of up to 5 s and resumes at TCP's next retransmission. After that
+/// the members close it, lose its data and redial every second (`ConnReadTimeout` in etcd-io/etcd,
+/// server/etcdserver/api/rafthttp).
 #[test]
-fn writes_that_a_follower_sent_into_a_cut_get_through_unless_the_members_close_the_connection() {
+fn forwarded_writes_survive_a_partition_until_the_peer_timeout() {
     let cut = |millis| {
         let mut cut = with(partition(PartitionTarget::Zone(ZoneId(2)), 60));
         let lasts = Some(SimDuration::from_millis(millis));
@@ -150,12 +154,12 @@ fn writes_that_a_follower_sent_into_a_cut_get_through_unless_the_members_close_t
     let short = cut(2_500);
     assert_eq!((measure(&short, "etcd.writes_lost"), measure(&short, "api.availability")), (0.0, 1.0));
     let long = cut(5_500);
-    assert!(measure(&long, "etcd.writes_lost") >= 5.0, "in the second in which it still took the leader for one");
+    assert!(measure(&long, "etcd.writes_lost") >= 5.0, "writes forwarded before the election timeout");
     let lost = after(&long, "the follower cannot reach the leader").0;
     assert!((5.0..5.1).contains(&lost), "{lost}");
 }
 
-/// Faults of every kind among the members, half a minute apart.
+/// Returns a scenario with every kind of member fault, 30 s apart.
 fn turmoil(seed: u64) -> Story {
     let mut story = story(30).placed("b,c", "a", "b").with_externals().minutes(12).seed(seed);
     let changes = [
@@ -174,7 +178,7 @@ fn turmoil(seed: u64) -> Story {
     story
 }
 
-/// What happened and when. Facts of one instant stand in the order in which they were told.
+/// Returns the timeline in sorted order, because simultaneous events appear in the order in which they were recorded.
 fn told(record: &Record) -> Vec<(sim_kernel::SimTime, sim_kernel::SimTime, u64, String)> {
     let mut facts: Vec<_> =
         record.timeline.iter().map(|fact| (fact.first, fact.last, fact.count, fact.text.clone())).collect();
@@ -182,17 +186,17 @@ fn told(record: &Record) -> Vec<(sim_kernel::SimTime, sim_kernel::SimTime, u64, 
     facts
 }
 
-/// An elided heartbeat would have changed nothing, and equal times mean nothing: over many seeds, through leader death,
-/// partition and quorum loss.
+/// Neither simulating heartbeats nor reordering simultaneous events changes the result, over many seeds with leader
+/// failures, partitions and quorum loss.
 #[test]
-fn explicit_heartbeats_and_shuffled_ties_change_no_fact() {
+fn explicit_heartbeats_and_shuffled_ties_give_the_same_timeline() {
     let mut elections = 0;
     for seed in 0..25 {
         let plain = turmoil(seed).record();
         let elected = plain.timeline.iter().filter(|fact| fact.kind == "etcd/elected");
         elections += elected.map(|fact| fact.count).sum::<u64>();
         let explicit = turmoil(seed).mode(|modes| modes.explicit_heartbeats = true).record();
-        assert_ne!(plain.digest, explicit.digest, "it must be carried out in another way");
+        assert_ne!(plain.digest, explicit.digest, "the events must differ");
         assert_eq!(explicit.timeline, plain.timeline, "seed {seed}");
         let shuffled = turmoil(seed).mode(|modes| modes.shuffle_ties = true).record();
         assert_eq!(told(&shuffled), told(&plain), "seed {seed}");

@@ -1,10 +1,10 @@
-//! What etcd's disks and its database do to the clients of the API.
+//! The effects of etcd's disks and database on API clients.
 
 use crate::story::{Story, at_minute, fact, failed, measure, story, value, verb};
 use sim_eks::plan::{Change, MemberChoice, StorageChange, ZoneId};
 use sim_kernel::SimDuration;
 
-/// Mean and median latency of lease renewals, ms.
+/// Returns the mean and median latency of lease renewals in milliseconds.
 fn renewal_ms(story: &Story) -> [f64; 2] {
     let record = story.record();
     assert_eq!(measure(&record, "api.availability"), 1.0, "slow is not down");
@@ -17,38 +17,39 @@ fn slow(story: &Story, member: MemberChoice) -> Story {
     story.clone().at(5, Change::EtcdStorage { what, lasts: None })
 }
 
-/// C2: one slow follower changes nothing for a commit, one slow leader everything. Who asks the slow follower itself, a
-/// third of the calls, learns of the commit when that member has it on disk.
+/// C2: a slow follower delays no commit, and a slow leader delays all of them. The third of the calls that go to the
+/// slow follower wait until it has persisted the entry.
 #[test]
-fn a_followers_slow_disk_delays_no_commit_and_the_leaders_every_one() {
-    let calm = story(100).minutes(15);
-    let usual = renewal_ms(&calm);
-    let follower = renewal_ms(&slow(&calm, MemberChoice::Follower));
-    assert!(follower[1] - usual[1] < 2.0, "{follower:?} and {usual:?}: for the others the other follower is in time");
-    assert!((5.0..15.0).contains(&(follower[0] - usual[0])), "{follower:?} and {usual:?}: a third of some 30 ms");
-    let leader = renewal_ms(&slow(&calm, MemberChoice::Leader));
-    let more = [leader[0] - usual[0], leader[1] - usual[1]];
+fn slow_leader_disk_delays_commits_but_slow_follower_disk_does_not() {
+    let baseline = story(100).minutes(15);
+    let normal = renewal_ms(&baseline);
+    let follower = renewal_ms(&slow(&baseline, MemberChoice::Follower));
+    assert!(follower[1] - normal[1] < 2.0, "{follower:?} and {normal:?}: for the others the other follower is in time");
+    assert!((5.0..15.0).contains(&(follower[0] - normal[0])), "{follower:?} and {normal:?}: a third of some 30 ms");
+    let leader = renewal_ms(&slow(&baseline, MemberChoice::Leader));
+    let more = [leader[0] - normal[0], leader[1] - normal[1]];
     assert!(
         more.iter().all(|more| (15.0..60.0).contains(more)),
-        "{leader:?} and {usual:?}: everybody waits some 30 ms"
+        "{leader:?} and {normal:?}: everybody waits some 30 ms"
     );
 }
 
 #[test]
-fn a_slow_disk_may_have_any_law_and_is_well_again_after_its_time() {
-    let calm = story(100).minutes(30).still();
-    let [usual, _] = renewal_ms(&calm);
-    let law = "30ms".parse().expect("a law");
-    let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: Some(law), times: 1 };
+fn slow_disk_uses_the_given_distribution_until_the_fault_ends() {
+    let baseline = story(100).minutes(30).still();
+    let [normal, _] = renewal_ms(&baseline);
+    let distribution = "30ms".parse().expect("a distribution");
+    let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: Some(distribution), times: 1 };
     let lasts = Some(SimDuration::from_mins(5));
-    let [slow, _] = renewal_ms(&calm.at(10, Change::EtcdStorage { what, lasts }));
-    // A fifth of the 25 minutes that are counted has an fsync of 30 ms in place of half a millisecond.
-    assert!(((slow - usual) - 29.0 / 5.0).abs() < 0.6, "{slow} and {usual}");
+    let [slow, _] = renewal_ms(&baseline.at(10, Change::EtcdStorage { what, lasts }));
+    // For a fifth of the 25 measured minutes, an fsync takes 30 ms instead of 0.5 ms.
+    assert!(((slow - normal) - 29.0 / 5.0).abs() < 0.6, "{slow} and {normal}");
 }
 
-/// A leader whose log hangs sends no heartbeats: the others elect one of them after their patience of one to two seconds.
+/// A leader with a stalled WAL sends no heartbeats, so the followers elect a new one after an election timeout of 1 to
+/// 2 s.
 #[test]
-fn a_leader_whose_disk_stalls_is_replaced_and_a_follower_whose_disk_stalls_is_not_missed() {
+fn stalled_disk_causes_an_election_only_on_the_leader() {
     let stalled = |member| {
         let what = StorageChange::StalledDisk { member };
         let lasts = Some(SimDuration::from_secs(30));
@@ -60,11 +61,11 @@ fn a_leader_whose_disk_stalls_is_replaced_and_a_follower_whose_disk_stalls_is_no
     let follower = stalled(MemberChoice::Follower);
     assert_eq!(value(&follower, "etcd.election"), None);
     let failed = 1.0 - measure(&follower, "api.availability");
-    let asked_it = 30.0 / 600.0 / 3.0;
-    assert!(failed < 1.2 * asked_it, "{failed}: only the third of the calls that asked it in 30 s of 10 min");
+    let stalled_fraction = 30.0 / 600.0 / 3.0;
+    assert!(failed < 1.2 * stalled_fraction, "{failed}: only the third of the calls that asked it in 30 s of 10 min");
 }
 
-/// A cluster whose etcd has room for 0.2 GB, and a client that creates 10 MB a second from minute 10 on.
+/// Returns a cluster with an etcd quota of 0.2 GB and a client that writes 10 MB per second from minute 10.
 fn filling(repair_delay: &str) -> Story {
     let what = StorageChange::Fill { per_second: 20, object_bytes: 500_000 };
     let fill = Change::EtcdStorage { what, lasts: Some(SimDuration::from_mins(5)) };
@@ -73,7 +74,7 @@ fn filling(repair_delay: &str) -> Story {
 }
 
 #[test]
-fn at_the_quota_etcd_refuses_every_put_and_goes_on_with_reads_and_deletions() {
+fn full_etcd_rejects_puts_but_serves_reads_and_deletes() {
     let record = filling("1d").record();
     let alarm = fact(&record, "etcd/alarm").expect("0.17 GB are full after 17 s");
     let after = alarm.first.saturating_since(at_minute(10)).as_secs_f64();
@@ -82,17 +83,17 @@ fn at_the_quota_etcd_refuses_every_put_and_goes_on_with_reads_and_deletions() {
     let refused = failed(renewals, "5xx");
     assert!(refused as f64 > 0.5 * renewals.sent as f64, "{refused} of {}", renewals.sent);
     let reads = verb(&record, "admin", "get");
-    assert_eq!(reads.succeeded + reads.inside, reads.sent, "reads go on");
+    assert_eq!(reads.succeeded + reads.inside, reads.sent, "reads still work");
     assert!((measure(&record, "etcd.alarm") / (30.0 * 60.0) - 1.0).abs() < 0.02, "to the end");
     assert!(measure(&record, "controllers.failover") > 29.0 * 60.0, "nobody can renew a leader's lease");
-    assert_eq!(measure(&record, "pods.evicted"), 0.0, "who would write that?");
-    assert_eq!(measure(&record, "workload.availability"), 1.0, "pods serve on");
+    assert_eq!(measure(&record, "pods.evicted"), 0.0, "an eviction needs a write");
+    assert_eq!(measure(&record, "workload.availability"), 1.0, "pods keep serving");
     let size = measure(&record, "etcd.database_gb");
     assert!((0.19..=0.2).contains(&size), "{size}");
 }
 
 #[test]
-fn deletion_compaction_defragmentation_of_every_member_and_disarming_bring_it_back() {
+fn repair_deletes_compacts_defragments_and_disarms_the_alarm() {
     let record = filling("10m").record();
     let times: Vec<f64> = ["etcd/repair", "etcd/compacted", "etcd/defragmentation", "etcd/disarmed"]
         .iter()
@@ -109,13 +110,13 @@ fn deletion_compaction_defragmentation_of_every_member_and_disarming_bring_it_ba
     assert!(*last < 0.08, "{last}: the files are small again");
 }
 
-/// Without defragmentation the files would stay as large as they are, and the alarm would be back at the next put.
+/// Compaction frees pages for reuse, so the file size reaches a plateau.
 #[test]
 fn revisions_stay_for_five_to_ten_minutes() {
     let record = story(300).minutes(40).record();
     let series = record.series.iter().find(|series| series.name == "etcd.database_gb").expect("a series");
     let largest = measure(&record, "etcd.database_gb");
-    // 30 renewals of 0.8 kB a second and a status each 5 min: some 7 MB in 5 min.
+    // 30 lease renewals of 0.8 kB per second and one node status every 5 min: about 7 MB in 5 min.
     let first = series.values[0].expect("a value");
     assert!((0.008..0.025).contains(&(largest - first)), "grew from {first} to {largest}");
     let late = series.values[series.values.len() - 60..]
@@ -125,9 +126,10 @@ fn revisions_stay_for_five_to_ten_minutes() {
     assert!(late.1 - late.0 < 1e-3, "the file neither grows nor shrinks any more: {late:?}");
 }
 
-/// AWS blog, "Under the hood: Amazon EKS ultra scale clusters": with a journal there is no election, and no quorum among the members to lose.
+/// With a journal the members hold no elections and need no quorum (AWS blog, "Under the hood: Amazon EKS ultra scale
+/// clusters").
 #[test]
-fn with_a_journal_one_member_is_enough_and_no_election_is_held() {
+fn journal_needs_only_one_member_and_no_election() {
     let lose = |letter| Change::EtcdMemberLoss { zone: Some(ZoneId(letter)), lasts: None };
     let losing = story(100).placed("a,b", "a", "b").set("control_plane.repair", "false").minutes(20);
     let losing = losing.at(10, lose(0)).at(10, lose(1));
@@ -135,26 +137,26 @@ fn with_a_journal_one_member_is_enough_and_no_election_is_held() {
     assert_eq!((value(&journal, "etcd.election"), measure(&journal, "etcd.writes_lost")), (None, 0.0));
     let raft = losing.record();
     let failing = |record: &sim_eks::Record| 1.0 - measure(record, "api.availability");
-    // Calls to the dead members stall for ten seconds; then all go to the third.
+    // Calls to the failed members stall for 10 s, and then all go to the third.
     assert!(failing(&journal) < 0.03, "{}", failing(&journal));
     assert!(failing(&raft) > 0.3, "one of three is no quorum: {}", failing(&raft));
     assert!(measure(&journal, "controllers.failover") < 30.0 || value(&journal, "controllers.failover").is_none());
 }
 
 #[test]
-fn a_write_takes_the_journals_time_and_no_fsync_of_a_member() {
-    let calm = story(30).minutes(15).still().set("etcd.backend", "journal");
-    let [fast, _] = renewal_ms(&calm);
-    let [slow, _] = renewal_ms(&calm.clone().set("etcd.journal_latency", "22ms"));
+fn journal_write_latency_does_not_depend_on_member_fsyncs() {
+    let baseline = story(30).minutes(15).still().set("etcd.backend", "journal");
+    let [fast, _] = renewal_ms(&baseline);
+    let [slow, _] = renewal_ms(&baseline.clone().set("etcd.journal_latency", "22ms"));
     assert!((slow - fast - 20.0).abs() < 0.1, "{slow} and {fast}");
-    let [unmoved, _] = renewal_ms(&calm.set("etcd.fsync", "50ms"));
+    let [unmoved, _] = renewal_ms(&baseline.set("etcd.fsync", "50ms"));
     assert_eq!(unmoved, fast);
 }
 
-/// One connection through a balancer. A member's death then costs nothing to who is connected to
-/// another, and all to who is connected to it, until that connection is given up.
+/// Each API server has one connection through the load balancer. A member failure does not affect servers connected to
+/// another member, but fails all calls of those connected to it until the connection is closed.
 #[test]
-fn through_a_balancer_a_members_death_hits_whole_api_servers_or_none() {
+fn member_failure_behind_a_load_balancer_affects_whole_api_servers() {
     let lost = |access: &str, seed| {
         let story = story(100).placed("a,b", "c", "b").minutes(20).seed(seed).set("etcd.access", access);
         let follower = Change::EtcdMemberLoss { zone: Some(ZoneId(1)), lasts: None };
@@ -169,16 +171,17 @@ fn through_a_balancer_a_members_death_hits_whole_api_servers_or_none() {
     assert!(worst > 1.5 * direct.iter().sum::<f64>() / 12.0, "{worst} and {direct:?}");
 }
 
-/// etcd-io/website, op-guide/configuration.md: 1.5 MiB a request at most, whatever room there is; the client gets a 5xx.
-/// The fault brings a client of its own, which stands in no zone: nobody misses it when one goes dark.
+/// The fill fault adds its own client, which is in no zone and so is unaffected by a zone failure.
 #[test]
-fn a_zone_may_go_dark_while_etcd_is_filled() {
+fn zone_failure_does_not_stop_the_fill_fault() {
     let record = filling("1h").zone_a_goes_dark().record();
     assert!(fact(&record, "etcd raises the NOSPACE alarm").is_some());
 }
 
+/// A request is limited to 1.5 MiB regardless of the quota (etcd-io/website, op-guide/configuration.md). The client
+/// gets a 5xx.
 #[test]
-fn an_object_larger_than_a_request_may_be_is_refused_and_takes_no_room() {
+fn oversized_object_is_rejected_and_uses_no_space() {
     let filled = |object_bytes| {
         let what = StorageChange::Fill { per_second: 1, object_bytes };
         let lasts = Some(SimDuration::from_mins(5));
@@ -189,17 +192,18 @@ fn an_object_larger_than_a_request_may_be_is_refused_and_takes_no_room() {
     let refused = fact(&exceeds, "etcd/too-large 1.6").expect("it is refused");
     assert!((250..350).contains(&refused.count), "each of some 300: {refused:?}");
     assert!(refused.cause.is_some(), "the client that fills it");
-    let [room, none] = [&fits, &exceeds].map(|record| measure(record, "etcd.database_gb"));
-    assert!((0.4..0.6).contains(&(room - none)), "300 objects of 1.5 MB are 0.47 GB: {room} and {none} GB");
+    let [with_objects, none] = [&fits, &exceeds].map(|record| measure(record, "etcd.database_gb"));
+    assert!((0.4..0.6).contains(&(with_objects - none)), "300 objects of 1.5 MB are 0.47 GB: {with_objects} and {none} GB");
     assert_eq!(measure(&exceeds, "api.availability.kubelet"), 1.0);
 }
 
-/// Its loop waits for each fsync, so that no heartbeat leaves it in time: beyond the election timeout others take over.
+/// The Raft loop blocks on each fsync and sends no heartbeats, so an fsync longer than the election timeout causes an
+/// election.
 #[test]
 fn a_leader_whose_fsyncs_outlast_the_election_timeout_is_replaced() {
     let slow = |fsync: &str| {
-        let law = fsync.parse().expect("a law");
-        let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: Some(law), times: 1 };
+        let distribution = fsync.parse().expect("a distribution");
+        let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: Some(distribution), times: 1 };
         let lasts = Some(SimDuration::from_mins(5));
         story(30).minutes(20).still().at(10, Change::EtcdStorage { what, lasts }).record()
     };
@@ -207,26 +211,26 @@ fn a_leader_whose_fsyncs_outlast_the_election_timeout_is_replaced() {
     let replaced = slow("2s");
     let election = measure(&replaced, "etcd.election");
     assert!((0.8..2.2).contains(&election), "{election}");
-    // It goes on as a follower, and others decide without it. Who asks it waits for its loop, up to 6 s.
+    // The old leader continues as a follower, and commits do not need it. Calls to it wait up to 6 s for its Raft loop.
     let available = measure(&replaced, "api.availability.kubelet");
     assert!(available > 0.99, "{available}");
 }
 
-/// Two faults on one disk: the end of the shorter leaves it as slow as the longer makes it.
+/// With two faults on one disk, the end of the shorter leaves the longer in effect.
 #[test]
-fn a_disk_is_well_when_the_last_of_its_faults_is_over() {
+fn disk_recovers_when_its_last_fault_ends() {
     let slow = |minutes| {
         let what = StorageChange::SlowDisk { member: MemberChoice::Leader, fsync: None, times: 1 };
         Change::EtcdStorage { what, lasts: Some(SimDuration::from_mins(minutes)) }
     };
-    let calm = story(60).minutes(30).still();
-    let long = calm.clone().at(5, slow(25));
+    let baseline = story(60).minutes(30).still();
+    let long = baseline.clone().at(5, slow(25));
     let both = long.clone().at(8, slow(2));
-    let [usual, alone, with_another] = [&calm, &long, &both].map(|story| renewal_ms(story)[0]);
-    assert!(alone > usual + 10.0 && (with_another - alone).abs() < 0.5, "{usual}, {alone}, {with_another}");
+    let [normal, alone, with_another] = [&baseline, &long, &both].map(|story| renewal_ms(story)[0]);
+    assert!(alone > normal + 10.0 && (with_another - alone).abs() < 0.5, "{normal}, {alone}, {with_another}");
 }
 
-/// A client that fills etcd with large objects costs the API servers what their bytes cost.
+/// Large objects cost the API servers CPU time in proportion to their size.
 #[test]
 fn large_objects_cost_the_api_servers_their_bytes() {
     let cpu = |object_bytes| {
@@ -238,13 +242,14 @@ fn large_objects_cost_the_api_servers_their_bytes() {
     assert!(large > small + 0.15, "40 MB a second in five passes of 10 ms: {small} and {large}");
 }
 
-/// kubernetes/apiserver pkg/storage/cacher/progress: an API server asks etcd at once how far a cache is, but not twice within the
-/// pause. So a LIST now and then does not wait, though leases are written all the time; many at once do.
+/// An API server requests watch progress immediately, but at most once per interval (kubernetes/apiserver,
+/// pkg/storage/cacher/progress). Occasional LISTs therefore do not wait despite constant lease writes, while frequent
+/// ones do.
 #[test]
-fn a_rare_list_does_not_wait_for_the_cache_and_frequent_ones_wait_together() {
-    let lists = |interval: &str, pause: &str| {
-        let calm = story(100).with_externals().minutes(12).set("admin.list_share", "1").set("admin.interval", interval);
-        let record = calm.set("api_server.list_progress", pause).record();
+fn only_frequent_lists_wait_for_the_watch_cache() {
+    let lists = |interval: &str, progress_interval: &str| {
+        let baseline = story(100).with_externals().minutes(12).set("admin.list_share", "1").set("admin.interval", interval);
+        let record = baseline.set("api_server.list_progress", progress_interval).record();
         verb(&record, "admin", "list").latency_s.expect("lists")[0]
     };
     let rare = lists("uniform(8s, 12s)", "1s") - lists("uniform(8s, 12s)", "0s");

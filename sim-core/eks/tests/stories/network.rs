@@ -1,5 +1,5 @@
-//! Who reaches the API by which way: security groups, routes, NAT gateways, the interfaces of EKS and the three access
-//! modes. What is open and what is closed comes out of the packet filter and the routes alone.
+//! Access to the API through security groups, routes, NAT gateways, EKS network interfaces and the three endpoint
+//! access modes. Only routes and security rules decide which paths are open.
 
 use crate::story::{Story, at_minute, fact, failed, measure, story, verb};
 use sim_eks::plan::{
@@ -26,35 +26,36 @@ fn ip(text: &str) -> IpAddr {
     text.parse().expect("an address")
 }
 
-/// A cluster whose nodes lie in private subnets behind so many NAT gateways.
-fn with_private_nodes(mut of: Story, nat: NatMode) -> Story {
-    let network = &mut of.plan.cluster.network;
+/// Moves the cluster's nodes to private subnets with the given NAT gateways.
+fn with_private_nodes(mut scenario: Story, nat: NatMode) -> Story {
+    let network = &mut scenario.plan.cluster.network;
     network.set_nat(nat);
-    let zones = of.plan.cluster.node_groups[0].zones.clone();
-    of.plan.cluster.node_groups[0].subnets = network.subnets_in(&zones, false);
-    of
+    let zones = scenario.plan.cluster.node_groups[0].zones.clone();
+    scenario.plan.cluster.node_groups[0].subnets = network.subnets_in(&zones, false);
+    scenario
 }
 
-fn in_mode(mut of: Story, mode: (bool, bool)) -> Story {
-    of.plan.cluster.network.access = access(mode, &["0.0.0.0/0"]);
-    of
+fn in_mode(mut scenario: Story, mode: (bool, bool)) -> Story {
+    scenario.plan.cluster.network.access = access(mode, &["0.0.0.0/0"]);
+    scenario
 }
 
-fn with_client(mut of: Story, name: &str, place: ClientPlace) -> Story {
-    of.plan.clients.push(Client { name: name.to_owned(), class: ExternalClient::Admin, place, count: 1, oidc: false });
-    of
+fn with_client(mut scenario: Story, name: &str, place: ClientPlace) -> Story {
+    scenario.plan.clients.push(Client { name: name.to_owned(), class: ExternalClient::Admin, place, count: 1, oidc: false });
+    scenario
 }
 
-/// The study's admin host: in a public subnet of the VPC, with a security group of its own.
-fn with_admin_host(mut of: Story) -> Story {
-    let group = of.plan.cluster.network.add_group("admin-host".to_owned(), Vec::new());
+/// Adds an admin host in a public subnet of the VPC, with its own security group.
+fn with_admin_host(mut scenario: Story) -> Story {
+    let group = scenario.plan.cluster.network.add_group("admin-host".to_owned(), Vec::new());
     let place = ClientPlace::Subnet { subnet: 0, address: ip("192.168.1.100"), groups: vec![group] };
-    with_client(of, "admin host", place)
+    with_client(scenario, "admin host", place)
 }
 
-/// Its zone is dark for half an hour of the fifty minutes that count; the API does not hear of what is not sent.
+/// The host's zone is down for 30 of the 50 measured minutes. Requests that are never sent do not count against the
+/// API.
 #[test]
-fn a_host_without_power_is_an_outage_for_its_user_and_none_of_the_api() {
+fn failed_host_is_an_outage_for_its_user_but_not_for_the_api() {
     let story = with_admin_host(story(9)).zone_a_goes_dark().minutes(60);
     let record = story.record();
     let outage = measure(&record, "client.admin host.outage");
@@ -62,14 +63,14 @@ fn a_host_without_power_is_an_outage_for_its_user_and_none_of_the_api() {
     let availability = measure(&record, "client.admin host.availability");
     assert!((0.25..0.6).contains(&availability), "{availability}");
     assert!(measure(&record, "api.availability.admin") > 0.99);
-    assert!(measure(&record, "api.outage.admin") < 60.0, "of living clients");
-    let way = record.closed_ways.iter().find(|way| way.from == "admin host").expect("its way was closed");
-    assert!(way.why.contains("the host is down"), "{way:?}");
+    assert!(measure(&record, "api.outage.admin") < 60.0, "only running clients count");
+    let route = record.closed_ways.iter().find(|route| route.from == "admin host").expect("a blocked path");
+    assert!(route.why.contains("the host is down"), "{route:?}");
 }
 
 fn run_to(story: &Story, minute: u64) -> Run {
     let mut run = story.start();
-    run.run_until(at_minute(minute)).expect("time goes on");
+    run.run_until(at_minute(minute)).expect("the run advances");
     run
 }
 
@@ -83,7 +84,7 @@ fn hops(path: &Path) -> Vec<&str> {
     path.way.iter().map(|hop| hop.name.as_str()).collect()
 }
 
-/// Nodes that the API calls Ready when the run ends.
+/// Returns the number of Ready nodes at the end of the run.
 fn ready_at_the_end(record: &Record) -> f64 {
     let ready = record.series.iter().find(|series| series.name == "nodes.ready").expect("a series");
     ready.values.iter().flatten().next_back().copied().expect("windows")
@@ -93,35 +94,36 @@ fn not_ready(record: &Record) -> bool {
     fact(record, "NotReady").is_some()
 }
 
-/// system.md, endpoint access: in [1] the switch to private locked the admin host out, because its address was not in the
-/// security group, and even deletion failed; in [2] 443 from the host's /32 on the ControlPlaneSecurityGroup repaired it.
+/// Reproduces two reported cases (system.md, endpoint access). In [1], switching to private access locked out the admin
+/// host, whose address was not in the security group, and even cluster deletion failed. In [2], allowing port 443 from
+/// the host's /32 on the ControlPlaneSecurityGroup fixed it.
 #[test]
 fn the_switch_to_private_locks_the_admin_host_out_and_one_rule_lets_it_in_again() {
     let rule = Rule::port(443, Peer::Cidr("192.168.1.100/32".parse().expect("a range")));
-    let lived = with_admin_host(story(6))
+    let lockout = with_admin_host(story(6))
         .at(10, Change::EndpointAccess { access: access(PRIVATE, &[]) })
         .at(30, Change::DeleteCluster { client: 0 })
         .at(40, Change::SecurityRule { group: Network::CONTROL_PLANE_GROUP, rule, allow: true })
         .at(50, Change::DeleteCluster { client: 0 })
         .minutes(60);
-    let before = path(&run_to(&lived, 9), "admin host", "API endpoint");
+    let before = path(&run_to(&lockout, 9), "admin host", "API endpoint");
     assert!(before.open && hops(&before).contains(&"NLB, public address"), "{before:?}");
-    let locked = path(&run_to(&lived, 30), "admin host", "API endpoint");
+    let locked = path(&run_to(&lockout, 30), "admin host", "API endpoint");
     assert!(!locked.open);
     assert_eq!(locked.decided_by, "no inbound rule of ControlPlaneSecurityGroup allows TCP 443 from 192.168.1.100/32");
     assert_eq!(locked.opened_by, "add an inbound rule to ControlPlaneSecurityGroup: TCP 443 from 192.168.1.100/32");
-    let record = lived.record();
+    let record = lockout.record();
     assert!(fact(&record, "cluster/not-deleted admin").is_some());
     assert!(fact(&record, "cluster/deleted admin").is_some());
     assert!(!not_ready(&record), "the nodes are let in by the cluster's own group");
-    let repaired = path(&run_to(&lived, 50), "admin host", "API endpoint");
+    let repaired = path(&run_to(&lockout, 50), "admin host", "API endpoint");
     assert!(repaired.open && hops(&repaired).contains(&"EKS network interface"), "{repaired:?}");
 }
 
-/// system.md, the three flows: kubelets leave the VPC to a public address, pods use the service address, exec arrives from
-/// an interface; with private access on the nodes' connections move to the interfaces.
+/// The three flows of system.md: kubelets leave the VPC for a public address, pods use the Service address, and exec
+/// comes from an EKS interface. Enabling private access moves the kubelets' connections to the interfaces.
 #[test]
-fn the_three_flows_in_public_mode_and_their_move_to_the_interfaces() {
+fn enabling_private_access_moves_kubelets_to_the_interfaces() {
     let switched = story(6).at(10, Change::EndpointAccess { access: access(BOTH, &["0.0.0.0/0"]) }).minutes(40);
     let before = run_to(&switched, 9);
     let kubelet = path(&before, "nodes of general in eu-west-1a", "kubelet, kube-proxy");
@@ -140,7 +142,7 @@ fn the_three_flows_in_public_mode_and_their_move_to_the_interfaces() {
 }
 
 #[test]
-fn one_update_at_a_time() {
+fn concurrent_access_update_is_rejected() {
     let twice = story(3)
         .at(10, Change::EndpointAccess { access: access(BOTH, &["0.0.0.0/0"]) })
         .at(11, Change::EndpointAccess { access: access(PRIVATE, &[]) })
@@ -169,10 +171,10 @@ fn private_nodes_without_nat_and_without_private_access_never_join_and_the_repor
     assert!(why.text.contains("private-eu-west-1a has no route to 0.0.0.0/0"), "{}", why.text);
 }
 
-/// In public mode private nodes of all zones go through the one NAT gateway; with private access they stay Ready, but a new
-/// image is not to be had, nor an address beyond those that a node keeps warm.
+/// In public mode, the private nodes of all zones depend on the single NAT gateway. With private access they stay
+/// Ready, but can neither pull new images nor get addresses beyond their warm pools.
 #[test]
-fn the_single_nat_gateway_of_the_lost_zone_takes_the_other_zones_nodes_along_in_public_mode_only() {
+fn losing_the_single_nat_gateway_disconnects_all_nodes_only_in_public_mode() {
     let lost = |mode| {
         let base = in_mode(with_private_nodes(story(9), NatMode::Single), mode).placed("b,c", "b", "b");
         base.set("node_group.replace_instances", "false").zone_a_goes_dark().minutes(30)
@@ -194,21 +196,22 @@ fn the_single_nat_gateway_of_the_lost_zone_takes_the_other_zones_nodes_along_in_
     assert!(measure(&few, "pods.without_address") > 0.0);
 }
 
-/// A cluster in which somebody opens a stream every ten seconds, for so long.
-fn with_exec(of: Story, lasts: &str) -> Story {
-    let mut story = of.set("exec.interval", "10s").set("exec.lasts", lasts);
+/// Adds a client that opens an exec stream of duration `lasts` every 10 s.
+fn with_exec(scenario: Story, lasts: &str) -> Story {
+    let mut story = scenario.set("exec.interval", "10s").set("exec.lasts", lasts);
     let (class, place) = (ExternalClient::Exec, ClientPlace::default());
     story.plan.clients.push(Client { name: "shell".to_owned(), class, place, count: 1, oidc: false });
     story
 }
 
-/// The API server reaches kubelets through EKS's interfaces (awsdocs/amazon-eks-user-guide
-/// latest/ug/networking/network-reqs.adoc): exec breaks on the loss of the security group's rule or of the interface, though the API answers.
+/// The API server reaches kubelets through the EKS interfaces (awsdocs/amazon-eks-user-guide,
+/// latest/ug/networking/network-reqs.adoc). Exec fails without the security group rule or the interface, although the
+/// API still responds.
 #[test]
-fn exec_needs_the_way_from_the_interfaces_to_the_kubelets() {
-    let own = Rule::all(Peer::Group(Network::CLUSTER_GROUP));
+fn exec_needs_a_path_from_the_interfaces_to_the_kubelets() {
+    let self_rule = Rule::all(Peer::Group(Network::CLUSTER_GROUP));
     let closed = with_exec(story(6), "10s").with_externals();
-    let closed = closed.at(10, Change::SecurityRule { group: Network::CLUSTER_GROUP, rule: own, allow: false });
+    let closed = closed.at(10, Change::SecurityRule { group: Network::CLUSTER_GROUP, rule: self_rule, allow: false });
     let record = closed.minutes(20).record();
     let exec = verb(&record, "admin", "exec");
     assert!(failed(exec, "5xx") > 40 && exec.sent > 80, "{exec:?}");
@@ -218,18 +221,18 @@ fn exec_needs_the_way_from_the_interfaces_to_the_kubelets() {
 }
 
 #[test]
-fn the_loss_of_an_interface_takes_the_execs_of_its_server_along_and_nothing_else_in_public_mode() {
+fn interface_failure_in_public_mode_breaks_only_its_servers_execs() {
     let loss = Change::InterfaceLoss { zone: ZoneId(1), lasts: Some(SimDuration::from_mins(20)) };
     let record = with_exec(story(6), "10s").placed("b,c", "a", "c").at(10, loss).minutes(30).record();
-    let share = measure(&record, "exec.failed") / (20.0 * 6.0);
-    assert!((0.3..0.7).contains(&share), "{share}: one of two servers");
+    let fraction = measure(&record, "exec.failed") / (20.0 * 6.0);
+    assert!((0.3..0.7).contains(&fraction), "{fraction}: one of two servers");
     assert_eq!(measure(&record, "nodes.not_ready"), 0.0);
 }
 
-/// A Network Load Balancer forgets a silent flow after 350 s (awsdocs/elb-network-load-balancers-user-guide
-/// doc_source/network-load-balancers.md); a stream with pings stays up for hours.
+/// A Network Load Balancer drops an idle flow after 350 s (awsdocs/elb-network-load-balancers-user-guide,
+/// doc_source/network-load-balancers.md). A stream with pings stays open for hours.
 #[test]
-fn a_stream_without_pings_is_forgotten_by_the_load_balancer_after_350_seconds() {
+fn load_balancer_drops_a_stream_without_pings_after_350_seconds() {
     let long = with_exec(story(6), "constant(10m)").minutes(40);
     let pings = long.record();
     assert_eq!(measure(&pings, "exec.broken"), 0.0);
@@ -245,10 +248,10 @@ fn streams_end_with_their_api_server_and_hang_where_it_dies_silently() {
     let lost = Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: None };
     let hung = with_exec(story(6), "constant(2h)").placed("b,c", "a", "c").at(10, lost).minutes(40).record();
     let hang = measure(&hung, "exec.hang.longest");
-    assert!((924.0..930.0).contains(&hang), "{hang}: TCP's patience and a ping");
+    assert!((924.0..930.0).contains(&hang), "{hang}: TCP's timeout and a ping");
 }
 
-/// The places of clients that the user guide tells apart, each a client of its own in one cluster.
+/// The client locations that the user guide distinguishes.
 const PLACES: [&str; 8] = [
     "admin whose address is listed",
     "ci whose address is not listed",
@@ -260,16 +263,16 @@ const PLACES: [&str; 8] = [
     "nodes of private",
 ];
 
-/// Every place in one cluster; with the rules that they need, or as eksctl leaves it.
+/// Returns a cluster with a client at every location, either with the rules that they need or with eksctl's defaults.
 fn with_every_place(mode: (bool, bool), with_rules: bool) -> Story {
-    let mut of = with_private_nodes(story(6), NatMode::Single);
-    let zones = of.plan.cluster.node_groups[0].zones.clone();
-    of.plan.cluster.node_groups[0].name = "private".to_owned();
-    let mut public = of.plan.cluster.node_groups[0].clone();
+    let mut scenario = with_private_nodes(story(6), NatMode::Single);
+    let zones = scenario.plan.cluster.node_groups[0].zones.clone();
+    scenario.plan.cluster.node_groups[0].name = "private".to_owned();
+    let mut public = scenario.plan.cluster.node_groups[0].clone();
     public.name = "general".to_owned();
-    public.subnets = of.plan.cluster.network.subnets_in(&zones, true);
-    of.plan.cluster.node_groups.push(public);
-    let network = &mut of.plan.cluster.network;
+    public.subnets = scenario.plan.cluster.network.subnets_in(&zones, true);
+    scenario.plan.cluster.node_groups.push(public);
+    let network = &mut scenario.plan.cluster.network;
     let connect = |network: &mut Network, name: &str, kind, cidr: &str| {
         let cidr = cidr.parse().expect("a range");
         network.connect(ConnectedNetwork { name: name.to_owned(), kind, cidr })
@@ -296,14 +299,14 @@ fn with_every_place(mode: (bool, bool), with_rules: bool) -> Story {
     }
     let cidrs: Vec<&str> = cidrs.iter().map(String::as_str).collect();
     network.access = access(mode, &cidrs);
-    PLACES.iter().zip(places).fold(of, |of, (name, place)| with_client(of, name, place))
+    PLACES.iter().zip(places).fold(scenario, |scenario, (name, place)| with_client(scenario, name, place))
 }
 
 /// awsdocs/amazon-eks-user-guide latest/ug/clusters/cluster-endpoint.adoc: 3 modes, 8 places, with and without the needed rules.
 #[test]
-fn every_place_reaches_the_api_in_every_mode_as_the_user_guide_says() {
-    // Public only: who is listed, by the address under which it appears. Private access: who is inside or connected, if
-    // the security groups allow it; with public access beside it, a connected network is answered the public addresses.
+fn access_by_location_and_mode_matches_the_user_guide() {
+    // Public access admits the listed public addresses. Private access admits hosts in the VPC or a connected network
+    // if the security groups allow them. With both, a connected network resolves the public addresses.
     let (yes, no) = (true, false);
     let expected = [
         (PUBLIC, no, [yes, no, no, no, no, no, no, no]),
@@ -315,34 +318,34 @@ fn every_place_reaches_the_api_in_every_mode_as_the_user_guide_says() {
     ];
     for (mode, with_rules, reached) in expected {
         let run = run_to(&with_every_place(mode, with_rules), 1);
-        for (place, wanted) in PLACES.iter().zip(reached) {
+        for (place, expected_open) in PLACES.iter().zip(reached) {
             let path = path(&run, place, "API endpoint");
-            assert_eq!(path.open, wanted, "{place}, {mode:?}, rules {with_rules}: {path:#?}");
-            assert_eq!(path.open, path.opened_by.is_empty(), "a closed way says what would open it: {path:#?}");
+            assert_eq!(path.open, expected_open, "{place}, {mode:?}, rules {with_rules}: {path:#?}");
+            assert_eq!(path.open, path.opened_by.is_empty(), "a blocked path has a remedy: {path:#?}");
         }
     }
 }
 
-/// The look-up of the name, a round trip each for TCP, TLS 1.3 and the request, and what the server does.
+/// The latency consists of the DNS lookup, one round trip each for TCP, TLS 1.3 and the request, and the server's time.
 #[test]
-fn the_latency_of_an_open_way_is_composed_of_its_round_trips() {
+fn request_latency_is_three_round_trips_of_its_path() {
     for mode in [PUBLIC, PRIVATE] {
-        let calm = with_every_place(mode, true).still().minutes(20);
-        let calm = calm.set("dns.stuck_share", "0").set("admin.interval", "1s").set("admin.list_share", "0");
-        let calm = calm.set("network.rtt_between_zones", "constant(0s)").set("network.rtt_in_zone", "constant(0s)");
+        let baseline = with_every_place(mode, true).still().minutes(20);
+        let baseline = baseline.set("dns.stuck_share", "0").set("admin.interval", "1s").set("admin.list_share", "0");
+        let baseline = baseline.set("network.rtt_between_zones", "constant(0s)").set("network.rtt_in_zone", "constant(0s)");
         let alone = |name: &str| {
-            let mut of = calm.clone();
-            let paths = run_to(&of, 1).paths();
+            let mut scenario = baseline.clone();
+            let paths = run_to(&scenario, 1).paths();
             let found = paths.into_iter().find(|path| path.from == name && path.to == "API endpoint").expect("a path");
-            of.plan.clients.retain(|client| client.name == name);
-            let latency = |of: &Story| verb(&of.record(), "admin", "get").latency_s.expect("answers")[0];
-            found.open.then(|| (latency(&of), found.round_trip_s.expect("an open way has one")))
+            scenario.plan.clients.retain(|client| client.name == name);
+            let latency = |scenario: &Story| verb(&scenario.record(), "admin", "get").latency_s.expect("answers")[0];
+            found.open.then(|| (latency(&scenario), found.round_trip_s.expect("an open path has a round trip")))
         };
         let open: Vec<(f64, f64)> = PLACES[..6].iter().filter_map(|name| alone(name)).collect();
         assert!(open.len() >= 2, "{open:?}");
         for pair in open.windows(2) {
             let (latency, round_trips) = (pair[0].0 - pair[1].0, pair[0].1 - pair[1].1);
-            let histogram = 0.01 * pair[0].0.max(pair[1].0); // the width of its buckets
+            let histogram = 0.01 * pair[0].0.max(pair[1].0); // the histogram's bucket width
             assert!(
                 (latency - 3.0 * round_trips).abs() < histogram,
                 "{latency} against three times {round_trips}: {open:?}"
@@ -351,20 +354,20 @@ fn the_latency_of_an_open_way_is_composed_of_its_round_trips() {
     }
 }
 
-/// A random network with one client, and something that happens to it at minute 5.
+/// Returns a random network with one client and one change at minute 5.
 fn random_network(case: u32) -> Story {
     let key = RunKey::new(2026, case);
     let mut draw = key.draw(Purpose::new("test/network"), 0, 0);
     let mut below = |most: u64| draw.below(most);
     let mode = [PUBLIC, BOTH, PRIVATE][below(3) as usize];
-    let mut of = with_every_place(mode, below(2) == 0);
+    let mut scenario = with_every_place(mode, below(2) == 0);
     let nat = [NatMode::Single, NatMode::HighlyAvailable, NatMode::Disable][below(3) as usize];
-    of.plan.cluster.network.set_nat(nat);
+    scenario.plan.cluster.network.set_nat(nat);
     if below(3) == 0 {
-        of.plan.cluster.network.access.public_cidrs = vec!["0.0.0.0/0".parse().expect("a range")];
+        scenario.plan.cluster.network.access.public_cidrs = vec!["0.0.0.0/0".parse().expect("a range")];
     }
     if below(8) == 0 {
-        of.plan.cluster.network.dns.hostnames = false;
+        scenario.plan.cluster.network.dns.hostnames = false;
     }
     let zone = ZoneId(below(3) as u8);
     let other = [PUBLIC, BOTH, PRIVATE][below(3) as usize];
@@ -380,15 +383,15 @@ fn random_network(case: u32) -> Story {
         _ => Change::ServiceEndpointLoss { service: AwsService::Ec2, lasts: None },
     };
     let kept = PLACES[below(6) as usize];
-    of.plan.clients.retain(|client| client.name == kept);
+    scenario.plan.clients.retain(|client| client.name == kept);
     if below(4) == 0 {
-        of = of.set("endpoint.behind_balancer", "true");
+        scenario = scenario.set("endpoint.behind_balancer", "true");
     }
-    of = of.set("dns.stuck_share", "0").set("admin.interval", "1s").set("node_group.replace_instances", "false");
-    of.at(5, change).minutes(40)
+    scenario = scenario.set("dns.stuck_share", "0").set("admin.interval", "1s").set("node_group.replace_instances", "false");
+    scenario.at(5, change).minutes(40)
 }
 
-/// A random network with somebody who opens shells beside the client, and a webhook whose failure is ignored.
+/// Returns a random network with additional exec and CI clients, and a webhook whose failures are ignored.
 fn random_network_in_use(case: u32) -> Story {
     let mut story = random_network(case).set("exec.interval", "5s").set("exec.lasts", "1s");
     let place = story.plan.clients[0].place.clone();
@@ -408,18 +411,18 @@ fn random_network_in_use(case: u32) -> Story {
     story
 }
 
-/// Whether all of these flows get through whatever interface they use, or none does; `None` where they differ.
+/// Returns whether the paths are open through every interface or all blocked, or `None` if they differ.
 fn all_alike<'p>(mut paths: impl Iterator<Item = &'p Path>) -> Option<bool> {
-    let whole = |path: &Path| match path.addresses {
+    let state = |path: &Path| match path.addresses {
         Some((there, answer)) if path.open => (there == answer).then_some(true),
         _ => Some(path.open),
     };
-    let first = whole(paths.next()?)?;
-    paths.all(|path| whole(path) == Some(first)).then_some(first)
+    let first = state(paths.next()?)?;
+    paths.all(|path| state(path) == Some(first)).then_some(first)
 }
 
-/// What `paths` says and what requests experience is the same, whatever the network is and whatever happens to it: the
-/// endpoint of clients and of kubelets, kubelets from the API servers, webhooks.
+/// `paths` agrees with what requests experience in random networks and faults: from clients and kubelets to the
+/// endpoint, and from API servers to kubelets and webhooks.
 #[test]
 fn paths_and_requests_always_agree() {
     let mut seen = BTreeMap::new();
@@ -427,7 +430,7 @@ fn paths_and_requests_always_agree() {
         let story = random_network_in_use(case);
         let (before, after) = (run_to(&story, 35).paths(), run_to(&story, 39).paths());
         if before.iter().zip(&after).any(|(before, after)| before.open != after.open) {
-            continue; // it is changing
+            continue; // still in transition
         }
         let name = story.plan.clients[0].name.clone();
         let path = after.iter().find(|path| path.from == name && path.to == "API endpoint").expect("a path");
@@ -436,7 +439,7 @@ fn paths_and_requests_always_agree() {
         let gets = verb(&record, "admin", "get");
         let what = || format!("case {case}: {:?}\n{path:#?}\n{gets:?}", story.plan.steps);
         if path.open {
-            // A server that is cut off from etcd answers 5xx: it is reached.
+            // A 5xx from a server that is partitioned from etcd still shows that it is reachable.
             assert!(gets.succeeded + failed(gets, "5xx") > 0 && failed(gets, "dial failed") == 0, "{}", what());
         } else {
             assert!(gets.succeeded == 0, "{}", what());
@@ -475,8 +478,8 @@ fn paths_and_requests_always_agree() {
     }
 }
 
-/// A webhook with failurePolicy Fail that cannot be reached refuses writes
-/// (https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/).
+/// An unreachable webhook with `failurePolicy: Fail` rejects writes
+/// (<https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/>).
 #[test]
 fn webhooks_are_called_over_the_interface_of_their_server() {
     let mut story = story(6).with_externals().placed("b,c", "a", "c").minutes(30);
@@ -489,17 +492,17 @@ fn webhooks_are_called_over_the_interface_of_their_server() {
         timeout: SimDuration::from_secs(5),
         ignores_failure: false,
     });
-    let calm = story.record();
-    assert_eq!(failed(verb(&calm, "ci", "apply"), "webhook failed"), 0, "nothing is lost");
+    let baseline = story.record();
+    assert_eq!(failed(verb(&baseline, "ci", "apply"), "webhook failed"), 0, "nothing is lost");
     let loss = Change::InterfaceLoss { zone: ZoneId(1), lasts: None };
     let lost = story.at(10, loss).record();
     let apply = verb(&lost, "ci", "apply");
     assert!(failed(apply, "webhook failed") > 50, "{apply:?}");
 }
 
-/// The security groups at the node of the pod that a call goes to decide, whatever those of other nodes say.
+/// Only the security groups of the webhook pod's own node decide whether a call succeeds.
 #[test]
-fn a_webhook_is_called_where_its_pod_is() {
+fn webhook_access_depends_on_the_node_of_its_pod() {
     for (open, closed) in [(true, true), (false, false), (true, false)] {
         let mut story = with_every_place(BOTH, true).minutes(20);
         let network = &mut story.plan.cluster.network;
@@ -542,42 +545,42 @@ fn a_webhook_is_called_where_its_pod_is() {
     }
 }
 
-/// The same cluster as an IPv6 one of eksctl's: its private subnets have a route to an egress-only gateway.
-fn in_ipv6(mut of: Story, mode: (bool, bool), cidrs: &[&str]) -> Story {
+/// Converts the cluster to eksctl's IPv6 layout, whose private subnets route to an egress-only gateway.
+fn in_ipv6(mut scenario: Story, mode: (bool, bool), cidrs: &[&str]) -> Story {
     let layout = VpcLayout { family: Family::IPv6, access: access(mode, cidrs), ..VpcLayout::default() };
-    let zones = of.plan.cluster.zones.clone();
-    of.plan.cluster.network = Network::new(&zones, &layout);
-    let zones = of.plan.cluster.node_groups[0].zones.clone();
-    of.plan.cluster.node_groups[0].subnets = of.plan.cluster.network.subnets_in(&zones, false);
-    of
+    let zones = scenario.plan.cluster.zones.clone();
+    scenario.plan.cluster.network = Network::new(&zones, &layout);
+    let zones = scenario.plan.cluster.node_groups[0].zones.clone();
+    scenario.plan.cluster.node_groups[0].subnets = scenario.plan.cluster.network.subnets_in(&zones, false);
+    scenario
 }
 
-/// EKS user guide, cluster-endpoint (dual-stack endpoints of IPv6 clusters) and eksctl's routes: nodes leave by the
-/// egress-only gateway, so a NAT gateway takes none of them along, as long as the list has their IPv6 addresses.
+/// The endpoint of an IPv6 cluster is dual-stack (EKS user guide, cluster-endpoint). With eksctl's routes nodes use the
+/// egress-only gateway, so they survive a NAT gateway failure if `publicAccessCidrs` includes their IPv6 addresses.
 #[test]
 fn nodes_of_an_ipv6_cluster_reach_the_public_endpoint_without_a_nat_gateway() {
     let loss = Change::NatLoss { zone: None, lasts: None };
     let after_loss = |cidrs: &[&str]| {
-        let of = in_ipv6(story(6), PUBLIC, cidrs).at(5, loss.clone()).minutes(20);
-        let path = path(&run_to(&of, 4), "nodes of", "API endpoint (kubelet, kube-proxy)");
-        (path, ready_at_the_end(&of.record()))
+        let scenario = in_ipv6(story(6), PUBLIC, cidrs).at(5, loss.clone()).minutes(20);
+        let path = path(&run_to(&scenario, 4), "nodes of", "API endpoint (kubelet, kube-proxy)");
+        (path, ready_at_the_end(&scenario.record()))
     };
-    let (way, ready) = after_loss(&["0.0.0.0/0", "::/0"]);
-    assert!(hops(&way).contains(&"egress-only internet gateway"), "{way:#?}");
-    assert_eq!((way.family, ready), (Family::IPv6, 6.0));
-    let (way, ready) = after_loss(&["2001:db8:0:5600::/56"]);
-    assert_eq!((way.family, ready), (Family::IPv6, 6.0), "the VPC's own range does");
-    let (way, ready) = after_loss(&["0.0.0.0/0"]);
-    assert!(hops(&way).contains(&"NAT gateway"), "{way:#?}");
-    assert_eq!((way.family, ready), (Family::IPv4, 0.0), "no IPv6 address is listed: IPv4, through the NAT gateway");
+    let (route, ready) = after_loss(&["0.0.0.0/0", "::/0"]);
+    assert!(hops(&route).contains(&"egress-only internet gateway"), "{route:#?}");
+    assert_eq!((route.family, ready), (Family::IPv6, 6.0));
+    let (route, ready) = after_loss(&["2001:db8:0:5600::/56"]);
+    assert_eq!((route.family, ready), (Family::IPv6, 6.0), "the VPC's own range does");
+    let (route, ready) = after_loss(&["0.0.0.0/0"]);
+    assert!(hops(&route).contains(&"NAT gateway"), "{route:#?}");
+    assert_eq!((route.family, ready), (Family::IPv4, 0.0), "no IPv6 address is listed: IPv4, through the NAT gateway");
 }
 
-/// Pods, and nodes as the API knows them, have IPv6 addresses; a rule for an IPv4 address still lets its host in.
+/// Pods and nodes use IPv6 addresses, but a rule for an IPv4 address still admits its host.
 #[test]
-fn flows_of_an_ipv6_cluster_have_its_addresses() {
-    let mut of = with_admin_host(in_ipv6(story(6), PRIVATE, &[]));
-    of.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
-    let run = run_to(&of, 1);
+fn ipv6_cluster_paths_use_ipv6_addresses() {
+    let mut scenario = with_admin_host(in_ipv6(story(6), PRIVATE, &[]));
+    scenario.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
+    let run = run_to(&scenario, 1);
     for (from, to) in [("control plane", "kubelet"), ("pods of", "kubernetes Service"), ("pods of", "DNS")] {
         let path = path(&run, from, to);
         assert!(path.open && path.family == Family::IPv6, "{path:#?}");
@@ -585,45 +588,46 @@ fn flows_of_an_ipv6_cluster_have_its_addresses() {
     }
     let host = path(&run, "admin host", "API endpoint");
     assert!(host.open && host.family == Family::IPv4, "{host:#?}");
-    let of = of.minutes(10);
-    assert!(verb(&of.record(), "admin", "get").succeeded > 0);
+    let scenario = scenario.minutes(10);
+    assert!(verb(&scenario.record(), "admin", "get").succeeded > 0);
 }
 
-/// A host that never asks DNS again goes on with the old answer, and is shown so.
+/// A host that never refreshes DNS keeps using the old record, and its path says so.
 #[test]
-fn a_host_that_keeps_an_old_answer_is_shown_with_it() {
+fn path_of_a_host_with_stale_dns_uses_the_stale_record() {
     let switch = Change::EndpointAccess { access: access(PRIVATE, &[]) };
-    for share in ["0", "1"] {
-        let mut of = with_admin_host(story(6)).set("dns.stuck_share", share).at(5, switch.clone()).minutes(60);
-        of.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
-        of.plan.warm_up = SimDuration::from_mins(50);
-        let path = path(&run_to(&of, 55), "admin host", "API endpoint");
-        let succeeds = verb(&of.record(), "admin", "get").succeeded > 0;
-        assert_eq!((path.open, succeeds), (share == "0", share == "0"), "{path:#?}");
-        assert_eq!(path.opened_by.contains("restart the host"), share == "1", "{path:#?}");
+    for fraction in ["0", "1"] {
+        let mut scenario = with_admin_host(story(6)).set("dns.stuck_share", fraction).at(5, switch.clone()).minutes(60);
+        scenario.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
+        scenario.plan.warm_up = SimDuration::from_mins(50);
+        let path = path(&run_to(&scenario, 55), "admin host", "API endpoint");
+        let succeeds = verb(&scenario.record(), "admin", "get").succeeded > 0;
+        assert_eq!((path.open, succeeds), (fraction == "0", fraction == "0"), "{path:#?}");
+        assert_eq!(path.opened_by.contains("restart the host"), fraction == "1", "{path:#?}");
     }
 }
 
-/// Without private access the nodes' egress addresses must be listed
-/// (awsdocs/amazon-eks-user-guide latest/ug/clusters/cluster-endpoint.adoc). All nodes drop out together: the zone
-/// disruption mode evicts nothing, and the services run on.
+/// Without private access, `publicAccessCidrs` must include the nodes' egress addresses (awsdocs/amazon-eks-user-guide,
+/// latest/ug/clusters/cluster-endpoint.adoc). All nodes become NotReady together, so the node lifecycle controller
+/// evicts nothing and Services keep working.
 #[test]
-fn nodes_that_are_forgotten_in_the_list_all_drop_out_and_keep_their_pods() {
-    let mistake = Change::EndpointAccess { access: access(PUBLIC, &["198.51.100.1/32"]) };
+fn locking_out_all_nodes_evicts_no_pods() {
+    let misconfiguration = Change::EndpointAccess { access: access(PUBLIC, &["198.51.100.1/32"]) };
     let repair = Change::EndpointAccess { access: access(PUBLIC, &["198.51.100.1/32", "203.0.113.1/32"]) };
-    let forgotten = with_private_nodes(story(9), NatMode::Single).with_externals().at(10, mistake);
-    let record = forgotten.clone().minutes(40).record();
+    let locked_out = with_private_nodes(story(9), NatMode::Single).with_externals().at(10, misconfiguration);
+    let record = locked_out.clone().minutes(40).record();
     assert_eq!(ready_at_the_end(&record), 0.0);
     assert_eq!(measure(&record, "pods.evicted"), 0.0);
     assert_eq!(measure(&record, "workload.availability"), 1.0, "kube-proxies keep their last rules");
     assert!(fact(&record, "publicAccessCidrs does not include 203.0.113.1").is_some());
-    let repaired = forgotten.at(40, repair).minutes(75).record();
+    let repaired = locked_out.at(40, repair).minutes(75).record();
     assert_eq!(ready_at_the_end(&repaired), 9.0);
 }
 
-/// Where some nodes only are cut off, their pods are evicted after the toleration, and run on beside their replacements.
+/// If only some nodes are locked out, their pods are evicted after the toleration but keep running next to their
+/// replacements.
 #[test]
-fn where_some_nodes_are_forgotten_their_pods_are_evicted_and_run_on_there() {
+fn locking_out_some_nodes_evicts_their_pods() {
     let mut half = with_private_nodes(story(4), NatMode::Single);
     let zones = half.plan.cluster.node_groups[0].zones.clone();
     let mut public = half.plan.cluster.node_groups[0].clone();
@@ -632,38 +636,38 @@ fn where_some_nodes_are_forgotten_their_pods_are_evicted_and_run_on_there() {
     public.max = 24;
     public.subnets = half.plan.cluster.network.subnets_in(&zones, true);
     half.plan.cluster.node_groups.push(public);
-    // The private nodes are listed by their gateway, the public ones have addresses that nobody can list.
+    // The list has the private nodes' NAT gateway, but cannot have the changing addresses of the public nodes.
     half.plan.cluster.network.access = access(PUBLIC, &["0.0.0.0/0"]);
-    let mistake = Change::EndpointAccess { access: access(PUBLIC, &["203.0.113.1/32"]) };
-    let record = half.at(10, mistake).minutes(60).record();
+    let misconfiguration = Change::EndpointAccess { access: access(PUBLIC, &["203.0.113.1/32"]) };
+    let record = half.at(10, misconfiguration).minutes(60).record();
     assert_eq!(ready_at_the_end(&record), 4.0);
     assert!(measure(&record, "pods.evicted") > 0.0);
-    assert!(measure(&record, "nodes.not_ready_falsely") >= 12.0, "they live");
+    assert!(measure(&record, "nodes.not_ready_falsely") >= 12.0, "the nodes are still running");
 }
 
 /// Private name resolution needs both of the VPC's DNS settings
 /// (awsdocs/amazon-eks-user-guide latest/ug/clusters/cluster-endpoint.adoc).
 #[test]
-fn without_dns_hostnames_nodes_are_answered_the_public_addresses() {
+fn nodes_resolve_the_public_addresses_without_dns_hostnames() {
     let mut base = in_mode(story(3), BOTH);
     assert_eq!(run_to(&base, 1).open_connections("kubelet"), (0, 3));
     base.plan.cluster.network.dns.hostnames = false;
     assert_eq!(run_to(&base, 1).open_connections("kubelet"), (3, 0));
     base.plan.cluster.network.dns.support = false;
-    let blind = path(&run_to(&base, 1), "nodes of general in eu-west-1a", "kubelet");
-    assert_eq!(blind.decided_by, "the DNS name does not resolve: the VPC resolves no names");
+    let unresolved = path(&run_to(&base, 1), "nodes of general in eu-west-1a", "kubelet");
+    assert_eq!(unresolved.decided_by, "the DNS name does not resolve: the VPC resolves no names");
 }
 
-/// A dead interface's address stays in the private answer until EKS reacts (`endpoint.interface_reaction`, assumed) and the
-/// record has run out (60 s); clients live by trying the other one.
+/// A failed interface stays in the private DNS record until EKS reacts (`endpoint.interface_reaction`, assumed) and the
+/// TTL of 60 s expires. Clients fall back to the other address.
 #[test]
-fn a_dead_interface_stays_in_the_private_answer_until_the_provider_reacts() {
+fn failed_interface_stays_in_private_dns_until_eks_reacts() {
     let loss = Change::InterfaceLoss { zone: ZoneId(1), lasts: Some(SimDuration::from_mins(30)) };
     let lost = in_mode(with_admin_host(story(6)), BOTH).placed("b,c", "a", "c").at(10, loss);
     let mut lost = lost.set("dns.stuck_share", "0").set("endpoint.interface_reaction", "200s").minutes(40);
     lost.plan.cluster.network.allow_extra_cidr("192.168.1.100/32".parse().expect("a range"));
     let record = lost.record();
-    let gone = fact(&record, "dns/private-withdrawn private").expect("the provider reacts");
+    let gone = fact(&record, "dns/private-withdrawn private").expect("EKS reacts");
     assert_eq!(gone.first, at_minute(10) + SimDuration::from_secs(200));
     let gets = verb(&record, "admin", "get");
     assert_eq!(gets.sent, gets.succeeded, "the other address answers");
@@ -671,34 +675,35 @@ fn a_dead_interface_stays_in_the_private_answer_until_the_provider_reacts() {
     assert_eq!((at(11), at(20)), (Some((2, 1)), None), "two addresses, one of them dead; then one");
 }
 
-/// The endpoints of the service `kubernetes` lose a dead server when its lease of 15 s, renewed every 10 s, has run out
-/// (kubernetes/kubernetes pkg/controlplane): after 5 to 15 s.
+/// A failed server leaves the `kubernetes` Service after 5 to 15 s, when its 15 s lease, renewed every 10 s, expires
+/// (kubernetes/kubernetes, pkg/controlplane).
 #[test]
-fn pods_learn_of_a_dead_api_server_by_the_lease_of_its_endpoint() {
+fn failed_api_server_leaves_the_service_when_its_lease_expires() {
     let lost = Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: None };
     let story = story(6).placed("b,c", "a", "c").at(10, lost).minutes(20);
     let mut run = run_to(&story, 10);
-    let ways = |run: &Run| path(run, "pods of general in eu-west-1a", "kubernetes Service").addresses;
-    run.run_until(at_minute(10) + SimDuration::from_secs(4)).expect("time goes on");
-    assert_eq!(ways(&run), Some((2, 1)));
-    run.run_until(at_minute(10) + SimDuration::from_secs(17)).expect("time goes on");
-    assert_eq!(ways(&run), None, "one endpoint is left");
+    let endpoints = |run: &Run| path(run, "pods of general in eu-west-1a", "kubernetes Service").addresses;
+    run.run_until(at_minute(10) + SimDuration::from_secs(4)).expect("the run advances");
+    assert_eq!(endpoints(&run), Some((2, 1)));
+    run.run_until(at_minute(10) + SimDuration::from_secs(17)).expect("the run advances");
+    assert_eq!(endpoints(&run), None, "one endpoint is left");
 }
 
-/// The record tells each client with its place, its way at both ends of the run, and when that was closed.
+/// The record has each client's location, its path at the start and end of the run, and the periods in which it was
+/// blocked.
 #[test]
-fn the_record_tells_each_client_with_its_place_and_when_its_way_was_closed() {
-    let lived = with_admin_host(story(6)).at(10, Change::EndpointAccess { access: access(PRIVATE, &[]) }).minutes(40);
-    let record = lived.record();
-    let host = record.places.iter().find(|client| client.name == "admin host").expect("it is told");
+fn record_has_each_clients_location_and_blocked_periods() {
+    let lockout = with_admin_host(story(6)).at(10, Change::EndpointAccess { access: access(PRIVATE, &[]) }).minutes(40);
+    let record = lockout.record();
+    let host = record.places.iter().find(|client| client.name == "admin host").expect("the client is recorded");
     assert_eq!(host.place, "on a host in public-eu-west-1a, 192.168.1.100, security groups admin-host");
     assert!(host.way_at_start.open && host.way_at_start.text.contains("NLB"), "{host:?}");
     assert!(!host.way_at_end.open && host.way_at_end.opened_by.contains("192.168.1.100/32"), "{host:?}");
     assert!(host.succeeded > 0 && host.failed > 0 && host.outage_s > 300.0, "{host:?}");
-    let closed = record.closed_ways.iter().find(|way| way.from == "admin host").expect("its way was closed");
+    let closed = record.closed_ways.iter().find(|route| route.from == "admin host").expect("a blocked path");
     assert_eq!(closed.closed.len(), 1);
     assert!(closed.closed[0].0 > at_minute(10) && closed.closed[0].1.is_none(), "{closed:?}");
-    assert!(!record.closed_ways.iter().any(|way| way.nodes.is_some()), "the nodes are let in");
+    assert!(!record.closed_ways.iter().any(|route| route.nodes.is_some()), "the nodes are let in");
     let outage = record.measures.iter().find(|measure| measure.name == "client.admin host.outage").expect("a measure");
     assert_eq!(outage.value, Some(host.outage_s));
     let network = record.network.expect("the first replication has it");
@@ -707,9 +712,10 @@ fn the_record_tells_each_client_with_its_place_and_when_its_way_was_closed() {
     assert!(serde_json::to_string(&network).expect("plain data").len() < 200_000);
 }
 
-/// While a private endpoint is opened to some addresses, nobody else gets in: no public range was in force before.
+/// Opening a private endpoint to some addresses admits no others during the update, because no public range applied
+/// before.
 #[test]
-fn a_restricted_opening_admits_nobody_else_meanwhile() {
+fn enabling_restricted_public_access_never_admits_unlisted_clients() {
     let open = Change::EndpointAccess { access: access(BOTH, &["198.51.100.7/32"]) };
     let story = with_client(in_mode(story(3), PRIVATE), "stranger", ClientPlace::Internet(ip("198.51.100.9")));
     let opened = with_client(story, "listed", ClientPlace::Internet(ip("198.51.100.7"))).at(10, open).minutes(40);
@@ -721,7 +727,7 @@ fn a_restricted_opening_admits_nobody_else_meanwhile() {
 }
 
 #[test]
-fn rules_outbound_count_on_the_way_to_public_addresses_too() {
+fn outbound_rules_apply_to_public_destinations() {
     let mut closed = with_admin_host(story(3));
     let group = closed.plan.cluster.network.security_groups.len() - 1;
     let ssh = Rule::port(22, Peer::Cidr("10.0.0.0/8".parse().expect("a range")));
@@ -740,7 +746,7 @@ fn an_interface_is_lost_until_the_last_of_its_faults_ends_and_its_server_stays_a
     let names = |minute| path(&run_to(&lost, minute), "nodes of general in eu-west-1c", "API endpoint").addresses;
     assert_eq!((names(4), names(16), names(30)), (Some((2, 2)), None, Some((2, 2))), "one name is left, then both");
     let pods = path(&run_to(&lost, 16), "pods of general in eu-west-1c", "kubernetes Service").addresses;
-    assert_eq!(pods, Some((2, 1)), "a living server renews its lease");
+    assert_eq!(pods, Some((2, 1)), "a running server renews its lease");
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! A cluster is shifted away from a zone, by hand or by AWS: nothing dies there, nothing new comes, and Services send
-//! nothing.
+//! Manual and automatic zonal shifts. Pods in the shifted zone keep running, but it gets no new pods, nodes or Service
+//! traffic.
 
 use crate::story::{Story, at_minute, fact, measure, story};
 use sim_eks::Record;
@@ -8,7 +8,7 @@ use sim_kernel::SimDuration;
 
 const AWAY: ZoneId = ZoneId(0);
 
-/// Six nodes with thirty pods; the cluster is shifted away from zone a from minute 10 to 30.
+/// Returns a cluster of six nodes and 30 pods that is shifted away from zone a from minute 10 to 30.
 fn shifted() -> Story {
     let mut story = story(6).minutes(50);
     story.plan.deployments[0].replicas = 30;
@@ -20,14 +20,14 @@ fn enabled(mut story: Story) -> Story {
     story
 }
 
-/// The value of a series at a minute.
+/// Returns the value of a series at a minute.
 fn level(record: &Record, name: &str, minute: u64) -> f64 {
     let series = record.series.iter().find(|series| series.name == name).expect("a series");
     series.values[(minute as f64 * 60.0 / series.window_s) as usize].expect("a value")
 }
 
 #[test]
-fn services_leave_the_zone_out_until_the_shift_expires() {
+fn services_exclude_the_zone_until_the_shift_expires() {
     let record = shifted().record();
     assert_eq!([5, 20, 40].map(|minute| level(&record, "pods.serving", minute)), [30.0, 20.0, 30.0]);
     for (name, expected) in [("pods.recreated", 0.0), ("nodes.not_ready", 0.0), ("nodes.drained", 0.0)] {
@@ -45,24 +45,24 @@ fn a_service_with_no_pods_elsewhere_keeps_those_in_the_zone() {
     assert_eq!(level(&record, "pods.serving", 20), 30.0);
 }
 
-/// Each node has room for eighteen pods more.
+/// Each node has capacity for 18 more pods.
 #[test]
-fn new_pods_and_new_nodes_come_in_the_other_zones() {
+fn new_pods_and_nodes_start_in_the_other_zones() {
     let grows =
         shifted().at(12, Change::ScaleDeployment { deployment: 0, replicas: 40 }).at(14, Change::scaled_to(0, 8));
     let record = grows.record();
-    assert_eq!(level(&record, "pods.serving", 20), 30.0, "twenty of before and ten new ones");
+    assert_eq!(level(&record, "pods.serving", 20), 30.0, "twenty existing pods and ten new ones");
     assert!(fact(&record, "instance/launched eu-west-1a").is_none(), "{:#?}", record.timeline);
     let launched = fact(&record, "instance/launched").expect("two nodes more");
     assert!(launched.first < at_minute(15));
 }
 
 #[test]
-fn only_one_zone_can_be_shifted_away_from_by_hand() {
+fn second_manual_shift_is_rejected() {
     let twice = shifted().at(15, Change::ShiftCluster { zone: ZoneId(1), lasts: Some(SimDuration::from_mins(5)) });
     let record = twice.record();
     assert!(fact(&record, "zonal shift is rejected").is_some());
-    assert_eq!(level(&record, "pods.serving", 25), 20.0, "the first goes on");
+    assert_eq!(level(&record, "pods.serving", 25), 20.0, "the first shift continues");
 }
 
 #[test]
@@ -72,12 +72,12 @@ fn aws_shifts_an_enabled_cluster_away_from_a_lost_zone_and_back() {
     let [away, back] = [at("group/shift"), at("group/shift-ends")];
     assert!((13.0..=17.0).contains(&away), "minute {away}");
     assert!((42.0..=55.0).contains(&back), "minute {back}");
-    let unwilling = enabled(story(6)).zone_a_goes_dark().set("zonal_shift.autoshift", "false").record();
-    assert!(fact(&unwilling, "traffic moves away from").is_none());
+    let without_autoshift = enabled(story(6)).zone_a_goes_dark().set("zonal_shift.autoshift", "false").record();
+    assert!(fact(&without_autoshift, "traffic moves away from").is_none());
     assert!(fact(&story(6).zone_a_goes_dark().record(), "traffic moves away from").is_none(), "not enabled");
 }
 
-/// The group does not level out while the shift lasts, though power is back: zone a is left out until then.
+/// The node group does not rebalance into zone a during the shift, even though the zone has recovered.
 #[test]
 fn rebalancing_waits_for_the_end_of_the_shift() {
     let long = story(6)
@@ -90,7 +90,7 @@ fn rebalancing_waits_for_the_end_of_the_shift() {
 }
 
 #[test]
-fn it_tells_the_same_however_ties_fall() {
+fn zonal_shift_timeline_does_not_depend_on_tie_order() {
     let story = enabled(shifted()).zone_a_goes_dark();
     let shuffled = story.clone().mode(|modes| modes.shuffle_ties = true);
     assert_eq!(story.record().timeline, shuffled.record().timeline);

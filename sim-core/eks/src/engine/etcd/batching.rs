@@ -1,22 +1,22 @@
-//! Work that is done in rounds: one at a time, each for all that arrived during the one before. An fsync of a log is such
-//! a round, and so is the question of a member whether its leader still leads.
+//! Batched operations that run one at a time. Each batch serves everything that arrived during the previous one. WAL
+//! fsyncs and ReadIndex requests work this way.
 
 use sim_kernel::{SimDuration, SimTime};
 
-/// Rounds one after another; what arrives during one shares the next.
+/// A sequence of batches. Work that arrives during one batch joins the next.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rounds {
-    /// When the round that was joined last begins.
+    /// The start of the most recently joined batch.
     begins: SimTime,
     running_until: SimTime,
     next_until: SimTime,
-    /// The latest arrival: the order of arrival is kept, though cores may be done with a later request first.
+    /// The latest arrival. Arrival order is kept even if the cores finish a later request first.
     latest: SimTime,
 }
 
 impl Rounds {
-    /// Something arrives at `now`: when its round ends. `length` is asked for the length of a round that must
-    /// begin, at that time.
+    /// Adds work that arrives at `now` and returns the end of its batch. If a new batch must start, `length` gives its
+    /// duration from its start time.
     pub fn join(&mut self, now: SimTime, length: impl FnOnce(SimTime) -> SimDuration) -> SimTime {
         let now = now.max(self.latest);
         self.latest = now;
@@ -36,12 +36,12 @@ impl Rounds {
         self.next_until
     }
 
-    /// When the round that was joined last begins.
+    /// Returns the start of the most recently joined batch.
     pub fn begins(&self) -> SimTime {
         self.begins
     }
 
-    /// When the round ends that runs at a moment; that moment, if none does.
+    /// Returns the end of the batch that is running at `at`, or `at` if none is.
     pub fn free_at(&self, at: SimTime) -> SimTime {
         match at {
             _ if at < self.running_until => self.running_until,
@@ -50,7 +50,7 @@ impl Rounds {
         }
     }
 
-    /// The round that was joined last takes so much longer: when it ends.
+    /// Extends the most recently joined batch and returns its new end.
     pub fn lengthen(&mut self, by: SimDuration) -> SimTime {
         let runs = self.running_until == self.next_until;
         self.next_until += by;
@@ -60,12 +60,12 @@ impl Rounds {
         self.next_until
     }
 
-    /// When the last round ends.
+    /// Returns the end of the last batch.
     pub fn ends(&self) -> SimTime {
         self.next_until
     }
 
-    /// What was to end after `until` never came.
+    /// Cancels all work that would end after `until`.
     pub fn forget_after(&mut self, until: SimTime) {
         self.running_until = self.running_until.min(until);
         self.next_until = self.next_until.min(until);
@@ -80,23 +80,23 @@ mod tests {
     const MS: SimDuration = SimDuration::from_millis(1);
 
     #[test]
-    fn what_arrives_during_a_round_shares_the_next_one() {
-        let mut rounds = Rounds::default();
+    fn arrivals_during_a_batch_share_the_next_batch() {
+        let mut batches = Rounds::default();
         let at = |ms: u64| SimTime::ZERO + MS * ms;
-        let ends = [0, 1, 5, 11, 12].map(|ms| rounds.join(at(ms), |_| MS * 10));
+        let ends = [0, 1, 5, 11, 12].map(|ms| batches.join(at(ms), |_| MS * 10));
         assert_eq!(ends, [at(10), at(20), at(20), at(30), at(30)]);
-        assert_eq!(rounds.join(at(4), |_| MS * 10), at(30), "nothing overtakes");
-        assert_eq!((rounds.begins(), rounds.ends()), (at(20), at(30)));
-        assert_eq!([12, 20, 29, 30, 31].map(|ms| rounds.free_at(at(ms))), [20, 30, 30, 30, 31].map(at));
+        assert_eq!(batches.join(at(4), |_| MS * 10), at(30), "order is preserved");
+        assert_eq!((batches.begins(), batches.ends()), (at(20), at(30)));
+        assert_eq!([12, 20, 29, 30, 31].map(|ms| batches.free_at(at(ms))), [20, 30, 30, 30, 31].map(at));
     }
 
     #[test]
-    fn what_never_came_holds_up_nothing() {
-        let mut rounds = Rounds::default();
+    fn cancelled_work_delays_nothing() {
+        let mut batches = Rounds::default();
         let at = |ms: u64| SimTime::ZERO + MS * ms;
-        rounds.join(at(0), |_| MS * 10);
-        rounds.join(at(5), |_| MS * 100);
-        rounds.forget_after(at(10));
-        assert_eq!(rounds.join(at(12), |_| MS), at(13));
+        batches.join(at(0), |_| MS * 10);
+        batches.join(at(5), |_| MS * 100);
+        batches.forget_after(at(10));
+        assert_eq!(batches.join(at(12), |_| MS), at(13));
     }
 }

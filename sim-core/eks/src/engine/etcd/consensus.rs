@@ -1,7 +1,7 @@
-//! The etcd cluster: one member in each zone of the control plane, consensus among them, and the requests that wait there.
+//! The Raft cluster, with one member per control plane zone, and the requests that wait for it.
 //!
-//! Modelled: see `raft.rs`; followers that forward, requests that wait for a leader or for their entry, what each
-//! member believes of the leader; the database in `storage.rs`. Left out: leases of etcd's own.
+//! `raft.rs` has the consensus algorithm. This file adds the queues of requests that wait for a leader or for their log
+//! entry, and tracks periods without a leader. etcd leases are not modelled.
 
 use super::raft::Raft;
 pub use super::raft::{Fate, Ground, Index, MemberChange, Proposed, Term, Turn, View};
@@ -12,54 +12,54 @@ use crate::parameters::EtcdParameters;
 use crate::plan::ZoneId;
 use sim_kernel::{RunKey, SimDuration, SimTime};
 
-/// How far the replacement of a member has come.
+/// The phase of a member's replacement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MemberReplacement {
-    /// A machine is launched, to which the volume of the old one moves.
+    /// A new instance is launching and will reattach the old member's volume.
     InPlace,
-    /// An empty machine is launched in this zone; the old member is to leave.
+    /// An empty instance is launching in this zone, and the old member will be removed.
     Elsewhere(ZoneId),
-    /// It is a learner that will vote when it has caught up.
+    /// The new member is a learner and will be promoted once it has caught up.
     Learns,
 }
 
-/// The members and who leads them.
+/// The etcd members, their leader and the requests that wait for consensus.
 #[derive(Clone, Debug)]
 pub struct Etcd {
     raft: Raft,
     down: Vec<Option<(SimTime, Cause)>>,
-    /// By member: the requests that wait there for a leader.
+    /// The requests that wait for a leader, by member.
     waiting: Vec<Vec<RequestRef>>,
-    /// The writes whose entries are not known to be committed by the members that were asked.
+    /// The writes whose receiving member does not yet know that their entries are committed.
     held: Vec<RequestRef>,
-    /// The writes that a follower has sent to its leader over a connection that a cut has silenced.
+    /// The writes that a follower forwarded to its leader over a partitioned connection.
     on_the_way: Vec<(MemberId, MemberId, RequestRef)>,
-    /// Since when no quorum hears a leader, and why.
+    /// The time since which no leader has had a quorum, and the cause.
     vacant: Option<(SimTime, Cause)>,
-    /// The last leader that a quorum heard.
+    /// The last leader that had a quorum.
     last_leader: MemberId,
 }
 
-/// What has become of the leadership.
+/// A change of leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Leadership {
-    /// No quorum hears a leader any more.
+    /// No leader has a quorum any more.
     Vacated,
-    /// A quorum hears this leader, after a vacancy since then.
+    /// A leader has a quorum again after a period without one.
     Taken {
         /// The leader.
         by: MemberId,
-        /// Whether it is the one that a quorum heard before.
+        /// Whether the previous leader regained its quorum without an election.
         again: bool,
-        /// When the vacancy began.
+        /// The start of the period without a leader.
         since: SimTime,
-        /// Why it began.
+        /// The cause of that period.
         cause: Cause,
     },
 }
 
 impl Etcd {
-    /// `members` members under `leader`, in calm.
+    /// Creates a healthy cluster of `members` members, led by `leader`.
     pub fn new(
         members: u8,
         leader: MemberId,
@@ -78,127 +78,129 @@ impl Etcd {
         }
     }
 
-    /// The living leader, of several the one of the newest term.
+    /// Returns the running leader. If several members claim to lead, returns the one with the highest term.
     pub fn leader(&self) -> Option<MemberId> {
         self.raft.leader()
     }
 
-    /// Since when no quorum hears a leader, and why.
+    /// Returns the time since which no leader has had a quorum, and the cause.
     pub fn vacant_since(&self) -> Option<(SimTime, Cause)> {
         self.vacant
     }
 
-    /// Since when a member leads; the end of time if it does not.
+    /// Returns the time at which a member became leader, or [`SimTime::MAX`] if it is not a leader.
     pub fn leads_since(&self, member: MemberId) -> SimTime {
         self.raft.leads_since(member)
     }
 
-    /// The members' ids.
+    /// Returns the IDs of all members.
     pub fn ids(&self) -> impl Iterator<Item = MemberId> + use<> {
         self.raft.ids()
     }
 
-    /// Whether a member is alive.
+    /// Returns whether a member is running.
     pub fn is_up(&self, member: MemberId) -> bool {
         self.raft.is_up(member)
     }
 
-    /// Whether a member takes requests: it is alive and votes.
+    /// Returns whether a member accepts requests, which requires a running voter.
     pub fn serves(&self, member: MemberId) -> bool {
         self.raft.is_up(member) && self.raft.is_voter(member)
     }
 
-    /// Whether a member's vote counts: a new one is a learner until it has caught up.
+    /// Returns whether a member is a voter. A new member is a learner until it has caught up.
     pub fn is_voter(&self, member: MemberId) -> bool {
         self.raft.is_voter(member)
     }
 
-    /// How many members vote, and how many of them decide.
+    /// Returns the number of voters and the quorum size.
     pub fn voters(&self) -> (usize, usize) {
         (self.raft.voters(), self.raft.quorum())
     }
 
-    /// The leader that a quorum hears takes a change of membership into its log: when it is committed, if nothing breaks
-    /// before. `None` where nobody leads, or while another change is not decided.
+    /// Proposes a membership change and returns its expected commit time. Returns `None` if no leader has a quorum or
+    /// another change is pending.
     pub fn propose_change<G: Ground>(&mut self, now: SimTime, change: MemberChange, ground: &G) -> Option<SimTime> {
         let leader = self.raft.leader_of_a_quorum()?;
         self.raft.propose_change(now, leader, change, ground)?.commit
     }
 
-    /// The change of membership that is under way, and what becomes of it.
+    /// Returns the pending membership change and the status of its entry.
     pub fn change_under_way(&mut self, now: SimTime) -> Option<(MemberChange, Fate)> {
         self.raft.change_under_way(now)
     }
 
-    /// A change of membership that is decided takes effect, or is forgotten.
+    /// Applies the pending membership change if it is committed, or discards it if its entry is lost.
     pub fn settle_change<G: Ground>(&mut self, turn: &mut Turn<'_, G>) {
         self.raft.settle_change(turn);
     }
 
-    /// Whether a learner has so large a share of its leader's log that it may vote.
-    pub fn has_caught_up(&self, now: SimTime, learner: MemberId, share: f64) -> bool {
-        self.raft.has_caught_up(now, learner, share)
+    /// Returns whether a learner has at least the fraction `fraction` of the leader's log.
+    pub fn has_caught_up(&self, now: SimTime, learner: MemberId, fraction: f64) -> bool {
+        self.raft.has_caught_up(now, learner, fraction)
     }
 
-    /// When and why a member died, if it is dead.
+    /// Returns the time and cause of a member's failure, if it is down.
     pub fn down_since(&self, member: MemberId) -> Option<(SimTime, Cause)> {
         self.down[member.index()]
     }
 
-    /// How often a member has died: the generation of what runs on it.
+    /// Returns a member's generation, which increases with each failure.
     pub fn life(&self, member: MemberId) -> u32 {
         self.raft.life(member)
     }
 
-    /// A member's term.
+    /// Returns a member's current term.
     pub fn term(&self, member: MemberId) -> Term {
         self.raft.term(member)
     }
 
-    /// What a member can do with a request.
+    /// Returns the member's state as it affects a new request.
     pub fn view(&self, member: MemberId) -> View {
         self.raft.view(member)
     }
 
-    /// Whether messages pass between two members.
+    /// Returns whether two members are connected.
     pub fn is_linked(&self, a: MemberId, b: MemberId) -> bool {
         self.raft.is_linked(a, b)
     }
 
-    /// Since when nothing passes between two members.
+    /// Returns the start of the partition between two members.
     pub fn cut_since(&self, a: MemberId, b: MemberId) -> SimTime {
         self.raft.cut_since(a, b)
     }
 
-    /// When a member sends what it has at a moment: its loop waits for each fsync.
+    /// Returns the earliest time from `at` on at which a member can send. Its Raft loop blocks during an fsync.
     pub fn sends(&self, member: MemberId, at: SimTime) -> SimTime {
         self.raft.sends(member, at)
     }
 
-    /// A write is on a connection between two members that a cut has silenced. Whether it is the first one there.
+    /// Queues a forwarded write on a partitioned connection. Returns whether it is the first write on that connection.
     pub fn keep_on_the_way(&mut self, from: MemberId, to: MemberId, request: RequestRef) -> bool {
         let is_first = !self.on_the_way.iter().any(|(a, b, _)| is_pair((*a, *b), (from, to)));
         self.on_the_way.push((from, to, request));
         is_first
     }
 
-    /// The writes that were on the connection between two members.
+    /// Removes and returns the writes queued on the connection between two members.
     pub fn were_on_the_way(&mut self, a: MemberId, b: MemberId) -> Vec<RequestRef> {
-        let theirs = self.on_the_way.extract_if(.., |(from, to, _)| is_pair((*from, *to), (a, b)));
-        theirs.map(|(.., request)| request).collect()
+        let queued = self.on_the_way.extract_if(.., |(from, to, _)| is_pair((*from, *to), (a, b)));
+        queued.map(|(.., request)| request).collect()
     }
 
-    /// How often something that had been computed was cut: what was computed since is sure.
+    /// Returns the number of times that precomputed results were invalidated. A result is valid while this count is
+    /// unchanged.
     pub fn breaks(&self) -> u32 {
         self.raft.breaks()
     }
 
-    /// Whether a quorum hears a leader, no change of membership is open, and all that is in flight is done `by` a time.
+    /// Returns whether a leader has a quorum, no membership change is pending, and all replication finishes before
+    /// `by`.
     pub(crate) fn is_settled(&self, by: SimTime) -> bool {
         self.vacant.is_none() && self.raft.is_settled(by)
     }
 
-    /// Whether a member leads, or gets the leader's entries as they are proposed.
+    /// Returns whether a member is the leader or receives entries as they are proposed.
     pub(crate) fn is_in_step(&self, member: MemberId) -> bool {
         self.raft.is_in_step(member)
     }
@@ -208,79 +210,80 @@ impl Etcd {
         self.raft.append_unlogged(leader, count);
     }
 
-    /// A write is at a leader, and its entry is `ready` for log and network, at `now` or later.
+    /// Proposes a write at the leader. Its entry can be logged and sent at `ready`, which is not before `now`.
     pub fn replicate<G: Ground>(&mut self, now: SimTime, ready: SimTime, leader: MemberId, ground: &G) -> Proposed {
         self.raft.propose(now, ready, leader, ground)
     }
 
-    /// When a member knows that an entry is committed and has it; `way` is the leader's to it.
-    pub fn learns(&self, member: MemberId, now: SimTime, index: Index, way: SimDuration) -> Option<SimTime> {
-        self.raft.learns(member, now, index, way)
+    /// Returns the time at which a member has an entry and knows that it is committed. `delay` is the delay from the
+    /// leader.
+    pub fn learns(&self, member: MemberId, now: SimTime, index: Index, delay: SimDuration) -> Option<SimTime> {
+        self.raft.learns(member, now, index, delay)
     }
 
-    /// How far a member has applied the log at `now`: what a serializable read there sees, stale where it is cut off.
+    /// Returns a member's applied index, which a serializable read sees. It is stale on a partitioned member.
     pub fn applied<G: Ground>(&self, now: SimTime, member: MemberId, ground: &G) -> Index {
         self.raft.applied(now, member, ground)
     }
 
-    /// What becomes of an entry.
+    /// Returns the status of a log entry.
     pub fn fate(&mut self, now: SimTime, term: Term, index: Index) -> Fate {
         self.raft.fate(now, term, index)
     }
 
-    /// A member is asked as the leader for a linearizable read: when a quorum has confirmed that it leads. `None` if it does
-    /// not, or no quorum hears it.
+    /// Returns the time at which a quorum confirms the leader for a linearizable read. Returns `None` if the member is
+    /// not the leader or has no quorum.
     pub fn confirm<G: Ground>(&self, asked: SimTime, leader: MemberId, ground: &G) -> Option<SimTime> {
         if self.view(leader) == View::Leads { self.raft.confirm(asked, leader, ground) } else { None }
     }
 
-    /// How far a read must see that a leader is asked for at `asked`.
+    /// Returns the read index for a read that reaches the leader at `asked`.
     pub fn read_index(&self, leader: MemberId, asked: SimTime) -> Index {
         self.raft.read_index(leader, asked)
     }
 
-    /// Whether what was computed for a read came true: a quorum heard the leader from `from` to `confirmed`, the member
-    /// that was asked until `told`.
+    /// Returns whether a precomputed read is still valid: the leader had a quorum from `from` to `confirmed`, and the
+    /// receiving member was in contact with it until `notified`.
     pub fn was_confirmed(
         &self,
         (leader, member): (MemberId, MemberId),
         from: SimTime,
-        (confirmed, told): (SimTime, SimTime),
+        (confirmed, notified): (SimTime, SimTime),
     ) -> bool {
-        self.raft.was_heard(leader, from, confirmed) && self.raft.has_heard(member, leader, from, told)
+        self.raft.was_heard(leader, from, confirmed) && self.raft.has_heard(member, leader, from, notified)
     }
 
-    /// A request waits at a member until there is a leader.
+    /// Queues a request at a member until it knows a leader.
     pub fn wait(&mut self, member: MemberId, request: RequestRef) {
         self.waiting[member.index()].push(request);
     }
 
-    /// The requests that waited at a member for a leader.
+    /// Removes and returns the requests that wait for a leader at a member.
     pub fn found(&mut self, member: MemberId) -> Vec<RequestRef> {
         std::mem::take(&mut self.waiting[member.index()])
     }
 
-    /// A write waits for its entry's fate, or for its member to learn of it.
+    /// Queues a write until its entry is decided and its member knows the result.
     pub fn hold(&mut self, request: RequestRef) {
         self.held.push(request);
     }
 
-    /// The writes that wait: something has happened that may decide them.
+    /// Removes and returns the queued writes.
     pub fn held(&mut self) -> Vec<RequestRef> {
         std::mem::take(&mut self.held)
     }
 
-    /// How often something has happened that may decide who leads or what becomes of an entry.
+    /// Returns the number of state changes that may have decided an election or an entry.
     pub fn news(&self) -> u32 {
         self.raft.news()
     }
 
-    /// The first wake-ups of a run.
+    /// Schedules the first timers of a run.
     pub fn begin<G: Ground>(&mut self, turn: &mut Turn<'_, G>) {
         self.raft.begin(turn);
     }
 
-    /// Something that a member waited for happens.
+    /// Handles a Raft message or timer.
     pub fn step<G: Ground>(&mut self, turn: &mut Turn<'_, G>, step: EtcdStep) {
         match step {
             EtcdStep::Message(message) => self.raft.deliver(turn, message),
@@ -288,31 +291,31 @@ impl Etcd {
             EtcdStep::CheckQuorum(leader, check) => self.raft.check_quorum(turn, leader, check),
             EtcdStep::Hangs(leader) => self.raft.hangs(turn, leader),
             EtcdStep::Meet(a, b, turns) => self.raft.meet(turn, a, b, turns),
-            EtcdStep::StreamClosed(..) => {} // only who has sent something over it is concerned
+            EtcdStep::StreamClosed(..) => {} // affects only the forwarded writes, which the handler drops
             EtcdStep::Decided => self.raft.decides(),
             EtcdStep::Heartbeat(leader, term) => self.raft.beat(turn, leader, term),
         }
     }
 
-    /// A member dies; who waited there for a leader waits for nothing.
+    /// Crashes a member and drops the requests that wait there for a leader.
     pub fn die<G: Ground>(&mut self, turn: &mut Turn<'_, G>, member: MemberId, cause: Cause) {
         self.down[member.index()] = Some((turn.now, cause));
         self.waiting[member.index()].clear();
         self.raft.die(turn, member);
     }
 
-    /// A dead member takes part again.
+    /// Restarts a failed member.
     pub fn start<G: Ground>(&mut self, turn: &mut Turn<'_, G>, member: MemberId) {
         self.down[member.index()] = None;
         self.raft.start(turn, member);
     }
 
-    /// From now on messages pass between members where `reaches` says so, both ways.
+    /// Updates the connectivity between members. A pair is connected if `reaches` holds in both directions.
     pub fn ways<G: Ground>(&mut self, turn: &mut Turn<'_, G>, reaches: impl Fn(MemberId, MemberId) -> bool) {
         self.raft.ways(turn, reaches);
     }
 
-    /// Compares the leadership with what it was; `cause` is why it may have changed.
+    /// Returns the change of leadership since the last call, if any. `cause` is recorded if the leader was lost.
     pub fn leadership(&mut self, now: SimTime, cause: Cause) -> Option<Leadership> {
         match (self.raft.leader_of_a_quorum(), self.vacant) {
             (None, None) => {
@@ -330,7 +333,7 @@ impl Etcd {
     }
 }
 
-/// Whether two members are the same pair as two others, in whichever order.
+/// Returns whether two pairs of members are equal, ignoring order.
 fn is_pair((a, b): (MemberId, MemberId), (c, d): (MemberId, MemberId)) -> bool {
     (a, b) == (c, d) || (a, b) == (d, c)
 }

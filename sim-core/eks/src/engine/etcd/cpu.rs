@@ -1,26 +1,28 @@
-//! The etcd members as machines: cores that handle requests, a loop that turns once for each batch, and a store that
-//! applies one entry after another.
+//! The CPU of the etcd members: cores that handle requests, a Raft loop with one iteration per batch, and a store that
+//! applies entries in order.
 //!
 //! ```text
-//! request -> a core of its member: decode, answer -> a core of the leader: marshal, log, send
-//!         -> a turn of the loop and an fsync, for all that arrived meanwhile -> quorum -> a turn -> applied, one by one
-//! linearizable read -> a core -> one question to the leader for all reads that arrived meanwhile -> applied up to there
+//! request -> a core of its member: decode, respond -> a core of the leader: marshal, log, send
+//!         -> one loop iteration and one fsync per batch -> quorum -> loop iteration -> applied in order
+//! linearizable read -> a core -> one ReadIndex request per batch of reads -> applied up to the read index
 //! serializable read -> a core
 //! ```
 //!
-//! Service times are known when work arrives, and work of a kind is done in the order of its arrival: so the moment at
-//! which it is done is computed then, and no event is needed. One core is the loop's and the store's, where there are
-//! several. Besides CPU time each message costs its receiver an overhead, in which no core is taken: gRPC, scheduling, the
-//! waking of threads. It is drawn once for each request, whose CPU times grow and shrink with it: what else runs on a machine
-//! (garbage collection, neighbours) slows all steps of a request alike. Left out: memory, the CPU time that a follower takes to
-//! append.
+//! Service times are known on arrival, and each kind of work is served in FIFO order. Completion times are therefore
+//! computed on arrival, without events. If there are several cores, one is reserved for the Raft loop and the store.
+//!
+//! Each message also costs its receiver an overhead that occupies no core (gRPC, scheduling, thread wake-ups). The
+//! overhead is drawn once per request and scales its CPU times, because garbage collection and noisy neighbours slow
+//! all steps of a request alike.
+//!
+//! Memory and a follower's CPU time for appends are not modelled.
 
 use super::batching::Rounds;
 use crate::ids::MemberId;
 use crate::parameters::EtcdParameters;
 use sim_kernel::{Draw, Law, SimDuration, SimTime};
 
-/// FifoCores that take what arrives in its order: a station of several servers with one queue.
+/// A set of cores that serve one FIFO queue.
 #[derive(Clone, Debug)]
 pub struct FifoCores {
     free_at: Vec<SimTime>,
@@ -28,12 +30,12 @@ pub struct FifoCores {
 }
 
 impl FifoCores {
-    /// So many cores, at least one, all idle.
+    /// Creates `count` idle cores, and at least one.
     pub fn new(count: u64) -> Self {
         FifoCores { free_at: vec![SimTime::ZERO; count.max(1) as usize], busy: SimDuration::ZERO }
     }
 
-    /// Work of length `time` arrives: when it is done.
+    /// Queues work of duration `time` and returns its completion time.
     pub fn serve(&mut self, now: SimTime, time: SimDuration) -> SimTime {
         let first = self.free_at.iter_mut().min().expect("at least one core");
         *first = now.max(*first) + time;
@@ -42,7 +44,7 @@ impl FifoCores {
     }
 }
 
-/// The machines of all members.
+/// The CPUs of all members.
 #[derive(Clone, Debug)]
 pub struct EtcdMachines {
     machines: Vec<Machine>,
@@ -51,46 +53,46 @@ pub struct EtcdMachines {
     turn: SimDuration,
     apply: SimDuration,
     overhead: Law,
-    /// One over the overhead's median, in seconds; 0 where there is none.
+    /// The reciprocal of the median overhead in seconds, or 0 if there is no overhead.
     per_median: f64,
 }
 
-/// How fast one request gets on at the members, and what its object adds.
+/// The processing speed of one request at the members.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Pace {
-    /// What each message of it costs its receiver besides CPU time.
+    /// The latency that each message adds at its receiver, apart from CPU time.
     pub overhead: SimDuration,
-    /// How many times as long as usual its CPU times are.
+    /// The multiplier for the request's CPU times.
     factor: f64,
-    /// CPU time for the bytes of its object: decoding, copies, checksums.
+    /// The CPU time to decode, copy and checksum the request's object.
     pub copying: SimDuration,
 }
 
 impl Pace {
-    /// The pace of a request that a follower sends on as it came.
+    /// Returns the pace without copying time, for a request that a follower forwards unchanged.
     pub fn without_copies(self) -> Self {
         Pace { copying: SimDuration::ZERO, ..self }
     }
 
-    /// A CPU time at this pace.
-    pub fn of(&self, usual: SimDuration) -> SimDuration {
-        usual.scaled(self.factor)
+    /// Scales a nominal CPU time to this pace.
+    pub fn of(&self, nominal: SimDuration) -> SimDuration {
+        nominal.scaled(self.factor)
     }
 }
 
-/// What the bytes of an object add to a write.
+/// The time that an object's size adds to a write.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ObjectTimes {
-    /// CPU time of the leader: decoding, copies, checksums.
+    /// The leader's CPU time to decode, copy and checksum the object.
     pub copying: SimDuration,
-    /// From one machine to another.
+    /// The transfer time between two instances.
     pub network: SimDuration,
-    /// On a disk, beside the fsync; once for the log and once more for the database.
+    /// The disk write time, excluding the fsync. It is paid once for the WAL and once for the database.
     pub disk: SimDuration,
 }
 
 impl ObjectTimes {
-    /// Of so many bytes.
+    /// Returns the times for an object of `bytes` bytes.
     pub fn of(bytes: u64, parameters: &EtcdParameters) -> Self {
         let at = |megabytes_per_second: f64| SimDuration::from_secs_f64(bytes as f64 * 1e-6 / megabytes_per_second);
         ObjectTimes {
@@ -101,28 +103,30 @@ impl ObjectTimes {
     }
 }
 
-/// What comes of a request to etcd, and when.
+/// The completion times of an etcd request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Done {
-    /// When the leader knows: the write is committed, or a quorum has confirmed that it leads.
+    /// The time at which the write is committed, or a quorum has confirmed the leader for a read.
     pub decided: SimTime,
-    /// When the member that was asked answers.
+    /// The time at which the receiving member responds.
     pub answered: SimTime,
 }
 
 #[derive(Clone, Debug)]
 struct Machine {
     cores: FifoCores,
-    /// The questions to the leader, for reads.
+    /// The batches of ReadIndex requests to the leader.
     questions: Rounds,
-    /// When the last entry reached the store, and when it is applied.
+    /// The time at which the last entry reaches the store.
     reached: SimTime,
     applied: SimTime,
-    /// Until when its database is written anew: it answers nobody before.
+    /// The end of a defragmentation, during which the member does not respond.
     blocked_until: SimTime,
-    /// CPU time that its process has taken, until when it has something to do, and how long its threads look for more.
+    /// The CPU time that the process has used.
     cpu_time: SimDuration,
+    /// The time at which the process becomes idle.
     works_until: SimTime,
+    /// The time for which idle threads spin before they sleep.
     spin: SimDuration,
 }
 
@@ -140,8 +144,8 @@ impl Machine {
         }
     }
 
-    /// The process has `work` between two moments. Who finds it idle costs a `turn` of its loop more, which others share, and
-    /// the time for which its threads had looked for work before they slept.
+    /// Accounts for `work` between two instants. Waking an idle process also costs one loop iteration (`turn`) and the
+    /// time that its threads spun before sleeping.
     fn works(&mut self, (from, until): (SimTime, SimTime), work: SimDuration, turn: SimDuration) {
         self.cpu_time += work;
         if from > self.works_until {
@@ -152,7 +156,7 @@ impl Machine {
 }
 
 impl EtcdMachines {
-    /// `members` equal machines, idle.
+    /// Creates `members` identical, idle machines.
     pub fn new(members: u8, parameters: &EtcdParameters) -> Self {
         EtcdMachines {
             machines: (0..members).map(|_| Machine::new(parameters)).collect(),
@@ -165,20 +169,20 @@ impl EtcdMachines {
         }
     }
 
-    /// The pace of a request whose object takes so much CPU time.
+    /// Draws the pace of a request whose object takes `copying` of CPU time.
     pub fn pace(&self, draw: &mut Draw, copying: SimDuration) -> Pace {
         let overhead = self.overhead.duration(draw);
         let factor = if self.per_median > 0.0 { overhead.as_secs_f64() * self.per_median } else { 1.0 };
         Pace { overhead, factor, copying }
     }
 
-    /// A request reaches a member: when its cores have handled it. That is all that a serializable read takes.
+    /// Queues a request on a member's cores and returns when it is handled. A serializable read needs nothing more.
     pub fn handle(&mut self, member: MemberId, now: SimTime, pace: Pace) -> SimTime {
         let done = self.compute(member, now, pace.of(self.request) + pace.copying, SimDuration::ZERO);
         (done + pace.overhead).max(self.machines[member.index()].blocked_until)
     }
 
-    /// A member's cores take on a request, before its loop has a turn of some length: when they are done.
+    /// Queues work on a member's cores and returns its completion time. A loop iteration of length `turn` follows.
     fn compute(&mut self, member: MemberId, now: SimTime, work: SimDuration, turn: SimDuration) -> SimTime {
         let machine = &mut self.machines[member.index()];
         let done = machine.cores.serve(now, work);
@@ -186,10 +190,10 @@ impl EtcdMachines {
         done
     }
 
-    /// A write reaches the leader, forwarded by another member or from a client: when it is committed, and when the member
-    /// that was asked has applied it. `None` without a quorum.
+    /// Processes a write at the leader, and returns when it is committed and when the receiving member has applied it.
+    /// Returns `None` without a quorum.
     ///
-    /// `commit` tells from the moment at which an entry is ready for log and followers when a quorum has it.
+    /// `commit` maps the time at which the entry is ready for replication to its commit time.
     pub fn write(
         &mut self,
         member: MemberId,
@@ -205,26 +209,26 @@ impl EtcdMachines {
         Some(Done { decided, answered: self.machines[member.index()].applied })
     }
 
-    /// A write reaches a member that sends it to a journal: when it is ready for that.
+    /// Prepares a write for the journal and returns when it is ready.
     pub fn prepare(&mut self, member: MemberId, now: SimTime, pace: Pace) -> SimTime {
         let work = pace.of(self.request + self.proposal) + pace.copying;
         self.compute(member, now, work, SimDuration::ZERO) + pace.overhead
     }
 
-    /// A member asks a journal for its end, for all reads that were handled before, which takes `length`: when it knows.
+    /// Reads the journal's latest position for a batch of reads, which takes `length`. Returns the completion time.
     pub fn ask_for_end(&mut self, member: MemberId, handled: SimTime, length: SimDuration) -> SimTime {
         self.machines[member.index()].questions.join(handled, |_| length)
     }
 
-    /// When a member answers what it could answer at `ready`: not while its database is written anew.
+    /// Returns the time of a response that is ready at `ready`. Defragmentation delays it.
     pub fn answers(&self, member: MemberId, ready: SimTime) -> SimTime {
         ready.max(self.machines[member.index()].blocked_until)
     }
 
-    /// A linearizable read reaches a follower: when the question that it is part of goes to the leader. One question is out
-    /// at a time, for all reads that came before it.
+    /// Processes a linearizable read at a follower and returns when its ReadIndex request is sent to the leader. One
+    /// such request is in flight at a time, for all earlier reads.
     ///
-    /// `confirm` tells from the moment at which the leader asks its followers when a quorum has confirmed that it leads.
+    /// `confirm` maps the time at which the leader polls its followers to the time of the quorum's confirmation.
     pub fn ask(
         &mut self,
         member: MemberId,
@@ -238,12 +242,13 @@ impl EtcdMachines {
         let confirmed = confirm(there + self.turn).map_or(there, |at| at);
         let length = (confirmed + delay(leader, member)).saturating_since(handled);
         let ends = self.machines[member.index()].questions.join(handled, |_| length);
-        // The round that it joins may have begun when the leader was asked in another state.
+        // The joined batch may have started under other conditions, so its length can differ.
         handled.max(SimTime::ZERO + ends.saturating_since(SimTime::ZERO + length))
     }
 
-    /// A linearizable read, or the question of the follower that was asked, reaches the leader: when a quorum has confirmed
-    /// that it leads, and when the member that was asked has applied all that the read must see. `None` without a quorum.
+    /// Processes a linearizable read or a follower's ReadIndex request at the leader. Returns when a quorum has
+    /// confirmed the leader, and when the receiving member has applied up to the read index. Returns `None` without a
+    /// quorum.
     pub fn read(
         &mut self,
         member: MemberId,
@@ -264,7 +269,7 @@ impl EtcdMachines {
         Some(Done { decided, answered: self.caught_up(leader, decided) })
     }
 
-    /// The CPU time that a write or a linearizable read takes of the member that is asked, and of the leader.
+    /// Returns the CPU time that a write or linearizable read costs the receiving member and the leader.
     pub(crate) fn cpu_of(
         &self,
         member: MemberId,
@@ -278,52 +283,52 @@ impl EtcdMachines {
         }
     }
 
-    /// Counts work that ran on an idle core of a member and delayed no other.
+    /// Accounts for work that ran on an idle core and delayed nothing else.
     pub(crate) fn book(&mut self, member: MemberId, cpu: SimDuration) {
         let machine = &mut self.machines[member.index()];
         machine.cores.busy += cpu;
         machine.cpu_time += cpu;
     }
 
-    /// By member: CPU seconds that its requests have wanted, and its cores for them.
+    /// Returns each member's CPU demand in seconds and its number of request cores.
     pub fn wanted(&self) -> impl Iterator<Item = (f64, f64)> {
         self.machines.iter().map(|machine| (machine.cores.busy.as_secs_f64(), machine.cores.free_at.len() as f64))
     }
 
-    /// CPU time that a member's process has taken, as the operating system counts it. One request alone costs several times
-    /// what each of many does, for threads look for more work before they sleep; that holds up nobody, and is not wanted.
+    /// Returns a member's CPU time as the operating system counts it. An isolated request costs several times as much
+    /// as one under load, because threads spin before they sleep. Spinning delays nothing and does not count as demand.
     pub fn cpu_time(&self, member: MemberId) -> SimDuration {
         self.machines[member.index()].cpu_time
     }
 
-    /// One turn of a member's loop: before each fsync, and before what is committed goes to the store.
+    /// Returns the duration of one Raft loop iteration, which precedes each fsync and each apply.
     pub fn turn(&self) -> SimDuration {
         self.turn
     }
 
-    /// The leader knows at `commit` that an entry is committed: every member applies it as soon as it learns of that.
+    /// Applies an entry on every member as soon as it learns of the commit, which happens at the leader at `commit`.
     fn apply(&mut self, leader: MemberId, commit: SimTime, delay: impl Fn(MemberId, MemberId) -> SimDuration) {
-        let told = commit + self.turn;
+        let notified = commit + self.turn;
         for (id, machine) in (0u8..).map(MemberId).zip(&mut self.machines) {
-            let reached = if id == leader { told } else { told + delay(leader, id) + self.turn };
+            let reached = if id == leader { notified } else { notified + delay(leader, id) + self.turn };
             machine.reached = machine.reached.max(reached);
             machine.applied = machine.applied.max(reached) + self.apply;
             machine.works((reached, machine.applied), self.apply, self.turn);
         }
     }
 
-    /// A member knows at `confirmed` how far it must be for a read: when it is there, if entries queue before its store.
+    /// Returns the time at which a member has applied up to a read index that it learns at `confirmed`.
     fn caught_up(&self, member: MemberId, confirmed: SimTime) -> SimTime {
         let machine = &self.machines[member.index()];
         let confirmed = confirmed.max(machine.blocked_until);
         if confirmed >= machine.reached {
             return confirmed.max(machine.applied);
         }
-        // What will only reach the store later is not waited for, but what queues there is.
+        // The read waits for the store's backlog, but not for entries that arrive later.
         confirmed + machine.applied.saturating_since(machine.reached + self.apply)
     }
 
-    /// A member's database is written anew until `until`: it applies nothing and answers nobody meanwhile.
+    /// Blocks a member for defragmentation. It neither applies entries nor responds before `until`.
     pub fn block(&mut self, member: MemberId, until: SimTime) {
         let machine = &mut self.machines[member.index()];
         machine.blocked_until = until;
@@ -331,7 +336,7 @@ impl EtcdMachines {
         machine.applied = machine.applied.max(until);
     }
 
-    /// A member starts anew: nothing of its former life is under way.
+    /// Resets a member's CPU state after a restart.
     pub fn restart(&mut self, member: MemberId, parameters: &EtcdParameters) {
         self.machines[member.index()] = Machine::new(parameters);
     }
@@ -358,13 +363,13 @@ mod tests {
         EtcdMachines::new(3, &parameters)
     }
 
-    /// A request that costs what its parameters say, and no more.
+    /// A request with nominal CPU times and no overhead.
     const PLAIN: Pace = Pace { overhead: SimDuration::ZERO, factor: 1.0, copying: SimDuration::ZERO };
     const LEADER: MemberId = MemberId(0);
     const FOLLOWER: MemberId = MemberId(1);
 
     #[test]
-    fn requests_wait_for_a_core_in_order_and_the_loop_has_one_of_its_own() {
+    fn requests_queue_for_cores_and_raft_loop_has_its_own_core() {
         let mut three = machines(3);
         let done = [0, 0, 0, 10].map(|us| three.handle(LEADER, at_us(us), PLAIN));
         assert_eq!(done, [at_us(40), at_us(40), at_us(80), at_us(80)]);
@@ -379,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_of_one_batch_are_applied_one_after_another_and_later_on_a_follower() {
+    fn entries_apply_sequentially_and_later_on_followers() {
         let mut three = machines(8);
         let mut write = |member| {
             let done = three.write(member, LEADER, (at_us(0), PLAIN), |_, _| US * 500, |_| Some(at_us(200)));
@@ -390,16 +395,16 @@ mod tests {
     }
 
     #[test]
-    fn reads_share_the_next_question_to_the_leader() {
+    fn reads_share_the_next_read_index_request() {
         let mut three = machines(8);
         let mut sent =
             |us| three.ask(FOLLOWER, LEADER, (at_us(us), PLAIN), |_, _| US * 100, |asked| Some(asked + US * 200));
-        // One takes 100 there, a turn of 50, 200 for the quorum, 100 back.
+        // One ReadIndex takes 100 µs out, a 50 µs loop iteration, 200 µs for the quorum and 100 µs back.
         assert_eq!([0, 10, 290, 500].map(&mut sent), [at_us(40), at_us(490), at_us(490), at_us(940)]);
     }
 
     #[test]
-    fn a_read_waits_for_what_queues_before_the_store_but_not_for_later_entries() {
+    fn read_waits_for_apply_backlog_but_not_for_later_entries() {
         let mut three = machines(8);
         assert_eq!(three.caught_up(LEADER, at_us(5)), at_us(5));
         three.apply(LEADER, at_us(1000), |_, _| US);
@@ -411,9 +416,9 @@ mod tests {
         assert_eq!(three.caught_up(LEADER, at_us(1060)), at_us(1250), "ten of 20 us queue from 1050 on");
     }
 
-    /// One request alone wakes threads and lets them look for more; among many it costs its own work.
+    /// An isolated request pays for waking threads and for their spinning. Under load it pays only for its own work.
     #[test]
-    fn a_request_alone_costs_several_times_the_cpu_time_of_one_among_many() {
+    fn isolated_request_costs_more_cpu_than_one_under_load() {
         let each = |gap_us: u64| {
             let mut one = machines(8);
             for count in 1..=100 {
@@ -424,9 +429,9 @@ mod tests {
         assert!((each(10_000) - 170.0).abs() < 0.1 && (each(5) - 41.3).abs() < 0.1, "{} and {}", each(10_000), each(5));
     }
 
-    /// Whatever slows one step of a request slows all of them, and a core that is slow holds up who waits for it.
+    /// The overhead slows all steps of a request, and a slow core delays the requests queued behind it.
     #[test]
-    fn cpu_times_stretch_with_the_overhead() {
+    fn cpu_times_scale_with_the_overhead() {
         let mut parameters = Parameters::default().etcd;
         (parameters.request_cpu, parameters.overhead) = (US * 40, Law::uniform(0.0, 200e-6));
         let mut one = EtcdMachines::new(1, &parameters);

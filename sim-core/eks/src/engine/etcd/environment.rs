@@ -13,27 +13,27 @@ const VOTE_FSYNC: Purpose = Purpose::new("etcd/vote-fsync");
 const REPEATED: Purpose = Purpose::new("etcd/repeated");
 const FIRST_LOST: Purpose = Purpose::new("etcd/first-lost");
 
-/// What lies between the members of a run, and below them.
+/// The network and disk latencies of a run, as the Raft model sees them.
 pub(crate) struct Surroundings<'a> {
     pub zones: &'a Zones,
-    /// By member: its zone.
+    /// The zone of each member.
     pub places: &'a [ZoneId],
     pub volumes: &'a LogVolumes,
     pub key: RunKey,
-    /// A turn of a member's loop, before each fsync.
+    /// The duration of one Raft loop iteration, which precedes each fsync.
     pub turn: SimDuration,
-    /// Entity and ordinal of the write whose entry goes to disk, if it is one's.
+    /// The entity and ordinal of the client write that is being logged, if any. They key the fsync draw.
     pub write: (u64, u64),
-    /// What the bytes of that entry add to its fsync.
+    /// The time that the entry's size adds to its fsync.
     pub bytes: SimDuration,
-    /// What each message of a client's request costs its receiver besides CPU time.
+    /// The latency that each message of a client request adds at its receiver, apart from CPU time.
     pub overhead: SimDuration,
     pub parameters: &'a Parameters,
-    /// Bytes that the database takes.
+    /// The database size in bytes.
     pub database: u64,
 }
 
-/// What lies between the members now, without a hold on the rest of the world.
+/// Builds the environment. This is a macro so that it borrows single fields and leaves the Raft state free to change.
 macro_rules! surroundings {
     ($world:ident, $write:expr) => {
         Surroundings {
@@ -58,13 +58,13 @@ impl Ground for Surroundings<'_> {
     }
 
     fn way(&self, from: MemberId, to: MemberId, number: u64) -> SimDuration {
-        let way = self.delay(from, to) + self.overhead;
+        let delay = self.delay(from, to) + self.overhead;
         let (here, there) = (self.places[from.index()], self.places[to.index()]);
         if !self.zones.is_impaired() || here == there {
-            return way;
+            return delay;
         }
         let mut draw = self.key.draw(REPEATED, u64::from(from.0) << 8 | u64::from(to.0), number);
-        way + self.zones.repeated(here, there, way, &mut draw)
+        delay + self.zones.repeated(here, there, delay, &mut draw)
     }
 
     fn fsync(&self, member: MemberId, ordinal: u64, at: SimTime) -> SimDuration {
@@ -85,22 +85,23 @@ impl Ground for Surroundings<'_> {
         self.parameters.etcd.transfer_time(self.database)
     }
 
-    /// TCP repeats what was first sent into the cut. After a while without a word members close the connection, and dial until
-    /// a SYN gets through: etcd-io/etcd server/etcdserver/api/rafthttp.
+    /// TCP retransmits the first message that was lost in the partition. After the peer timeout the members close the
+    /// connection and redial until a SYN gets through (etcd-io/etcd, server/etcdserver/api/rafthttp).
     fn carries_on(&self, a: MemberId, b: MemberId, cut: SimTime, now: SimTime) -> SimTime {
-        let (etcd, way) = (&self.parameters.etcd, self.delay(a, b));
+        let (etcd, delay) = (&self.parameters.etcd, self.delay(a, b));
         let sent = first_lost(self.key, (a, b), cut, etcd.heartbeat_interval);
-        let (repeated, closed) = (self.zones.next_repeat(sent, way, now), sent + etcd.peer_timeout);
-        if repeated < closed {
-            return repeated + way;
+        let (retransmitted, closed) = (self.zones.next_repeat(sent, delay, now), sent + etcd.peer_timeout);
+        if retransmitted < closed {
+            return retransmitted + delay;
         }
-        let pause = self.parameters.connection.syn_retry;
-        let dials = now.saturating_since(closed).as_nanos().div_ceil(pause.as_nanos());
-        closed + pause * dials + way * 4 // SYN, its answer, the request for a stream, the first message
+        let syn_interval = self.parameters.connection.syn_retry;
+        let dials = now.saturating_since(closed).as_nanos().div_ceil(syn_interval.as_nanos());
+        closed + syn_interval * dials + delay * 4 // SYN, SYN-ACK, stream request, first message
     }
 }
 
-/// When the first message between two members went into a cut: a heartbeat, if nothing else.
+/// Returns the send time of the first message lost in a partition between two members, which is at latest the next
+/// heartbeat.
 pub(super) fn first_lost(key: RunKey, (a, b): (MemberId, MemberId), cut: SimTime, interval: SimDuration) -> SimTime {
     let pair = u64::from(a.0.min(b.0)) << 8 | u64::from(a.0.max(b.0));
     cut + key.draw(FIRST_LOST, pair, cut.as_nanos()).part_of(interval)

@@ -1,4 +1,4 @@
-//! Event handlers.
+//! Event handlers for etcd: the request path, elections, connections, member replacement and storage.
 
 pub(crate) mod election;
 pub(crate) mod failure;

@@ -1,12 +1,12 @@
-//! The journal behind etcd, where consensus is moved out of the members: a service over several zones that takes entries in
-//! order and acknowledges each when it is durable. Members hold the database in memory and write no log of their own.
+//! The journal backend, which replaces Raft. It is a multi-zone service that accepts entries in order and acknowledges
+//! each once it is durable. Members keep the database in memory and write no WAL.
 //!
-//! The key space may be parted: each part is a journal of its own, whose commits wait for no other's. The provider has told
-//! no more than that; how the service works inside, what it takes in trouble, and how members share the parts is left out.
+//! The key space can be partitioned, and each partition commits independently. AWS has published no more than that, so
+//! the journal's internals, its latency during failures and the assignment of partitions to members are not modelled.
 
 use sim_kernel::{SimDuration, SimTime};
 
-/// The journals of the parts of the key space.
+/// The journal, with one ordered log per key space partition.
 #[derive(Clone, Debug)]
 pub struct Journal {
     parts: Vec<Part>,
@@ -19,24 +19,25 @@ struct Part {
 }
 
 impl Journal {
-    /// A journal of so many parts, at least one.
+    /// Creates a journal with `parts` partitions, and at least one.
     pub fn new(parts: u64) -> Self {
         Journal { parts: vec![Part::default(); parts.max(1) as usize] }
     }
 
-    /// The part that holds the keys of a client's objects.
+    /// Returns the partition that holds a client's keys.
     pub fn part_of(&self, entity: u64) -> usize {
         (entity % self.parts.len() as u64) as usize
     }
 
-    /// An entry is sent at `now`: when it is durable, which keeps the order of its part. `latency` is the service's.
+    /// Appends an entry and returns when it is durable. Entries of one partition stay in order.
     pub fn append(&mut self, part: usize, now: SimTime, latency: SimDuration) -> SimTime {
         let part = &mut self.parts[part];
         part.acknowledged = part.acknowledged.max(now + latency);
         part.acknowledged
     }
 
-    /// An entry that is durable at `durable`: when it is applied, one after another in its part, each in `time`.
+    /// Returns the time at which an entry is applied. Each partition applies its entries in order, taking `time` for
+    /// each.
     pub fn apply(&mut self, part: usize, durable: SimTime, time: SimDuration) -> SimTime {
         let part = &mut self.parts[part];
         part.applied = part.applied.max(durable) + time;
@@ -55,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_of_a_part_keep_their_order_and_wait_for_no_other_part() {
+    fn partitions_are_ordered_and_independent() {
         let mut journal = Journal::new(2);
         assert_eq!((journal.part_of(4), journal.part_of(7)), (0, 1));
         assert_eq!(journal.append(0, at(0), MS * 9), at(9));
@@ -63,9 +64,9 @@ mod tests {
         assert_eq!(journal.append(1, at(1), MS * 2), at(3));
     }
 
-    /// Key-space partitions give more writes a second: the stores of two parts apply side by side.
+    /// Partitions raise write throughput because their stores apply in parallel.
     #[test]
-    fn parts_apply_side_by_side() {
+    fn partitions_apply_in_parallel() {
         let last = |parts: u64| {
             let mut journal = Journal::new(parts);
             let apply = |entity| {

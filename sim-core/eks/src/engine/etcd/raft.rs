@@ -1,19 +1,21 @@
-//! Consensus among the members, as etcd's raft has it: terms, votes, logs, and who may say that an entry is committed.
+//! Raft consensus as etcd implements it: terms, votes, logs and commits.
 //!
-//! What happens rarely is a message that somebody delivers: votes, the first append after silence and its answer. What
-//! happens always is computed, because nothing can come of it but one thing: where a follower hears its leader, each
-//! entry's way to it, its fsync there and the acknowledgement's way back are known when the entry is proposed, and so are
-//! the heartbeats and their answers. This ends when something breaks (a member dies, a link is cut, somebody learns of a
-//! newer term): then the computed future is cut at that moment. What had not arrived never arrives, or is a message now if
-//! only its sender is gone; what was not on disk is lost with its member; and the clocks run from the last heartbeat.
+//! Rare exchanges are simulated as messages: votes, and the first append after a loss of contact with its response.
+//! Steady-state replication is precomputed instead, because it has only one possible outcome. While a follower is in
+//! contact with its leader, each entry's delivery, fsync and acknowledgement are known at proposal time, and so are the
+//! heartbeats.
 //!
-//! A leader whose loop hangs in an fsync for as long as a follower's patience sends nothing meanwhile: its followers hear it no
-//! more, and may elect another one before it goes on.
+//! A member failure, a partition or a higher term invalidates the precomputed results from that instant. Undelivered
+//! entries are dropped, or become messages if only their sender failed. Entries that were not yet durable are lost with
+//! their member. Election timers run from the last heartbeat.
 //!
-//! Modelled besides: pre-vote, votes on disk before they are given, randomised patience in ticks, the lease by which a
-//! member that hears a leader refuses to vote, a leader's first entry, CheckQuorum, reads that a quorum confirms, followers
-//! that lag, catch-up by entries or by a snapshot, changes of membership with learners. Left out: transfer of leadership, flow
-//! control of appends, partial arrival of a long catch-up.
+//! A leader that blocks on an fsync for about an election timeout sends nothing meanwhile. Its followers lose contact
+//! and may elect another leader.
+//!
+//! Also modelled: pre-vote, persisting votes before sending them, randomized election timeouts in ticks, the leader
+//! lease, a new leader's no-op entry, CheckQuorum, ReadIndex, lagging followers, catch-up by entries or snapshot, and
+//! membership changes with learners. Not modelled: leadership transfer, flow control of appends, and resuming an
+//! interrupted catch-up.
 
 mod election;
 mod heartbeats;
@@ -37,102 +39,103 @@ use std::collections::VecDeque;
 const TICK_PHASE: Purpose = Purpose::new("etcd/tick-phase");
 const LOG_LENGTH: Purpose = Purpose::new("etcd/log-length");
 
-/// What lies between the members, and below them.
+/// The network and disk latencies that the members experience.
 pub trait Ground {
-    /// The time of a message between two members.
+    /// Returns the one-way delay between two members.
     fn delay(&self, from: MemberId, to: MemberId) -> SimDuration;
-    /// The time of one message between two members, with the repetitions of what is lost on the way. `number` tells it from
-    /// others between the same two.
+    /// Returns the delay of one message, including retransmissions. `number` distinguishes messages between the same
+    /// pair.
     fn way(&self, from: MemberId, to: MemberId, _number: u64) -> SimDuration {
         self.delay(from, to)
     }
-    /// The time of an fsync of a member that begins at `at`; `ordinal` counts those that no client's write began.
+    /// Returns the duration of an fsync that starts at `at`. `ordinal` is 0 for a client write and counts all other
+    /// fsyncs.
     fn fsync(&self, member: MemberId, ordinal: u64, at: SimTime) -> SimDuration;
-    /// The time that the bytes of a client's write take on a disk, beside the fsync.
+    /// Returns the time to write a client's entry to disk, excluding the fsync.
     fn write(&self) -> SimDuration {
         SimDuration::ZERO
     }
-    /// The time that the database of a member takes to another one.
+    /// Returns the time to send a snapshot to another member.
     fn snapshot(&self) -> SimDuration;
-    /// When the connection between two members carries on, between which nothing has passed since `cut` and now does again.
+    /// Returns the time at which the connection between two members resumes after a partition from `cut` to `now`.
     fn carries_on(&self, _a: MemberId, _b: MemberId, _cut: SimTime, now: SimTime) -> SimTime {
         now
     }
 }
 
-/// One moment in which something happens to the members, and what comes of it.
+/// The context of one Raft step: its time, its environment and its output.
 pub struct Turn<'a, G> {
-    /// The moment.
+    /// The current time.
     pub now: SimTime,
-    /// What lies between the members.
+    /// The network and disk latencies.
     pub ground: &'a G,
-    /// Filled with what must be done: wake-ups to schedule, news to tell.
+    /// The timers and notifications that the step produces.
     pub effects: &'a mut Vec<Effect>,
 }
 
-/// What comes of something that happens to a member.
+/// A timer or notification that a Raft step produces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// A message is delivered at this time.
     Message(SimTime, u32),
-    /// A member's patience ends at this time, under this generation of its clock.
+    /// A member's election timeout expires at this time, for this timer generation.
     Patience(SimTime, MemberId, u32),
-    /// A leader asks itself at this time if it has heard a quorum, under this generation of the question.
+    /// A leader runs CheckQuorum at this time, for this timer generation.
     CheckQuorum(SimTime, MemberId, u32),
-    /// A leader sends heartbeats at this time, in this term: only where heartbeats are explicit.
+    /// A leader sends heartbeats at this time, in this term. Used only with explicit heartbeats.
     Beat(SimTime, MemberId, Term),
-    /// A leader's loop hangs in an fsync until this time.
+    /// A leader blocks on an fsync until this time.
     Hangs(SimTime, MemberId),
-    /// A connection between two members carries on at this time, if nothing is cut before: under this generation.
+    /// The connection between two members resumes at this time, unless its generation has changed.
     Meet(SimTime, MemberId, MemberId, u32),
-    /// A new leader's first entry is committed at this time: what becomes of older ones is decided then.
+    /// A new leader's no-op entry commits at this time, which decides all older entries.
     Decides(SimTime),
-    /// A member begins to lead.
+    /// A member becomes leader.
     Leads(MemberId),
-    /// A member has heard of a leader.
+    /// A member learns of a leader.
     Follows(MemberId),
-    /// A leader gives up: it has heard of a newer term, or else it has not heard a quorum.
+    /// A leader steps down. The flag is true if it saw a higher term, and false if it lost its quorum.
     StepsDown(MemberId, bool),
 }
 
-/// The rules that hold for all members.
+/// The Raft configuration of all members.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rules {
-    /// Whether a majority decides: tests take the rule away.
+    /// Whether commits and elections need a majority. Only tests turn this off.
     majority: bool,
     tick: SimDuration,
-    /// Ticks of silence after which a follower may be a candidate; its own patience is one to two times that.
+    /// The base election timeout in ticks. A member's randomized timeout is one to two times this.
     patience_ticks: u64,
-    /// Ticks over which the random part of that patience is spread.
+    /// The range of the random part of the election timeout, in ticks.
     spread_ticks: u64,
     pre_vote: bool,
     check_quorum: bool,
     snapshot_count: u64,
     entries_kept: u64,
     entry_time: SimDuration,
-    /// The length of a leader's fsync from which on a follower's patience may end meanwhile.
+    /// The shortest leader fsync during which a follower's election timeout can expire.
     long_fsync: SimDuration,
     explicit_heartbeats: bool,
 }
 
-/// The members' consensus.
+/// The Raft state of all members.
 #[derive(Clone, Debug)]
 pub struct Raft {
     members: Vec<Member>,
-    /// By pair, row-major, the same both ways.
+    /// The symmetric matrix of links, in row-major order.
     links: Vec<Link>,
     messages: Messages,
     rules: Rules,
     key: RunKey,
-    /// The members whose votes count, by bit.
+    /// The bit set of voters.
     voters: u32,
-    /// The change of membership that is not decided.
+    /// The pending membership change.
     under_way: Option<UnderWay>,
-    /// What is known to be committed, by whoever looks at all members.
+    /// The committed log, as a global observer sees it.
     committed: Log,
-    /// How often something that was computed has been cut.
+    /// The number of times that precomputed results were invalidated.
     breaks: u32,
-    /// How often something has happened that may decide who leads or what becomes of an entry.
+    /// The number of state changes that may have decided an election or an entry.
     news: u32,
 }
 
@@ -140,10 +143,11 @@ pub struct Raft {
 struct Link {
     up: bool,
     generation: u32,
-    /// Whether the network lets messages pass: after a cut the connection carries on only later.
+    /// Whether the network path is up. After a partition the connection itself resumes later.
     passes: bool,
-    /// Since when nothing has passed, and how often that began or ended.
+    /// The start of the latest partition.
     cut: SimTime,
+    /// The number of times that a partition began or ended.
     turns: u32,
 }
 
@@ -161,35 +165,35 @@ struct Member {
     lives: u32,
     term: Term,
     vote: Option<MemberId>,
-    /// Terms and votes with the time from which they are on disk; the first one is.
+    /// Terms and votes, each with the time at which it is durable. The first is already durable.
     saved: VecDeque<(SimTime, Term, Option<MemberId>)>,
     role: Role,
-    /// Whom it takes for the leader; dead ones too, until its patience ends.
+    /// The leader that this member knows. A failed leader stays here until the election timeout.
     leader: Option<MemberId>,
-    /// Since when it hears that leader without a break.
+    /// The current uninterrupted contact with that leader.
     hears: Option<Hearing>,
-    /// The last time in which it heard one, and when that ended.
+    /// The previous period of contact, and its end.
     heard_before: Option<(Hearing, SimTime)>,
-    /// When it last heard of a leader, or gave its vote, while it hears none.
+    /// The time of the last leader contact or granted vote. Used while there is no contact.
     heard: SimTime,
-    /// When it last received a heartbeat, where they are explicit.
+    /// The arrival time of the last explicit heartbeat.
     beat: SimTime,
     granted: u32,
     refused: u32,
     clock: u32,
     tick_phase: SimDuration,
     disk: Disk,
-    /// Fsyncs that no client's write began.
+    /// The number of fsyncs that were not caused by client writes.
     fsyncs: u64,
     log: Log,
-    /// When entries from an index on are on disk, where that is not yet so.
+    /// The entries that are not yet durable, as completion time and first index.
     unsynced: Vec<(SimTime, Index)>,
-    /// How far it knows the log to be committed, while it neither leads nor hears.
+    /// The commit index. Used while the member neither leads nor has contact with a leader.
     commit: Index,
     lead: Option<Box<Lead>>,
 }
 
-/// A follower hears its leader: all messages between them are computed.
+/// A period in which a follower is in contact with its leader, so that their messages are precomputed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Hearing {
     leader: MemberId,
@@ -197,28 +201,28 @@ struct Hearing {
     since: SimTime,
 }
 
-/// What a leader knows.
+/// The state that only a leader has.
 #[derive(Clone, Debug)]
 struct Lead {
     term: Term,
     since: SimTime,
-    /// Its own first entry.
+    /// The index of the leader's no-op entry.
     first: Index,
-    /// When that entry is committed: before, it confirms no read.
+    /// The commit time of that entry. The leader confirms no read before it.
     first_commit: SimTime,
-    /// By member.
+    /// The replication progress of each member.
     progress: Vec<Progress>,
-    /// The entries that are not known to all who hear it.
+    /// The entries whose commit is not yet known to all connected followers.
     window: VecDeque<Unsettled>,
-    /// Up to here entries are committed, and known to be by all who hear it.
+    /// The highest index that all connected followers know to be committed.
     settled: Index,
-    /// The longest way to a follower.
+    /// The longest one-way delay to a follower.
     longest_way: SimDuration,
     check: u32,
     check_due: Option<SimTime>,
-    /// Until when its loop hangs in an fsync, if that is so long that followers notice.
+    /// The end of an fsync that blocks the leader long enough for followers to notice.
     hangs_until: Option<SimTime>,
-    /// When it last sent heartbeats, where they are explicit.
+    /// The send time of the last explicit heartbeats.
     last_beat: Option<SimTime>,
 }
 
@@ -227,36 +231,36 @@ struct Unsettled {
     index: Index,
     proposed: SimTime,
     durable: SimTime,
-    /// [`SimTime::MAX`] while no quorum is to be seen.
+    /// The commit time, or [`SimTime::MAX`] while there is no quorum.
     commit: SimTime,
 }
 
-/// What a leader knows of a follower.
+/// The leader's view of a follower, like `tracker.Progress` in etcd-io/raft.
 #[derive(Clone, Debug)]
 struct Progress {
     state: Contact,
-    /// The entries up to here are on its disk.
+    /// The highest index that is durable on the follower.
     matched: Index,
     flights: VecDeque<Flight>,
-    /// When the last entry arrived there that is no more in flight.
+    /// The arrival time of the last entry that is no longer in flight.
     arrived: SimTime,
-    /// When the last answer came back.
+    /// The arrival time of the last acknowledgement.
     acked: SimTime,
-    /// When the last answer to a heartbeat came back, where they are explicit.
+    /// The arrival time of the last response to an explicit heartbeat.
     beat: SimTime,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Contact {
-    /// Nothing passes.
+    /// The leader has no contact with the follower.
     None,
-    /// The first append after silence is on its way.
+    /// The first append after a loss of contact is in flight.
     Probing,
-    /// Entries go out as they are proposed.
+    /// Entries are sent as they are proposed.
     Streaming,
 }
 
-/// The entries up to `index`, on their way to a follower and back as an acknowledgement.
+/// An in-flight append of the entries up to `index`, with its acknowledgement.
 #[derive(Clone, Copy, Debug)]
 struct Flight {
     index: Index,
@@ -266,42 +270,42 @@ struct Flight {
     acked: SimTime,
 }
 
-/// What comes of a proposal.
+/// The result of a proposal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposed {
     /// The leader's term.
     pub term: Term,
-    /// The entry's place.
+    /// The entry's index.
     pub index: Index,
-    /// When it is committed, if nothing breaks before; `None` while no quorum is to be seen.
+    /// The expected commit time, or `None` while there is no quorum.
     pub commit: Option<SimTime>,
-    /// When the leader's loop begins to hang in the fsync that takes it, if that is so long that followers notice.
+    /// The start of the entry's fsync, if it blocks the leader long enough for followers to notice.
     pub hangs: Option<SimTime>,
 }
 
-/// What becomes of an entry.
+/// The status of a log entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It is committed.
+    /// The entry is committed.
     Committed,
-    /// It will be, if nothing breaks before.
+    /// The entry commits at this time, unless a failure occurs first.
     Due(SimTime),
-    /// It may still be, or not.
+    /// The entry is undecided.
     Open,
-    /// Another entry has its place.
+    /// Another entry was committed in its place.
     Lost,
 }
 
-/// What a member can do with a request.
+/// A member's state as it affects a new request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum View {
-    /// It is dead.
+    /// The member is down.
     Down,
-    /// It leads.
+    /// The member is the leader.
     Leads,
-    /// It forwards to this member, alive or not.
+    /// The member forwards requests to this leader, which may be down.
     Follows(MemberId),
-    /// It knows no leader: the request waits for one.
+    /// The member knows no leader, so requests wait.
     Leaderless,
 }
 
@@ -327,7 +331,7 @@ impl Rules {
 }
 
 impl Raft {
-    /// `members` members under `leader`, in calm: everyone hears it and has its log.
+    /// Creates a healthy cluster in which all members follow `leader` and have its log.
     pub fn new(
         members: u8,
         leader: MemberId,
@@ -336,7 +340,7 @@ impl Raft {
         key: RunKey,
     ) -> Self {
         let rules = Rules::new(parameters, explicit_heartbeats);
-        // Somewhere between two snapshots, the first of which is long taken.
+        // Start at a random point between two snapshots, after the first.
         let length = rules.snapshot_count + key.draw(LOG_LENGTH, 0, 0).below(rules.snapshot_count) + 1;
         let log = Log::of(1, length);
         let member = |id: u8| Member::new(id, leader, &log, rules.tick, key);
@@ -359,49 +363,46 @@ impl Raft {
         }
     }
 
-    /// The first wake-ups of a run: heartbeats, where they are explicit.
+    /// Schedules the first heartbeats, if they are explicit.
     pub fn begin<G: Ground>(&mut self, turn: &mut Turn<'_, G>) {
         if let Some(leader) = self.ids().find(|id| self.leads(*id)) {
             self.await_beat(turn, leader);
         }
     }
 
-    /// The members' ids.
     pub fn ids(&self) -> impl Iterator<Item = MemberId> + use<> {
         (0..self.members.len() as u8).map(MemberId)
     }
 
-    /// Whether a member is alive.
     pub fn is_up(&self, member: MemberId) -> bool {
         self.at(member).up
     }
 
-    /// How often a member has died: the generation of what runs on it.
+    /// Returns a member's generation, which increases with each failure.
     pub fn life(&self, member: MemberId) -> u32 {
         self.at(member).lives
     }
 
-    /// A member's term.
     pub fn term(&self, member: MemberId) -> Term {
         self.at(member).term
     }
 
-    /// How often something that had been computed was cut: what was computed since is sure.
+    /// Returns the number of times that precomputed results were invalidated.
     pub fn breaks(&self) -> u32 {
         self.breaks
     }
 
-    /// How often something has happened that may decide who leads or what becomes of an entry.
+    /// Returns the number of state changes that may have decided an election or an entry.
     pub fn news(&self) -> u32 {
         self.news
     }
 
-    /// A leader's first entry is committed now, and so decides what becomes of older ones.
+    /// Notes the commit of a leader's no-op entry, which decides all older entries.
     pub fn decides(&mut self) {
         self.news += 1;
     }
 
-    /// Whether a member heard this leader without a break from `from` to `until`; a leader hears itself.
+    /// Returns whether a member was in continuous contact with `leader` from `from` to `until`. A leader always is.
     pub fn has_heard(&self, member: MemberId, leader: MemberId, from: SimTime, until: SimTime) -> bool {
         let covers = |hearing: &Hearing| hearing.leader == leader && hearing.since <= from;
         let state = self.at(member);
@@ -410,22 +411,22 @@ impl Raft {
             || state.heard_before.is_some_and(|(hearing, ended)| covers(&hearing) && ended >= until)
     }
 
-    /// Whether messages pass between two members.
+    /// Returns whether two members are connected.
     pub fn is_linked(&self, a: MemberId, b: MemberId) -> bool {
         a == b || self.links[a.index() * self.members.len() + b.index()].up
     }
 
-    /// Since when nothing passes between two members.
+    /// Returns the start of the partition between two members.
     pub fn cut_since(&self, a: MemberId, b: MemberId) -> SimTime {
         self.links[a.index() * self.members.len() + b.index()].cut
     }
 
-    /// When a member can send what it has at a moment: its loop waits for each fsync.
+    /// Returns the earliest time from `at` on at which a member can send. Its Raft loop blocks during an fsync.
     pub fn sends(&self, member: MemberId, at: SimTime) -> SimTime {
         self.at(member).disk.free_at(at)
     }
 
-    /// What a member can do with a request.
+    /// Returns the member's state as it affects a new request.
     pub fn view(&self, member: MemberId) -> View {
         let state = self.at(member);
         match state.leader {
@@ -436,17 +437,17 @@ impl Raft {
         }
     }
 
-    /// The living leader: of several the one of the newest term.
+    /// Returns the running leader with the highest term.
     pub fn leader(&self) -> Option<MemberId> {
         self.ids().filter(|id| self.leads(*id)).max_by_key(|id| self.at(*id).term)
     }
 
-    /// The leader that a quorum hears.
+    /// Returns the leader, if it is in contact with a quorum.
     pub fn leader_of_a_quorum(&self) -> Option<MemberId> {
         self.leader().filter(|leader| self.is_heard_by_a_quorum(*leader))
     }
 
-    /// Since when a member leads; the end of time if it does not.
+    /// Returns the time at which a member became leader, or [`SimTime::MAX`] if it is not a leader.
     pub fn leads_since(&self, member: MemberId) -> SimTime {
         self.at(member).lead.as_ref().map_or(SimTime::MAX, |lead| lead.since)
     }
@@ -463,7 +464,7 @@ impl Raft {
         &mut self.members[member.index()]
     }
 
-    /// Whether a follower hears a leader in its present term.
+    /// Returns whether a follower is in contact with a leader in that leader's current term.
     fn hears(&self, follower: MemberId, leader: MemberId) -> bool {
         let Some(lead) = &self.at(leader).lead else { return false };
         self.at(follower).hears.is_some_and(|hearing| hearing.leader == leader && hearing.term == lead.term)
@@ -473,7 +474,7 @@ impl Raft {
         1 + self.ids().filter(|id| self.is_voter(*id) && self.hears(*id, leader)).count() >= self.quorum()
     }
 
-    /// What becomes of an entry, as far as is to be seen at `now`.
+    /// Returns the status of an entry at `now`.
     pub fn fate(&mut self, now: SimTime, term: Term, index: Index) -> Fate {
         self.note_commits(now);
         match self.committed.term_at(index) {
@@ -488,8 +489,8 @@ impl Raft {
         due.map_or(Fate::Open, Fate::Due)
     }
 
-    /// When a member knows that an entry is committed and has it: `None` while that is not to be seen.
-    pub fn learns(&self, member: MemberId, now: SimTime, index: Index, way: SimDuration) -> Option<SimTime> {
+    /// Returns the time at which a member has an entry and knows that it is committed, if that is predictable.
+    pub fn learns(&self, member: MemberId, now: SimTime, index: Index, delay: SimDuration) -> Option<SimTime> {
         let state = self.at(member);
         if !state.up {
             return None;
@@ -504,12 +505,12 @@ impl Raft {
             let lead = self.at(leader).lead.as_deref()?;
             let commit = lead.commit_time(index);
             let there = lead.progress[member.index()].durable(index)?;
-            if commit == SimTime::MAX { commit } else { there.max(commit + way) }
+            if commit == SimTime::MAX { commit } else { there.max(commit + delay) }
         };
         (at < SimTime::MAX).then_some(at.max(now))
     }
 
-    /// Keeps what the leaders have committed by now.
+    /// Adds the entries that leaders have committed by `now` to the global log.
     fn note_commits(&mut self, now: SimTime) {
         for member in &self.members {
             let Some(lead) = &member.lead else { continue };
@@ -523,7 +524,7 @@ impl Raft {
 
 impl Member {
     fn new(id: u8, leader: MemberId, log: &Log, tick: SimDuration, key: RunKey) -> Self {
-        let calm = Hearing { leader, term: 1, since: SimTime::ZERO };
+        let contact = Hearing { leader, term: 1, since: SimTime::ZERO };
         Member {
             up: true,
             lives: 0,
@@ -532,7 +533,7 @@ impl Member {
             saved: VecDeque::from([(SimTime::ZERO, 1, Some(leader))]),
             role: Role::Follower,
             leader: Some(leader),
-            hears: Some(calm),
+            hears: Some(contact),
             heard_before: None,
             heard: SimTime::ZERO,
             beat: SimTime::ZERO,
@@ -551,7 +552,7 @@ impl Member {
 }
 
 impl Lead {
-    /// Since the beginning of the run, with nothing under way.
+    /// Returns the state of a leader at the start of the run, with nothing in flight.
     fn in_calm(members: usize, leader: MemberId, length: Index) -> Self {
         let mut lead = Lead::new(members, 1, SimTime::ZERO, length, length);
         lead.first_commit = SimTime::ZERO;
@@ -559,7 +560,7 @@ impl Lead {
             progress.state = Contact::Streaming;
             progress.matched = length;
         }
-        lead.progress[leader.index()].state = Contact::None; // its own disk counts by itself
+        lead.progress[leader.index()].state = Contact::None; // the leader's own disk is counted separately
         lead
     }
 
@@ -580,7 +581,7 @@ impl Lead {
         }
     }
 
-    /// Up to where entries are committed at `at`, which is not long ago.
+    /// Returns the commit index at the recent time `at`.
     fn committed_by(&self, at: SimTime) -> Index {
         let mut upto = self.settled;
         for entry in &self.window {
@@ -592,7 +593,7 @@ impl Lead {
         upto
     }
 
-    /// When an entry is committed: time zero if that is settled, [`SimTime::MAX`] while it is not to be seen.
+    /// Returns an entry's commit time: zero if it is settled, and [`SimTime::MAX`] while there is no quorum.
     fn commit_time(&self, index: Index) -> SimTime {
         if index <= self.settled {
             return SimTime::ZERO;
@@ -603,7 +604,7 @@ impl Lead {
 }
 
 impl Progress {
-    /// When the entries up to `index` are on the follower's disk, if they are on their way.
+    /// Returns the time at which the entries up to `index` are durable on the follower, if they have been sent.
     fn durable(&self, index: Index) -> Option<SimTime> {
         if self.state != Contact::Streaming {
             return None;

@@ -1,36 +1,36 @@
-//! How far the caches of the API servers are behind etcd, as a consistent LIST finds them.
+//! The lag of the API servers' watch caches behind etcd, as a consistent LIST sees it.
 //!
-//! Such a LIST asks etcd for its revision, which every write raises, and waits until the cache of its resource is there. That
-//! cache hears only of writes of its own resource: if the last write was of another one, the API server asks etcd for its
-//! progress, for all who wait, but not again before a pause is over. Source: kubernetes/apiserver
+//! A consistent LIST gets etcd's current revision and waits until the watch cache of its resource reaches it. That
+//! cache sees only writes of its own resource. If the last write was to another resource, the API server requests a
+//! progress notification for all waiting LISTs, at most once per interval. Source: kubernetes/apiserver,
 //! pkg/storage/cacher/progress/watch_progress.go.
 
 use crate::api_op::Resource;
 use crate::ids::ApiServerId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// When each resource was last written, and when each API server last asked for progress.
+/// The time of each resource's last write, and of each API server's last progress request.
 #[derive(Clone, Debug, Default)]
 pub struct Revisions {
     written: [SimTime; Resource::COUNT],
-    /// By API server and resource.
+    /// The last progress request, by API server and resource.
     asked: Vec<[SimTime; Resource::COUNT]>,
 }
 
 impl Revisions {
-    /// An object of a resource is written.
+    /// Records a write to a resource.
     pub fn write(&mut self, now: SimTime, resource: Resource) {
         self.written[resource as usize] = now;
     }
 
-    /// A consistent LIST of a resource: when its server asks etcd for progress, `pause` after the last time at the earliest.
-    /// `None` if its cache is not behind.
+    /// Returns the time at which an API server requests progress for a consistent LIST, at least `interval` after its
+    /// previous request. Returns `None` if the cache is up to date.
     pub fn asks(
         &mut self,
         now: SimTime,
         server: ApiServerId,
         resource: Resource,
-        pause: SimDuration,
+        interval: SimDuration,
     ) -> Option<SimTime> {
         if self.asked.len() <= server.index() {
             self.asked.resize(server.index() + 1, Default::default());
@@ -38,12 +38,12 @@ impl Revisions {
         let asked = &mut self.asked[server.index()][resource as usize];
         let last = self.written.iter().max().copied().unwrap_or_default();
         if *asked > now {
-            return Some(*asked); // with those who wait already
+            return Some(*asked); // joins the request that is already scheduled
         }
         if last <= self.written[resource as usize].max(*asked) {
             return None;
         }
-        *asked = now.max(*asked + pause);
+        *asked = now.max(*asked + interval);
         Some(*asked)
     }
 }
@@ -63,18 +63,18 @@ mod tests {
     }
 
     #[test]
-    fn a_list_waits_only_while_something_else_was_written_last() {
+    fn list_waits_only_if_another_resource_was_written_last() {
         let mut revisions = Revisions::default();
         assert_eq!(list(&mut revisions, 1_000), None, "nothing was written");
         revisions.write(at(1_001), Resource::Pods);
-        assert_eq!(list(&mut revisions, 1_002), None, "its cache has heard of that");
+        assert_eq!(list(&mut revisions, 1_002), None, "the cache has seen that write");
         revisions.write(at(2_000), Resource::Leases);
         assert_eq!(list(&mut revisions, 2_001), Some(at(2_001)), "the server asks at once");
         assert_eq!(list(&mut revisions, 2_002), None, "nothing was written since");
     }
 
     #[test]
-    fn where_all_list_and_write_at_once_they_wait_for_the_next_question_together() {
+    fn concurrent_lists_share_the_next_progress_request() {
         let mut revisions = Revisions::default();
         let mut asked = |ms| {
             revisions.write(at(ms), Resource::Leases);

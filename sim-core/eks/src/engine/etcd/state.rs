@@ -1,4 +1,4 @@
-//! etcd: consensus among its members, the machines and disks below them, and what they hold.
+//! The state of the etcd cluster, and the decisions that need no other mutable state.
 
 use crate::api_op::{ApiOp, Call, Caller, Work};
 use crate::cause::Cause;
@@ -39,50 +39,50 @@ pub(crate) enum Rejection {
     NoSpace,
 }
 
-/// The etcd cluster with all that belongs to it.
+/// The etcd cluster: consensus, instances, disks and database.
 #[derive(Clone)]
 pub(crate) struct EtcdCluster {
-    /// Consensus among the members, and the requests that wait for it.
+    /// The Raft state and the requests that wait for it.
     pub raft: Etcd,
-    /// The journal that takes the place of consensus, where one does.
+    /// The journal, used instead of Raft if that backend is selected.
     pub journal: Journal,
-    /// The machines that the members run on.
+    /// The members' CPUs.
     pub machines: EtcdMachines,
-    /// The volumes of their logs.
+    /// The members' WAL volumes.
     pub volumes: LogVolumes,
-    /// By member: its zone.
+    /// The zone of each member.
     pub places: Vec<ZoneId>,
 
-    /// By member: how far its replacement has come, if it is replaced.
+    /// The phase of each member's replacement, if one is in progress.
     pub replacements: Vec<Option<MemberReplacement>>,
-    /// The member that each API server's connection leads to, where they go through a balancer.
+    /// The member behind each API server's connection, if they connect through a load balancer.
     pub routes: Vec<MemberId>,
-    /// The latest turn of what passes between the members, to be named as a cause.
+    /// The timeline event of the latest change in connectivity between members.
     pub story: Cause,
-    /// How far the API servers' caches are behind.
+    /// The lag of the API servers' watch caches.
     pub revisions: Revisions,
-    /// What the members hold.
+    /// The database size and alarm.
     pub database: Database,
-    /// Size of the largest file of it, GB.
+    /// The size of the largest database file, in GB.
     pub database_gauge: Gauge,
-    /// Clients that fill it.
+    /// The runaway clients that fill the database.
     pub runaways: Vec<Runaway>,
-    /// The fact that tells of them.
+    /// The timeline event that reports the runaway clients.
     pub fill_cause: Cause,
-    /// The repair that is under way: the fact that tells of it, and the members that are still to be defragmented.
+    /// The repair in progress: its timeline event and the members still to be defragmented.
     pub repairing: Option<(Cause, Vec<MemberId>)>,
-    /// Longest time from a leader's death to the next one.
+    /// The longest period without a leader.
     pub election_time: Option<SimDuration>,
-    /// Writes that died with a leader.
+    /// The number of writes lost to leader failures and partitions.
     pub writes_lost: u64,
-    /// Objects that agents and operators have created.
+    /// The number of objects that agents and operators have created.
     pub created: u64,
     backend: Backend,
     access: Access,
 }
 
 impl EtcdCluster {
-    /// A member in each zone of the control plane, one of which leads.
+    /// Creates one member in each control plane zone.
     pub fn new(plan: &Plan, placement: &Placement, runaways: Vec<Runaway>, key: RunKey) -> Self {
         let (members, parameters) = (CONTROL_PLANE_ZONES, &plan.parameters.etcd);
         let leader = MemberId(placement.etcd_leader.0);
@@ -109,38 +109,38 @@ impl EtcdCluster {
         }
     }
 
-    /// The zone of an etcd member.
+    /// Returns the zone of a member.
     pub(crate) fn zone_of(&self, member: MemberId) -> ZoneId {
         self.places[member.index()]
     }
 
-    /// The etcd members of a zone.
+    /// Returns the members in a zone.
     pub(crate) fn members_in(&self, zone: ZoneId) -> Vec<MemberId> {
         self.raft.ids().filter(|member| self.zone_of(*member) == zone).collect()
     }
 
-    /// A living etcd member of a zone, or else a dead one.
+    /// Returns a member in a zone, preferring one that is running.
     pub(crate) fn member_in(&self, zone: ZoneId) -> Option<MemberId> {
         self.members_in(zone).into_iter().max_by_key(|member| (self.raft.is_up(*member), member.0 == zone.0))
     }
 
-    /// Whether consensus lies in a journal.
+    /// Returns whether a journal replaces Raft.
     #[inline]
     pub(crate) fn has_journal(&self) -> bool {
         self.backend == Backend::Journal
     }
 
-    /// Whether API servers reach etcd through a balancer.
+    /// Returns whether the API servers reach etcd through a load balancer.
     pub(crate) fn is_load_balanced(&self) -> bool {
         self.access == Access::Balancer
     }
 
-    /// Whether a server's connection to a member exists at all: through a balancer there is only one.
+    /// Returns whether an API server has a connection to a member. Behind a load balancer it has only one.
     pub(crate) fn has_link(&self, server: ApiServerId, member: MemberId) -> bool {
         !self.is_load_balanced() || self.routes.get(server.index()) == Some(&member)
     }
 
-    /// Why the members of etcd do not do what they should: nobody leads, or some are apart, or were.
+    /// Returns the cause of the current lack of a leader, or else of the latest change in connectivity.
     pub(crate) fn failure_cause(&self) -> Cause {
         self.raft.vacant_since().and_then(|(_, cause)| cause).or(self.story)
     }
@@ -150,7 +150,7 @@ impl EtcdCluster {
         self.runaways.iter().position(|runaway| runaway.client == client)
     }
 
-    /// Whether a request comes from a client that runs away: no service level counts it.
+    /// Returns whether a caller is a runaway client. Its requests count towards no SLO.
     pub(crate) fn is_runaway(&self, caller: Caller) -> bool {
         self.runaway_of(caller).is_some()
     }
@@ -159,7 +159,7 @@ impl EtcdCluster {
         self.runaways.iter_mut().filter(|runaway| runaway.step == step).for_each(|runaway| runaway.active = false);
     }
 
-    /// Bytes of the object that a caller's request with this aim writes.
+    /// Returns the size in bytes of the object that a request writes.
     pub(crate) fn bytes_written(&self, parameters: &Parameters, caller: Caller, op: ApiOp) -> u64 {
         match self.runaway_of(caller) {
             Some(runaway) => self.runaways[runaway].bytes,
@@ -178,7 +178,7 @@ impl EtcdCluster {
         }
     }
 
-    /// A member's disk is as slow as the worst of its faults, or sound.
+    /// Sets a member's disk latency from the worst of its active faults.
     pub(crate) fn apply_disk_faults(&mut self, model: &Model, faults: &Faults, member: MemberId) {
         let etcd = &model.parameters.etcd;
         let (mut slow, mut stalled_until, mut latest) = (Vec::new(), SimTime::ZERO, None);
@@ -199,7 +199,7 @@ impl EtcdCluster {
         self.volumes.blame(member, latest);
     }
 
-    /// The member that a call of an API server goes to; `None` while it has no connection.
+    /// Selects the member for an API server's call. Returns `None` if the server has no connection.
     #[inline]
     pub(crate) fn route(&self, now: SimTime, server: usize, from: &ApiServer, draw: &mut Draw) -> Option<MemberId> {
         if !self.is_load_balanced() {
@@ -209,33 +209,34 @@ impl EtcdCluster {
         (from.links[through.index()].state != LinkState::Broken).then_some(through)
     }
 
-    /// When two members close the connection between them that the present cut has silenced.
+    /// Returns the time at which two partitioned members close their connection.
     pub(crate) fn peer_timeout_at(&self, key: RunKey, etcd: &EtcdParameters, a: MemberId, b: MemberId) -> SimTime {
         first_lost(key, (a, b), self.raft.cut_since(a, b), etcd.heartbeat_interval) + etcd.peer_timeout
     }
 
-    /// A zone with power that holds the fewest living members.
+    /// Selects a zone with power and the fewest running members.
     pub(crate) fn replacement_zone(&self, key: RunKey, zones: &Zones, member: MemberId) -> Option<ZoneId> {
-        let holds = |zone: &ZoneId| self.members_in(*zone).iter().filter(|other| self.raft.is_up(**other)).count();
-        let lit = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
-        let fewest = lit().map(|zone| holds(&zone)).min()?;
-        let best: Vec<ZoneId> = lit().filter(|zone| holds(zone) == fewest).collect();
+        let running_in = |zone: &ZoneId| self.members_in(*zone).iter().filter(|other| self.raft.is_up(**other)).count();
+        let powered = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
+        let fewest = powered().map(|zone| running_in(&zone)).min()?;
+        let best: Vec<ZoneId> = powered().filter(|zone| running_in(zone) == fewest).collect();
         let mut draw = key.draw(ZONE, u64::from(member.0), u64::from(self.raft.life(member)));
         Some(best[draw.below(best.len() as u64) as usize])
     }
 
-    /// Whether the machine of a dead member starts by itself: its zone was dark and has power again.
+    /// Returns whether a failed member's instance is restarting on its own because its zone has power again.
     pub(crate) fn is_rebooting(&self, zones: &Zones, faults: &Faults, member: MemberId) -> bool {
         zones.has_power(self.zone_of(member)) && !faults.hold_down(Part::EtcdMember(member))
     }
 
-    /// Whether nothing has broken since etcd's answer was computed.
+    /// Returns whether no failure has invalidated a request's precomputed response.
     #[inline]
     pub(crate) fn is_precomputed_valid(&self, request: &Request) -> bool {
         request.breaks == self.raft.breaks() || self.has_journal()
     }
 
-    /// Whether the member knows by now what a request waits for, though something broke meanwhile.
+    /// Returns whether the receiving member can respond by now, although a failure invalidated the precomputed
+    /// response.
     pub(crate) fn can_respond(&self, now: SimTime, request: &Request, zones: &Zones) -> bool {
         let (member, leader) = (request.member, request.leader);
         let back = if member == leader {
@@ -250,7 +251,7 @@ impl EtcdCluster {
         self.raft.was_confirmed((leader, member), from, (at, at + back))
     }
 
-    /// What becomes of the entry of a write, as far as is known now.
+    /// Returns the current status of a write's log entry.
     pub(crate) fn entry_fate(&mut self, now: SimTime, request: &Request) -> Fate {
         self.raft.fate(now, request.term, request.index)
     }

@@ -1,18 +1,17 @@
-//! The database of etcd: what it holds, how large its files are, and the alarm when there is no more room.
+//! The etcd database: its size, its file on each member, and the NOSPACE alarm.
 //!
-//! Every write is a new revision. An older one of the same object goes when the revisions up to it are compacted: each
-//! compaction reaches to where the one before found the database, so revisions stay for one to two intervals. What a
-//! compaction frees is used again, but a member's file shrinks only when that member is defragmented. A put that finds no
-//! room below the quota raises the alarm: from then on every put is refused, while reads and deletes go on.
+//! Every write adds a revision. Each compaction removes the revisions that were superseded before the previous one, so
+//! old revisions stay for one to two intervals. Freed pages are reused, but a member's file shrinks only when it is
+//! defragmented. A put that exceeds the quota raises the alarm. All puts then fail, while reads and deletes still work.
 //!
-//! Left out: members whose files differ for other reasons than defragmentation.
+//! The members' files differ only through defragmentation.
 
 use crate::cause::Cause;
 use crate::ids::MemberId;
 use crate::parameters::EtcdParameters;
 use sim_kernel::{SimDuration, SimTime};
 
-/// How long the defragmentation of a member blocks it, with so many bytes in use.
+/// Returns how long defragmentation blocks a member with `used` bytes in use.
 pub fn defragmentation_time(parameters: &EtcdParameters, used: u64) -> SimDuration {
     parameters.defragmentation_base + SimDuration::from_secs_f64(used as f64 * 1e-6 / parameters.defragmentation_rate)
 }
@@ -20,15 +19,15 @@ pub fn defragmentation_time(parameters: &EtcdParameters, used: u64) -> SimDurati
 /// The database, and its file on each member. Sizes are in bytes.
 #[derive(Clone, Debug)]
 pub struct Database {
-    /// What was live when the run began.
+    /// The size of the live objects at the start of the run.
     base: u64,
-    /// What revisions have added since then.
+    /// The size of all revisions written since.
     written: u64,
-    /// Of that: superseded and compacted away.
+    /// The size of the revisions removed by compaction.
     compacted: u64,
-    /// Of that: superseded when the last compaction looked; the next one compacts up to there.
+    /// The size of the revisions that were superseded at the last compaction. The next one removes them.
     marked: u64,
-    /// By member: how large the file was before pages became free.
+    /// Each member's file size before pages were freed.
     files: Vec<u64>,
     quota: u64,
     alarm: Option<(SimTime, Cause)>,
@@ -38,7 +37,7 @@ pub struct Database {
 }
 
 impl Database {
-    /// A database of `live` bytes on `members` members, without a past, that may grow up to `quota`.
+    /// Creates a database of `live` bytes with no old revisions, replicated on `members` members.
     pub fn new(members: u8, live: u64, quota: u64) -> Self {
         Database {
             base: live,
@@ -54,39 +53,40 @@ impl Database {
         }
     }
 
-    /// A revision of so many bytes is written.
+    /// Adds a revision of `bytes` bytes.
     pub fn write(&mut self, bytes: u64) {
         self.written += bytes;
     }
 
-    /// Bytes in use: live objects, and revisions that are not compacted. A snapshot has this size.
+    /// Returns the bytes in use by live objects and uncompacted revisions. This is also the size of a snapshot.
     pub fn used(&self) -> u64 {
         self.base + self.written - self.compacted
     }
 
-    /// Bytes of a member's file.
+    /// Returns the size of a member's file.
     pub fn file(&self, member: MemberId) -> u64 {
         self.files[member.index()].max(self.used())
     }
 
-    /// The largest file that there is.
+    /// Returns the size of the largest file.
     pub fn largest_file(&self) -> u64 {
         self.files.iter().copied().max().unwrap_or(0).max(self.used())
     }
 
-    /// The largest file that there ever was. No look is needed to know: files grow up to the next compaction.
+    /// Returns the peak file size. It needs no sampling, because files only grow between compactions.
     pub fn largest_seen(&self) -> u64 {
         self.largest.max(self.largest_file())
     }
 
-    /// The periodic compaction, with `live` bytes in the present revisions: what was superseded before the last one goes.
+    /// Removes the revisions that were superseded before the previous compaction. `live` is the size of the current
+    /// revisions.
     pub fn compact(&mut self, live: u64) {
         self.settle_files();
         self.compacted = self.marked;
         self.marked = self.superseded(live).max(self.compacted);
     }
 
-    /// A compaction up to the present revision.
+    /// Compacts up to the current revision.
     pub fn compact_all(&mut self, live: u64) {
         self.compact(live);
         self.compacted = self.marked;
@@ -104,34 +104,34 @@ impl Database {
         self.largest = self.largest_seen();
     }
 
-    /// A member writes its file anew, without free pages.
+    /// Rewrites a member's file without its free pages.
     pub fn defragment(&mut self, member: MemberId) {
         self.settle_files();
         self.files[member.index()] = 0;
     }
 
-    /// A member is sent the whole database: it has the largest file that there is, free pages included.
+    /// Sends a snapshot to a member, which gets the largest file, including its free pages.
     pub fn copy_to(&mut self, member: MemberId) {
         self.settle_files();
         self.files[member.index()] = self.largest_file();
     }
 
-    /// The database may grow up to here from now on.
+    /// Sets the quota.
     pub fn set_quota(&mut self, quota: u64) {
         self.quota = quota;
     }
 
-    /// Whether a member takes a put of so many bytes; it does not while the alarm is on.
+    /// Returns whether a member accepts a put of `bytes` bytes. It accepts none while the alarm is active.
     pub fn has_room(&self, member: MemberId, bytes: u64) -> bool {
         self.alarm.is_none() && self.file(member) + bytes < self.quota
     }
 
-    /// Whether the alarm is on, or a file has reached nine tenths of the quota.
+    /// Returns whether the alarm is active or a file has reached 90 % of the quota.
     pub(crate) fn is_nearly_full(&self) -> bool {
         self.alarm.is_some() || self.largest_file() >= self.quota / 10 * 9
     }
 
-    /// A put has found no room: the alarm is on. Returns whether it was off before.
+    /// Raises the alarm. Returns whether it was inactive before.
     pub fn raise(&mut self, now: SimTime) -> bool {
         let new = self.alarm.is_none();
         if new {
@@ -141,29 +141,29 @@ impl Database {
         new
     }
 
-    /// The fact that tells of the alarm.
+    /// Sets the timeline event that reports the alarm.
     pub fn blame(&mut self, cause: Cause) {
         self.alarm = self.alarm.map(|(since, _)| (since, cause));
     }
 
-    /// Since when the alarm is on, and the fact that tells of it.
+    /// Returns the start of the active alarm and its timeline event.
     pub fn alarm(&self) -> Option<(SimTime, Cause)> {
         self.alarm
     }
 
-    /// How many alarms there have been.
+    /// Returns the number of alarms raised so far.
     pub fn alarms(&self) -> u32 {
         self.alarms
     }
 
-    /// The alarm is taken back.
+    /// Disarms the alarm.
     pub fn disarm(&mut self, now: SimTime) {
         if let Some((since, _)) = self.alarm.take() {
             self.alarmed += now.saturating_since(since);
         }
     }
 
-    /// How long the alarm has been on, in all, up to `now`; `None` if it never was.
+    /// Returns the total time under alarm up to `now`, or `None` if it was never raised.
     pub fn alarmed(&self, now: SimTime) -> Option<SimDuration> {
         let present = self.alarm.map_or(SimDuration::ZERO, |(since, _)| now.saturating_since(since));
         (self.alarms > 0).then_some(self.alarmed + present)
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn revisions_stay_for_one_to_two_compactions() {
         let mut database = Database::new(3, 1_000, 1_000_000);
-        database.write(100); // an update: superseded at once, or supersedes another
+        database.write(100); // an update, which supersedes one revision
         database.compact(1_000);
         assert_eq!(database.used(), 1_100, "it is younger than the compaction before");
         database.write(10);
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn new_objects_stay_and_deleted_ones_go_with_the_compaction() {
+    fn compaction_keeps_live_objects_and_removes_deleted_ones() {
         let mut database = Database::new(3, 1_000, 1_000_000);
         database.write(500);
         database.compact_all(1_500);
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn only_defragmentation_makes_a_file_smaller_and_only_its_own() {
+    fn defragmentation_shrinks_only_that_members_file() {
         let mut database = Database::new(3, 1_000, 1_000_000);
         database.write(9_000);
         database.compact_all(1_000);
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn the_quota_is_a_matter_of_the_file_and_the_alarm_stays_until_it_is_taken_back() {
+    fn quota_limits_file_size_and_alarm_stays_until_disarmed() {
         let at = |second| SimTime::ZERO + SimDuration::from_secs(second);
         let mut database = Database::new(3, 1_000, 10_000);
         database.write(8_500);

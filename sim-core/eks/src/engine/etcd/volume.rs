@@ -1,4 +1,4 @@
-//! The volumes that the members' logs lie on: how long an fsync takes on each, and what is wrong with it.
+//! The volumes that hold the members' WALs: their fsync latency and active faults.
 
 use crate::cause::Cause;
 use crate::ids::MemberId;
@@ -15,7 +15,7 @@ pub struct LogVolumes {
 #[derive(Clone, Debug)]
 struct LogVolume {
     law: Law,
-    /// How many times as long as the law says an fsync takes.
+    /// The multiplier for the fsync time.
     times: u32,
     stalled_until: SimTime,
     trouble: Cause,
@@ -37,56 +37,56 @@ impl LogVolume {
 }
 
 impl LogVolumes {
-    /// Sound volumes of so many members.
+    /// Creates healthy volumes for `members` members.
     pub fn new(members: u8, parameters: &EtcdParameters) -> Self {
         LogVolumes { volumes: (0..members).map(|member| LogVolume::sound(MemberId(member), parameters)).collect() }
     }
 
-    /// The length of an fsync on a member's volume, that is asked for at `now`.
+    /// Draws the duration of an fsync that a member starts at `now`.
     pub fn fsync(&self, member: MemberId, now: SimTime, draw: &mut Draw) -> SimDuration {
         let volume = &self.volumes[member.index()];
         volume.law.duration(draw) * u64::from(volume.times) + volume.stalled_until.saturating_since(now)
     }
 
-    /// The distribution of a member's fsync time, without slowdowns and stalls.
+    /// Returns the distribution of a member's fsync time, without slowdowns and stalls.
     pub(crate) fn law(&self, member: MemberId) -> &Law {
         &self.volumes[member.index()].law
     }
 
-    /// The time that half of a member's fsyncs take at least.
+    /// Returns a member's median fsync time.
     pub fn median(&self, member: MemberId) -> SimDuration {
         self.volumes[member.index()].median()
     }
 
-    /// A member's fsyncs take so many times as long from now on, or as another law says: the slowest of several.
-    pub fn slow_down(&mut self, member: MemberId, troubles: &[(Option<Law>, u32)]) {
+    /// Applies the slowest of several slowdowns. Each is an optional replacement distribution and a multiplier.
+    pub fn slow_down(&mut self, member: MemberId, slowdowns: &[(Option<Law>, u32)]) {
         let volume = &mut self.volumes[member.index()];
         let slowed = |(law, times): &(Option<Law>, u32)| LogVolume {
             law: law.clone().unwrap_or_else(|| volume.law.clone()),
             times: *times,
             ..volume.clone()
         };
-        if let Some(slowest) = troubles.iter().map(slowed).max_by_key(LogVolume::median) {
+        if let Some(slowest) = slowdowns.iter().map(slowed).max_by_key(LogVolume::median) {
             *volume = slowest;
         }
     }
 
-    /// No fsync of a member ends before `until`.
+    /// Stalls a member's volume, so that no fsync ends before `until`.
     pub fn stall(&mut self, member: MemberId, until: SimTime) {
         self.volumes[member.index()].stalled_until = until;
     }
 
-    /// The fact that tells of a member's bad disk.
-    pub fn blame(&mut self, member: MemberId, trouble: Cause) {
-        self.volumes[member.index()].trouble = trouble;
+    /// Sets the timeline event that reports a member's disk fault.
+    pub fn blame(&mut self, member: MemberId, cause: Cause) {
+        self.volumes[member.index()].trouble = cause;
     }
 
-    /// The fact that tells of a member's bad disk, if it has one.
+    /// Returns the timeline event that reports a member's disk fault, if it has one.
     pub fn trouble(&self, member: MemberId) -> Cause {
         self.volumes[member.index()].trouble
     }
 
-    /// A member's disk is sound again.
+    /// Removes all faults from a member's volume.
     pub fn heal(&mut self, member: MemberId, parameters: &EtcdParameters) {
         self.volumes[member.index()] = LogVolume::sound(member, parameters);
     }
@@ -104,28 +104,28 @@ mod tests {
     }
 
     #[test]
-    fn each_member_has_its_own_volume_and_its_own_trouble() {
+    fn volume_types_and_faults_are_per_member() {
         let mut parameters = Parameters::default();
         parameters.set("etcd.volumes", "general-purpose,io2,gp2").expect("three kinds");
         let etcd = parameters.still().etcd;
         let mut volumes = LogVolumes::new(3, &etcd);
         let start = SimTime::ZERO;
-        let sound = [0, 1, 2].map(|member| fsync(&volumes, member, start));
-        assert!((sound[0] - 0.55).abs() < 0.01 && (sound[1] - 0.3).abs() < 0.01, "{sound:?}");
+        let healthy = [0, 1, 2].map(|member| fsync(&volumes, member, start));
+        assert!((healthy[0] - 0.55).abs() < 0.01 && (healthy[1] - 0.3).abs() < 0.01, "{healthy:?}");
         volumes.slow_down(MemberId(0), &[(None, 2), (None, 10), (None, 3)]);
         volumes.slow_down(MemberId(1), &[(Some(Law::constant(0.03)), 1)]);
         volumes.stall(MemberId(2), start + SimDuration::from_secs(1));
         let slow = [0, 1, 2].map(|member| fsync(&volumes, member, start));
-        assert!((slow[0] - 10.0 * sound[0]).abs() < 1e-6 && slow[1] == 30.0, "{slow:?}");
-        assert!((slow[2] - 1000.0 - sound[2]).abs() < 1e-6, "{slow:?}");
+        assert!((slow[0] - 10.0 * healthy[0]).abs() < 1e-6 && slow[1] == 30.0, "{slow:?}");
+        assert!((slow[2] - 1000.0 - healthy[2]).abs() < 1e-6, "{slow:?}");
         (0..3).for_each(|member| volumes.heal(MemberId(member), &etcd));
-        assert_eq!([0, 1, 2].map(|member| fsync(&volumes, member, start)), sound);
+        assert_eq!([0, 1, 2].map(|member| fsync(&volumes, member, start)), healthy);
     }
 
-    /// The mean of the gp2 sample of etcd-io/etcd issue 9544 is 0.94 ms; that of io2 Block Express is below 0.5 ms, says the
-    /// Amazon EBS user guide.
+    /// The gp2 sample in etcd-io/etcd issue 9544 has a mean of 0.94 ms. The Amazon EBS user guide gives less than 0.5
+    /// ms for io2 Block Express.
     #[test]
-    fn the_laws_of_the_volumes_have_the_means_that_were_measured() {
+    fn fsync_distributions_match_measured_means() {
         let etcd = Parameters::default().etcd;
         let mean_ms = |law: &Law| law.mean() * 1e3;
         assert!((0.5..1.3).contains(&mean_ms(&etcd.fsync_gp2)), "{}", mean_ms(&etcd.fsync_gp2));

@@ -1,7 +1,7 @@
-//! Name resolution of the endpoint: what is published, and what each resolver still remembers.
+//! DNS resolution of the API endpoint: the published records and the resolvers' caches.
 //!
-//! A resolver answers from its cache until the record's time to live is over, then asks again; clients keep nothing
-//! themselves. There is one resolver for each zone (the VPC's) and one for each external client.
+//! A resolver serves its cached record until the TTL expires. Clients do not cache. Each zone has one VPC resolver, and
+//! each external client has its own.
 
 use super::vpc::DnsView;
 use crate::parameters::DnsParameters;
@@ -11,103 +11,103 @@ use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 const PHASE: Purpose = Purpose::new("dns/phase");
 const STUCK: Purpose = Purpose::new("dns/stuck");
 
-/// An address of the endpoint: of the load balancer's node in a zone, or of an interface of EKS in the VPC.
+/// An endpoint address, which belongs to a load balancer node or to an EKS network interface.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Address(u8);
 
-/// What has an address.
+/// The owner of an endpoint address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Addressed {
     /// The load balancer's node in a zone.
     Balancer(ZoneId),
-    /// The interface at a place.
+    /// The interface in this slot.
     Interface(usize),
 }
 
 impl Address {
-    /// Addresses from here on are those of interfaces.
+    /// The first address that belongs to an interface.
     const INTERFACES: u8 = 8;
 
-    /// The address of the load balancer in a zone.
+    /// Returns the address of the load balancer node in a zone.
     pub fn balancer(zone: ZoneId) -> Self {
         assert!(zone.0 < Self::INTERFACES, "the control plane lies in the first zones");
         Address(zone.0)
     }
 
-    /// The address of the interface at a place.
-    pub fn interface(place: usize) -> Self {
-        Address(Self::INTERFACES + place as u8)
+    /// Returns the address of the interface in a slot.
+    pub fn interface(slot: usize) -> Self {
+        Address(Self::INTERFACES + slot as u8)
     }
 
-    /// What has it.
+    /// Returns the owner of the address.
     pub fn of(self) -> Addressed {
         match self.0.checked_sub(Self::INTERFACES) {
-            Some(place) => Addressed::Interface(place as usize),
+            Some(slot) => Addressed::Interface(slot as usize),
             None => Addressed::Balancer(ZoneId(self.0)),
         }
     }
 
-    /// Tells one from another, in the timeline.
+    /// Returns a unique number for use as a timeline subject.
     pub fn number(self) -> u64 {
         u64::from(self.0)
     }
 }
 
-/// The addresses of an answer, as a set.
+/// The set of addresses in a DNS record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Addresses(u32);
 
 impl Addresses {
-    /// The answer with the load balancer's addresses in these zones.
+    /// Returns the load balancer's addresses in the given zones.
     pub fn of(zones: impl Iterator<Item = ZoneId>) -> Self {
         zones.fold(Addresses::default(), |answer, zone| answer.with(Address::balancer(zone)))
     }
 
-    /// The answer with this address too.
+    /// Returns the set with `address` added.
     #[must_use]
     pub fn with(self, address: Address) -> Self {
         Addresses(self.0 | 1 << address.0)
     }
 
-    /// The answer without this address.
+    /// Returns the set with `address` removed.
     #[must_use]
     pub fn without(self, address: Address) -> Self {
         Addresses(self.0 & !(1 << address.0))
     }
 
-    /// The addresses of this answer that another one lacks.
+    /// Returns the addresses that are not in `other`.
     #[must_use]
     pub fn lacking_in(self, other: Addresses) -> Self {
         Addresses(self.0 & !other.0)
     }
 
-    /// Whether this address is in the answer.
+    /// Returns whether the set contains `address`.
     pub fn contains(self, address: Address) -> bool {
         self.0 & (1 << address.0) != 0
     }
 
-    /// How many addresses there are.
+    /// Returns the number of addresses.
     pub fn len(self) -> u64 {
         u64::from(self.0.count_ones())
     }
 
-    /// Whether there is none.
+    /// Returns whether the set is empty.
     pub fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// The addresses, in order.
+    /// Iterates over the addresses in order.
     pub fn iter(self) -> impl Iterator<Item = Address> {
         (0..32).map(Address).filter(move |address| self.contains(*address))
     }
 
-    /// The `n`th address, from 0.
+    /// Returns the `n`th address, counting from 0.
     pub fn nth(self, n: u64) -> Option<Address> {
         self.iter().nth(n as usize)
     }
 }
 
-/// The published answers and the resolvers' caches.
+/// The published DNS records and the resolvers' caches.
 #[derive(Clone, Debug)]
 pub struct Dns {
     public: Addresses,
@@ -120,13 +120,13 @@ pub struct Dns {
 struct Resolver {
     answer: Addresses,
     expires: SimTime,
-    /// Whether it answers for ever what it once learnt, as some hosts do until they are restarted.
+    /// Whether the resolver caches its record until a restart, as some hosts do.
     never_asks_again: bool,
 }
 
 impl Dns {
-    /// Resolvers that all know the answer of their view, each somewhere in its time to live. The first ones belong to the
-    /// zones; the others to hosts, of which a share never asks again.
+    /// Creates resolvers that have the current record cached, each with a random remaining TTL. The first `zones`
+    /// belong to the zones. The rest belong to hosts, a fraction of which never refresh.
     pub fn new(
         (public, private): (Addresses, Addresses),
         views: &[DnsView],
@@ -137,14 +137,14 @@ impl Dns {
         let mut dns = Dns { public, private, resolvers: Vec::new(), ttl: parameters.ttl };
         for (index, view) in views.iter().enumerate() {
             let rest = dns.ttl.scaled(key.draw(PHASE, index as u64, 0).uniform());
-            let never_asks_again = index >= zones && key.draw(STUCK, index as u64, 0).chance(parameters.stuck_share);
+            let never_refreshes = index >= zones && key.draw(STUCK, index as u64, 0).chance(parameters.stuck_share);
             let expires = SimTime::ZERO + rest;
-            dns.resolvers.push(Resolver { answer: dns.published(*view), expires, never_asks_again });
+            dns.resolvers.push(Resolver { answer: dns.published(*view), expires, never_asks_again: never_refreshes });
         }
         dns
     }
 
-    /// The answer that is published in a view now.
+    /// Returns the record that is currently published in a view.
     pub fn published(&self, view: DnsView) -> Addresses {
         match view {
             DnsView::Public => self.public,
@@ -153,13 +153,13 @@ impl Dns {
         }
     }
 
-    /// Whether a resolver must ask for what it answers now.
+    /// Returns whether a resolver's cached record has expired.
     pub fn is_stale(&self, resolver: usize, now: SimTime) -> bool {
         now >= self.resolvers[resolver].expires
     }
 
-    /// What a resolver answers now. One that is cut off goes on with what it knew: the resolver of a zone holds the
-    /// records itself.
+    /// Resolves the endpoint's name. A partitioned resolver keeps serving its cached record, because a zone's resolver
+    /// holds the records itself.
     pub fn resolve(&mut self, resolver: usize, now: SimTime, view: DnsView, is_cut_off: bool) -> Addresses {
         let answer = self.published(view);
         let cache = &mut self.resolvers[resolver];
@@ -169,13 +169,13 @@ impl Dns {
         cache.answer
     }
 
-    /// The answer that a resolver keeps for ever, if it is not the one that is published.
+    /// Returns the record that a resolver caches permanently, if it differs from the published one.
     pub fn kept(&self, resolver: usize, view: DnsView) -> Option<Addresses> {
         let cache = &self.resolvers[resolver];
         (cache.never_asks_again && cache.answer != self.published(view)).then_some(cache.answer)
     }
 
-    /// Publishes an answer: the addresses that it no longer has, and those that are new in it.
+    /// Publishes a record and returns the removed and the added addresses.
     pub fn publish(&mut self, view: DnsView, answer: Addresses) -> (Addresses, Addresses) {
         let published = if view == DnsView::Private { &mut self.private } else { &mut self.public };
         let before = std::mem::replace(published, answer);
@@ -199,19 +199,19 @@ mod tests {
     }
 
     #[test]
-    fn a_resolver_keeps_a_dead_address_for_at_most_the_time_to_live() {
+    fn resolver_caches_a_removed_address_for_at_most_the_ttl() {
         let (a, both) = (Address::balancer(ZoneId(0)), Addresses::of([ZoneId(0), ZoneId(2)].into_iter()));
         let mut dns = dns(&[DnsView::Public], 0.0);
         dns.resolve(0, at(100), DnsView::Public, false);
         let gone = dns.publish(DnsView::Public, both.without(a));
         assert_eq!(gone, (Addresses::default().with(a), Addresses::default()));
         assert!(dns.resolve(0, at(159), DnsView::Public, false).contains(a));
-        assert!(dns.resolve(0, at(160), DnsView::Public, true).contains(a), "cut off, it knows no better");
+        assert!(dns.resolve(0, at(160), DnsView::Public, true).contains(a), "a partitioned resolver keeps its record");
         assert!(!dns.resolve(0, at(160), DnsView::Public, false).contains(a));
     }
 
     #[test]
-    fn another_view_is_seen_when_the_answer_in_the_cache_has_run_out_and_by_a_stuck_host_never() {
+    fn view_change_is_seen_after_the_ttl_except_by_a_stuck_host() {
         let interface = Address::interface(1);
         let mut dns = dns(&[DnsView::Public, DnsView::Public], 1.0);
         dns.resolve(0, at(100), DnsView::Public, false);
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_tells_what_has_it() {
+    fn address_identifies_its_owner() {
         assert_eq!(Address::balancer(ZoneId(2)).of(), Addressed::Balancer(ZoneId(2)));
         assert_eq!(Address::interface(23).of(), Addressed::Interface(23));
     }

@@ -1,4 +1,4 @@
-//! Event handlers.
+//! Event handlers for the network: partitions, VPC changes, the private endpoint, pod addresses, DNS and zonal shifts.
 
 pub(crate) mod coredns;
 pub(crate) mod endpoint_access;

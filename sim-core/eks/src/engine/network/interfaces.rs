@@ -1,7 +1,7 @@
-//! The network interfaces that EKS owns in the cluster's subnets, and the addresses of these subnets.
+//! The network interfaces that EKS creates in the cluster's subnets, and the free addresses of all subnets.
 //!
-//! Interface i leads to API server i and dies with it or with its zone; nothing checks its health and nothing resets its
-//! flows. A new API server gets a new interface with an address of its own, where there is one left.
+//! Each interface belongs to one API server and fails with it or with its zone. It has no health check, and its
+//! connections are never reset. A new API server gets a new interface if an address is free.
 
 use super::dns::{Address, Addresses};
 use crate::cause::Cause;
@@ -10,53 +10,53 @@ use crate::plan::{Network, ZoneId};
 use sim_kernel::SimTime;
 use std::net::IpAddr;
 
-/// One interface.
+/// An EKS network interface.
 #[derive(Clone, Copy, Debug)]
 pub struct Interface {
-    /// The API server that it leads to.
+    /// The API server behind the interface.
     pub server: ApiServerId,
-    /// The subnet that it lies in.
+    /// The index of the interface's subnet.
     pub subnet: u16,
     /// The zone of that subnet.
     pub zone: ZoneId,
-    /// Its address.
+    /// The private IP address.
     pub address: IpAddr,
-    /// Whether the private answer has its address.
+    /// Whether the private endpoint's DNS record lists the address.
     pub is_named: bool,
-    /// Whether the endpoints of the service `kubernetes` have its address.
+    /// Whether the address is an endpoint of the `kubernetes` Service.
     pub is_endpoint: bool,
-    /// Whether it is there: a deleted one keeps its place until the place is needed.
+    /// Whether the interface exists. A deleted one keeps its slot until the slot is reused.
     pub exists: bool,
-    /// Whether it led to a server that takes connections when that was last looked at.
+    /// Whether the interface and its server were working at the last sync.
     pub works: bool,
-    /// How often that has changed: the generation of its name.
+    /// The number of changes of `works`, which is the generation of its DNS update.
     pub turns: u32,
-    /// Whether its server was ready when that was last looked at.
+    /// Whether the server was ready at the last sync.
     pub serves: bool,
-    /// How often that has changed: the generation of its endpoint.
+    /// The number of changes of `serves`, which is the generation of its endpoint update.
     pub leases: u32,
-    /// Why it stopped working.
+    /// The cause of the interface's failure.
     pub cause: Cause,
 }
 
-/// All interfaces, and the addresses that are free in each subnet.
+/// All EKS network interfaces, and the free addresses of each subnet.
 #[derive(Clone, Debug)]
 pub struct Interfaces {
     places: Vec<Interface>,
-    /// By zone: how many faults strike its interfaces, since when, and why.
+    /// The number of active interface faults in each zone, with their start time and cause.
     struck: Vec<(u32, SimTime, Cause)>,
-    /// Below zero where more than there is was in use from the start.
+    /// The free addresses per subnet. Negative if the initial pods need more than the subnet has.
     free: Vec<i64>,
-    /// Addresses that interfaces of EKS have got of each.
+    /// The number of addresses that EKS interfaces have taken from each subnet.
     given: Vec<u32>,
     refused: u64,
 }
 
 impl Interfaces {
-    /// Places for interfaces: an address of the endpoint is one of them or a zone of the load balancer's.
+    /// The number of interface slots. An endpoint address is either such a slot or a zone of the load balancer.
     pub const PLACES: usize = 24;
 
-    /// None yet; the subnets have the addresses that they have.
+    /// Creates the state without interfaces, with all usable addresses free.
     pub fn new(network: &Network) -> Self {
         Interfaces {
             places: Vec::new(),
@@ -67,41 +67,41 @@ impl Interfaces {
         }
     }
 
-    /// The interfaces of the API servers in these zones, which have run for long: all of them named.
+    /// Creates working, published interfaces for API servers in the given zones.
     pub fn of_servers(network: &Network, servers: &[ZoneId]) -> Self {
         let mut interfaces = Self::new(network);
         for (server, zone) in (0..).map(ApiServerId).zip(servers) {
-            let Some(place) = interfaces.attach(network, server, *zone) else { continue };
-            let interface = &mut interfaces.places[place];
+            let Some(slot) = interfaces.attach(network, server, *zone) else { continue };
+            let interface = &mut interfaces.places[slot];
             (interface.is_named, interface.is_endpoint) = (true, true);
             (interface.works, interface.serves) = (true, true);
         }
         interfaces
     }
 
-    /// The addresses that the private answer has.
+    /// Returns the addresses in the private endpoint's DNS record.
     pub fn named(&self) -> Addresses {
         self.addresses(|interface| interface.is_named)
     }
 
-    /// The addresses that the endpoints of the service `kubernetes` have.
+    /// Returns the endpoints of the `kubernetes` Service.
     pub fn endpoints(&self) -> Addresses {
         self.addresses(|interface| interface.is_endpoint)
     }
 
-    fn addresses(&self, wanted: impl Fn(&Interface) -> bool) -> Addresses {
-        let found = self.all().filter(|(_, interface)| wanted(interface));
-        found.fold(Addresses::default(), |answer, (place, _)| answer.with(Address::interface(place)))
+    fn addresses(&self, predicate: impl Fn(&Interface) -> bool) -> Addresses {
+        let found = self.all().filter(|(_, interface)| predicate(interface));
+        found.fold(Addresses::default(), |answer, (slot, _)| answer.with(Address::interface(slot)))
     }
 
-    /// Takes `count` addresses of a subnet: how many there were.
+    /// Takes up to `count` addresses from a subnet and returns the number taken.
     pub fn take(&mut self, subnet: usize, count: u32) -> u32 {
         let taken = count.min(self.free_in(subnet));
         self.free[subnet] -= i64::from(taken);
         taken
     }
 
-    /// Takes `count` addresses of a subnet, all of them or none: whether there were so many.
+    /// Takes exactly `count` addresses from a subnet. Returns false and takes none if too few are free.
     pub fn take_all(&mut self, subnet: usize, count: u32) -> bool {
         let has = self.free_in(subnet) >= count;
         if has {
@@ -110,28 +110,28 @@ impl Interfaces {
         has
     }
 
-    /// Counts addresses of a subnet that are in use from the start, whether it has so many or not.
+    /// Marks addresses as used at the start of the run, even if the subnet has too few.
     pub fn charge(&mut self, subnet: usize, count: u32) {
         self.free[subnet] -= i64::from(count);
     }
 
-    /// Gives addresses of a subnet back.
+    /// Returns addresses to a subnet.
     pub fn give_back(&mut self, subnet: usize, count: u32) {
         self.free[subnet] += i64::from(count);
     }
 
-    /// Addresses that are free in a subnet.
+    /// Returns the number of free addresses in a subnet.
     pub fn free_in(&self, subnet: usize) -> u32 {
         self.free[subnet].max(0) as u32
     }
 
-    /// How often there was no address for an interface.
+    /// Returns the number of interfaces that could not get an address.
     pub fn refused(&self) -> u64 {
         self.refused
     }
 
-    /// A new interface for an API server: in a subnet of its zone if one has an address left, else in the one with the
-    /// most. `None` if no subnet of the control plane has one.
+    /// Creates an interface for an API server and returns its slot. Prefers a subnet in the server's zone, then the one
+    /// with the most free addresses. Returns `None` if all control plane subnets are full.
     pub fn attach(&mut self, network: &Network, server: ApiServerId, zone: ZoneId) -> Option<usize> {
         let open = |subnet: &&usize| self.free[**subnet] > 0;
         let candidates = || network.control_plane_subnets.iter().filter(open);
@@ -141,7 +141,8 @@ impl Interfaces {
             self.refused += 1;
             return None;
         };
-        let nth = self.given[subnet] % network.subnets[subnet].size().max(1); // the first ones are free again by then
+        // the first addresses are free again when this wraps
+        let nth = self.given[subnet] % network.subnets[subnet].size().max(1);
         self.given[subnet] += 1;
         self.take(subnet, 1);
         let interface = Interface {
@@ -158,30 +159,30 @@ impl Interfaces {
             leases: 0,
             cause: None,
         };
-        let place = self.place_for_another()?;
-        if place == self.places.len() {
+        let slot = self.place_for_another()?;
+        if slot == self.places.len() {
             self.places.push(interface);
         }
-        self.places[place] = interface;
-        Some(place)
+        self.places[slot] = interface;
+        Some(slot)
     }
 
-    /// A place that nothing has had yet, or else one that nobody knows any more.
+    /// Returns an unused slot, or else one whose deleted interface is no longer published.
     fn place_for_another(&self) -> Option<usize> {
-        let is_forgotten = |place: &Interface| !place.exists && !place.is_named && !place.is_endpoint;
+        let is_reusable = |slot: &Interface| !slot.exists && !slot.is_named && !slot.is_endpoint;
         let fresh = Some(self.places.len()).filter(|places| *places < Self::PLACES);
-        fresh.or_else(|| self.places.iter().position(is_forgotten))
+        fresh.or_else(|| self.places.iter().position(is_reusable))
     }
 
-    /// The interface of a server that is terminated goes with it, and its address is free again.
+    /// Deletes a terminated server's interface and frees its address.
     pub fn detach(&mut self, server: ApiServerId) -> Option<usize> {
-        let place = self.of(server)?;
-        self.places[place].exists = false;
-        self.give_back(self.places[place].subnet as usize, 1);
-        Some(place)
+        let slot = self.of(server)?;
+        self.places[slot].exists = false;
+        self.give_back(self.places[slot].subnet as usize, 1);
+        Some(slot)
     }
 
-    /// A fault strikes the interfaces of a zone, those that come later too; or one of its faults ends.
+    /// Starts or ends a fault on all current and future interfaces in a zone.
     pub fn strike(&mut self, zone: ZoneId, fails: bool, now: SimTime, cause: Cause) {
         if self.struck.len() <= zone.index() {
             self.struck.resize(zone.index() + 1, (0, SimTime::ZERO, None));
@@ -193,33 +194,33 @@ impl Interfaces {
         *faults = if fails { *faults + 1 } else { faults.saturating_sub(1) };
     }
 
-    /// Since when a fault strikes the interfaces of a zone, and why.
+    /// Returns the start time and cause of the active fault on a zone's interfaces.
     pub fn struck(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
         let (faults, since, cause) = *self.struck.get(zone.index())?;
         (faults > 0).then_some((since, cause))
     }
 
-    /// The place of a server's interface.
+    /// Returns the slot of a server's interface.
     pub fn of(&self, server: ApiServerId) -> Option<usize> {
         self.places.iter().position(|interface| interface.exists && interface.server == server)
     }
 
-    /// The interface at a place.
-    pub fn at(&self, place: usize) -> &Interface {
-        &self.places[place]
+    /// Returns the interface in a slot.
+    pub fn at(&self, slot: usize) -> &Interface {
+        &self.places[slot]
     }
 
-    /// The interface at a place.
-    pub fn at_mut(&mut self, place: usize) -> &mut Interface {
-        &mut self.places[place]
+    /// Returns the interface in a slot for modification.
+    pub fn at_mut(&mut self, slot: usize) -> &mut Interface {
+        &mut self.places[slot]
     }
 
-    /// How many places have been used.
+    /// Returns the number of slots used so far.
     pub fn count(&self) -> usize {
         self.places.len()
     }
 
-    /// Every place with its interface, whether or not it still exists.
+    /// Returns every slot with its interface, including deleted ones.
     pub fn all(&self) -> impl Iterator<Item = (usize, &Interface)> {
         self.places.iter().enumerate()
     }

@@ -1,10 +1,10 @@
-//! What is dead or cut on a way through the network.
+//! Failures on a network path.
 
 use super::zones::Leg;
 use crate::ids::ApiServerId;
 use crate::plan::ZoneId;
 
-/// What lets nothing through on a way.
+/// The part of a network path that drops all traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Breach {
     /// The network of the client's own host.
@@ -13,10 +13,10 @@ pub enum Breach {
     Nat(u8),
     /// A zone without power.
     Zone(ZoneId),
-    /// An interface of EKS.
+    /// An EKS network interface.
     Interface(usize),
-    /// The machine of an API server.
+    /// The instance of an API server.
     Server(ApiServerId),
-    /// A leg that is cut.
+    /// A partitioned leg.
     Cut(Leg),
 }

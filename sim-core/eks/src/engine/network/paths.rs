@@ -14,7 +14,7 @@ use crate::plan::{AwsService, Family, Network, ZoneId};
 use crate::record::{Flow, InterfaceRecord, NetworkMoment, NodesAt, Path, WayRecord};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The port of the service that pods need of each other in any case.
+/// The port used to check pod-to-pod connectivity, since every pod needs DNS.
 const DNS_PORT: u16 = 53;
 
 /// The maximum number of node sites whose paths a snapshot lists.
@@ -27,7 +27,7 @@ impl NetworkView<'_> {
         paths
     }
 
-    /// The outdated DNS answer for the endpoint that each host of a site keeps, if it does.
+    /// Returns, for each host of a site, the stale endpoint record that it caches permanently, if any.
     pub(crate) fn stale_dns_records(&self, site: SiteId) -> Vec<Option<Addresses>> {
         let view = self.vpc.view(site);
         let hosts = (0..).zip(self.externals).filter(|(_, external)| external.origin.site == site);
@@ -36,27 +36,27 @@ impl NetworkView<'_> {
         hosts.map(|(client, _)| kept(client)).collect()
     }
 
-    /// The ways of the hosts of a kind of client to the endpoint: those that know what is published, and those that keep an
-    /// answer for ever.
+    /// Returns the paths from a client's hosts to the endpoint: one for the published DNS record, and one for each
+    /// stale one.
     pub(crate) fn host_paths_to_endpoint(&self, site: SiteId) -> Vec<Path> {
         let answers = self.stale_dns_records(site);
-        let mut old: Vec<Addresses> = answers.iter().copied().flatten().collect();
-        old.sort_unstable();
-        old.dedup();
-        let of_old = |answer: Addresses| {
+        let mut stale: Vec<Addresses> = answers.iter().copied().flatten().collect();
+        stale.sort_unstable();
+        stale.dedup();
+        let stale_path = |answer: Addresses| {
             let hosts = answers.iter().filter(|kept| **kept == Some(answer)).count();
             let path = self.path_to_addresses(Flow::Endpoint, site, "API endpoint", answer);
-            let share = if hosts == answers.len() { String::new() } else { format!(", {hosts} of {}", answers.len()) };
+            let host_count = if hosts == answers.len() { String::new() } else { format!(", {hosts} of {}", answers.len()) };
             let decided_by = format!("{} (using a stale cached DNS record)", path.decided_by);
             let opened_by = if path.open {
                 String::new()
             } else {
                 "restart the host so that it resolves the name again".to_owned()
             };
-            Path { from: format!("{}{share}", path.from), decided_by, opened_by, ..path }
+            Path { from: format!("{}{host_count}", path.from), decided_by, opened_by, ..path }
         };
-        let knows = (old.is_empty() || answers.contains(&None)).then(|| self.path_to_endpoint(site));
-        knows.into_iter().chain(old.iter().copied().map(of_old)).collect()
+        let current = (stale.is_empty() || answers.contains(&None)).then(|| self.path_to_endpoint(site));
+        current.into_iter().chain(stale.iter().copied().map(stale_path)).collect()
     }
 
     pub(crate) fn node_paths(&self, site: SiteId) -> Vec<Path> {
@@ -71,17 +71,17 @@ impl NetworkView<'_> {
         paths
     }
 
-    /// The sites of nodes.
+    /// Returns the sites that contain nodes.
     pub(crate) fn node_sites(&self) -> impl Iterator<Item = SiteId> + use<> {
         (1..self.vpc.client(0).0).map(SiteId)
     }
 
-    /// The way of a site to the API endpoint.
+    /// Returns the path from a site to the API endpoint.
     pub(crate) fn path_to_endpoint(&self, site: SiteId) -> Path {
         self.path_to_name(site, "API endpoint")
     }
 
-    /// A dial of the endpoint's name.
+    /// Returns the path that results from resolving the endpoint's DNS name.
     pub(crate) fn path_to_name(&self, site: SiteId, to: &str) -> Path {
         let view = self.vpc.view(site);
         let addresses = self.network.dns.published(view);
@@ -97,7 +97,7 @@ impl NetworkView<'_> {
         self.path_to_addresses(Flow::Endpoint, site, to, addresses)
     }
 
-    /// A pod's dial of the service `kubernetes`.
+    /// Returns the path from a pod to the `kubernetes` Service.
     pub(crate) fn path_to_service(&self, site: SiteId) -> Path {
         let from = pods(&self.vpc.site(site).name);
         let to = format!("kubernetes Service, {}:443", self.vpc.network().kubernetes_service());
@@ -126,7 +126,7 @@ impl NetworkView<'_> {
         Path { addresses: counted, round_trip_s: time.filter(|_| path.open), ..path }
     }
 
-    /// The way to an address by rules and routes, with the hops behind it.
+    /// Traces the routes and rules to an address, and appends the hops behind it.
     pub(crate) fn trace_to(&self, origin: Origin, address: Address) -> Trace {
         let target = match address.of() {
             Addressed::Balancer(_) => Target::PublicEndpoint,
@@ -138,8 +138,8 @@ impl NetworkView<'_> {
             trace.hops.last_mut().filter(|hop| hop.name.contains("interface") || hop.name.contains("NLB"))
         {
             last.zone = Some(zone);
-            if let Addressed::Interface(place) = address.of() {
-                last.address = self.interface_address(place, trace.family);
+            if let Addressed::Interface(slot) = address.of() {
+                last.address = self.interface_address(slot, trace.family);
             }
         }
         if trace.closed.is_none() {
@@ -149,22 +149,22 @@ impl NetworkView<'_> {
         trace
     }
 
-    /// An interface's address: in an IPv6 cluster it has one of each family.
-    pub(crate) fn interface_address(&self, place: usize, family: Family) -> String {
-        let interface = self.network.interfaces.at(place);
+    /// Returns an interface's address in an IP family. In an IPv6 cluster it has one of each.
+    pub(crate) fn interface_address(&self, slot: usize, family: Family) -> String {
+        let interface = self.network.interfaces.at(slot);
         self.vpc.network().address_in(usize::from(interface.subnet), interface.address, family).to_string()
     }
 
     pub(crate) fn failed_hop(&self, origin: Origin, address: Address) -> Closure {
         let targets = self.targets(address);
-        let breach = targets.iter().find_map(|server| self.path_failure(origin, address, *server));
+        let failure = targets.iter().find_map(|server| self.path_failure(origin, address, *server));
         let zone = |zone| self.model.zone_name(zone);
-        let what = match (breach, targets.first()) {
+        let what = match (failure, targets.first()) {
             (Some(Breach::Host), _) => "the node's network".to_owned(),
             (Some(Breach::Nat(nat)), _) => format!("the NAT gateway in {}", zone(self.vpc.zone_of_nat(nat))),
             (Some(Breach::Zone(dark)), _) => format!("zone {}", zone(dark)),
-            (Some(Breach::Interface(place)), _) => {
-                format!("the EKS network interface in {}", zone(self.network.interfaces.at(place).zone))
+            (Some(Breach::Interface(slot)), _) => {
+                format!("the EKS network interface in {}", zone(self.network.interfaces.at(slot).zone))
             }
             (Some(Breach::Cut((_, cut))), _) => format!("the network to {}", zone(cut)),
             (Some(Breach::Server(server)), _) | (None, Some(&server)) => {
@@ -175,7 +175,7 @@ impl NetworkView<'_> {
         Closure::Dead { what }
     }
 
-    /// Why a dial to an address that rules and routes open got no answer, for people.
+    /// Explains why a connection timed out although routes and security rules allow it.
     pub(crate) fn timeout_message(&self, origin: Origin, address: Address) -> String {
         let server = self.targets(address).first().copied();
         match server.and_then(|server| self.path_failure(origin, address, server)) {
@@ -196,7 +196,7 @@ impl NetworkView<'_> {
         }
     }
 
-    /// What closes the way of a site to an address by its rules, for people.
+    /// Explains which route or security rule blocks a site from an address.
     #[cold]
     pub(crate) fn blocked_message(&self, site: SiteId, address: Address) -> String {
         let origin = self.sample_origin(site);
@@ -231,7 +231,7 @@ impl NetworkView<'_> {
         self.path(Flow::Aws, site, &format!("AWS {}", service.name()), trace, None)
     }
 
-    /// Why a site does not reach a service.
+    /// Explains why a site cannot reach an AWS service.
     pub(crate) fn unreachable_reason(&self, site: SiteId, service: AwsService) -> String {
         self.outage_of(service).map_or_else(
             || self.path_to_aws(site, service).decided_by,
@@ -239,7 +239,7 @@ impl NetworkView<'_> {
         )
     }
 
-    /// Whether the first of a site's [`World::paths_of_hosts`] leads to the private endpoint.
+    /// Returns whether the first of a site's [`Self::host_paths_to_endpoint`] uses the private endpoint.
     pub(crate) fn uses_private_endpoint(&self, site: SiteId) -> bool {
         let answers = self.stale_dns_records(site);
         let published = self.network.dns.published(self.vpc.view(site));
@@ -247,22 +247,23 @@ impl NetworkView<'_> {
         addresses.nth(0).is_some_and(|address| matches!(address.of(), Addressed::Interface(_)))
     }
 
-    /// From a node's pods to those of other nodes: one flow where all are alike open, else one for each that is closed.
+    /// Returns the paths from a site's pods to pods on other nodes: one summary if all are open, or else the blocked
+    /// ones.
     pub(crate) fn paths_to_other_nodes(&self, from: SiteId) -> Option<Vec<Path>> {
         const MOST: usize = 4;
         let others: Vec<SiteId> = self.node_sites().filter(|site| *site != from).collect();
         let is_closed = |site: &SiteId| self.vpc.trace(from, Target::Host(*site, DNS_PORT)).closed.is_some();
         let closed: Vec<SiteId> = others.iter().copied().filter(is_closed).collect();
-        let of = |to: SiteId| {
+        let path_to = |to: SiteId| {
             let path = self.host_path(Flow::Pods, from, to, DNS_PORT, "DNS");
             Path { from: pods(&path.from), to: pods(&path.to), nodes: self.nodes_at(from), ..path }
         };
         if !closed.is_empty() {
-            return Some(closed.into_iter().take(MOST).map(of).collect());
+            return Some(closed.into_iter().take(MOST).map(path_to).collect());
         }
-        let is_heard =
+        let is_reachable =
             |to: &&SiteId| self.zone_outage_at(**to).is_none() && self.partition_between(from, **to).is_none();
-        let path = of(*others.iter().find(is_heard).or(others.first())?);
+        let path = path_to(*others.iter().find(is_reachable).or(others.first())?);
         let other = Hop { name: "other nodes".to_owned(), address: String::new(), zone: None };
         let way = path.way.into_iter().take(1).chain([other]).collect();
         Some(vec![Path { to: format!("pods on other nodes: DNS, port {DNS_PORT}"), way, ..path }])
@@ -275,15 +276,15 @@ impl NetworkView<'_> {
         inside.flat_map(|(from, _)| self.node_sites().map(move |to| (from, to))).map(ssh).collect()
     }
 
-    /// From a host of one site, or from an API server by its interface, to the hosts of a site.
+    /// Returns the path from one site, or from the API servers' interfaces, to a port on the hosts of another site.
     pub(crate) fn host_path(&self, flow: Flow, from: SiteId, to: SiteId, port: u16, what: &str) -> Path {
         let mut trace = self.vpc.trace(from, Target::Host(to, port));
         let is_from_servers = from == SiteId::CONTROL_PLANE;
-        let places: Vec<usize> = (0..self.api.servers.len() as u16)
+        let slots: Vec<usize> = (0..self.api.servers.len() as u16)
             .map(ApiServerId)
             .filter_map(|server| self.network.interfaces.of(server))
             .collect();
-        let passing = places.iter().filter(|place| self.can_interface_reach(**place, to)).count();
+        let passing = slots.iter().filter(|slot| self.can_interface_reach(**slot, to)).count();
         if trace.closed.is_none() {
             trace.closed = match is_from_servers {
                 true => self.zone_outage_at(to).or_else(|| (passing == 0).then(|| self.no_interface_to(to))),
@@ -292,7 +293,7 @@ impl NetworkView<'_> {
         }
         let kind = if flow == Flow::Webhook { pods(&self.vpc.site(to).name) } else { self.vpc.site(to).name.clone() };
         let path = self.path(flow, from, &format!("{kind}: {what}, port {port}"), trace, None);
-        let addresses = (is_from_servers && places.len() > 1).then_some((places.len() as u32, passing as u32));
+        let addresses = (is_from_servers && slots.len() > 1).then_some((slots.len() as u32, passing as u32));
         Path { nodes: self.nodes_at(to), addresses, ..path }
     }
 
@@ -312,7 +313,7 @@ impl NetworkView<'_> {
         (!self.zones.reaches(from, to)).then_some(Closure::Dead { what })
     }
 
-    /// The nodes that a site is, if it is one of nodes.
+    /// Returns the node group and zone of a site, if it contains nodes.
     pub(crate) fn nodes_at(&self, site: SiteId) -> Option<NodesAt> {
         let zone = self.vpc.zone_of(site).filter(|_| self.node_sites().any(|known| known == site))?;
         Some(NodesAt { group: self.vpc.group_of(self.model, site)?.to_owned(), zone })
@@ -335,15 +336,15 @@ impl NetworkView<'_> {
         }
     }
 
-    /// Mean round trip between a site and an API server behind an address, nothing impaired and nothing queued.
+    /// Returns the mean round trip in seconds to an API server behind an address, without impairments or queueing.
     pub(crate) fn round_trip(&self, origin: Origin, address: Address) -> Option<f64> {
         let server = *self.targets(address).first()?;
-        let way: SimDuration = self.legs(origin, address, server).iter().map(|leg| self.zones.mean_of(*leg)).sum();
+        let delay: SimDuration = self.legs(origin, address, server).iter().map(|leg| self.zones.mean_of(*leg)).sum();
         let balancer = match address.of() {
             Addressed::Balancer(_) => self.model.parameters.nlb.added_latency.mean(),
             Addressed::Interface(_) => 0.0,
         };
-        Some(2.0 * (way.as_secs_f64() + balancer))
+        Some(2.0 * (delay.as_secs_f64() + balancer))
     }
 
     pub(crate) fn client_path_records(&self) -> Vec<WayRecord> {
@@ -351,7 +352,7 @@ impl NetworkView<'_> {
         kinds.map(|kind| WayRecord::of(&self.host_paths_to_endpoint(self.vpc.client(kind))[0])).collect()
     }
 
-    /// The indices of the plan's clients that use the private endpoint.
+    /// Returns the indices of the clients that use the private endpoint.
     pub(crate) fn private_clients(&self) -> Vec<usize> {
         (0..self.model.clients.len()).filter(|kind| self.uses_private_endpoint(self.vpc.client(*kind))).collect()
     }
@@ -359,12 +360,12 @@ impl NetworkView<'_> {
     pub(crate) fn snapshot(&self, at: SimTime, called: &str) -> NetworkMoment {
         let network = self.vpc.network();
         let zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
-        let interfaces = self.network.interfaces.all().map(|(place, interface)| InterfaceRecord {
+        let interfaces = self.network.interfaces.all().map(|(slot, interface)| InterfaceRecord {
             subnet: usize::from(interface.subnet),
             zone: interface.zone,
             address: interface.address.to_string(),
             leads_to: self.api.servers[interface.server.index()].zone,
-            works: self.is_interface_up(place) && self.api.servers[interface.server.index()].listens(),
+            works: self.is_interface_up(slot) && self.api.servers[interface.server.index()].listens(),
             is_named: interface.is_named,
         });
         NetworkMoment {
@@ -385,20 +386,20 @@ impl NetworkView<'_> {
         }
     }
 
-    /// The flows of all clients, and of nodes as far as groups in a subnet differ.
+    /// Returns the paths of all clients, and of one node site per distinct subnet and access.
     pub(crate) fn distinct_paths(&self) -> Vec<Path> {
-        let mut told: Vec<(SiteId, Ways)> = Vec::new();
+        let mut distinct: Vec<(SiteId, Ways)> = Vec::new();
         for site in self.node_sites() {
             let ways = self.vpc.ways(site);
             let is_known = |(other, known): &(SiteId, Ways)| {
                 self.vpc.subnet_of(*other) == self.vpc.subnet_of(site) && *known == ways
             };
-            if !told.iter().any(is_known) && told.len() < MAX_NODE_SITES {
-                told.push((site, ways));
+            if !distinct.iter().any(is_known) && distinct.len() < MAX_NODE_SITES {
+                distinct.push((site, ways));
             }
         }
         let clients = (0..self.model.clients.len()).flat_map(|kind| self.client_paths(self.vpc.client(kind)));
-        clients.chain(told.into_iter().flat_map(|(site, _)| self.node_paths(site))).collect()
+        clients.chain(distinct.into_iter().flat_map(|(site, _)| self.node_paths(site))).collect()
     }
 }
 

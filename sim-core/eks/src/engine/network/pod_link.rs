@@ -1,36 +1,38 @@
-//! What faults add to the way between a pod and its peers.
+//! The delay and packet loss that faults add between a pod and its peers.
 
 use sim_kernel::{Draw, SimDuration};
 
-/// Linux's `tcp_retries2` (Documentation/networking/ip-sysctl.rst): after so many retransmissions TCP gives up.
+/// The number of retransmissions after which TCP aborts: Linux's `tcp_retries2`
+/// (Documentation/networking/ip-sysctl.rst).
 const RETRANSMISSIONS_MAX: usize = 15;
 
-/// The state of a pod's link; the default is a healthy one.
+/// The state of a pod's link. The default is healthy.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct PodLink {
     /// Time added to each round trip.
     pub delay: SimDuration,
-    /// The share of round trips that lose a packet.
+    /// The fraction of round trips that lose a packet.
     pub loss: f64,
 }
 
 impl PodLink {
-    /// Delays add up.
+    /// Returns the link with an additional delay.
     pub fn slower(self, by: SimDuration) -> Self {
         PodLink { delay: self.delay + by, ..self }
     }
 
-    /// Losses are independent.
-    pub fn losing(self, share: f64) -> Self {
-        PodLink { loss: 1.0 - (1.0 - self.loss) * (1.0 - share), ..self }
+    /// Returns the link with an additional, independent loss.
+    pub fn losing(self, fraction: f64) -> Self {
+        PodLink { loss: 1.0 - (1.0 - self.loss) * (1.0 - fraction), ..self }
     }
 
-    /// Whether no packet passes.
+    /// Returns whether every packet is lost.
     pub fn is_cut(self) -> bool {
         self.loss >= 1.0
     }
 
-    /// The share of new connections that lose every SYN, given the delay before the second one and the connect timeout.
+    /// Returns the fraction of new connections that lose every SYN, given the first retry delay and the connect
+    /// timeout.
     pub fn failing_connections(self, (first_retry, timeout): (SimDuration, SimDuration)) -> f64 {
         if self.loss <= 0.0 {
             return 0.0;
@@ -40,7 +42,8 @@ impl PodLink {
         syns.map(|_| self.loss).product()
     }
 
-    /// What it adds to a round trip whose retransmission time-out begins at `timeout` and doubles; `None` if TCP gives up.
+    /// Draws the time added to a round trip, or `None` if TCP aborts. The retransmission timeout starts at `timeout`
+    /// and doubles.
     pub fn round_trip(self, timeout: SimDuration, draw: &mut Draw) -> Option<SimDuration> {
         let lost = (0..=RETRANSMISSIONS_MAX).find(|_| !draw.chance(self.loss))?;
         Some(self.delay + timeout * ((1 << lost) - 1))

@@ -1,14 +1,14 @@
-//! Round trips between the zones of a region, as they were measured.
+//! Measured round-trip times between the zones of a region.
 //!
-//! Source: richardimaoka/aws-ping and its author's article, June 2019: means of pings between all pairs of zones that
-//! could be had. Which letter names which zone differs from account to account, so a run draws it; pairs of zones
-//! beyond the measured ones have the general law.
+//! Source: richardimaoka/aws-ping and its author's article of June 2019, with mean ping times for all pairs of
+//! available zones. Zone letters map to different physical zones in each account, so each run draws the mapping. Pairs
+//! without a measurement use the default distribution.
 
 use sim_kernel::{Purpose, RunKey};
 
 const LETTERS: Purpose = Purpose::new("network/letters");
 
-/// A region's measured zones: how many, and the round trips of their pairs in milliseconds, row by row: 0-1, 0-2 ... 1-2.
+/// A region's measured zones, with the round trip of each pair in milliseconds, in the order 0-1, 0-2, ..., 1-2, ...
 struct Region {
     name: &'static str,
     zones: usize,
@@ -41,33 +41,33 @@ static MEASURED: &[Region] = &[
     region("ap-south-1", 2, &[1.353]),
 ];
 
-/// The distances of a region, with the letters that one run has drawn.
+/// A region's round-trip times, under one run's mapping of zone letters.
 #[derive(Clone, Debug)]
 pub struct Distances {
     region: Option<usize>,
-    /// The measured zone that each zone of the run is; beyond the measured ones, none of them.
+    /// The physical zone of each zone of the run. Indices beyond the measured zones have no data.
     places: Vec<usize>,
 }
 
 impl Distances {
-    /// The distances between `zones` zones of a region.
+    /// Draws the mapping for `zones` zones of a region.
     pub fn of(region: &str, zones: usize, key: RunKey) -> Self {
         let region = MEASURED.iter().position(|measured| measured.name == region);
         let measured = region.map_or(0, |found| MEASURED[found].zones);
-        let mut places: Vec<usize> = (0..measured.max(zones)).collect();
+        let mut physical_zones: Vec<usize> = (0..measured.max(zones)).collect();
         let mut draw = key.draw(LETTERS, 0, 0);
-        for last in (1..places.len()).rev() {
-            places.swap(last, draw.below(last as u64 + 1) as usize);
+        for last in (1..physical_zones.len()).rev() {
+            physical_zones.swap(last, draw.below(last as u64 + 1) as usize);
         }
-        Distances { region, places }
+        Distances { region, places: physical_zones }
     }
 
-    /// Distances of which none is known.
+    /// Returns distances without any measurement.
     pub fn unknown() -> Self {
         Distances { region: None, places: Vec::new() }
     }
 
-    /// The measured round trip between two zones of the run in seconds, if there is one.
+    /// Returns the measured round trip between two zones in seconds, if there is one.
     pub fn round_trip_s(&self, a: usize, b: usize) -> Option<f64> {
         let region = &MEASURED[self.region?];
         let (low, high) = (self.places[a].min(self.places[b]), self.places[a].max(self.places[b]));
@@ -79,12 +79,12 @@ impl Distances {
     }
 }
 
-/// The measured round trips of a region in milliseconds, in no order.
+/// Returns a region's measured round trips in milliseconds, unordered.
 pub fn measured_ms(region: &str) -> &'static [f64] {
     MEASURED.iter().find(|measured| measured.name == region).map_or(&[], |measured| measured.round_trips_ms)
 }
 
-/// The regions with measured distances.
+/// Returns the regions that have measurements.
 pub fn measured_regions() -> impl Iterator<Item = &'static str> {
     MEASURED.iter().map(|measured| measured.name)
 }
@@ -102,14 +102,14 @@ mod tests {
     }
 
     #[test]
-    fn letters_are_drawn_and_the_pairs_keep_their_distances() {
+    fn zone_mapping_is_random_but_preserves_pair_distances() {
         let mut seen = Vec::new();
         for seed in 0..60 {
             let distances = Distances::of("eu-west-1", 3, RunKey::new(seed, 0));
-            let of = |a, b| distances.round_trip_s(a, b).expect("all three pairs were measured") * 1000.0;
-            let mut pairs = [of(0, 1), of(0, 2), of(1, 2)];
+            let round_trip_ms = |a, b| distances.round_trip_s(a, b).expect("all three pairs were measured") * 1000.0;
+            let mut pairs = [round_trip_ms(0, 1), round_trip_ms(0, 2), round_trip_ms(1, 2)];
             seen.push(pairs[0]);
-            assert_eq!(of(0, 1), of(1, 0));
+            assert_eq!(round_trip_ms(0, 1), round_trip_ms(1, 0));
             pairs.sort_by(f64::total_cmp);
             assert!((pairs[0] - 0.765).abs() + (pairs[1] - 0.766).abs() + (pairs[2] - 0.945).abs() < 1e-9, "{pairs:?}");
         }

@@ -1,57 +1,57 @@
-//! The packet filter: what security groups let pass.
+//! Security group evaluation.
 //!
-//! A flow passes where a rule outbound of one of its source's groups and a rule inbound of one of its destination's
-//! groups allow it; everything else is dropped in silence. Answers always pass (the groups are stateful).
+//! A connection needs an outbound rule in one of the source's groups and an inbound rule in one of the destination's.
+//! Anything else is dropped silently. Security groups are stateful, so responses always pass.
 
 use crate::plan::{Network, Peer, Rule};
 use ipnet::IpNet;
 
-/// One end of a flow.
+/// The source or destination of a connection.
 #[derive(Clone, Copy, Debug)]
 pub struct End<'a> {
-    /// Where its address lies: a single address, or the ranges of subnets whose hosts are meant alike.
+    /// The address of a single host, or the ranges of subnets whose hosts are all included.
     pub ranges: &'a [IpNet],
-    /// Its security groups; none for what is outside the VPC, which nothing filters.
+    /// The security groups. Hosts outside the VPC have none and are not filtered.
     pub groups: &'a [usize],
 }
 
-/// The rule that lets a flow pass.
+/// The rule that allows a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passed {
-    /// The security group that has it.
+    /// The security group that contains the rule.
     pub group: usize,
     /// The rule.
     pub rule: Rule,
 }
 
-/// The rule inbound of `to` that lets a flow to its `port` pass.
+/// Returns the inbound rule of `to` that allows a connection from `from` to `port`.
 pub fn inbound(network: &Network, from: End<'_>, to: End<'_>, port: u16) -> Option<Passed> {
     first(network, to.groups, from, port, |group| &network.security_groups[group].inbound)
 }
 
-/// The rule outbound of `from` that lets a flow to `port` of `to` pass.
+/// Returns the outbound rule of `from` that allows a connection to `port` on `to`.
 pub fn outbound(network: &Network, from: End<'_>, to: End<'_>, port: u16) -> Option<Passed> {
     first(network, from.groups, to, port, |group| &network.security_groups[group].outbound)
 }
 
-/// Each range of the other end must be allowed by some rule; the one of the first range is told.
+/// Returns the rule that allows the other end's first range, provided that some rule allows each of its ranges.
 fn first<'n>(
     network: &'n Network,
-    of: &[usize],
+    groups: &[usize],
     other: End<'_>,
     port: u16,
     rules: impl Fn(usize) -> &'n [Rule],
 ) -> Option<Passed> {
-    debug_assert!(of.iter().all(|group| *group < network.security_groups.len()), "a plan names groups that exist");
+    debug_assert!(groups.iter().all(|group| *group < network.security_groups.len()), "a plan names groups that exist");
     let passed = |range: &IpNet| {
-        let mut all = of.iter().flat_map(|group| rules(*group).iter().map(move |rule| (*group, rule)));
+        let mut all = groups.iter().flat_map(|group| rules(*group).iter().map(move |rule| (*group, rule)));
         all.find(|(_, rule)| rule.has_port(port) && speaks_of(&rule.peer, range, other.groups))
     };
     let found = other.ranges.iter().map(passed).collect::<Option<Vec<_>>>()?;
     found.first().map(|(group, rule)| Passed { group: *group, rule: (*rule).clone() })
 }
 
-/// Whether the other side of a rule is this end: all of a range, or a group that it has.
+/// Returns whether a rule's peer covers a whole range or is one of `groups`.
 fn speaks_of(peer: &Peer, range: &IpNet, groups: &[usize]) -> bool {
     match peer {
         Peer::Cidr(cidr) => cidr.contains(range),
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_for_the_hosts_address_repairs_the_lock_out_on_its_port_alone() {
+    fn host_rule_allows_only_that_host_and_port() {
         let mut network = network();
         network.allow_extra_cidr("192.168.5.5/32".parse().expect("a range"));
         let interface = at("192.168.0.10/32", INTERFACES);
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn several_rules_may_allow_the_ranges_of_an_end_together() {
+    fn several_rules_can_jointly_cover_all_source_ranges() {
         let mut network = network();
         let ranges = ["192.168.0.0/19", "192.168.160.0/19"].map(|range| range.parse().expect("a range"));
         let interfaces = End { ranges: &ranges, groups: &[] };
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_rule_outbound_nothing_leaves() {
+    fn traffic_is_blocked_without_an_outbound_rule() {
         let mut network = network();
         network.security_groups[Network::CLUSTER_GROUP].outbound.clear();
         let node = at("192.168.32.0/19", &[Network::CLUSTER_GROUP]);

@@ -1,4 +1,4 @@
-//! What there is in the network beside its zones and the VPC: the interfaces of the API, addresses, names and registries.
+//! The network state apart from the zones and the VPC: interfaces, addresses, DNS and image registries.
 
 use crate::cause::Cause;
 use crate::engine::clients::external::External;
@@ -17,31 +17,31 @@ use crate::plan::{Plan, ZoneId};
 use sim_kernel::{Law, RunKey};
 use std::sync::LazyLock;
 
-/// The network beside its zones and the VPC.
+/// The network state apart from the zones and the VPC.
 #[derive(Clone)]
 pub(crate) struct Network {
     /// The interfaces that EKS owns in the cluster's subnets.
     pub interfaces: Interfaces,
-    /// Name resolution of the endpoint.
+    /// DNS resolution of the API endpoint.
     pub dns: Dns,
-    /// The DNS server of the cluster.
+    /// The cluster's DNS server.
     pub coredns: CoreDns,
-    /// Who images come from.
+    /// The image registries.
     pub registries: Registries,
-    /// The calls to EC2 that the account of the nodes may make.
+    /// The EC2 API rate limits of the nodes' account.
     pub ec2: Ec2Api,
-    /// By offering: what the VPC CNI is told.
+    /// The VPC CNI's settings, by offering.
     pub pool_settings: Vec<PoolSettings>,
-    /// By subnet: why nodes do not get the addresses that they ask for.
+    /// The cause of failed address allocations, by subnet.
     pub address_stories: Vec<Cause>,
-    /// The last change of who may reach the endpoint: what closed ways name as their cause.
+    /// The timeline event of the last VPC change, which blocked connections give as their cause.
     pub vpc_story: Cause,
-    /// Which sites were said to have no way to the endpoint, by the facts that say so.
+    /// The timeline events that reported a site as unable to reach the endpoint.
     pub site_stories: Vec<(SiteId, Cause)>,
 }
 
 impl Network {
-    /// The network of a plan, with interfaces of the API servers and the addresses of their load balancer.
+    /// Creates the network with the API servers' interfaces and their load balancer's addresses.
     pub fn new(
         plan: &Plan,
         vpc: &Vpc,
@@ -66,18 +66,18 @@ impl Network {
         }
     }
 
-    /// The zone of what has an address.
+    /// Returns the zone of the load balancer node or interface that has an address.
     pub(crate) fn zone_of_address(&self, address: Address) -> ZoneId {
         match address.of() {
             Addressed::Balancer(zone) => zone,
-            Addressed::Interface(place) => self.interfaces.at(place).zone,
+            Addressed::Interface(slot) => self.interfaces.at(slot).zone,
         }
     }
 
-    /// Why rules or routes close the way of a site: what was last said of it, or else of the VPC.
+    /// Returns the event that last reported a site as blocked, or else the last VPC change.
     pub(crate) fn blocked_cause(&self, site: SiteId) -> Cause {
-        let said = self.site_stories.iter().rev().find(|(of, _)| *of == site).and_then(|(_, cause)| *cause);
-        said.or(self.vpc_story)
+        let reported = self.site_stories.iter().rev().find(|(blocked, _)| *blocked == site).and_then(|(_, cause)| *cause);
+        reported.or(self.vpc_story)
     }
 
     /// Returns the legs from a client to an API server in zone `to`: through the load balancer, and a NAT gateway if
@@ -89,8 +89,8 @@ impl Network {
                 Some(nat) => Legs::over(origin.place, &[vpc.zone_of_nat(nat), zone, to]),
                 None => Legs::over(origin.place, &[zone, to]),
             },
-            Addressed::Interface(place) => {
-                let zone = self.interfaces.at(place).zone;
+            Addressed::Interface(slot) => {
+                let zone = self.interfaces.at(slot).zone;
                 let zones = [zone, to];
                 Legs::over(origin.place, if zone == to { &zones[..1] } else { &zones })
             }
@@ -98,10 +98,10 @@ impl Network {
     }
 }
 
-/// The distances between the plan's zones: those that were measured, unless the user says otherwise.
+/// Returns the measured distances between the region's zones, unless the user has set a round-trip time.
 pub(crate) fn distances(plan: &Plan, key: RunKey) -> Distances {
     let network = &plan.parameters.network;
-    // Parsing all defaults takes a fiftieth of a small run.
+    // Cached because parsing all defaults takes 2 % of a small run.
     static DEFAULT: LazyLock<Law> = LazyLock::new(|| Parameters::default().network.rtt_between_zones);
     let is_set = network.rtt_between_zones != *DEFAULT;
     match network.regional_distances && !is_set {
@@ -110,7 +110,7 @@ pub(crate) fn distances(plan: &Plan, key: RunKey) -> Distances {
     }
 }
 
-/// Which answer each resolver gets: those of the zones, then those of the external clients.
+/// Returns the DNS view of each resolver: first the zones', then the external clients'.
 fn views(vpc: &Vpc, zones: usize, externals: &[External]) -> Vec<DnsView> {
     let hosts = externals.iter().map(|external| vpc.view(external.origin.site));
     std::iter::repeat_n(vpc.view_inside(), zones).chain(hosts).collect()

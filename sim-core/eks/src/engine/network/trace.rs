@@ -1,93 +1,93 @@
-//! What becomes of a flow: the hops of its way, and what opens or closes it.
+//! The result of tracing a connection: its hops, and what allows or blocks it.
 
 use crate::plan::{Family, ZoneId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The way of a flow.
+/// The path of a connection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trace {
-    /// The family of its addresses.
+    /// The IP family.
     pub family: Family,
-    /// The hops, the source first. A closed way ends where it is closed.
+    /// The hops, starting with the source. A blocked path ends where it is blocked.
     pub hops: Vec<Hop>,
-    /// The NAT gateway that it goes through: index in the plan.
+    /// The plan's index of the NAT gateway on the path.
     pub nat: Option<usize>,
-    /// What lets it pass: rules and routes, in words.
+    /// A description of the routes and rules that allow the connection.
     pub decided_by: String,
-    /// What closes it; `None` for an open way.
+    /// The reason that the path is blocked, or `None` if it is open.
     pub closed: Option<Closure>,
 }
 
-/// A hop of a way.
+/// A hop on a path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hop {
-    /// What it is.
+    /// The display name.
     pub name: String,
-    /// Its address, or the range that it lies in; empty where that does not matter.
+    /// The address or range, or empty if it is irrelevant.
     pub address: String,
-    /// Its zone, if it lies in one.
+    /// The zone, if the hop has one.
     pub zone: Option<ZoneId>,
 }
 
-/// Why a name has no address in a VPC whose DNS support is off.
+/// The reason that a name does not resolve in a VPC without DNS support.
 pub const NO_NAMES: &str = "the VPC resolves no names";
 
-/// What closes a way.
+/// The reason that a path is blocked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
 pub enum Closure {
-    /// The name has no address that this client can be given.
+    /// The name does not resolve for this client.
     NoAddress {
-        /// Why.
+        /// The reason.
         why: String,
     },
     /// The public endpoint is off.
     PublicEndpointOff,
-    /// The public endpoint does not list the address that the client appears under.
+    /// `publicAccessCidrs` does not include the client's public address.
     NotListed {
-        /// That address; empty where it changes with every instance.
+        /// The client's public address, or empty if it changes with every instance.
         address: String,
     },
     /// The route table of a subnet has no route.
     NoRoute {
         /// The subnet.
         subnet: String,
-        /// Where to.
+        /// The destination.
         to: String,
     },
-    /// A private address cannot be reached from there.
+    /// A private address is not routable from the source.
     NotRoutable {
-        /// From where.
+        /// The source network.
         from: String,
     },
-    /// No rule inbound allows it.
+    /// No inbound rule allows the connection.
     NoRuleInbound {
         /// The security groups at the destination, by name.
         groups: String,
-        /// Who is to be allowed: an address, a range, or a group's name.
+        /// The source that needs a rule: an address, a range or a group name.
         source: String,
         /// The port.
         port: u16,
     },
-    /// No rule outbound allows it.
+    /// No outbound rule allows the connection.
     NoRuleOutbound {
         /// The security groups of the source, by name.
         groups: String,
-        /// Where to.
+        /// The destination.
         to: String,
         /// The port.
         port: u16,
     },
-    /// Something on the way is dead, cut off or given up.
+    /// A part of the path is down or partitioned.
     Dead {
-        /// What, in words.
+        /// A description of that part.
         what: String,
     },
 }
 
 impl Closure {
-    /// What would open the way.
+    /// Returns advice on how to unblock the path.
     pub fn remedy(&self) -> String {
         match self {
             Closure::NoAddress { why } if why != NO_NAMES => "wait until an API server is available again".to_owned(),

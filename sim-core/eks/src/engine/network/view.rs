@@ -32,20 +32,20 @@ impl<'a> NetworkView<'a> {
         self.network.legs(self.vpc, origin, through, self.api.servers[server.index()].zone)
     }
 
-    /// Whether messages pass between a client and the machine of an API server, both ways. What rules and routes say of
-    /// new flows is another matter.
+    /// Returns whether packets pass in both directions between a client and an API server's instance. Routes and
+    /// security rules, which apply only to new connections, are not checked.
     pub(crate) fn is_path_up(&self, origin: Origin, through: Address, server: ApiServerId) -> bool {
         self.path_failure(origin, through, server).is_none()
     }
 
-    /// The first thing on the way between a client and the machine of an API server that lets nothing through.
+    /// Returns the first failure on the path between a client and an API server's instance.
     pub(crate) fn path_failure(&self, origin: Origin, through: Address, server: ApiServerId) -> Option<Breach> {
         let at_address = match through.of() {
             Addressed::Balancer(zone) => {
                 let nat = self.vpc.ways(origin.site).public_nat.filter(|nat| !self.is_nat_up(*nat)).map(Breach::Nat);
                 nat.or((!self.zones.has_power(zone)).then_some(Breach::Zone(zone)))
             }
-            Addressed::Interface(place) => (!self.is_interface_up(place)).then_some(Breach::Interface(place)),
+            Addressed::Interface(slot) => (!self.is_interface_up(slot)).then_some(Breach::Interface(slot)),
         };
         let dead = || self.api.servers[server.index()].is_silent().then_some(Breach::Server(server));
         let cut = || {
@@ -55,7 +55,7 @@ impl<'a> NetworkView<'a> {
         origin.is_isolated.then_some(Breach::Host).or(at_address).or_else(dead).or_else(cut)
     }
 
-    /// Whether messages pass between a client and what has an address.
+    /// Returns whether packets pass between a client and an endpoint address.
     pub(crate) fn can_reach_address(&self, origin: Origin, through: Address) -> bool {
         let nat = match through.of() {
             Addressed::Balancer(_) => self.vpc.ways(origin.site).public_nat,
@@ -73,7 +73,7 @@ impl<'a> NetworkView<'a> {
         }
     }
 
-    /// Whether a dial to an address would be heard.
+    /// Returns whether a new connection to an address would succeed.
     pub(crate) fn can_connect(&self, origin: Origin, address: Address) -> bool {
         self.vpc.admits(origin.site, address)
             && self
@@ -84,64 +84,64 @@ impl<'a> NetworkView<'a> {
 
     pub(crate) fn can_reach_endpoint(&self, site: SiteId) -> bool {
         let origin = self.sample_origin(site);
-        let is_dark = self.vpc.zone_of(site).is_some_and(|zone| !self.zones.has_power(zone));
-        !is_dark
+        let is_zone_down = self.vpc.zone_of(site).is_some_and(|zone| !self.zones.has_power(zone));
+        !is_zone_down
             && self.network.dns.published(self.vpc.view(site)).iter().any(|address| self.can_connect(origin, address))
     }
 
-    /// The API servers that new flows to an address may be sent to.
+    /// Returns the API servers to which new connections to an address may be sent.
     pub(crate) fn targets(&self, address: Address) -> Vec<ApiServerId> {
         match address.of() {
             Addressed::Balancer(zone) => self.api.nlb.choices(zone).collect(),
             Addressed::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
                 self.api.nlb.choices_anywhere()
             }
-            Addressed::Interface(place) => vec![self.network.interfaces.at(place).server],
+            Addressed::Interface(slot) => vec![self.network.interfaces.at(slot).server],
         }
     }
 
-    /// A host of a site: one in its zone, or the first client of its kind.
+    /// Returns a representative host of a site: one in its zone, or its first external client.
     pub(crate) fn sample_origin(&self, site: SiteId) -> Origin {
         let client = || self.externals.iter().position(|external| external.origin.site == site);
-        let place = match self.vpc.zone_of(site) {
+        let slot = match self.vpc.zone_of(site) {
             Some(zone) => Place::Zone(zone),
             None => Place::Internet(client().unwrap_or(0) as u32),
         };
-        Origin::new(place, site)
+        Origin::new(slot, site)
     }
 
-    /// Whether an interface exists and lets messages through.
-    pub(crate) fn is_interface_up(&self, place: usize) -> bool {
-        let interface = self.network.interfaces.at(place);
+    /// Returns whether a network interface exists and passes traffic.
+    pub(crate) fn is_interface_up(&self, slot: usize) -> bool {
+        let interface = self.network.interfaces.at(slot);
         interface.exists
             && self.network.interfaces.struck(interface.zone).is_none()
             && self.zones.has_power(interface.zone)
     }
 
-    pub(crate) fn is_interface_serving(&self, place: usize) -> bool {
-        let server = &self.api.servers[self.network.interfaces.at(place).server.index()];
-        self.is_interface_up(place) && server.is_ready()
+    pub(crate) fn is_interface_serving(&self, slot: usize) -> bool {
+        let server = &self.api.servers[self.network.interfaces.at(slot).server.index()];
+        self.is_interface_up(slot) && server.is_ready()
     }
 
-    /// Whether what an API server sends by its interface comes to the hosts of a site.
-    pub(crate) fn can_interface_reach(&self, place: usize, site: SiteId) -> bool {
-        let zone = self.network.interfaces.at(place).zone;
-        self.is_interface_up(place) && self.vpc.zone_of(site).is_some_and(|of| self.zones.reaches(zone, of))
+    /// Returns whether an API server's network interface can reach the hosts of a site.
+    pub(crate) fn can_interface_reach(&self, slot: usize, site: SiteId) -> bool {
+        let zone = self.network.interfaces.at(slot).zone;
+        self.is_interface_up(slot) && self.vpc.zone_of(site).is_some_and(|site_zone| self.zones.reaches(zone, site_zone))
     }
 
-    /// Whether a NAT gateway lets anything through.
+    /// Returns whether a NAT gateway passes traffic.
     pub(crate) fn is_nat_up(&self, nat: u8) -> bool {
         self.vpc.nat_is_up(nat as usize) && self.zones.has_power(self.vpc.zone_of_nat(nat))
     }
 
-    /// Whether messages pass between a zone and public addresses, through a NAT gateway where routes lead through one.
+    /// Returns whether a zone can reach public addresses, through its NAT gateway if it has one.
     pub(crate) fn has_egress(&self, from: ZoneId, nat: Option<u8>) -> bool {
-        let leaves = nat.map_or(from, |nat| self.vpc.zone_of_nat(nat));
-        let lives = nat.is_none_or(|nat| self.is_nat_up(nat));
-        lives && self.zones.reaches(from, leaves) && self.zones.passes((Place::Internet(0), leaves))
+        let egress_zone = nat.map_or(from, |nat| self.vpc.zone_of_nat(nat));
+        let is_nat_up = nat.is_none_or(|nat| self.is_nat_up(nat));
+        is_nat_up && self.zones.reaches(from, egress_zone) && self.zones.passes((Place::Internet(0), egress_zone))
     }
 
-    /// Which gateway should serve a zone. Where that is dark nobody asks.
+    /// Returns the gateway that should serve a zone. A failed zone sends no traffic and keeps its gateway.
     pub(crate) fn desired_nat(&self, nat: u8) -> u8 {
         match self.zones.has_power(self.vpc.zone_of_nat(nat)) {
             true => self.vpc.wanted_nat(nat, |nat| self.is_nat_up(nat)),
@@ -149,16 +149,16 @@ impl<'a> NetworkView<'a> {
         }
     }
 
-    /// Whether a NAT gateway is down, or lies in another zone than a site and that zone is cut off.
+    /// Returns whether a NAT gateway is down, or is in a partitioned zone other than the site's.
     pub(crate) fn is_nat_unreachable(&self, site: SiteId, nat: u8) -> bool {
         let zone = self.vpc.zone_of_nat(nat);
-        // Of two zones that are cut apart both are isolated, and only the fault tells which has failed.
-        let is_struck = |own: ZoneId| !self.zones.is_isolated(own) || self.faults.stories[zone.index()].is_some();
-        let is_cut_off = |own: ZoneId| own != zone && self.zones.is_isolated(zone) && is_struck(own);
+        // If only two zones exist, a partition isolates both, and only the fault says which one failed.
+        let is_faulted = |site_zone: ZoneId| !self.zones.is_isolated(site_zone) || self.faults.stories[zone.index()].is_some();
+        let is_cut_off = |site_zone: ZoneId| site_zone != zone && self.zones.is_isolated(zone) && is_faulted(site_zone);
         !self.is_nat_up(nat) || self.vpc.zone_of(site).is_some_and(is_cut_off)
     }
 
-    /// The zone of the failed NAT gateway that keeps a client from an address of the API, if one does.
+    /// Returns the zone of the failed NAT gateway that blocks a client from an endpoint address, if any.
     pub(crate) fn failed_nat_to(&self, origin: Origin, address: Address) -> Option<ZoneId> {
         let is_public = matches!(address.of(), Addressed::Balancer(_)) && !origin.is_isolated;
         let nat =
@@ -166,7 +166,7 @@ impl<'a> NetworkView<'a> {
         self.is_nat_unreachable(origin.site, nat).then(|| self.vpc.zone_of_nat(nat))
     }
 
-    /// The zone of the failed NAT gateway that keeps a site from a service, if one does.
+    /// Returns the zone of the failed NAT gateway that blocks a site from an AWS service, if any.
     pub(crate) fn failed_nat_to_service(&self, site: SiteId, service: AwsService) -> Option<ZoneId> {
         if self.outage_of(service).is_some() || self.vpc.has_endpoint(service) {
             return None;
@@ -176,25 +176,25 @@ impl<'a> NetworkView<'a> {
         self.is_nat_unreachable(site, nat).then(|| self.vpc.zone_of_nat(nat))
     }
 
-    /// The first of these services that the hosts of a site do not reach.
+    /// Returns the first of `services` that the hosts of a site cannot reach.
     pub(crate) fn first_unreachable(&self, site: SiteId, services: &[AwsService]) -> Option<AwsService> {
         let ways = self.vpc.ways(site);
-        let way_out = self.vpc.zone_of(site).is_none_or(|zone| self.has_egress(zone, ways.nat));
-        services.iter().copied().find(|service| !ways.reaches(*service, way_out) || self.outage_of(*service).is_some())
+        let has_egress = self.vpc.zone_of(site).is_none_or(|zone| self.has_egress(zone, ways.nat));
+        services.iter().copied().find(|service| !ways.reaches(*service, has_egress) || self.outage_of(*service).is_some())
     }
 
-    /// An address, for people.
+    /// Describes an address for the timeline.
     pub(crate) fn describe_address(&self, address: Address) -> String {
         match address.of() {
             Addressed::Balancer(zone) => format!("the NLB address in {}", self.model.zone_name(zone)),
-            Addressed::Interface(place) => {
-                let interface = self.network.interfaces.at(place);
+            Addressed::Interface(slot) => {
+                let interface = self.network.interfaces.at(slot);
                 format!("{} (network interface in {})", interface.address, self.model.zone_name(interface.zone))
             }
         }
     }
 
-    /// The fault that keeps every caller from a service, whatever its way there.
+    /// Returns the fault that makes a service unavailable to all callers, if any.
     pub(crate) fn outage_of(&self, service: AwsService) -> Option<&'a ActiveFault> {
         self.faults.active().find(|fault| match fault.target {
             fault::Target::AwsApi(down) => down == service && fault.effect == Effect::OUTAGE,

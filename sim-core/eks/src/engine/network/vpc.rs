@@ -1,7 +1,8 @@
-//! The VPC in a run: who is where in it, which ways its routes and its packet filter open, and the access mode of the
-//! endpoint. What is asked for every dial is worked out once for each place, whenever something changes.
+//! The VPC during a run: its hosts, the access that its routes and security groups give them, and the endpoint access
+//! mode. Each site's access is precomputed after every change, because every new connection needs it.
 //!
-//! Nodes of a group in one subnet are one site: a rule that names some of their addresses only does not open their way.
+//! The nodes of one group in one subnet form a single site. A rule that covers only some of their addresses does not
+//! admit the site.
 
 mod nat;
 mod routing;
@@ -15,16 +16,17 @@ pub use nat::NatGateways;
 use sim_kernel::{Law, SimTime};
 use std::net::IpAddr;
 
-/// Where flows begin and end: a node group in a subnet, a kind of client, the interfaces of the control plane.
+/// A source or destination of connections: a node group in a subnet, a kind of client, or the control plane's
+/// interfaces.
 #[derive(Clone, Debug)]
 pub struct Site {
-    /// What it is called.
+    /// The display name.
     pub name: String,
-    /// Where it is.
+    /// The network location.
     pub at: SiteAt,
 }
 
-/// Where a site is.
+/// The network location of a site.
 #[derive(Clone, Debug)]
 pub enum SiteAt {
     /// On the internet, at this address.
@@ -33,23 +35,23 @@ pub enum SiteAt {
     Connected {
         /// Index in [`Network::connected`].
         network: usize,
-        /// Its address.
+        /// The site's address.
         address: IpAddr,
     },
     /// In a subnet of the VPC.
     Subnet {
         /// Index in [`Network::subnets`].
         subnet: usize,
-        /// Its address; `None` for all hosts of the site alike.
+        /// The address of a single host, or `None` if the site has many.
         address: Option<IpAddr>,
-        /// Its security groups.
+        /// The site's security groups.
         groups: Vec<usize>,
     },
     /// The interfaces of the control plane.
     Interfaces,
 }
 
-/// Names a site.
+/// The ID of a site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SiteId(pub u16);
 
@@ -57,24 +59,24 @@ impl SiteId {
     /// The interfaces of the control plane.
     pub const CONTROL_PLANE: SiteId = SiteId(0);
 
-    /// The index into a list by site.
+    /// Returns the ID as an index.
     pub fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// Which answer a client gets for the endpoint's name.
+/// The DNS record that a client gets for the endpoint's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DnsView {
     /// The public addresses of the load balancer.
     Public,
     /// The addresses of the interfaces in the VPC.
     Private,
-    /// None at all.
+    /// The name does not resolve.
     Nothing,
 }
 
-/// Where a flow is to go.
+/// The destination of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
     /// A public address of the endpoint.
@@ -87,66 +89,65 @@ pub enum Target {
     Service(AwsService),
 }
 
-/// What rules and routes say of the ways of a site.
+/// The access that routes and security rules give a site.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Ways {
-    /// Whether the public addresses of the endpoint admit it.
+    /// Whether the site may connect to the public endpoint.
     pub public: bool,
-    /// Whether the interfaces of the control plane admit it.
+    /// Whether the site may connect to the control plane's interfaces.
     pub private: bool,
-    /// The NAT gateway on its way to the public addresses of the endpoint.
+    /// The NAT gateway on the route to the public endpoint.
     pub public_nat: Option<u8>,
-    /// The NAT gateway on its way to AWS services.
+    /// The NAT gateway on the route to AWS services.
     pub nat: Option<u8>,
-    /// Whether routes and rules lead it to HTTPS on the internet.
+    /// Whether the site may use HTTPS on the internet.
     pub internet: bool,
-    /// The AWS services that are open to it, by their place in [`AwsService::ALL`].
+    /// The bit set of accessible AWS services, indexed as in [`AwsService::ALL`].
     services: u16,
-    /// Those of them that have no endpoint in the VPC, so that the way leads out of it.
+    /// The bit set of services that have no VPC endpoint and so need egress.
     services_outside: u16,
 }
 
 impl Ways {
-    /// Whether a service is open to it, where its way out of the VPC is whole or not.
-    pub fn reaches(self, service: AwsService, way_out: bool) -> bool {
+    /// Returns whether a service is reachable, given whether the site's egress works.
+    pub fn reaches(self, service: AwsService, has_egress: bool) -> bool {
         let bit = 1 << service as u16;
-        self.services & bit != 0 && (way_out || self.services_outside & bit == 0)
+        self.services & bit != 0 && (has_egress || self.services_outside & bit == 0)
     }
 }
 
-/// The VPC.
+/// The state of the VPC.
 #[derive(Clone, Debug)]
 pub struct Vpc {
     network: Network,
     sites: Vec<Site>,
     ways: Vec<Ways>,
-    /// The first site of each node group and then of each Fargate profile; one for each of its zones follows.
+    /// The first site of each node group, then of each Fargate profile. Each has one site per zone.
     groups: Vec<u16>,
-    /// The first site of the clients.
+    /// The first client site.
     clients: u16,
-    /// The NAT gateways, and which one serves whom.
     nats: NatGateways,
-    /// The services whose endpoint in the VPC is down, with how many faults.
+    /// The number of active faults on each service's VPC endpoint.
     endpoints_down: Vec<u32>,
-    /// Which answers the name has: they move at some time within an update.
+    /// The access mode that DNS reflects. It changes partway through an update.
     named: EndpointAccess,
     update: Option<Update>,
     updates: u32,
-    /// By webhook of the plan.
+    /// The API servers' access to each webhook.
     webhooks: Vec<WebhookWays>,
-    /// The ranges of the sites' addresses, by site and family.
+    /// The address ranges of each site, by IP family.
     ranges: Vec<[Vec<IpNet>; 2]>,
 }
 
-/// The ways of API servers to a webhook's pods.
+/// The API servers' access to a webhook's pods.
 #[derive(Clone, Debug)]
 struct WebhookWays {
     port: u16,
-    /// Whether they are open, by site of nodes.
+    /// Whether the port is open, by node site.
     admitted: Vec<bool>,
 }
 
-/// An update of the endpoint's access that is under way.
+/// An endpoint access update in progress.
 #[derive(Clone, Debug)]
 struct Update {
     wanted: EndpointAccess,
@@ -155,7 +156,7 @@ struct Update {
 }
 
 impl Vpc {
-    /// The VPC of a plan as it stands when the run begins.
+    /// Creates the VPC at the start of a run.
     pub fn new(plan: &Plan) -> Self {
         let network = plan.cluster.network.clone();
         let mut sites = vec![Site { name: "control plane".to_owned(), at: SiteAt::Interfaces }];
@@ -201,7 +202,7 @@ impl Vpc {
             named,
             update: None,
             updates: 0,
-            webhooks: plan.webhooks.iter().map(|of| WebhookWays { port: of.port, admitted: Vec::new() }).collect(),
+            webhooks: plan.webhooks.iter().map(|webhook| WebhookWays { port: webhook.port, admitted: Vec::new() }).collect(),
             ranges: Vec::new(),
         };
         let both = |site| [Family::IPv4, Family::IPv6].map(|family| Vpc::ranges_of(&vpc.network, site, family));
@@ -210,38 +211,38 @@ impl Vpc {
         vpc
     }
 
-    /// The plan's network as it is now.
+    /// Returns the current network configuration.
     pub fn network(&self) -> &Network {
         &self.network
     }
 
-    /// All sites.
+    /// Returns all sites.
     pub fn sites(&self) -> impl Iterator<Item = (SiteId, &Site)> {
         (0u16..).map(SiteId).zip(&self.sites)
     }
 
-    /// A site.
+    /// Returns a site.
     pub fn site(&self, site: SiteId) -> &Site {
         &self.sites[site.index()]
     }
 
-    /// The site of a node group's nodes, or of those of a Fargate profile counted after, in the `nth` of its zones.
+    /// Returns the site of a node group in its `nth` zone. Fargate profiles are indexed after the node groups.
     pub fn nodes(&self, group: usize, nth: usize) -> SiteId {
         SiteId(self.groups[group] + nth as u16)
     }
 
-    /// The name of the node group whose nodes are at a site.
+    /// Returns the name of the node group at a site.
     pub fn group_of<'p>(&self, plan: &'p Plan, site: SiteId) -> Option<&'p str> {
         let group = self.groups.partition_point(|first| *first <= site.0).checked_sub(1)?;
         (site.0 < self.clients).then(|| plan.cluster.class_name(group))
     }
 
-    /// The site of a kind of client of the plan.
+    /// Returns the site of the client with index `kind` in the plan.
     pub fn client(&self, kind: usize) -> SiteId {
         SiteId(self.clients + kind as u16)
     }
 
-    /// Whether rules and routes let API servers call the pods of a webhook on the nodes of a site.
+    /// Returns whether routes and security rules let the API servers call a webhook's pods at a site.
     pub fn admits_webhook(&self, webhook: usize, site: SiteId) -> bool {
         self.webhooks[webhook].admitted[site.index() - 1]
     }
@@ -249,19 +250,19 @@ impl Vpc {
     /// Returns whether routes and security rules allow new connections from a site to an address.
     #[inline]
     pub(crate) fn admits(&self, site: SiteId, address: Address) -> bool {
-        let ways = self.ways(site);
+        let access = self.ways(site);
         match address.of() {
-            Addressed::Balancer(_) => ways.public,
-            Addressed::Interface(_) => ways.private,
+            Addressed::Balancer(_) => access.public,
+            Addressed::Interface(_) => access.private,
         }
     }
 
-    /// Which kind of client of the plan a site of clients is.
+    /// Returns the plan's client index for a client site.
     pub fn kind_of(&self, site: SiteId) -> usize {
         usize::from(site.0 - self.clients)
     }
 
-    /// The subnet that a site lies in.
+    /// Returns the subnet of a site.
     pub fn subnet_of(&self, site: SiteId) -> Option<usize> {
         match &self.sites[site.index()].at {
             SiteAt::Subnet { subnet, .. } => Some(*subnet),
@@ -269,12 +270,12 @@ impl Vpc {
         }
     }
 
-    /// What rules and routes say of a site's ways.
+    /// Returns the access that routes and security rules give a site.
     pub fn ways(&self, site: SiteId) -> Ways {
         self.ways[site.index()]
     }
 
-    /// Which answer a site gets for the endpoint's name.
+    /// Returns the DNS record that a site gets for the endpoint's name.
     pub fn view(&self, site: SiteId) -> DnsView {
         let is_inside = matches!(self.sites[site.index()].at, SiteAt::Subnet { .. } | SiteAt::Interfaces);
         let dns = self.network.dns;
@@ -284,31 +285,32 @@ impl Vpc {
         match (self.named.public, self.named.private) {
             (_, true) if is_inside && dns.hostnames => DnsView::Private,
             (true, _) => DnsView::Public,
-            (false, true) => DnsView::Private, // the public answer has the private addresses then
+            (false, true) => DnsView::Private, // public DNS returns the private addresses
             (false, false) => DnsView::Nothing,
         }
     }
 
-    /// Whether nodes of a group in a zone can join the cluster: they reach the API and the services that they need.
+    /// Returns whether a group's nodes in a zone can reach the API and the AWS services that they need to join the
+    /// cluster.
     pub fn lets_join(&self, plan: &Plan, group: usize, zone: ZoneId) -> bool {
         let (zones, _) = plan.cluster.places_of(group);
         let Some(nth) = zones.iter().position(|known| *known == zone) else { return false };
         let site = self.nodes(group, nth);
-        let ways = self.ways(site);
+        let access = self.ways(site);
         let by_name = match self.view(site) {
-            DnsView::Public => ways.public,
-            DnsView::Private => ways.private,
+            DnsView::Public => access.public,
+            DnsView::Private => access.private,
             DnsView::Nothing => false,
         };
-        by_name && AwsService::OF_NODES.iter().all(|service| ways.reaches(*service, true))
+        by_name && AwsService::OF_NODES.iter().all(|service| access.reaches(*service, true))
     }
 
-    /// Which answer the hosts of the VPC get.
+    /// Returns the DNS record that hosts inside the VPC get.
     pub fn view_inside(&self) -> DnsView {
         self.view(SiteId::CONTROL_PLANE)
     }
 
-    /// The law of the round trip between a site outside and the region.
+    /// Returns the distribution of the round trip between an external site and the region.
     pub fn way_in<'p>(&self, site: SiteId, parameters: &'p NetworkParameters) -> &'p Law {
         let SiteAt::Connected { network, .. } = &self.sites[site.index()].at else { return &parameters.rtt_internet };
         match self.network.connected[*network].kind {
@@ -318,7 +320,7 @@ impl Vpc {
         }
     }
 
-    /// The zone of a site that lies in a subnet.
+    /// Returns the zone of a site, if it is in a subnet.
     pub fn zone_of(&self, site: SiteId) -> Option<ZoneId> {
         match &self.sites[site.index()].at {
             SiteAt::Subnet { subnet, .. } => Some(self.network.subnets[*subnet].zone),
@@ -326,52 +328,52 @@ impl Vpc {
         }
     }
 
-    /// An update of the endpoint's access begins: new ways are open beside the old ones, and the name keeps its answers.
-    /// The number of the update.
-    pub fn begin_update(&mut self, mut wanted: EndpointAccess, now: SimTime, cause: Cause) -> u32 {
-        wanted.put_in_order();
+    /// Starts an endpoint access update and returns its number. The new access is added to the old, and DNS is
+    /// unchanged.
+    pub fn begin_update(&mut self, mut target: EndpointAccess, now: SimTime, cause: Cause) -> u32 {
+        target.put_in_order();
         let access = &mut self.network.access;
         if !access.public {
-            access.public_cidrs.clear(); // none was in force
+            access.public_cidrs.clear(); // they had no effect while public access was off
         }
-        if wanted.public {
-            access.public_cidrs.extend(wanted.public_cidrs.iter().copied());
+        if target.public {
+            access.public_cidrs.extend(target.public_cidrs.iter().copied());
         }
-        access.public |= wanted.public;
-        access.private |= wanted.private;
+        access.public |= target.public;
+        access.private |= target.private;
         access.put_in_order();
         self.updates += 1;
-        self.update = Some(Update { wanted, began: now, cause });
+        self.update = Some(Update { wanted: target, began: now, cause });
         self.work_out();
         self.updates
     }
 
-    /// When the update under way began, and why.
+    /// Returns the start time and cause of the update in progress.
     pub fn update(&self) -> Option<(SimTime, Cause)> {
         self.update.as_ref().map(|update| (update.began, update.cause))
     }
 
-    /// The name has the answers of the update's mode from now on.
+    /// Switches the DNS records to the new access mode.
     pub fn moves_name(&mut self) {
         if let Some(update) = &self.update {
             self.named = update.wanted.clone();
         }
     }
 
-    /// The old ways close. Whether there were any.
+    /// Removes the old access. Returns whether that changed anything.
     pub fn closes_old_ways(&mut self) -> bool {
         let Some(update) = &self.update else { return false };
-        let had = std::mem::replace(&mut self.network.access, update.wanted.clone());
+        let previous = std::mem::replace(&mut self.network.access, update.wanted.clone());
         self.work_out();
-        had != self.network.access
+        previous != self.network.access
     }
 
-    /// The update is over: another one may begin.
+    /// Finishes the update, so that another can start.
     pub fn ends_update(&mut self) {
         self.update = None;
     }
 
-    /// Adds a rule inbound to a security group; false if it has that rule already.
+    /// Adds an inbound rule to a security group. Returns false if the rule already exists.
     pub fn allow(&mut self, group: usize, rule: Rule) -> bool {
         let rules = &mut self.network.security_groups[group].inbound;
         let is_new = !rules.contains(&rule);
@@ -382,7 +384,7 @@ impl Vpc {
         is_new
     }
 
-    /// Takes a rule inbound from a security group; false if it has none like it.
+    /// Removes an inbound rule from a security group. Returns false if the rule does not exist.
     pub fn revoke(&mut self, group: usize, rule: &Rule) -> bool {
         let rules = &mut self.network.security_groups[group].inbound;
         let found = rules.iter().position(|known| known == rule);
@@ -393,67 +395,67 @@ impl Vpc {
         found.is_some()
     }
 
-    /// A NAT gateway fails, or one of its faults ends.
+    /// Starts or ends a fault on a NAT gateway.
     pub fn nat_fails(&mut self, nat: usize, fails: bool) {
         self.nats.fails(nat, fails);
     }
 
-    /// The zone of a NAT gateway.
+    /// Returns the zone of a NAT gateway.
     pub fn zone_of_nat(&self, nat: u8) -> ZoneId {
         self.network.nat_gateways[nat as usize].zone
     }
 
-    /// Whether no fault holds a NAT gateway down.
+    /// Returns whether a NAT gateway has no active fault.
     pub fn nat_is_up(&self, nat: usize) -> bool {
         self.nats.is_up(nat)
     }
 
-    /// NAT gateways that work; a regional one counts in each of its zones.
+    /// Returns the number of provisioned NAT gateways. A regional gateway counts once per zone.
     pub fn nats_there(&self) -> u64 {
         (0..self.network.nat_gateways.len()).filter(|nat| self.nats.is_there(*nat)).count() as u64
     }
 
-    /// A regional NAT gateway works in these zones when the run begins.
+    /// Sets the zones in which a regional NAT gateway is present at the start of the run.
     pub fn nat_begins_in(&mut self, zones: &[ZoneId]) {
         self.nats.begins_in(|nat| zones.contains(&self.network.nat_gateways[nat].zone));
         self.work_out();
     }
 
-    /// A host comes to a zone: the gateway of that zone, if a regional one sets out for it.
+    /// Starts to expand a regional NAT gateway to a zone. Returns that zone's gateway if an expansion starts.
     pub fn nat_sets_out(&mut self, zone: ZoneId) -> Option<u8> {
         let nat = self.network.nat_gateways.iter().position(|nat| nat.zone == zone)?;
         (self.network.regional_nat && self.nats.sets_out(nat)).then_some(nat as u8)
     }
 
-    /// A regional NAT gateway works in another zone from now on.
+    /// Completes a regional NAT gateway's expansion to a zone.
     pub fn nat_arrives(&mut self, nat: u8) {
         self.nats.arrives(nat as usize);
     }
 
-    /// The gateway that serves the routes to this one.
+    /// Returns the gateway that currently serves the routes to `nat`.
     pub fn serving_nat(&self, nat: u8) -> u8 {
         self.nats.serving(nat as usize) as u8
     }
 
-    /// The gateway that should serve the routes to this one.
-    pub fn wanted_nat(&self, nat: u8, lives: impl Fn(u8) -> bool) -> u8 {
-        self.nats.wanted(nat as usize, |other| lives(other as u8)) as u8
+    /// Returns the gateway that should serve the routes to `nat`.
+    pub fn wanted_nat(&self, nat: u8, is_up: impl Fn(u8) -> bool) -> u8 {
+        self.nats.wanted(nat as usize, |other| is_up(other as u8)) as u8
     }
 
-    /// The routes to a gateway of a regional one are served by another of its zones.
+    /// Serves the routes to one zone of a regional gateway from the zone `to`.
     pub fn reroute_nat(&mut self, nat: u8, to: u8) {
         self.nats.reroutes(nat as usize, to as usize);
         self.work_out();
     }
 
-    /// The endpoint of a service in the VPC fails, or one of its faults ends.
+    /// Starts or ends a fault on a service's VPC endpoint.
     pub fn endpoint_fails(&mut self, service: AwsService, fails: bool) {
         let down = &mut self.endpoints_down[service as usize];
         *down = if fails { *down + 1 } else { down.saturating_sub(1) };
         self.work_out();
     }
 
-    /// Whether a service has an endpoint in the VPC that no fault holds down.
+    /// Returns whether a service has a working VPC endpoint.
     pub fn has_endpoint(&self, service: AwsService) -> bool {
         self.network.vpc_endpoints.contains(&service) && self.endpoints_down[service as usize] == 0
     }
@@ -474,22 +476,22 @@ impl Vpc {
         }
         let public = self.trace(site, Target::PublicEndpoint);
         let private = self.trace(site, Target::Interface);
-        let way_out = self.way_out(site, Family::IPv4).ok();
-        let mut ways = Ways {
+        let egress = self.way_out(site, Family::IPv4).ok();
+        let mut access = Ways {
             public: public.closed.is_none(),
             private: private.closed.is_none(),
             public_nat: public.nat.map(|nat| nat as u8),
-            internet: way_out.is_some() && self.lets_to_internet(site),
-            nat: way_out.and_then(|out| out.nat()).map(|nat| nat as u8),
+            internet: egress.is_some() && self.lets_to_internet(site),
+            nat: egress.and_then(|out| out.nat()).map(|nat| nat as u8),
             ..Ways::default()
         };
         for service in AwsService::ALL {
             let trace = self.trace(site, Target::Service(service));
             let bit = 1 << service as u16;
-            ways.services |= if trace.closed.is_none() { bit } else { 0 };
-            ways.services_outside |= if self.has_endpoint(service) { 0 } else { bit };
+            access.services |= if trace.closed.is_none() { bit } else { 0 };
+            access.services_outside |= if self.has_endpoint(service) { 0 } else { bit };
         }
-        ways
+        access
     }
 }
 

@@ -1,13 +1,13 @@
-//! The VPC CNI's pool of addresses on one node: network interfaces, the secondary addresses or prefixes that they hold,
-//! and the pods that have them.
+//! The VPC CNI's IP address pool on one node: its ENIs, their secondary addresses or prefixes, and the pods that use
+//! them.
 //!
-//! The rules are those of its code (aws/amazon-vpc-cni-k8s, `pkg/ipamd`): it looks every few seconds, asks for as much as
-//! fits on the first interface with room, then for another interface, and gives back what its targets do not want.
+//! The rules follow `pkg/ipamd` in aws/amazon-vpc-cni-k8s. It reconciles every few seconds, fills the first ENI with
+//! free slots before it attaches another, and releases whatever exceeds its warm targets.
 //!
-//! Pods that find no address stay in a list, with the rounds in which their kubelet tries again: only a try that will find
-//! one is worth an event.
+//! Pods without an address are kept in a list with their kubelet's retry interval, so that only a retry that will
+//! succeed needs an event.
 //!
-//! Left out: which addresses of an interface are free, so that the free ones of a prefix lie together.
+//! Individual addresses are not tracked, so prefixes never fragment.
 
 use crate::ids::PodId;
 use crate::parameters::VpcCniParameters;
@@ -16,37 +16,37 @@ pub use crate::plan::{max_pods, pods_recommended};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
 
-/// What the VPC CNI is told on the nodes of a group, and what an instance of theirs can hold.
+/// The VPC CNI's configuration and the ENI limits of an instance type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PoolSettings {
-    /// Network interfaces that an instance can have.
+    /// The maximum number of ENIs per instance.
     pub enis: u32,
-    /// Secondary addresses or prefixes that one of them can hold: its addresses without the primary one.
+    /// The maximum number of secondary addresses or prefixes per ENI.
     pub slots: u32,
-    /// Pods that the kubelet takes.
+    /// The kubelet's `maxPods`.
     pub max_pods: u32,
-    /// Whether interfaces hold prefixes of 16 addresses.
+    /// Whether ENIs hold prefixes of 16 addresses.
     pub prefixes: bool,
-    /// Whether pods have addresses of the further interfaces only.
+    /// Whether pods use only secondary ENIs.
     pub custom_networking: bool,
-    /// Free interfaces that are wanted (WARM_ENI_TARGET).
+    /// The target number of free ENIs (`WARM_ENI_TARGET`).
     pub warm_enis: u32,
-    /// Free addresses that are wanted (WARM_IP_TARGET); 0 where that is not set.
+    /// The target number of free addresses (`WARM_IP_TARGET`), or 0 if unset.
     pub warm_ips: u32,
-    /// Addresses that are wanted in all (MINIMUM_IP_TARGET); 0 where that is not set.
+    /// The minimum total number of addresses (`MINIMUM_IP_TARGET`), or 0 if unset.
     pub minimum_ips: u32,
-    /// Free prefixes that are wanted (WARM_PREFIX_TARGET).
+    /// The target number of free prefixes (`WARM_PREFIX_TARGET`).
     pub warm_prefixes: u32,
-    /// How long an address rests after its pod.
+    /// The time before a released address can be reused.
     pub cooldown: SimDuration,
-    /// How long an interface is kept at least.
+    /// The minimum lifetime of an ENI.
     pub eni_life: SimDuration,
-    /// How long the pool is left alone before it is made smaller.
+    /// The minimum time between a change of the pool and a decrease.
     pub decrease_pause: SimDuration,
 }
 
 impl PoolSettings {
-    /// What the parameters tell the nodes of an instance type.
+    /// Returns the settings for an instance type.
     pub fn of(offering: &Offering, parameters: &VpcCniParameters) -> Self {
         PoolSettings {
             enis: offering.max_enis,
@@ -66,7 +66,7 @@ impl PoolSettings {
 }
 
 impl PoolSettings {
-    /// Addresses of one slot.
+    /// Returns the number of addresses per slot.
     pub fn block(&self) -> u32 {
         if self.prefixes { PREFIX } else { 1 }
     }
@@ -80,93 +80,93 @@ impl PoolSettings {
     }
 }
 
-/// What a pool wants done next.
+/// A change to the pool that needs an EC2 call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Want {
-    /// So many more addresses, or prefixes, on this interface.
+    /// Assigns more addresses or prefixes to an ENI.
     Blocks {
-        /// Which interface.
+        /// The index of the ENI.
         eni: u8,
-        /// How many.
+        /// The number of addresses or prefixes.
         count: u32,
     },
-    /// Another interface with so many addresses or prefixes.
+    /// Attaches another ENI.
     Interface {
-        /// How many.
+        /// The number of addresses or prefixes on the new ENI.
         count: u32,
     },
-    /// So many addresses or prefixes of this interface are to be given back.
+    /// Releases addresses or prefixes from an ENI.
     Release {
-        /// Which interface.
+        /// The index of the ENI.
         eni: u8,
-        /// How many.
+        /// The number of addresses or prefixes.
         count: u32,
     },
-    /// This interface is to be given back.
+    /// Detaches an ENI.
     Detach {
-        /// Which interface.
+        /// The index of the ENI.
         eni: u8,
     },
 }
 
-/// A network interface; one that was given back keeps its place.
+/// An elastic network interface. A detached one keeps its index.
 #[derive(Clone, Copy, Debug, Default)]
 struct Eni {
     is_attached: bool,
-    /// Addresses or prefixes.
+    /// The number of addresses or prefixes.
     blocks: u32,
-    /// Addresses that pods have.
+    /// The number of addresses assigned to pods.
     used: u32,
-    /// Addresses that rest.
+    /// The number of addresses in cooldown.
     resting: u32,
     since: SimTime,
 }
 
-/// A pod that found no address, and when its kubelet tries again.
+/// A pod without an address, and its kubelet's retry schedule.
 #[derive(Clone, Copy, Debug)]
 struct Waiting {
     pod: PodId,
-    /// A try that found none.
+    /// The time of a failed attempt.
     tried: SimTime,
-    /// From one try to the next.
+    /// The interval between attempts.
     pause: SimDuration,
 }
 
 impl Waiting {
-    /// Its next try, from a time on.
+    /// Returns the first retry at or after `from`.
     fn next_try(&self, from: SimTime) -> SimTime {
-        let pauses = from.saturating_since(self.tried).as_nanos().div_ceil(self.pause.as_nanos());
-        self.tried + self.pause * pauses.max(1)
+        let intervals = from.saturating_since(self.tried).as_nanos().div_ceil(self.pause.as_nanos());
+        self.tried + self.pause * intervals.max(1)
     }
 }
 
-/// The pool of one node.
+/// The IP address pool of one node.
 #[derive(Clone, Debug)]
 pub struct AddressPool {
     enis: Vec<Eni>,
-    /// Addresses that rest: until when, on which interface.
+    /// The addresses in cooldown, as end time and ENI.
     resting: VecDeque<(SimTime, u8)>,
-    /// Pods that found no address.
+    /// The pods without an address.
     waiting: Vec<Waiting>,
     total: u32,
     used: u32,
-    /// When it was last changed.
+    /// The time of the last change.
     changed: SimTime,
-    /// No more is asked for before.
+    /// The earliest time of the next allocation.
     not_before: SimTime,
     failures: u32,
-    /// What was asked for and has been granted, but is not there yet.
+    /// An allocation that EC2 has granted but not yet completed.
     pub coming: Option<Want>,
-    /// The look that is due next.
+    /// The time of the next scheduled reconcile.
     pub alarm: Option<SimTime>,
-    /// The next try of a waiting pod that will find an address, and whose that is.
+    /// The time and pod of the next retry that will get an address.
     pub turn: Option<(SimTime, PodId)>,
-    /// The number of its next draw.
+    /// The ordinal of the pool's random draws.
     pub draws: u32,
 }
 
 impl AddressPool {
-    /// The pool of an instance with its primary interface, and no address for pods.
+    /// Creates a pool with only the primary ENI and no pod addresses.
     pub fn new(now: SimTime) -> Self {
         AddressPool {
             enis: vec![Eni { is_attached: true, since: now, ..Eni::default() }],
@@ -184,32 +184,32 @@ impl AddressPool {
         }
     }
 
-    /// Addresses for pods, whoever has them.
+    /// Returns the number of pod addresses, assigned or not.
     pub fn total(&self) -> u32 {
         self.total
     }
 
-    /// Addresses that pods have.
+    /// Returns the number of addresses assigned to pods.
     pub fn used(&self) -> u32 {
         self.used
     }
 
-    /// Addresses that no pod has, those that rest among them.
+    /// Returns the number of unassigned addresses, including those in cooldown.
     pub fn available(&self) -> u32 {
         self.total - self.used
     }
 
-    /// Interfaces of the instance.
+    /// Returns the number of attached ENIs.
     pub fn enis(&self) -> u32 {
         self.attached().count() as u32
     }
 
-    /// Addresses or prefixes by interface.
+    /// Returns the number of addresses or prefixes on each ENI.
     pub fn blocks_by_eni(&self) -> Vec<u32> {
         self.attached().map(|(_, eni)| eni.blocks).collect()
     }
 
-    /// Addresses of the subnet that the instance has in all, with those that are on their way.
+    /// Returns the number of subnet addresses that the instance holds, including pending allocations.
     pub fn addresses_of_subnet(&self, settings: &PoolSettings) -> u32 {
         let coming = match self.coming {
             Some(Want::Blocks { count, .. }) => count * settings.block(),
@@ -219,13 +219,13 @@ impl AddressPool {
         self.enis() + self.total + coming
     }
 
-    /// A pod takes an address: the interface that has it; `None` if none is free.
+    /// Assigns an address to a pod and returns its ENI, or `None` if no address is free.
     pub fn assign(&mut self, now: SimTime, settings: &PoolSettings) -> Option<u8> {
         self.wake(now);
-        let place = self.place_with_free(settings)?;
-        self.enis[place].used += 1;
+        let index = self.place_with_free(settings)?;
+        self.enis[index].used += 1;
         self.used += 1;
-        Some(place as u8)
+        Some(index as u8)
     }
 
     fn place_with_free(&self, settings: &PoolSettings) -> Option<usize> {
@@ -233,24 +233,24 @@ impl AddressPool {
         self.enis.iter().position(|eni| eni.is_attached && eni.blocks * block > eni.used + eni.resting)
     }
 
-    /// A pod has found no address: its kubelet tries again after each such pause.
-    pub fn waits(&mut self, now: SimTime, pod: PodId, pause: SimDuration) {
-        self.waiting.push(Waiting { pod, tried: now, pause });
+    /// Adds a pod without an address. Its kubelet retries every `interval`.
+    pub fn waits(&mut self, now: SimTime, pod: PodId, interval: SimDuration) {
+        self.waiting.push(Waiting { pod, tried: now, pause: interval });
     }
 
-    /// The kubelet tries again for the pod whose turn it is now.
+    /// Returns the pod whose retry is due at `now`, and records the attempt.
     pub fn takes_turn(&mut self, now: SimTime) -> Option<PodId> {
         let (_, pod) = self.turn.take_if(|(at, _)| *at == now)?;
         self.waiting.iter_mut().filter(|waiting| waiting.pod == pod).for_each(|waiting| waiting.tried = now);
         Some(pod)
     }
 
-    /// A pod has its address, or is no more.
+    /// Removes a waiting pod that got an address or was deleted.
     pub fn waits_no_more(&mut self, pod: PodId) {
         self.waiting.retain(|waiting| waiting.pod != pod);
     }
 
-    /// The next try of a waiting pod that will find an address, if nothing happens until then.
+    /// Returns the next retry that will get an address, assuming that nothing else changes.
     pub fn next_turn(&mut self, now: SimTime, settings: &PoolSettings) -> Option<(SimTime, PodId)> {
         if self.waiting.is_empty() {
             return None;
@@ -263,16 +263,16 @@ impl AddressPool {
         self.waiting.iter().map(|waiting| (waiting.next_try(free_from), waiting.pod)).min()
     }
 
-    /// The address of a pod that has ended rests, and then is free again.
+    /// Releases a pod's address, which is free again after the cooldown.
     pub fn unassign(&mut self, now: SimTime, eni: u8, settings: &PoolSettings) {
-        let of = &mut self.enis[eni as usize];
-        of.used -= 1;
-        of.resting += 1;
+        let interface = &mut self.enis[eni as usize];
+        interface.used -= 1;
+        interface.resting += 1;
         self.used -= 1;
         self.resting.push_back((now + settings.cooldown, eni));
     }
 
-    /// All pods of the node are dead: at the next start their addresses are free. Those that had none.
+    /// Frees all addresses after the node's pods have stopped. Returns the pods that were waiting for one.
     pub fn loses_all_pods(&mut self) -> impl Iterator<Item = PodId> + use<> {
         for eni in &mut self.enis {
             (eni.used, eni.resting) = (0, 0);
@@ -295,7 +295,7 @@ impl AddressPool {
         self.enis.iter().enumerate().filter(|(_, eni)| eni.is_attached)
     }
 
-    /// What the pool wants done now; `None` if nothing, or nothing yet.
+    /// Returns the change that the pool needs at `now`, if any.
     pub fn wants(&mut self, now: SimTime, settings: &PoolSettings) -> Option<Want> {
         self.wake(now);
         if self.coming.is_some() {
@@ -308,7 +308,7 @@ impl AddressPool {
         decrease.or_else(|| self.superfluous(settings).filter(|(_, from)| now >= *from).map(|(eni, _)| detach(eni)))
     }
 
-    /// When the pool will want something, if nothing happens until then.
+    /// Returns the time at which the pool will next need a change, assuming that nothing else changes.
     pub fn due(&mut self, now: SimTime, settings: &PoolSettings) -> Option<SimTime> {
         self.wake(now);
         if self.coming.is_some() {
@@ -319,8 +319,8 @@ impl AddressPool {
         }
         let decrease = self.decrease(settings).map(|_| (self.changed + settings.decrease_pause).max(now));
         let detach = self.superfluous(settings).map(|(_, from)| from.max(now));
-        let woken = self.resting.back().map(|(until, _)| *until).filter(|_| self.is_above_targets(settings));
-        [decrease, detach, woken].into_iter().flatten().min()
+        let cooled = self.resting.back().map(|(until, _)| *until).filter(|_| self.is_above_targets(settings));
+        [decrease, detach, cooled].into_iter().flatten().min()
     }
 
     fn is_too_low(&self, settings: &PoolSettings) -> bool {
@@ -330,20 +330,20 @@ impl AddressPool {
         if settings.has_ip_targets() {
             return self.short_of_targets(settings) > 0;
         }
-        let wanted = match settings.prefixes {
+        let warm_target = match settings.prefixes {
             true => settings.warm_prefixes * PREFIX,
             false => settings.warm_enis * settings.slots,
         };
-        self.available() < wanted.max(1)
+        self.available() < warm_target.max(1)
     }
 
-    /// Addresses that the targets for addresses still want.
+    /// Returns the number of addresses missing to the IP targets.
     fn short_of_targets(&self, settings: &PoolSettings) -> u32 {
         let warm = settings.warm_ips.saturating_sub(self.available());
         warm.max(settings.minimum_ips.saturating_sub(self.total))
     }
 
-    /// Addresses or prefixes to ask for.
+    /// Returns the number of addresses or prefixes to request.
     fn to_ask(&self, settings: &PoolSettings) -> u32 {
         let short = self.short_of_targets(settings);
         match (settings.has_ip_targets(), settings.prefixes) {
@@ -356,15 +356,15 @@ impl AddressPool {
 
     fn growth(&self, settings: &PoolSettings) -> Option<Want> {
         let count = self.to_ask(settings).min(settings.slots);
-        let with_room = self.attached().find(|(place, eni)| eni.blocks < settings.slots_of(*place));
-        if let Some((place, eni)) = with_room {
-            let room = settings.slots_of(place) - eni.blocks;
-            return Some(Want::Blocks { eni: place as u8, count: count.min(room) });
+        let with_free_slots = self.attached().find(|(index, eni)| eni.blocks < settings.slots_of(*index));
+        if let Some((index, eni)) = with_free_slots {
+            let free_slots = settings.slots_of(index) - eni.blocks;
+            return Some(Want::Blocks { eni: index as u8, count: count.min(free_slots) });
         }
         (self.enis() < settings.enis && settings.slots > 0).then_some(Want::Interface { count })
     }
 
-    /// Addresses or prefixes that the targets do not want, where there are targets for them.
+    /// Returns the number of addresses or prefixes above the IP or prefix targets.
     fn above_targets(&self, settings: &PoolSettings) -> u32 {
         match (settings.has_ip_targets(), settings.prefixes) {
             (true, false) => {
@@ -387,8 +387,8 @@ impl AddressPool {
     fn decrease(&self, settings: &PoolSettings) -> Option<Want> {
         let over = self.above_targets(settings);
         let free = |eni: &Eni| (eni.blocks * settings.block() - eni.used - eni.resting) / settings.block();
-        let (place, eni) = self.attached().find(|(_, eni)| over > 0 && free(eni) > 0)?;
-        Some(Want::Release { eni: place as u8, count: over.min(free(eni)) })
+        let (index, eni) = self.attached().find(|(_, eni)| over > 0 && free(eni) > 0)?;
+        Some(Want::Release { eni: index as u8, count: over.min(free(eni)) })
     }
 
     fn has_superfluous_eni(&self, settings: &PoolSettings) -> bool {
@@ -396,25 +396,25 @@ impl AddressPool {
         settings.has_ip_targets() || self.available() >= (warm + 1) * settings.slots * settings.block()
     }
 
-    /// An interface that nothing needs, and from when on it may go.
+    /// Returns an unneeded ENI and the earliest time at which it may be detached.
     fn superfluous(&self, settings: &PoolSettings) -> Option<(usize, SimTime)> {
         if !self.has_superfluous_eni(settings) {
             return None;
         }
-        let is_free = |place: usize, eni: &Eni| {
+        let is_free = |index: usize, eni: &Eni| {
             let without = eni.blocks * settings.block();
             let (total, available) = (self.total - without, self.available().saturating_sub(without));
             let keeps_targets =
                 !settings.has_ip_targets() || available >= settings.warm_ips && total >= settings.minimum_ips;
             let keeps_prefixes =
                 !settings.prefixes || settings.has_ip_targets() || available / PREFIX >= settings.warm_prefixes;
-            place > 0 && eni.used + eni.resting == 0 && keeps_targets && keeps_prefixes
+            index > 0 && eni.used + eni.resting == 0 && keeps_targets && keeps_prefixes
         };
-        let found = self.attached().find(|(place, eni)| is_free(*place, eni))?;
+        let found = self.attached().find(|(index, eni)| is_free(*index, eni))?;
         Some((found.0, found.1.since + settings.eni_life))
     }
 
-    /// EC2 has given what was asked for.
+    /// Adds a completed allocation to the pool.
     pub fn gains(&mut self, now: SimTime, gained: Want, settings: &PoolSettings) {
         self.failures = 0;
         self.changed = now;
@@ -425,8 +425,8 @@ impl AddressPool {
             }
             Want::Interface { count } => {
                 let eni = Eni { is_attached: true, blocks: count, since: now, ..Eni::default() };
-                match self.enis.iter_mut().find(|place| !place.is_attached) {
-                    Some(place) => *place = eni,
+                match self.enis.iter_mut().find(|index| !index.is_attached) {
+                    Some(index) => *index = eni,
                     None => self.enis.push(eni),
                 }
                 self.total += count * settings.block();
@@ -435,7 +435,7 @@ impl AddressPool {
         }
     }
 
-    /// Something is given back: how many addresses of the subnet.
+    /// Applies a release or detachment and returns the number of subnet addresses freed.
     pub fn gives(&mut self, now: SimTime, given: Want, settings: &PoolSettings) -> u32 {
         self.changed = now;
         match given {
@@ -445,27 +445,27 @@ impl AddressPool {
                 count * settings.block()
             }
             Want::Detach { eni } => {
-                let of = std::mem::take(&mut self.enis[eni as usize]);
-                self.total -= of.blocks * settings.block();
-                1 + of.blocks * settings.block()
+                let interface = std::mem::take(&mut self.enis[eni as usize]);
+                self.total -= interface.blocks * settings.block();
+                1 + interface.blocks * settings.block()
             }
             Want::Blocks { .. } | Want::Interface { .. } => 0,
         }
     }
 
-    /// Nothing more is asked for before that time.
+    /// Blocks allocations until `time`.
     pub fn waits_until(&mut self, time: SimTime) {
         self.not_before = time;
     }
 
-    /// A call has failed: how often one has without a success between.
+    /// Records a failed call and returns the number of consecutive failures.
     pub fn fails(&mut self) -> u32 {
         self.failures += 1;
         self.failures
     }
 
-    /// The pool in its steady state with so many pods, which came one after another. `take` takes addresses of the
-    /// subnet, all of them or none. How many of the pods have an address, from the first on, and on which interface.
+    /// Builds the steady-state pool for `pods` pods that started one after another. `take` allocates subnet addresses,
+    /// all or none. Also returns the ENI of each pod that got an address, in order.
     pub fn settled(pods: u32, settings: &PoolSettings, mut take: impl FnMut(u32) -> bool) -> (Self, Vec<u8>) {
         let mut pool = AddressPool::new(SimTime::ZERO);
         let mut given = Vec::new();
@@ -478,7 +478,7 @@ impl AddressPool {
         (pool, given)
     }
 
-    /// Grows as it wants to, as far as the subnet allows.
+    /// Grows the pool to its targets, as far as the subnet allows.
     fn grow(&mut self, settings: &PoolSettings, take: &mut impl FnMut(u32) -> bool) {
         while self.is_too_low(settings) {
             let Some(want) = self.growth(settings) else { return };
@@ -526,8 +526,8 @@ mod tests {
     }
 
     #[test]
-    fn an_address_rests_for_30_s_after_its_pod() {
-        // D3: a node with 29 addresses for pods, all given back at once.
+    fn released_address_cools_down_for_30_s() {
+        // D3: a node with 29 pod addresses, all released at once.
         let settings = PoolSettings { max_pods: 29, ..settings(1, 30) };
         let (mut pool, given) = AddressPool::settled(29, &settings, |_| true);
         assert_eq!((given.len(), pool.available()), (29, 0));
@@ -537,12 +537,12 @@ mod tests {
     }
 
     #[test]
-    fn a_waiting_pod_has_the_first_address_that_is_free_at_one_of_its_tries() {
+    fn waiting_pod_gets_an_address_at_its_first_retry_after_the_cooldown() {
         let settings = PoolSettings { max_pods: 29, ..settings(1, 30) };
         let (mut pool, given) = AddressPool::settled(29, &settings, |_| true);
         pool.waits(after(1), PodId(7), S * 12);
         pool.waits(after(2), PodId(8), S * 10);
-        assert_eq!(pool.next_turn(after(5), &settings), None, "none comes");
+        assert_eq!(pool.next_turn(after(5), &settings), None, "no address becomes free");
         pool.unassign(after(5), given[0], &settings);
         assert_eq!(pool.next_turn(after(5), &settings), Some((after(37), PodId(7))), "it is free at 35 s");
         pool.turn = pool.next_turn(after(5), &settings);
@@ -555,23 +555,23 @@ mod tests {
     }
 
     #[test]
-    fn a_free_interface_goes_after_a_minute_and_the_primary_one_stays() {
+    fn unused_secondary_eni_is_detached_after_a_minute() {
         let settings = settings(3, 10);
         let (mut pool, given) = AddressPool::settled(15, &settings, |_| true);
         assert_eq!((pool.enis(), pool.wants(after(0), &settings)), (3, None));
         given.iter().for_each(|eni| pool.unassign(after(40), *eni, &settings));
         assert_eq!(pool.wants(after(59), &settings), None, "too young");
-        assert_eq!(pool.due(after(41), &settings), Some(after(60)), "the third has no pod and rests not");
+        assert_eq!(pool.due(after(41), &settings), Some(after(60)), "the third has no address in use or cooldown");
         assert_eq!(pool.wants(after(60), &settings), Some(Want::Detach { eni: 2 }));
         assert_eq!(pool.gives(after(60), Want::Detach { eni: 2 }, &settings), 10);
-        assert_eq!(pool.due(after(61), &settings), Some(after(70)), "the second when its addresses have rested");
+        assert_eq!(pool.due(after(61), &settings), Some(after(70)), "the second when its addresses have cooled down");
         assert_eq!(pool.wants(after(70), &settings), Some(Want::Detach { eni: 1 }));
         pool.gives(after(70), Want::Detach { eni: 1 }, &settings);
         assert_eq!((pool.wants(after(999), &settings), pool.due(after(999), &settings)), (None, None));
     }
 
     #[test]
-    fn targets_for_addresses_give_back_what_is_above_them() {
+    fn addresses_above_the_ip_targets_are_released() {
         let settings = PoolSettings { warm_ips: 2, minimum_ips: 5, ..settings(3, 10) };
         let (mut pool, given) = AddressPool::settled(8, &settings, |_| true);
         assert_eq!(pool.total(), 10);
@@ -595,7 +595,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_leaves_what_can_be_had_one_by_one() {
+    fn failed_allocation_falls_back_to_single_addresses() {
         let settings = settings(3, 10);
         let mut free = 8;
         let take = |count: u32| {

@@ -1,8 +1,9 @@
-//! Zones: how far apart they are, whether they have power, what passes between them, and what slows it down.
+//! Availability zones: their latencies, power failures, partitions and impairments.
 //!
-//! A pair of zones has one mean round trip for a whole run; single messages vary around it. A cut lets nothing through;
-//! an impaired zone delays what crosses its border and loses a share of it, which TCP repeats. A message is one segment
-//! here: how loss lowers the throughput of a large answer is not modelled.
+//! Each pair of zones has one mean round trip per run, and single messages vary around it. A partition drops all
+//! traffic. An impaired zone delays packets that cross its boundary and loses a fraction of them, which TCP
+//! retransmits. Each message is one segment, so the effect of loss on the throughput of large responses is not
+//! modelled.
 
 use super::regions::Distances;
 use super::vpc::SiteId;
@@ -14,37 +15,37 @@ use sim_kernel::{Draw, Law, Purpose, RunKey, SimDuration, SimTime};
 const PAIR: Purpose = Purpose::new("network/pair");
 const INTERNET: Purpose = Purpose::new("network/internet");
 
-/// Where one end of a message is.
+/// The location of a sender or receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
     /// In a zone of the region.
     Zone(ZoneId),
-    /// At an administrator or CI system on the internet: its index among the external clients.
+    /// On the internet, at the external client with this index.
     Internet(u32),
 }
 
-/// A part of a message's way, from a place to a zone or back.
+/// One hop of a message's path, between a location and a zone.
 pub type Leg = (Place, ZoneId);
 
-/// Where a client is: for distances, and for rules and routes.
+/// The location of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Origin {
-    /// For distances.
+    /// The location that determines latency.
     pub place: Place,
-    /// For rules and routes.
+    /// The site that determines routes and security rules.
     pub site: SiteId,
-    /// Whether its own host is cut off from the network.
+    /// Whether the client's host is partitioned from the network.
     pub is_isolated: bool,
 }
 
 impl Origin {
-    /// A client whose host is connected.
+    /// Creates the origin of a client that is not partitioned.
     pub const fn new(place: Place, site: SiteId) -> Self {
         Origin { place, site, is_isolated: false }
     }
 }
 
-/// The legs of a way, at most three.
+/// The legs of a path, at most three.
 #[derive(Clone, Copy, Debug)]
 pub struct Legs {
     legs: [Leg; 3],
@@ -52,7 +53,7 @@ pub struct Legs {
 }
 
 impl Legs {
-    /// From a place over these zones in turn.
+    /// Returns the legs from `place` through `zones`, in order.
     pub fn over(place: Place, zones: &[ZoneId]) -> Self {
         let mut legs = [(place, zones[0]); 3];
         for (index, pair) in zones.windows(2).enumerate() {
@@ -70,7 +71,7 @@ impl std::ops::Deref for Legs {
     }
 }
 
-/// A way on which nothing passes while it is cut, in neither direction.
+/// A network link that a partition can cut in both directions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
     /// Between two zones.
@@ -79,24 +80,25 @@ pub enum Way {
     Internet(ZoneId),
 }
 
-/// The zones of the region that the run needs.
+/// The zones that a run uses.
 #[derive(Clone, Debug)]
 pub struct Zones {
     /// One-way delays by pair, row-major.
     one_way: Vec<Delay>,
     internet: Vec<Delay>,
     dark: Vec<Option<Dark>>,
-    /// How often each zone has lost power: the generation of what runs in it.
+    /// The number of power failures per zone, which is the generation of everything in it.
     losses: Vec<u32>,
     outages: Vec<u32>,
-    /// How many cuts lie between two zones, by pair, row-major; on the diagonal, between the zone and the internet.
+    /// The number of active partitions per pair of zones, row-major. The diagonal holds those between a zone and the
+    /// internet.
     cuts: Vec<u32>,
     impairments: Vec<Impairment>,
     rto_min: SimDuration,
     rto_max: SimDuration,
 }
 
-/// The one-way delay of messages: each between the least and the most is equally likely.
+/// A one-way delay, uniformly distributed from `least` to `least + spread`.
 #[derive(Clone, Copy, Debug)]
 struct Delay {
     mean: SimDuration,
@@ -117,22 +119,22 @@ struct Dark {
     cause: Cause,
 }
 
-/// What is wrong at the border of a zone.
+/// Added latency and packet loss at a zone's boundary.
 #[derive(Clone, Debug)]
 pub struct Impairment {
-    /// Tells one from another.
+    /// The ID of the impairment.
     pub index: u32,
     /// The zone.
     pub zone: ZoneId,
-    /// Delay added to a message that crosses the border, each way.
+    /// The delay added to each message that crosses the boundary, in either direction.
     pub latency: Law,
-    /// Share of the segments that cross the border and are lost, 0 to 1, below 1.
+    /// The fraction of crossing segments that are lost, at least 0 and below 1.
     pub loss: f64,
 }
 
 impl Zones {
-    /// `zones` zones with power, at their measured distances or drawn ones, and the distances of external clients by the
-    /// laws of their round trips to the region.
+    /// Creates `zones` healthy zones with measured or drawn distances. `external` has the distribution of each external
+    /// client's round trip to the region.
     pub fn new(
         zones: usize,
         external: &[&Law],
@@ -144,16 +146,16 @@ impl Zones {
         let mut one_way = vec![Delay::around(SimDuration::ZERO, jitter); zones * zones];
         for a in 0..zones {
             for b in a..zones {
-                let law = if a == b { &parameters.rtt_in_zone } else { &parameters.rtt_between_zones };
+                let distribution = if a == b { &parameters.rtt_in_zone } else { &parameters.rtt_between_zones };
                 let measured = distances.round_trip_s(a, b).map(SimDuration::from_secs_f64);
-                let drawn = || law.duration(&mut key.draw(PAIR, a as u64, b as u64));
+                let drawn = || distribution.duration(&mut key.draw(PAIR, a as u64, b as u64));
                 let delay = Delay::around(measured.unwrap_or_else(drawn) / 2, jitter);
                 one_way[a * zones + b] = delay;
                 one_way[b * zones + a] = delay;
             }
         }
         let to_region =
-            |(client, law): (u64, &&Law)| Delay::around(law.duration(&mut key.draw(INTERNET, client, 0)) / 2, jitter);
+            |(client, distribution): (u64, &&Law)| Delay::around(distribution.duration(&mut key.draw(INTERNET, client, 0)) / 2, jitter);
         Zones {
             one_way,
             internet: (0..).zip(external).map(to_region).collect(),
@@ -167,28 +169,27 @@ impl Zones {
         }
     }
 
-    /// Mean one-way delay between two zones that nothing impairs.
+    /// Returns the mean one-way delay between two zones, without impairments.
     pub fn mean(&self, a: ZoneId, b: ZoneId) -> SimDuration {
         self.one_way[self.pair(a, b)].mean
     }
 
-    /// Mean one-way delay between two zones as they are now: with the mean latency that impaired zones add, and without
-    /// the repetitions of what is lost.
+    /// Returns the mean one-way delay between two zones, with the latency of impairments but without retransmissions.
     pub fn present_mean(&self, a: ZoneId, b: ZoneId) -> SimDuration {
         if self.impairments.is_empty() {
             return self.mean(a, b);
         }
         let crossed = self.impairments.iter().filter(|impairment| crosses((Place::Zone(a), b), impairment.zone));
-        crossed.fold(self.mean(a, b), |way, impairment| way + SimDuration::from_secs_f64(impairment.latency.mean()))
+        crossed.fold(self.mean(a, b), |one_way, impairment| one_way + SimDuration::from_secs_f64(impairment.latency.mean()))
     }
 
-    /// The mean latency that impaired zones add to a leg.
+    /// Returns the mean latency that impairments add to a leg.
     pub(crate) fn mean_added_latency(&self, leg: Leg) -> SimDuration {
         let crossed = self.impairments.iter().filter(|impairment| crosses(leg, impairment.zone));
         crossed.fold(SimDuration::ZERO, |sum, impairment| sum + SimDuration::from_secs_f64(impairment.latency.mean()))
     }
 
-    /// Mean delay over a leg that nothing impairs.
+    /// Returns the mean delay of a leg, without impairments.
     pub fn mean_of(&self, leg: Leg) -> SimDuration {
         self.delay_of(leg).mean
     }
@@ -204,29 +205,28 @@ impl Zones {
         a.index() * self.dark.len() + b.index()
     }
 
-    /// Delay of one message between two zones, with what an impaired zone adds to it.
+    /// Draws the delay of a message between two zones, including impairments.
     pub fn delay(&self, a: ZoneId, b: ZoneId, draw: &mut Draw) -> SimDuration {
-        let way = self.clear_delay((Place::Zone(a), b), draw);
-        self.impaired(way, &[(Place::Zone(a), b)], draw)
+        let one_way = self.clear_delay((Place::Zone(a), b), draw);
+        self.impaired(one_way, &[(Place::Zone(a), b)], draw)
     }
 
-    /// Delay of one message over a leg that nothing impairs.
+    /// Draws the delay of a message over a leg, without impairments.
     pub fn clear_delay(&self, leg: Leg, draw: &mut Draw) -> SimDuration {
         let Delay { least, spread, .. } = self.delay_of(leg);
         least + draw.part_of(spread)
     }
 
-    /// The delay of a message of one TCP stream over these legs, which would take `clear` if nothing were impaired: its
-    /// segment is repeated until it gets through.
+    /// Adds the latency and TCP retransmissions caused by impairments on `legs` to the delay `clear`.
     pub fn impaired(&self, clear: SimDuration, legs: &[Leg], draw: &mut Draw) -> SimDuration {
         if self.impairments.is_empty() {
             return clear;
         }
-        let way = clear + self.added_latency(legs, draw);
-        way + self.repeats(self.loss(legs), self.rto_min + way * 2, draw)
+        let one_way = clear + self.added_latency(legs, draw);
+        one_way + self.repeats(self.loss(legs), self.rto_min + one_way * 2, draw)
     }
 
-    /// What impaired zones add to the delay of a message over these legs, loss apart.
+    /// Draws the latency that impairments add on `legs`, without retransmissions.
     pub fn added_latency(&self, legs: &[Leg], draw: &mut Draw) -> SimDuration {
         let crossed = |impairment: &Impairment| legs.iter().filter(|leg| crosses(**leg, impairment.zone)).count();
         let mut added = SimDuration::ZERO;
@@ -238,7 +238,7 @@ impl Zones {
         added
     }
 
-    /// The chance that a segment is lost on these legs.
+    /// Returns the probability that a segment is lost on `legs`.
     pub fn loss(&self, legs: &[Leg]) -> f64 {
         let through = |leg: &Leg| {
             let here = self.impairments.iter().filter(|impairment| crosses(*leg, impairment.zone));
@@ -247,101 +247,101 @@ impl Zones {
         1.0 - legs.iter().map(through).product::<f64>()
     }
 
-    /// How much later something gets through that is lost with this chance and repeated after `pause`, which doubles each
-    /// time up to TCP's longest.
-    pub fn repeats(&self, loss: f64, mut pause: SimDuration, draw: &mut Draw) -> SimDuration {
+    /// Draws the retransmission delay of a segment with loss probability `loss`. The timeout starts at `timeout` and
+    /// doubles up to TCP's maximum.
+    pub fn repeats(&self, loss: f64, mut timeout: SimDuration, draw: &mut Draw) -> SimDuration {
         let mut later = SimDuration::ZERO;
         while loss > 0.0 && draw.chance(loss) {
-            later += pause;
-            pause = (pause * 2).min(self.rto_max);
+            later += timeout;
+            timeout = (timeout * 2).min(self.rto_max);
         }
         later
     }
 
-    /// How much later a message between two zones gets through for what is lost of it; `way` is its time without that.
-    pub fn repeated(&self, a: ZoneId, b: ZoneId, way: SimDuration, draw: &mut Draw) -> SimDuration {
-        self.repeats(self.loss(&[(Place::Zone(a), b)]), self.rto_min + way * 2, draw)
+    /// Draws the retransmission delay of a message between two zones whose one-way delay is `one_way`.
+    pub fn repeated(&self, a: ZoneId, b: ZoneId, one_way: SimDuration, draw: &mut Draw) -> SimDuration {
+        self.repeats(self.loss(&[(Place::Zone(a), b)]), self.rto_min + one_way * 2, draw)
     }
 
-    /// When a segment that was sent at `sent` and never answered is repeated next, at `now` or later. `way` is how long
-    /// it takes to the other end.
-    pub fn next_repeat(&self, sent: SimTime, way: SimDuration, now: SimTime) -> SimTime {
-        let mut pause = self.rto_min + way * 2;
-        let mut next = sent + pause;
+    /// Returns the first retransmission at or after `now` of an unacknowledged segment sent at `sent`. `one_way` is the
+    /// one-way delay.
+    pub fn next_repeat(&self, sent: SimTime, one_way: SimDuration, now: SimTime) -> SimTime {
+        let mut timeout = self.rto_min + one_way * 2;
+        let mut next = sent + timeout;
         while next < now {
-            pause = (pause * 2).min(self.rto_max);
-            next += pause;
+            timeout = (timeout * 2).min(self.rto_max);
+            next += timeout;
         }
         next
     }
 
-    /// A zone is impaired; several impairments of one zone add up.
+    /// Adds an impairment. Several impairments of one zone add up.
     pub fn impair(&mut self, impairment: Impairment) {
         self.impairments.push(impairment);
     }
 
-    /// The impairment with this index ends: the zone that had it.
+    /// Removes an impairment and returns its zone.
     pub fn clear(&mut self, index: u32) -> Option<ZoneId> {
         let found = self.impairments.iter().position(|impairment| impairment.index == index)?;
         Some(self.impairments.remove(found).zone)
     }
 
-    /// Whether a zone is impaired.
+    /// Returns whether a zone is impaired.
     pub fn is_zone_impaired(&self, zone: ZoneId) -> bool {
         self.impairments.iter().any(|impairment| impairment.zone == zone)
     }
 
-    /// Whether anything is impaired.
+    /// Returns whether any zone is impaired.
     pub fn is_impaired(&self) -> bool {
         !self.impairments.is_empty()
     }
 
-    /// Cuts a way: nothing passes until it is healed as often as it was cut.
-    pub fn cut(&mut self, way: Way) {
-        for pair in self.pairs_of(way) {
+    /// Partitions a link. It stays down until each partition is healed.
+    pub fn cut(&mut self, link: Way) {
+        for pair in self.pairs_of(link) {
             self.cuts[pair] += 1;
         }
-        if let Way::Internet(zone) = way {
+        if let Way::Internet(zone) = link {
             self.outages[zone.index()] += 1;
         }
     }
 
-    /// Takes one cut of a way back.
-    pub fn heal(&mut self, way: Way) {
-        for pair in self.pairs_of(way) {
-            self.cuts[pair] = self.cuts[pair].checked_sub(1).expect("only a cut way is healed");
+    /// Heals one partition of a link.
+    pub fn heal(&mut self, link: Way) {
+        for pair in self.pairs_of(link) {
+            self.cuts[pair] = self.cuts[pair].checked_sub(1).expect("only a partitioned link is healed");
         }
     }
 
-    fn pairs_of(&self, way: Way) -> [usize; 2] {
-        match way {
+    fn pairs_of(&self, link: Way) -> [usize; 2] {
+        match link {
             Way::Between(a, b) => {
                 assert_ne!(a, b, "a zone is not cut off from itself");
                 [self.pair(a, b), self.pair(b, a)]
             }
-            // Counted twice, taken back twice.
+            // Incremented twice and decremented twice, which is harmless.
             Way::Internet(zone) => [self.pair(zone, zone); 2],
         }
     }
 
-    /// The ways from a zone to every other one.
+    /// Returns the links from a zone to all other zones.
     pub fn ways_out(&self, zone: ZoneId) -> Vec<Way> {
         let others = (0..self.dark.len() as u8).map(ZoneId).filter(|other| *other != zone);
         others.map(|other| Way::Between(zone, other)).collect()
     }
 
-    /// Whether messages pass between two zones, which have power or not. Inside a zone they always do.
+    /// Returns whether two zones are connected, regardless of power. A zone always reaches itself.
     pub fn reaches(&self, a: ZoneId, b: ZoneId) -> bool {
         a == b || self.cuts[self.pair(a, b)] == 0
     }
 
-    /// Whether a zone is cut off from all others. Of two zones that are cut apart, both are.
+    /// Returns whether a zone is partitioned from all others. If only two zones exist, a partition isolates both.
     pub(crate) fn is_isolated(&self, zone: ZoneId) -> bool {
         let mut others = (0..self.dark.len() as u8).map(ZoneId).filter(|other| *other != zone).peekable();
         others.peek().is_some() && others.all(|other| !self.reaches(zone, other))
     }
 
-    /// Whether messages pass over a leg.
+    /// Returns whether a leg is free of partitions.
     pub fn passes(&self, (place, zone): Leg) -> bool {
         match place {
             Place::Zone(from) => self.reaches(from, zone),
@@ -349,49 +349,49 @@ impl Zones {
         }
     }
 
-    /// Whether what lies in a zone can be reached from the internet.
+    /// Returns whether a zone is reachable from the internet.
     pub fn answers_outside(&self, zone: ZoneId) -> bool {
         self.has_power(zone) && self.cuts[self.pair(zone, zone)] == 0
     }
 
-    /// How often a zone has ceased to answer the internet, by a loss of power or by a cut.
+    /// Returns the number of times that a zone became unreachable from the internet, by a power failure or a partition.
     pub fn outages(&self, zone: ZoneId) -> u32 {
         self.outages[zone.index()]
     }
 
-    /// The zone loses power; false if it has none already.
+    /// Cuts a zone's power. Returns false if it was already down.
     pub fn lose_power(&mut self, zone: ZoneId, now: SimTime, cause: Cause) -> bool {
-        let lit = self.dark[zone.index()].is_none();
-        if lit {
+        let had_power = self.dark[zone.index()].is_none();
+        if had_power {
             self.dark[zone.index()] = Some(Dark { since: now, cause });
             self.losses[zone.index()] += 1;
             self.outages[zone.index()] += 1;
         }
-        lit
+        had_power
     }
 
-    /// The zone has power again.
+    /// Restores a zone's power.
     pub fn regain_power(&mut self, zone: ZoneId) {
         self.dark[zone.index()] = None;
     }
 
-    /// Whether the zone has power.
+    /// Returns whether a zone has power.
     pub fn has_power(&self, zone: ZoneId) -> bool {
         self.dark[zone.index()].is_none()
     }
 
-    /// When and why the zone lost power; `None` if it has power.
+    /// Returns the time and cause of a zone's power failure, or `None` if it has power.
     pub fn dark_since(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
         self.dark[zone.index()].map(|dark| (dark.since, dark.cause))
     }
 
-    /// How often the zone has lost power.
+    /// Returns the number of a zone's power failures.
     pub fn losses(&self, zone: ZoneId) -> u32 {
         self.losses[zone.index()]
     }
 }
 
-/// Whether a leg enters or leaves a zone.
+/// Returns whether a leg enters or leaves a zone.
 fn crosses((place, to): Leg, zone: ZoneId) -> bool {
     (place == Place::Zone(zone)) != (to == zone)
 }
@@ -420,18 +420,18 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_lasts_until_it_is_healed_as_often_as_it_was_made_and_spares_the_inside_of_a_zone() {
+    fn partitions_nest_and_do_not_affect_traffic_within_a_zone() {
         let mut zones = zones();
-        for way in zones.ways_out(A) {
-            zones.cut(way);
+        for link in zones.ways_out(A) {
+            zones.cut(link);
         }
         zones.cut(Way::Between(B, A));
         assert!(!zones.reaches(A, B) && !zones.reaches(C, A) && zones.reaches(B, C) && zones.reaches(A, A));
         assert!(zones.passes((Place::Internet(0), A)));
         zones.cut(Way::Internet(A));
         assert!(!zones.passes((Place::Internet(0), A)) && zones.reaches(A, A));
-        for way in zones.ways_out(A) {
-            zones.heal(way);
+        for link in zones.ways_out(A) {
+            zones.heal(link);
         }
         assert!(!zones.reaches(A, B) && zones.reaches(A, C), "a and b were cut twice");
         zones.heal(Way::Between(A, B));
@@ -440,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn what_crosses_the_border_of_an_impaired_zone_is_slower_and_what_stays_inside_is_not() {
+    fn impairment_delays_only_traffic_that_crosses_the_zone_boundary() {
         let mut zones = zones();
         let before = [(A, A), (A, B), (B, C)].map(|(a, b)| zones.delay(a, b, &mut draw(0)));
         zones.impair(impairment(A, 0.0));
@@ -452,32 +452,32 @@ mod tests {
         assert_eq!(zones.delay(A, B, &mut draw(0)), before[1] + MS * 40);
     }
 
-    /// RFC 6298 as Linux has it: the first repetition comes a round trip and 200 ms after the segment, the next after
-    /// twice that. Losses of two zones combine to 1 - (1 - a)(1 - b).
+    /// Follows RFC 6298 as Linux implements it: the first retransmission comes after one round trip plus 200 ms, and
+    /// the timeout then doubles. The losses of two zones combine to 1 - (1 - a)(1 - b).
     #[test]
-    fn a_lost_segment_is_repeated_after_200_ms_and_a_round_trip_and_then_after_twice_that() {
+    fn lost_segment_is_retransmitted_with_exponential_backoff() {
         let mut zones = zones();
         let clear = zones.delay(A, B, &mut draw(0));
         zones.impair(impairment(A, 0.1));
         zones.impair(impairment(B, 0.2));
         let legs = [(Place::Zone(A), B)];
         assert!((zones.loss(&legs) - 0.28).abs() < 1e-12);
-        let way = clear + MS * 80;
-        let rto = MS * 200 + way * 2;
-        let allowed = [way, way + rto, way + rto * 3, way + rto * 7];
+        let one_way = clear + MS * 80;
+        let rto = MS * 200 + one_way * 2;
+        let allowed = [one_way, one_way + rto, one_way + rto * 3, one_way + rto * 7];
         let delays: Vec<SimDuration> = (0..20_000).map(|n| zones.delay(A, B, &mut draw(n))).collect();
-        let share = |delay| delays.iter().filter(|found| **found == delay).count() as f64 / 20_000.0;
-        // Standard errors of 0.003 and less.
+        let fraction = |delay| delays.iter().filter(|found| **found == delay).count() as f64 / 20_000.0;
+        // The standard errors are at most 0.003.
         for (delay, expected) in allowed.into_iter().zip([0.72, 0.2016, 0.0564, 0.0158]) {
-            assert!((share(delay) - expected).abs() < 0.012, "{delay:?}: {} against {expected}", share(delay));
+            assert!((fraction(delay) - expected).abs() < 0.012, "{delay:?}: {} against {expected}", fraction(delay));
         }
     }
 
     #[test]
-    fn after_a_silence_the_next_repetition_brings_the_data() {
+    fn data_arrives_with_the_first_retransmission_after_an_outage() {
         let zones = zones();
         let at = |ms: u64| SimTime::ZERO + MS * ms;
-        // Repetitions 0.2, 0.6, 1.4, 3.0 ... s after the segment, without a way.
+        // With zero delay, retransmissions come 0.2, 0.6, 1.4, 3.0, ... s after the segment.
         assert_eq!(zones.next_repeat(at(0), SimDuration::ZERO, at(1500)), at(3000));
         assert_eq!(zones.next_repeat(at(0), SimDuration::ZERO, at(100)), at(200));
         let late = zones.next_repeat(at(0), SimDuration::ZERO, at(1_000_000));

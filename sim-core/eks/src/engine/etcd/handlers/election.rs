@@ -1,9 +1,9 @@
-//! What breaks and returns among the members of etcd: deaths, cuts, elections; and the API servers' connections to them.
+//! Member failures, partitions and elections.
 //!
 //! ```text
-//! leader dies or is cut off -> a follower's patience ends -> pre-votes, votes -> it leads -> others hear it -> waiting requests go on
-//! a leader that hears no quorum -> CheckQuorum -> steps down
-//! member dies -> calls to it stall -> GivenUp -> ... -> it returns -> the leader turns to it; Reconnected
+//! leader fails or is partitioned -> election timeout -> pre-votes, votes -> new leader -> queued requests resume
+//! leader without a quorum        -> CheckQuorum -> steps down
+//! member restarts                -> the leader probes it, and the API servers reconnect
 //! ```
 
 use crate::cause::Cause;
@@ -42,7 +42,7 @@ impl World {
         }
     }
 
-    /// Something that a member waited for happens.
+    /// Handles a Raft message or timer.
     pub(crate) fn etcd_step(&mut self, now: SimTime, step: EtcdStep, calendar: &mut Calendar) {
         self.etcd_turn(now, None, calendar, |etcd, turn| etcd.step(turn, step));
         match step {
@@ -59,7 +59,7 @@ impl World {
         }
     }
 
-    /// Something happens to the members of etcd: schedules what comes of it, and tells who waits.
+    /// Runs `act` on the Raft state, schedules its effects, and resumes the requests that it unblocks.
     pub(crate) fn etcd_turn(
         &mut self,
         now: SimTime,
@@ -69,10 +69,10 @@ impl World {
     ) {
         let mut effects = Vec::new();
         let mut cause = cause.or(self.etcd.story);
-        let ground = surroundings!(self, (0, 0));
-        let news = self.etcd.raft.news();
-        act(&mut self.etcd.raft, &mut Turn { now, ground: &ground, effects: &mut effects });
-        let mut told = Vec::new();
+        let environment = surroundings!(self, (0, 0));
+        let version = self.etcd.raft.news();
+        act(&mut self.etcd.raft, &mut Turn { now, ground: &environment, effects: &mut effects });
+        let mut notified = Vec::new();
         for effect in effects {
             match effect {
                 Effect::Message(at, place) => calendar.schedule(at, Event::Etcd(EtcdStep::Message(place))),
@@ -89,16 +89,16 @@ impl World {
                 }
                 Effect::Meet(at, a, b, turns) => calendar.schedule(at, Event::Etcd(EtcdStep::Meet(a, b, turns))),
                 Effect::Decides(at) => calendar.schedule(at, Event::Etcd(EtcdStep::Decided)),
-                Effect::Leads(member) | Effect::Follows(member) => told.push(member),
+                Effect::Leads(member) | Effect::Follows(member) => notified.push(member),
                 Effect::StepsDown(member, newer) => self.etcd_members().record_step_down(now, member, newer),
             }
         }
-        if self.etcd.raft.news() == news {
-            return; // a heartbeat, or a message that came to nothing
+        if self.etcd.raft.news() == version {
+            return; // a heartbeat, or a message that changed nothing
         }
         self.etcd_members().update_leadership(now, cause);
         self.servers_may_hear(now, calendar);
-        for member in told {
+        for member in notified {
             self.etcd_failures().on_leader_found(now, member, calendar);
         }
         // The change may have decided the entries of pending writes.
@@ -109,26 +109,26 @@ impl World {
         }
     }
 
-    /// A member dies silently.
+    /// Crashes a member without closing its connections.
     pub(crate) fn member_dies(&mut self, now: SimTime, member: MemberId, cause: Cause, calendar: &mut Calendar) {
         if !self.etcd.raft.is_up(member) {
             return;
         }
-        let led = self.etcd.raft.leader() == Some(member) && !self.etcd.has_journal();
+        let was_leader = self.etcd.raft.leader() == Some(member) && !self.etcd.has_journal();
         let zone = self.zone_name(self.etcd.zone_of(member));
-        let what = match (led, self.etcd.has_journal()) {
+        let role = match (was_leader, self.etcd.has_journal()) {
             (true, _) => "leader",
             (false, true) => "member",
             (false, false) => "follower",
         };
-        let weight = if led { Weight::Turn } else { Weight::Step };
-        let kind = if led { EventKind::EtcdLeaderLost } else { EventKind::EtcdFollowerLost };
+        let weight = if was_leader { Weight::Turn } else { Weight::Step };
+        let kind = if was_leader { EventKind::EtcdLeaderLost } else { EventKind::EtcdFollowerLost };
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
-        let noted = self
+        let recorded = self
             .metrics
             .timeline
-            .record(now, weight, cause, kind, subject, || format!("etcd {what} in {zone} is down"));
-        let cause = noted.or(cause);
+            .record(now, weight, cause, kind, subject, || format!("etcd {role} in {zone} is down"));
+        let cause = recorded.or(cause);
         self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.die(turn, member, cause));
         self.etcd_members().schedule_failure_detection(now, member, calendar);
         for server in 0..self.api.servers.len() as u16 {
@@ -136,7 +136,7 @@ impl World {
         }
     }
 
-    /// A dead member takes part again, and the API servers reconnect to it.
+    /// Restarts a failed member. The API servers reconnect to it if it is a voter.
     pub(crate) fn member_starts(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let zone = self.zone_name(self.etcd.zone_of(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
@@ -151,16 +151,16 @@ impl World {
         self.etcd_links().reconnect_all(now, member, calendar);
     }
 
-    /// Messages may pass between other members than before.
+    /// Recomputes the connectivity between members from the zones and the active partitions.
     pub(crate) fn etcd_ways_change(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         let cut_off =
             |member: &MemberId| self.faults.etcd_partitions().any(|fault| fault.members().any(|cut| cut == *member));
-        let alone: Vec<MemberId> = self.etcd.raft.ids().filter(cut_off).collect();
-        let apart = |a: &MemberId, b: &MemberId| {
-            alone.contains(a) || alone.contains(b) || !self.zones.reaches(self.etcd.zone_of(*a), self.etcd.zone_of(*b))
+        let isolated: Vec<MemberId> = self.etcd.raft.ids().filter(cut_off).collect();
+        let is_partitioned = |a: &MemberId, b: &MemberId| {
+            isolated.contains(a) || isolated.contains(b) || !self.zones.reaches(self.etcd.zone_of(*a), self.etcd.zone_of(*b))
         };
         let pairs = self.etcd.raft.ids().flat_map(|a| self.etcd.raft.ids().map(move |b| (a, b)));
-        let cut: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| apart(a, b)).collect();
+        let cut: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| is_partitioned(a, b)).collect();
         self.etcd.story = cause;
         self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.ways(turn, |a, b| !cut.contains(&(a, b))));
         self.servers_may_hear(now, calendar);
@@ -168,11 +168,11 @@ impl World {
 }
 
 impl EtcdMembers<'_> {
-    /// A leader's loop waits for its disk so long that the others notice.
+    /// Records that a leader blocks on an fsync long enough for its followers to notice.
     pub(crate) fn record_blocked_leader(&mut self, now: SimTime, leader: MemberId, until: SimTime) -> Cause {
-        let (zone, trouble) = (self.model.zone_name(self.etcd.zone_of(leader)), self.etcd.volumes.trouble(leader));
+        let (zone, cause) = (self.model.zone_name(self.etcd.zone_of(leader)), self.etcd.volumes.trouble(leader));
         let blocked = show_elapsed(until.saturating_since(now));
-        self.timeline.record(now, Weight::Step, trouble, EventKind::EtcdHangs, u64::from(leader.0), || {
+        self.timeline.record(now, Weight::Step, cause, EventKind::EtcdHangs, u64::from(leader.0), || {
             format!("etcd leader in {zone} blocks on fsync for {blocked} and sends no heartbeats")
         })
     }
@@ -199,7 +199,7 @@ impl EtcdMembers<'_> {
     pub(crate) fn update_leadership(&mut self, now: SimTime, cause: Cause) {
         let Some(Leadership::Taken { by, again, since, cause }) = self.etcd.raft.leadership(now, cause) else { return };
         if self.etcd.has_journal() {
-            return; // it needs no leader
+            return; // the journal needs no leader
         }
         let took = now.saturating_since(since);
         self.etcd.election_time = Some(self.etcd.election_time.map_or(took, |longest| longest.max(took)));

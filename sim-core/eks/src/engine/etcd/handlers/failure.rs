@@ -1,15 +1,14 @@
-//! A request on its way through etcd where something is dead, cut off or undecided:
+//! Requests that meet a failure in etcd:
 //!
 //! ```text
-//! the member is dead   -> the call stalls until the connection is given up -> EtcdFailed: a read asks another member
-//! it knows no leader   -> the request waits there until a leader is found
-//! its leader is dead   -> a write is lost, a read asks again
-//! ... or is cut off    -> TCP repeats a write until the members close the connection
-//! there is no quorum,
-//! or it broke since    -> a write waits until the fate of its entry is known: committed after all, or lost
+//! member is down           -> the call stalls until the connection closes -> EtcdFailed: a read tries another member
+//! member knows no leader   -> the request waits for one
+//! leader is down           -> a write is lost, a read is retried
+//! leader is partitioned    -> TCP retransmits a write until the members close their connection
+//! quorum is or was missing -> a write waits until its entry is committed or lost
 //! ```
 //!
-//! A member gives up whatever it has when its request time-out is over.
+//! A member fails any request that exceeds its request timeout.
 
 use super::request::{attempt_draw, attempt_event, request_timeout};
 use crate::api_op::{Outcome, Work};
@@ -34,14 +33,14 @@ use sim_kernel::{Purpose, SimTime};
 
 const WAKE: Purpose = Purpose::new("request/etcd-wake");
 
-/// Where a write was when it was lost.
+/// The location of a write when it was lost.
 #[derive(Clone, Copy)]
 enum Lost {
-    /// Sent on by a follower to a leader that has died.
+    /// Forwarded by a follower to a failed leader.
     Forwarded,
-    /// In the log of a leader that has died, and in no other.
+    /// Only in the log of a failed leader.
     Unshared,
-    /// Between members that do not reach each other.
+    /// In flight between partitioned members.
     OnTheWay,
 }
 
@@ -71,7 +70,7 @@ impl World {
         }
     }
 
-    /// An entry is not committed at the time that was computed for it.
+    /// Handles a write whose entry did not commit at its precomputed time.
     pub(crate) fn commit_fails_to_come(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if !self.server_lives_on(slot) {
@@ -82,7 +81,7 @@ impl World {
         self.ask_consensus(now, slot, calendar);
     }
 
-    /// What was computed for a write is void: consensus tells what becomes of its entry.
+    /// Continues a write from the Raft status of its entry, because its precomputed times are invalid.
     pub(crate) fn ask_consensus(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let commit = match self.etcd.entry_fate(now, self.requests.at(slot)) {
             Fate::Lost => return self.etcd_failures().on_entry_lost(now, slot, calendar),
@@ -93,9 +92,9 @@ impl World {
         let request = self.requests.at(slot);
         let by = self.etcd.raft.leader().unwrap_or(request.leader);
         let back = self.zones.present_mean(self.etcd.zone_of(by), self.etcd.zone_of(request.member));
-        let learns = self.etcd.raft.learns(request.member, now, request.index, back);
+        let known_at = self.etcd.raft.learns(request.member, now, request.index, back);
         let is_proposed = request.entry == Entry::Proposed;
-        match (self.etcd_failures().is_call_pending(slot), learns) {
+        match (self.etcd_failures().is_call_pending(slot), known_at) {
             (true, Some(at)) => self.answer_reaches_server(slot, at.max(commit), calendar),
             _ if is_proposed => {
                 calendar.schedule(commit, attempt_event(&self.requests, slot, RequestStep::Committed));
@@ -105,7 +104,7 @@ impl World {
         }
     }
 
-    /// This try has failed: the client library asks another member for a read; a write or a list fails.
+    /// Handles a failed attempt. The etcd client retries a read on another member, but a write or a LIST fails.
     pub(crate) fn etcd_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if !request.is_in_hand() {
@@ -115,7 +114,8 @@ impl World {
         let out_of_time = now >= request.begun + self.model.parameters.api_server.request_timeout;
         let is_silent = matches!(link, LinkState::Silent { given_up } if given_up > now);
         if is_silent && !out_of_time && request.asks != Work::List {
-            return self.etcd_failures().fail_with_connection(now, slot, calendar); // the member's error does not get through
+            // the member's error response cannot arrive
+            return self.etcd_failures().fail_with_connection(now, slot, calendar);
         }
         if request.asks == Work::QuorumRead && link != LinkState::Ready && !out_of_time {
             return self.ask_etcd(now, slot, calendar);
@@ -125,49 +125,49 @@ impl World {
 }
 
 impl EtcdFailures<'_> {
-    /// A call to a dead member waits until the connection is given up.
+    /// Stalls a call to an unreachable member until its connection is closed.
     pub(crate) fn stall(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (server, member) = (request.server, request.member);
         let (from, to) = (self.servers[server.index()].zone, self.etcd.zone_of(member));
         let cut = if self.zones.reaches(from, to) { None } else { self.faults.stories[from.index()] };
         let here = self.faults.stories[to.index()].or(cut);
-        let trouble = self.etcd.raft.down_since(member).map_or(here, |(_, cause)| cause);
+        let failure = self.etcd.raft.down_since(member).map_or(here, |(_, cause)| cause);
         self.requests.at_mut(slot).call = MemberCall::Stalled(now);
         let given_up = self.call_on_silent_link(now, server, member, calendar);
-        self.fail_at(now, slot, given_up, trouble, calendar);
+        self.fail_at(now, slot, given_up, failure, calendar);
     }
 
-    /// A member has the call, but its answer will not come: the call fails with its connection.
+    /// Fails a call together with its connection, because the member will never respond.
     pub(crate) fn fail_with_connection(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        let (server, member, trouble) = (request.server, request.member, request.trouble);
-        // A connection that is open was opened since: the one with the call on it is long broken.
+        let (server, member, failure) = (request.server, request.member, request.trouble);
+        // A ready connection must be a new one, so the connection that carried the call is already closed.
         let open = self.servers[server.index()].links[member.index()].state == LinkState::Ready;
         let renewed = open && self.etcd.raft.is_up(member);
         let given_up = if renewed { now } else { self.call_on_silent_link(now, server, member, calendar) };
         let dead = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
-        self.fail_at(now, slot, given_up, trouble.or(dead), calendar);
+        self.fail_at(now, slot, given_up, failure.or(dead), calendar);
     }
 
-    /// The present try fails at a time, or at the API server's own time-out if that is earlier.
-    pub(crate) fn fail_at(&mut self, now: SimTime, slot: u32, at: SimTime, trouble: Cause, calendar: &mut Calendar) {
+    /// Fails the current attempt at `at`, or at the API server's request timeout if that is earlier.
+    pub(crate) fn fail_at(&mut self, now: SimTime, slot: u32, at: SimTime, failure: Cause, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
-        request.trouble = request.trouble.or(trouble);
+        request.trouble = request.trouble.or(failure);
         let latest = request.begun + self.model.parameters.api_server.request_timeout;
         calendar.schedule(at.min(latest).max(now), attempt_event(self.requests, slot, RequestStep::EtcdFailed));
     }
 
-    /// The member knows no leader: the request waits there, at most for the member's request time-out.
+    /// Queues a request at a member without a leader, for at most the member's request timeout.
     pub(crate) fn wait_for_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         self.etcd.raft.wait(self.requests.at(slot).member, self.requests.life(slot));
-        let trouble = self.etcd.failure_cause();
-        self.start_request_timeout(now, slot, trouble, calendar);
+        let failure = self.etcd.failure_cause();
+        self.start_request_timeout(now, slot, failure, calendar);
     }
 
-    /// A member has heard of a leader: the requests that waited there go on to it.
+    /// Resumes the requests that waited at a member for a leader.
     pub(crate) fn on_leader_found(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let law = &self.model.parameters.network.loopback;
+        let distribution = &self.model.parameters.network.loopback;
         for request in self.etcd.raft.found(member) {
             let waits = |entry: &Request| entry.is_in_hand() && entry.member == member;
             if self.requests.lives(request) && waits(self.requests.at(request.slot)) {
@@ -175,14 +175,14 @@ impl EtcdFailures<'_> {
                 self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWaited, (), || {
                     "etcd request resumes after waiting for a leader".to_owned()
                 });
-                // Drawn, so that requests that waited together do not go on at one instant.
-                let wakes = law.duration(&mut attempt_draw(self.key, self.requests.at(request.slot), WAKE));
+                // A random delay keeps the requests from resuming at the same instant.
+                let wakes = distribution.duration(&mut attempt_draw(self.key, self.requests.at(request.slot), WAKE));
                 calendar.schedule(now + wakes, attempt_event(self.requests, request.slot, RequestStep::AtMember));
             }
         }
     }
 
-    /// What a member forwarded meets a cut. TCP repeats it until the members close the connection.
+    /// Handles a request forwarded into a partition. TCP retransmits a write until the members close the connection.
     pub(crate) fn on_forwarded_into_partition(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader) = (request.member, request.leader);
@@ -193,60 +193,60 @@ impl EtcdFailures<'_> {
         if self.etcd.raft.keep_on_the_way(member, leader, self.requests.life(slot)) {
             calendar.schedule(closes, Event::Etcd(EtcdStep::StreamClosed(member, leader)));
         }
-        let trouble = self.etcd.failure_cause();
-        self.start_request_timeout(now, slot, trouble, calendar);
+        let failure = self.etcd.failure_cause();
+        self.start_request_timeout(now, slot, failure, calendar);
     }
 
-    /// The connection between two members carries on: the writes on it reach their leader.
+    /// Delivers the writes that were queued on a restored connection between two members.
     pub(crate) fn deliver_forwarded_writes(
         &mut self,
         now: SimTime,
         (a, b): (MemberId, MemberId),
         calendar: &mut Calendar,
     ) {
-        let law = &self.model.parameters.network.loopback;
+        let distribution = &self.model.parameters.network.loopback;
         for request in self.etcd.raft.were_on_the_way(a, b) {
             if self.requests.lives(request) && self.requests.at(request.slot).is_in_hand() {
-                // Drawn, so that writes that waited together do not arrive at one instant.
-                let arrives = law.duration(&mut attempt_draw(self.key, self.requests.at(request.slot), WAKE));
+                // A random delay keeps the writes from arriving at the same instant.
+                let arrives = distribution.duration(&mut attempt_draw(self.key, self.requests.at(request.slot), WAKE));
                 calendar.schedule(now + arrives, attempt_event(self.requests, request.slot, RequestStep::AtLeader));
             }
         }
     }
 
-    /// The connection between two members is closed: the writes on it are lost.
+    /// Drops the writes that were queued on a closed connection between two members.
     pub(crate) fn drop_forwarded_writes(&mut self, now: SimTime, (a, b): (MemberId, MemberId)) {
-        let trouble = self.etcd.failure_cause();
+        let failure = self.etcd.failure_cause();
         for request in self.etcd.raft.were_on_the_way(a, b) {
             if self.requests.lives(request) {
-                self.record_lost_write(now, trouble, Lost::OnTheWay);
+                self.record_lost_write(now, failure, Lost::OnTheWay);
             }
         }
     }
 
-    /// What a member forwarded found no leader. It asks again for a read; a write is lost, and the member waits in vain.
+    /// Handles a forwarded request that reached no leader. A read is retried, and a write is lost and times out.
     pub(crate) fn on_forward_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let dead = self.etcd.raft.down_since(request.leader).and_then(|(_, cause)| cause);
-        let trouble = dead.or_else(|| self.etcd.failure_cause());
+        let failure = dead.or_else(|| self.etcd.failure_cause());
         if request.asks != Work::Write {
             return self.retry_read_index(now, slot, calendar);
         }
-        self.record_lost_write(now, trouble, if dead.is_some() { Lost::Forwarded } else { Lost::OnTheWay });
-        self.start_request_timeout(now, slot, trouble, calendar);
+        self.record_lost_write(now, failure, if dead.is_some() { Lost::Forwarded } else { Lost::OnTheWay });
+        self.start_request_timeout(now, slot, failure, calendar);
     }
 
-    /// A member that was not told how far a read must see asks again after a while.
+    /// Retries a ReadIndex request that got no response.
     pub(crate) fn retry_read_index(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let again = now + self.model.parameters.etcd.read_retry;
-        let trouble = self.etcd.failure_cause();
-        self.start_request_timeout(now, slot, trouble, calendar);
+        let failure = self.etcd.failure_cause();
+        self.start_request_timeout(now, slot, failure, calendar);
         if again < self.requests.at(slot).at_member + request_timeout(&self.model.parameters.etcd) {
             calendar.schedule(again, attempt_event(self.requests, slot, RequestStep::AtMember));
         }
     }
 
-    /// The leader takes the write, but no quorum is to be seen: it has lost the one that it had, or is new and has none yet.
+    /// Holds a write whose leader has lost its quorum or has not yet established one.
     pub(crate) fn on_no_quorum(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let cause = self.etcd.failure_cause();
         let led = self.etcd.raft.leads_since(self.requests.at(slot).leader);
@@ -260,7 +260,7 @@ impl EtcdFailures<'_> {
         self.start_request_timeout(now, slot, cause, calendar);
     }
 
-    /// Whether an API server still waits for its call, and the member that it asked has lived on.
+    /// Returns whether the API server still waits for its call, and neither it nor the member has failed since.
     pub(crate) fn is_call_pending(&self, slot: u32) -> bool {
         let request = self.requests.at(slot);
         request.is_in_hand()
@@ -268,30 +268,30 @@ impl EtcdFailures<'_> {
             && self.etcd.raft.life(request.member) == request.member_life
     }
 
-    /// A write waits until the fate of its entry is known, or until its member learns of it.
+    /// Holds a write until its entry is decided and its member knows the result.
     pub(crate) fn await_fate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         self.etcd.raft.hold(self.requests.life(slot));
         if self.is_call_pending(slot) {
-            let trouble = self.etcd.failure_cause();
-            self.start_request_timeout(now, slot, trouble, calendar);
+            let failure = self.etcd.failure_cause();
+            self.start_request_timeout(now, slot, failure, calendar);
         }
     }
 
-    /// Another entry has the place of a write's: it never was.
+    /// Handles a write whose log entry was overwritten.
     pub(crate) fn on_entry_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
-        let trouble = request.trouble;
+        let failure = request.trouble;
         if std::mem::replace(&mut request.entry, Entry::Absent) == Entry::Proposed {
-            self.record_lost_write(now, trouble, Lost::Unshared);
+            self.record_lost_write(now, failure, Lost::Unshared);
         }
         match self.requests.at(slot).is_in_hand() {
-            true => self.start_request_timeout(now, slot, trouble, calendar),
+            true => self.start_request_timeout(now, slot, failure, calendar),
             false => self.requests.free_if_over(slot),
         }
     }
 
-    /// A write is lost: on the way to its leader, where nobody sends it again, or out of its log.
-    pub(crate) fn record_lost_write(&mut self, now: SimTime, cause: Cause, how: Lost) {
+    /// Counts a lost write and adds it to the timeline.
+    fn record_lost_write(&mut self, now: SimTime, cause: Cause, how: Lost) {
         self.etcd.writes_lost += 1;
         self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWriteLost, how as u64, || {
             let lost = match how {
@@ -303,18 +303,18 @@ impl EtcdFailures<'_> {
         });
     }
 
-    /// The member that took the request gives it up when its request time-out is over.
-    pub(crate) fn start_request_timeout(&mut self, now: SimTime, slot: u32, trouble: Cause, calendar: &mut Calendar) {
+    /// Schedules the failure of a request at the member's request timeout.
+    pub(crate) fn start_request_timeout(&mut self, now: SimTime, slot: u32, failure: Cause, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
-        request.trouble = request.trouble.or(trouble);
+        request.trouble = request.trouble.or(failure);
         if request.call == MemberCall::UnderWay {
             request.call = MemberCall::TimesOut;
             let fails = request.at_member + request_timeout(&self.model.parameters.etcd);
-            self.fail_at(now, slot, fails, trouble, calendar);
+            self.fail_at(now, slot, fails, failure, calendar);
         }
     }
 
-    /// A call goes out on a connection to a dead member: when the connection will be given up.
+    /// Sends a call on an unresponsive connection and returns when the connection will be closed.
     pub(crate) fn call_on_silent_link(
         &mut self,
         now: SimTime,
@@ -336,7 +336,7 @@ impl EtcdFailures<'_> {
         }
     }
 
-    /// The calls that stalled on a connection to a member get through at TCP's next repetition.
+    /// Resumes the calls that stalled on a connection, at TCP's next retransmission.
     pub(crate) fn resume_stalled_calls(
         &mut self,
         now: SimTime,
@@ -344,15 +344,15 @@ impl EtcdFailures<'_> {
         member: MemberId,
         calendar: &mut Calendar,
     ) {
-        let way = self.zones.mean(self.servers[server.index()].zone, self.etcd.zone_of(member));
+        let delay = self.zones.mean(self.servers[server.index()].zone, self.etcd.zone_of(member));
         for slot in 0..self.requests.peak() as u32 {
             let request = self.requests.at_mut(slot);
             let MemberCall::Stalled(since) = request.call else { continue };
             if !request.is_in_hand() || request.server != server || request.member != member {
                 continue;
             }
-            request.next_try(); // the time-out of the stalled one does nothing
-            let at = self.zones.next_repeat(since, way, now) + way;
+            request.next_try(); // cancels the timeout of the stalled attempt
+            let at = self.zones.next_repeat(since, delay, now) + delay;
             calendar.schedule(at, attempt_event(self.requests, slot, RequestStep::AtMember));
         }
     }

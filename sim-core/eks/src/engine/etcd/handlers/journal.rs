@@ -1,12 +1,12 @@
-//! A request's way through etcd where consensus lies in a journal:
+//! The path of a request through etcd with the journal backend:
 //!
 //! ```text
 //! API server -> a member -> AtMember -> a core -> write: the journal -> durable -> applied -> Committed -> API server
-//!                                              -> read: how far is the journal? -> applied up to there -> Committed
+//!                                              -> read: get the journal position -> applied -> Committed
 //! ```
 //!
-//! Every member that lives takes every request; there is no leader to lose. The journal acknowledges while two of the
-//! control plane's three zones have power.
+//! Every running member accepts every request, and there is no leader to lose. The journal is available while two of
+//! the three control plane zones have power.
 
 use super::request::attempt_draw;
 use crate::api_op::Work;
@@ -19,14 +19,14 @@ use sim_kernel::{Purpose, SimTime};
 const JOURNAL: Purpose = Purpose::new("etcd/journal");
 
 impl World {
-    /// A request reaches a living member that has no leader and needs none.
+    /// Handles a request at a running member.
     pub(crate) fn journal_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let zones = self.etcd.raft.ids().map(|member| self.etcd.zone_of(member));
         if zones.filter(|zone| self.zones.has_power(*zone)).count() < 2 {
-            let trouble = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
+            let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
                 "etcd request times out: the journal is unavailable because two zones are down".to_owned()
             });
-            return self.etcd_failures().start_request_timeout(now, slot, trouble, calendar);
+            return self.etcd_failures().start_request_timeout(now, slot, cause, calendar);
         }
         let request = self.requests.at(slot);
         let (member, write) = (request.member, request.aim.work() == Work::Write);

@@ -41,13 +41,13 @@ impl World {
         }
     }
 
-    /// The API servers' connections to etcd members that they reach again: those not yet given up carry on, the others
-    /// are opened anew.
+    /// Restores the connections to members that are reachable again. Open connections resume, and closed ones are
+    /// reopened.
     pub(crate) fn links_return(&mut self, now: SimTime, calendar: &mut Calendar) {
         for (server, member) in self.etcd_links().all() {
             let from = &self.api.servers[server.index()];
-            let whole = self.zones.reaches(from.zone, self.etcd.zone_of(member)) && self.etcd.raft.serves(member);
-            if !from.is_up() || !whole {
+            let is_reachable = self.zones.reaches(from.zone, self.etcd.zone_of(member)) && self.etcd.raft.serves(member);
+            if !from.is_up() || !is_reachable {
                 continue;
             }
             match from.links[member.index()].state {
@@ -65,6 +65,7 @@ impl World {
 }
 
 impl EtcdLinks<'_> {
+    /// Returns every pair of API server and member.
     pub(crate) fn all(&self) -> Vec<(ApiServerId, MemberId)> {
         let members: Vec<MemberId> = self.etcd.raft.ids().collect();
         (0..self.servers.len() as u16)
@@ -73,7 +74,7 @@ impl EtcdLinks<'_> {
             .collect()
     }
 
-    /// A connection to a dead member: with no call on it, the keepalive finds out.
+    /// Schedules the keepalive timeout, which closes an idle connection to an unreachable member.
     pub(crate) fn start_keepalive_timeout(
         &mut self,
         now: SimTime,
@@ -85,6 +86,7 @@ impl EtcdLinks<'_> {
         self.schedule_close(now + etcd.keepalive + etcd.member_give_up, server, member, calendar);
     }
 
+    /// Starts the keepalive timeout of every connection that crosses a partition.
     pub(crate) fn on_partition(&mut self, now: SimTime, calendar: &mut Calendar) {
         for (server, member) in self.all() {
             let zone = self.servers[server.index()].zone;
@@ -110,15 +112,15 @@ impl EtcdLinks<'_> {
         }
     }
 
-    /// A member stops in good order: its API servers hear of it at once.
+    /// Closes the connections to a member that shuts down gracefully. The API servers notice after one network delay.
     pub(crate) fn close_gracefully(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         for server in 0..self.servers.len() as u16 {
-            let way = self.zones.mean(self.etcd.zone_of(member), self.servers[usize::from(server)].zone);
-            self.schedule_close(now + way, ApiServerId(server), member, calendar);
+            let delay = self.zones.mean(self.etcd.zone_of(member), self.servers[usize::from(server)].zone);
+            self.schedule_close(now + delay, ApiServerId(server), member, calendar);
         }
     }
 
-    /// Handles a step of a connection to a member; one of an earlier life does nothing.
+    /// Handles a connection event, unless it belongs to an earlier generation.
     pub(crate) fn handle_event(
         &mut self,
         now: SimTime,
@@ -133,7 +135,7 @@ impl EtcdLinks<'_> {
         let up = self.servers[server.index()].is_up();
         let link = &mut self.servers[server.index()].links[member.index()];
         if !up || link.generation != generation {
-            return; // a server that starts has new connections
+            return; // a restarted server has new connections
         }
         match step {
             LinkStep::GivenUp => {
@@ -152,27 +154,27 @@ impl EtcdLinks<'_> {
         }
     }
 
-    /// The API servers open connections to a member that takes requests again.
+    /// Reconnects all API servers to a member that accepts requests again.
     pub(crate) fn reconnect_all(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         for server in 0..self.servers.len() as u16 {
             self.reconnect(now, ApiServerId(server), member, calendar);
         }
     }
 
-    /// An API server finds out, at its next try, that a member answers again.
+    /// Schedules an API server's next connection attempt to a member that is available again.
     pub(crate) fn reconnect(&mut self, now: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
         if self.etcd.is_load_balanced() {
-            return; // it dials until it has a connection, to whichever member
+            return; // the server keeps dialling the load balancer until any member accepts
         }
         let link = &mut self.servers[server.index()].links[member.index()];
         link.generation += 1;
         link.state = LinkState::Broken;
         let entity = u64::from(server.0) << 8 | u64::from(member.0);
-        let pause = self.model.parameters.etcd.reconnect_time.duration(&mut self.key.draw(
+        let backoff = self.model.parameters.etcd.reconnect_time.duration(&mut self.key.draw(
             RECONNECT,
             entity,
             u64::from(link.generation),
         ));
-        calendar.schedule(now + pause, Event::EtcdLink(server, member, link.generation, LinkStep::Reconnected));
+        calendar.schedule(now + backoff, Event::EtcdLink(server, member, link.generation, LinkStep::Reconnected));
     }
 }

@@ -1,9 +1,9 @@
-//! An API server's connection to etcd through a load balancer, where members are not addressed directly:
+//! An API server's connection to etcd through a load balancer:
 //!
 //! ```text
-//! dial -> the balancer chooses among the members that pass its checks -> open; every call goes to that member
-//!   ^         |-- a dead one that its checks have not found out -> dial time-out
-//!   |-- the member dies: calls stall until the connection is given up
+//! dial -> the load balancer picks a member that passes its health checks -> all calls go to that member
+//!   ^         |-- the member is down but not yet marked unhealthy -> dial timeout
+//!   |-- the member fails: calls stall until the connection is closed
 //! ```
 
 use super::links::EtcdLinks;
@@ -15,22 +15,22 @@ use crate::ids::{ApiServerId, MemberId};
 use sim_kernel::SimTime;
 
 impl EtcdLinks<'_> {
-    /// An API server without a connection dials through the balancer.
+    /// Dials etcd through the load balancer.
     pub(crate) fn dial(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let etcd = &self.model.parameters.etcd;
-        let found_out = etcd.balancer_check_interval * etcd.balancer_threshold;
-        let passes = |member: &MemberId| match self.etcd.raft.down_since(*member) {
-            Some((since, _)) => now < since + found_out,
+        let detection_time = etcd.balancer_check_interval * etcd.balancer_threshold;
+        let is_healthy = |member: &MemberId| match self.etcd.raft.down_since(*member) {
+            Some((since, _)) => now < since + detection_time,
             None => self.etcd.raft.is_voter(*member),
         };
-        let passing: Vec<MemberId> = self.etcd.raft.ids().filter(passes).collect();
+        let healthy: Vec<MemberId> = self.etcd.raft.ids().filter(is_healthy).collect();
         if self.etcd.routes.len() <= server.index() {
-            self.etcd.routes.resize(server.index() + 1, MemberId(0)); // a server that joins
+            self.etcd.routes.resize(server.index() + 1, MemberId(0)); // a new API server
         }
         let before = self.etcd.routes[server.index()];
         let dials = self.servers[server.index()].links.iter().map(|link| u64::from(link.generation)).sum::<u64>() + 1;
         let mut draw = self.key.draw(ROUTE, u64::from(server.0), dials);
-        let chosen = if passing.is_empty() { before } else { passing[draw.below(passing.len() as u64) as usize] };
+        let chosen = if healthy.is_empty() { before } else { healthy[draw.below(healthy.len() as u64) as usize] };
         self.etcd.routes[server.index()] = chosen;
         let zone = self.servers[server.index()].zone;
         let (ends, step) = if self.etcd.raft.serves(chosen) {

@@ -1,18 +1,18 @@
-//! An etcd member whose machine is dead, and its Auto Scaling group:
+//! Replacement of a failed etcd member by its Auto Scaling group:
 //!
 //! ```text
-//! machine dies -> FoundDead -> its zone has power: another machine there, to which the volume moves -> Launched
-//!                   |               -> it takes part again with its data, and lacks what was written since
-//!                   |-> its zone is dark: an empty machine in another zone -> Launched
-//!                   |       -> the old member leaves -> a learner starts -> snapshot, log -> it votes (Looked, step by step)
-//!                   |-> its zone is dark, and no quorum could agree on that: FoundDead again after a while
+//! instance fails -> FoundDead -> zone has power: a new instance there reattaches the volume -> Launched
+//!                     |              -> the member restarts with its data and catches up
+//!                     |-> zone is down: an empty instance in another zone -> Launched
+//!                     |      -> old member removed -> learner starts -> snapshot, log -> promoted (polled by Looked)
+//!                     |-> zone is down and there is no quorum: FoundDead is retried
 //! ```
 //!
-//! A member that has moved goes home by the same way once its zone has power: GoesHome -> Elsewhere, so that the loss of one
-//! zone costs one member again.
+//! A relocated member moves back in the same way once its zone has power (`GoesHome`), so that a zone failure again
+//! costs only one member.
 //!
-//! One change of the members is under way at a time, and each is an entry that a quorum has to have. The old member leaves
-//! before the new one comes: with the dead one in the list, another vote would raise the quorum beyond the living.
+//! Membership changes run one at a time, and each is a log entry that needs a quorum. The old member is removed first,
+//! because adding a voter beside a failed one would raise the quorum above the number of running members.
 
 use super::election::EtcdMembers;
 use crate::engine::etcd::consensus::MemberReplacement;
@@ -32,21 +32,21 @@ const LAUNCH: Purpose = Purpose::new("etcd/launch");
 const VOLUME: Purpose = Purpose::new("etcd/volume-move");
 
 impl World {
-    /// Handles a step of the replacement of a member; one of an earlier life does nothing.
+    /// Handles a replacement event, unless it belongs to an earlier generation of the member.
     #[cold]
     pub(crate) fn member_life(
         &mut self,
         now: SimTime,
         member: MemberId,
-        life: u32,
+        generation: u32,
         step: MemberStep,
         calendar: &mut Calendar,
     ) {
-        if self.etcd.raft.life(member) != life {
+        if self.etcd.raft.life(member) != generation {
             return;
         }
         match step {
-            MemberStep::FoundDead if self.etcd.raft.is_up(member) => {} // power came back first
+            MemberStep::FoundDead if self.etcd.raft.is_up(member) => {} // power was restored first
             MemberStep::FoundDead if self.etcd.is_rebooting(&self.zones, &self.faults, member) => {
                 self.etcd_members().retry_later(now, member, step, calendar)
             }
@@ -57,28 +57,28 @@ impl World {
         }
     }
 
-    /// A machine is launched in a member's own zone, if that has power and all members are well.
+    /// Launches an instance in a member's original zone, if that zone has power and the cluster is healthy.
     fn member_goes_home(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let home = home_zone(member);
-        let is_calm = self.etcd.raft.vacant_since().is_none() && self.etcd.replacements.iter().all(Option::is_none);
-        let are_well = self.etcd.raft.ids().all(|other| self.etcd.raft.is_up(other));
-        if !is_calm || !are_well || !self.zones.has_power(home) {
+        let is_stable = self.etcd.raft.vacant_since().is_none() && self.etcd.replacements.iter().all(Option::is_none);
+        let are_all_up = self.etcd.raft.ids().all(|other| self.etcd.raft.is_up(other));
+        if !is_stable || !are_all_up || !self.zones.has_power(home) {
             return self.etcd_members().schedule_rebalance(now, member, calendar);
         }
-        let life = self.etcd.raft.life(member);
+        let generation = self.etcd.raft.life(member);
         let (from, to) = (self.zone_name(self.etcd.zone_of(member)), self.zone_name(home));
-        let subject = u64::from(life) << 8 | u64::from(member.0);
+        let subject = u64::from(generation) << 8 | u64::from(member.0);
         self.metrics.timeline.record(now, Weight::Step, self.etcd.story, EventKind::EtcdGoesHome, subject, || {
             format!("EKS moves the etcd member in {from} back to {to} to restore one member per zone")
         });
         self.etcd.replacements[member.index()] = Some(MemberReplacement::Elsewhere(home));
         let launch = &self.model.parameters.etcd.launch_time;
-        let ready = launch.duration(&mut self.key.draw(LAUNCH, u64::from(member.0), u64::from(life)));
+        let ready = launch.duration(&mut self.key.draw(LAUNCH, u64::from(member.0), u64::from(generation)));
         self.steady_state.expect_change(now + ready);
-        calendar.schedule(now + ready, Event::Member(member, life, MemberStep::Launched));
+        calendar.schedule(now + ready, Event::Member(member, generation, MemberStep::Launched));
     }
 
-    /// The machine that takes a dead one's place runs, unless its zone is dark by now.
+    /// Brings a replacement instance into service, unless its zone has failed in the meantime.
     fn member_launched(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let replacement = self.etcd.replacements[member.index()];
         let zone = match replacement {
@@ -97,19 +97,19 @@ impl World {
         self.membership_goes_on(now, member, calendar);
     }
 
-    /// The next step of a replacement by an empty member: the old one leaves, the new one learns, and votes.
+    /// Advances the replacement by an empty member: removes the old member, then promotes the learner.
     fn membership_goes_on(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let Some(replacement) = self.etcd.replacements[member.index()] else { return };
         let change = match replacement {
             MemberReplacement::InPlace => return,
             MemberReplacement::Elsewhere(zone) if !self.etcd.raft.is_voter(member) => {
-                return self.learner_takes_the_place(now, member, zone, calendar); // the old one never came to vote
+                return self.learner_takes_the_place(now, member, zone, calendar); // the old member was never promoted
             }
             MemberReplacement::Elsewhere(_) => MemberChange::Replace(member),
             MemberReplacement::Learns => MemberChange::Promote(member),
         };
-        let ready_share = self.model.parameters.etcd.learner_ready_share;
-        let (life, mut next) = (self.etcd.raft.life(member), None);
+        let ready_fraction = self.model.parameters.etcd.learner_ready_share;
+        let (generation, mut next) = (self.etcd.raft.life(member), None);
         match self.etcd.raft.change_under_way(now) {
             Some((decided, Fate::Committed)) => {
                 self.change_holds(now, decided, calendar);
@@ -121,19 +121,19 @@ impl World {
             Some((_, Fate::Due(at))) => next = Some(at),
             Some(_) => {}
             None if replacement == MemberReplacement::Learns
-                && !self.etcd.raft.has_caught_up(now, member, ready_share) => {}
+                && !self.etcd.raft.has_caught_up(now, member, ready_fraction) => {}
             None => {
-                let ground = surroundings!(self, (u64::MAX - u64::from(member.0), now.as_nanos()));
-                next = self.etcd.raft.propose_change(now, change, &ground);
+                let environment = surroundings!(self, (u64::MAX - u64::from(member.0), now.as_nanos()));
+                next = self.etcd.raft.propose_change(now, change, &environment);
             }
         }
         match next {
-            Some(at) => calendar.schedule(at.max(now), Event::Member(member, life, MemberStep::Looked)),
+            Some(at) => calendar.schedule(at.max(now), Event::Member(member, generation, MemberStep::Looked)),
             None => self.etcd_members().retry_later(now, member, MemberStep::Looked, calendar),
         }
     }
 
-    /// A quorum has agreed on a change.
+    /// Applies a committed membership change.
     fn change_holds(&mut self, now: SimTime, change: MemberChange, calendar: &mut Calendar) {
         if let MemberChange::Replace(member) = change
             && self.etcd.raft.is_up(member)
@@ -148,7 +148,7 @@ impl World {
                 }
             }
             MemberChange::Promote(member) if self.etcd.raft.is_up(member) => self.learner_votes(now, member, calendar),
-            MemberChange::Promote(_) => {} // it died meanwhile
+            MemberChange::Promote(_) => {} // it failed in the meantime
         }
     }
 
@@ -166,13 +166,13 @@ impl World {
         self.etcd_members().schedule_rebalance(now, member, calendar);
     }
 
-    /// The old member has left: an empty one is in its place, in another zone.
+    /// Starts an empty learner in another zone in place of the removed member.
     fn learner_takes_the_place(&mut self, now: SimTime, member: MemberId, zone: ZoneId, calendar: &mut Calendar) {
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         let (from, to) = (self.zone_name(self.etcd.zone_of(member)), self.zone_name(zone));
         let (voters, quorum) = self.etcd.raft.voters();
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
-        let noted = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdLeft, subject, || {
+        let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdLeft, subject, || {
             format!(
                 "etcd member in {from} is removed (quorum: {quorum} of {voters}), and its replacement in \
                  {to} joins as a learner"
@@ -182,25 +182,25 @@ impl World {
         self.etcd.volumes.heal(member, &self.model.parameters.etcd);
         self.etcd.database.copy_to(member);
         self.faults.release_member(member, |_| true);
-        self.etcd_ways_change(now, noted.or(cause), calendar);
+        self.etcd_ways_change(now, recorded.or(cause), calendar);
         self.member_starts(now, member, calendar);
     }
 }
 
 impl EtcdMembers<'_> {
-    /// The machine of a member has died: its Auto Scaling group will find out.
+    /// Schedules the Auto Scaling group's detection of a failed instance.
     pub(crate) fn schedule_failure_detection(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         self.etcd.replacements[member.index()] = None;
         if !self.model.parameters.control_plane.repair {
             return;
         }
-        let life = self.etcd.raft.life(member);
-        let draw = &mut self.key.draw(DETECTION, u64::from(member.0), u64::from(life));
+        let generation = self.etcd.raft.life(member);
+        let draw = &mut self.key.draw(DETECTION, u64::from(member.0), u64::from(generation));
         let found = now + self.model.parameters.etcd.detection.duration(draw);
-        calendar.schedule(found, Event::Member(member, life, MemberStep::FoundDead));
+        calendar.schedule(found, Event::Member(member, generation, MemberStep::FoundDead));
     }
 
-    /// The group will look whether a member that is away from its zone can go back.
+    /// Schedules the attempt to move a relocated member back to its original zone.
     pub(crate) fn schedule_rebalance(&self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         if self.etcd.zone_of(member) != home_zone(member) {
             let at = now + self.model.parameters.etcd.home_after;
@@ -213,15 +213,15 @@ impl EtcdMembers<'_> {
         calendar.schedule(again, Event::Member(member, self.etcd.raft.life(member), step));
     }
 
-    /// The group gives a dead machine up and launches another one.
+    /// Launches a replacement for a failed instance.
     pub(crate) fn launch_replacement(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let (old, life) = (self.etcd.zone_of(member), self.etcd.raft.life(member));
+        let (old, generation) = (self.etcd.zone_of(member), self.etcd.raft.life(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         let from = self.model.zone_name(old);
-        let key = |purpose| self.key.draw(purpose, u64::from(member.0), u64::from(life));
+        let key = |purpose| self.key.draw(purpose, u64::from(member.0), u64::from(generation));
         let etcd = &self.model.parameters.etcd;
         let mut ready = now + etcd.launch_time.duration(&mut key(LAUNCH));
-        let subject = u64::from(life) << 8 | u64::from(member.0);
+        let subject = u64::from(generation) << 8 | u64::from(member.0);
         if self.zones.has_power(old) {
             ready += etcd.volume_move.duration(&mut key(VOLUME));
             self.etcd.replacements[member.index()] = Some(MemberReplacement::InPlace);
@@ -245,10 +245,10 @@ impl EtcdMembers<'_> {
                 format!("EKS replaces the etcd member in {from} with a new, empty member in {to}")
             });
         }
-        calendar.schedule(ready, Event::Member(member, life, MemberStep::Launched));
+        calendar.schedule(ready, Event::Member(member, generation, MemberStep::Launched));
     }
 
-    /// A learner starts: it will vote once it has caught up.
+    /// Starts polling a new learner, to promote it once it has caught up.
     pub(crate) fn on_learner_started(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         self.etcd.replacements[member.index()] = Some(MemberReplacement::Learns);
         self.retry_later(now, member, MemberStep::Looked, calendar);

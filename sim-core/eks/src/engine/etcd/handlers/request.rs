@@ -1,13 +1,14 @@
-//! A request's way through etcd:
+//! The path of a request through etcd:
 //!
 //! ```text
 //! API server -> a member -> AtMember -> its leader -> AtLeader -> disks and quorum -> Committed -> API server
 //! ```
 //!
-//! A read ends with `Read` in place of `Committed`. A DELETE takes the way twice: it reads its object, then writes.
+//! A read ends with `Read` instead of `Committed`. A DELETE takes the path twice, first to read its object and then to
+//! write.
 //!
-//! What a leader has computed for an entry or a read holds unless something has been cut since: then, when it would have
-//! come true, consensus is asked. `etcd_failure.rs` has that, and what happens where something on the way is dead.
+//! The leader precomputes the completion time. If a failure has occurred by then, the Raft model decides instead.
+//! `failure.rs` handles that case, and members that are down or unreachable.
 
 use crate::api_op::{Outcome, Work};
 use crate::engine::api_server::requests::{Entry, Request, Requests};
@@ -28,7 +29,7 @@ const PACE: Purpose = Purpose::new("request/etcd-pace");
 pub(super) const ETCD_BACK: Purpose = Purpose::new("request/etcd-back");
 
 impl World {
-    /// A request goes on to etcd: a write once its webhooks let it pass.
+    /// Sends a request on to etcd. A write first passes the admission webhooks.
     pub(crate) fn goes_to_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         match self.requests.at(slot).asks {
             Work::Write => self.admit(now, slot, calendar),
@@ -36,7 +37,8 @@ impl World {
         }
     }
 
-    /// The API server asks a member of etcd; for a list it asks how far its cache must be, and waits for that if it is behind.
+    /// Calls an etcd member. A LIST from the watch cache gets the current revision and waits until the cache reaches
+    /// it.
     pub(crate) fn ask_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         request.next_try();
@@ -47,26 +49,26 @@ impl World {
             return self.leave_server(now, slot, Outcome::ServerError, calendar);
         };
         let parameters = &self.model.parameters;
-        let mut way = self.zones.delay(from.zone, self.etcd.zone_of(member), &mut draw);
+        let mut delay = self.zones.delay(from.zone, self.etcd.zone_of(member), &mut draw);
         if work == Work::List && parameters.api_server.lists_from_cache {
-            let pause = parameters.api_server.list_progress.duration(&mut draw);
+            let interval = parameters.api_server.list_progress.duration(&mut draw);
             let (resource, server) = (self.requests.at(slot).aim.resource(), self.requests.at(slot).server);
-            if let Some(asks) = self.etcd.revisions.asks(now, server, resource, pause) {
-                way += asks.saturating_since(now) + way * 2;
+            if let Some(requested) = self.etcd.revisions.asks(now, server, resource, interval) {
+                delay += requested.saturating_since(now) + delay * 2;
             }
-            let patience = now + parameters.api_server.list_freshness_wait;
-            calendar.schedule(patience, attempt_event(&self.requests, slot, RequestStep::EtcdFailed));
+            let deadline = now + parameters.api_server.list_freshness_wait;
+            calendar.schedule(deadline, attempt_event(&self.requests, slot, RequestStep::EtcdFailed));
         }
         let request = self.requests.at_mut(slot);
-        (request.member, request.at_member) = (member, now + way);
+        (request.member, request.at_member) = (member, now + delay);
         if self.api.servers[server].links[member.index()].state == LinkState::Ready {
-            calendar.schedule(now + way, attempt_event(&self.requests, slot, RequestStep::AtMember));
+            calendar.schedule(now + delay, attempt_event(&self.requests, slot, RequestStep::AtMember));
         } else {
             self.etcd_failures().stall(now, slot, calendar);
         }
     }
 
-    /// The member takes the request, sends it on to its leader, or keeps it until it knows one.
+    /// Handles a request at a member, which processes it, forwards it to the leader, or queues it until there is one.
     pub(crate) fn request_at_member(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let member = self.requests.at(slot).member;
         self.requests.at_mut(slot).member_life = self.etcd.raft.life(member);
@@ -90,18 +92,18 @@ impl World {
                 let handled = self.leaves_follower(now, slot);
                 let sent = self.etcd.raft.sends(member, handled);
                 if sent > now + request_timeout(&self.model.parameters.etcd) {
-                    let trouble = self.etcd.volumes.trouble(member);
-                    self.etcd_failures().start_request_timeout(now, slot, trouble, calendar);
+                    let failure = self.etcd.volumes.trouble(member);
+                    self.etcd_failures().start_request_timeout(now, slot, failure, calendar);
                 }
-                // Drawn, so that requests that waited together do not arrive together.
+                // A random delay keeps requests that waited together from arriving at the same instant.
                 let mut draw = attempt_draw(self.key, self.requests.at(slot), FORWARD);
-                let way = self.zones.delay(self.etcd.zone_of(member), self.etcd.zone_of(leader), &mut draw);
-                calendar.schedule(sent + way, attempt_event(&self.requests, slot, RequestStep::AtLeader));
+                let delay = self.zones.delay(self.etcd.zone_of(member), self.etcd.zone_of(leader), &mut draw);
+                calendar.schedule(sent + delay, attempt_event(&self.requests, slot, RequestStep::AtLeader));
             }
         }
     }
 
-    /// How fast a request gets on at the members. Drawn anew where it is asked for: the same try has the same pace.
+    /// Returns the processing speed of a request. The draw is keyed by the attempt, so repeated calls agree.
     pub(crate) fn etcd_pace(&self, slot: u32) -> Pace {
         let etcd = &self.model.parameters.etcd;
         let rate = if self.requests.at(slot).asks == Work::Write { etcd.write_mb_per_s } else { etcd.read_mb_per_s };
@@ -110,7 +112,7 @@ impl World {
         self.etcd.machines.pace(&mut attempt_draw(self.key, self.requests.at(slot), PACE), copying)
     }
 
-    /// When a follower, done with a request, sends it on: a write by itself, reads together.
+    /// Returns the time at which a follower forwards a request. Writes are forwarded singly and reads in batches.
     fn leaves_follower(&mut self, now: SimTime, slot: u32) -> SimTime {
         let request = self.requests.at(slot);
         let (member, leader) = (request.member, request.leader);
@@ -118,12 +120,12 @@ impl World {
         if request.asks == Work::Write {
             return self.etcd.machines.handle(member, now, pace.without_copies());
         }
-        let ground = Surroundings { overhead: pace.overhead, ..surroundings!(self, (0, 0)) };
-        let confirm = |asked| self.etcd.raft.confirm(asked, leader, &ground);
-        self.etcd.machines.ask(member, leader, (now, pace), |a, b| ground.delay(a, b), confirm)
+        let environment = Surroundings { overhead: pace.overhead, ..surroundings!(self, (0, 0)) };
+        let confirm = |asked| self.etcd.raft.confirm(asked, leader, &environment);
+        self.etcd.machines.ask(member, leader, (now, pace), |a, b| environment.delay(a, b), confirm)
     }
 
-    /// What a member has sent to its leader arrives there, whether that one still leads or not.
+    /// Handles a forwarded request at its target, which may no longer be the leader.
     pub(crate) fn request_at_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader, work) = (request.member, request.leader, request.asks);
@@ -133,20 +135,20 @@ impl World {
         match self.etcd.raft.view(leader) {
             View::Down | View::Leaderless => self.etcd_failures().on_forward_lost(now, slot, calendar),
             View::Follows(other) => {
-                let way = self.zones.delay(
+                let delay = self.zones.delay(
                     self.etcd.zone_of(leader),
                     self.etcd.zone_of(other),
                     &mut attempt_draw(self.key, self.requests.at(slot), FORWARD),
                 );
                 self.requests.at_mut(slot).leader = other;
-                calendar.schedule(now + way, attempt_event(&self.requests, slot, RequestStep::AtLeader));
+                calendar.schedule(now + delay, attempt_event(&self.requests, slot, RequestStep::AtLeader));
             }
             View::Leads if work == Work::Write => self.propose(now, slot, calendar),
             View::Leads => self.confirm(now, slot, calendar),
         }
     }
 
-    /// The leader takes a write into its log: its way over disks, quorum and stores.
+    /// Proposes a write and computes when it is committed and applied.
     fn propose(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader, write) = (request.member, request.leader, (request.entity, request.ordinal));
@@ -154,17 +156,17 @@ impl World {
         let pace = self.etcd_pace(slot);
         let object = ObjectTimes::of(self.requests.at(slot).body_bytes, &self.model.parameters.etcd);
         let arrives = if member == leader { object.network } else { object.network * 2 };
-        let ways = surroundings!(self, write);
-        // The object goes to the followers only, but of a round trip only the sum counts.
+        let base = surroundings!(self, write);
+        // The object travels only to the followers, but only the round-trip total matters, so each direction gets half.
         let overhead = pace.overhead + object.network / 2;
-        let ground = Surroundings { bytes: object.disk, overhead, turn: pace.of(ways.turn), ..ways };
+        let environment = Surroundings { bytes: object.disk, overhead, turn: pace.of(base.turn), ..base };
         let (etcd, mut entry) = (&mut self.etcd.raft, None);
         let done = self.etcd.machines.write(
             member,
             leader,
             (now, pace),
-            |a, b| ground.delay(a, b),
-            |ready| entry.insert(etcd.replicate(now, ready + arrives, leader, &ground)).commit,
+            |a, b| environment.delay(a, b),
+            |ready| entry.insert(etcd.replicate(now, ready + arrives, leader, &environment)).commit,
         );
         let entry = entry.expect("a leader takes every write");
         if let Some(at) = entry.hangs {
@@ -183,21 +185,22 @@ impl World {
         match self.etcd.raft.learns(member, now, entry.index, back) {
             Some(at) => self.answer_reaches_server(slot, at.max(done.answered), calendar),
             None => {
-                self.requests.at_mut(slot).breaks = breaks.wrapping_sub(1); // committed, but not answered yet
+                // the member cannot respond yet, so force a check at commit time
+                self.requests.at_mut(slot).breaks = breaks.wrapping_sub(1);
                 calendar.schedule(done.decided, attempt_event(&self.requests, slot, RequestStep::Committed));
             }
         }
     }
 
-    /// The leader finds out from a quorum that it leads, for a read, or the question of its follower.
+    /// Confirms leadership with a quorum for a linearizable read (ReadIndex).
     fn confirm(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let (member, leader) = (request.member, request.leader);
         let pace = self.etcd_pace(slot);
-        let ground = Surroundings { overhead: pace.overhead, ..surroundings!(self, (0, 0)) };
-        let confirm = |asked| self.etcd.raft.confirm(asked, leader, &ground);
-        let done = self.etcd.machines.read(member, leader, (now, pace), |a, b| ground.delay(a, b), confirm);
-        let (index, back) = (self.etcd.raft.read_index(leader, now), ground.delay(leader, member));
+        let environment = Surroundings { overhead: pace.overhead, ..surroundings!(self, (0, 0)) };
+        let confirm = |asked| self.etcd.raft.confirm(asked, leader, &environment);
+        let done = self.etcd.machines.read(member, leader, (now, pace), |a, b| environment.delay(a, b), confirm);
+        let (index, back) = (self.etcd.raft.read_index(leader, now), environment.delay(leader, member));
         let seen = if member == leader { Some(now) } else { self.etcd.raft.learns(member, now, index, back) };
         let (Some(done), Some(seen)) = (done, seen) else {
             return self.etcd_failures().retry_read_index(now, slot, calendar);
@@ -208,54 +211,55 @@ impl World {
         self.answer_reaches_server(slot, seen.max(done.answered), calendar);
     }
 
-    /// The member answers at a time. The way is drawn, so that entries of one batch do not reach the server at one instant.
-    pub(crate) fn answer_reaches_server(&mut self, slot: u32, answered: SimTime, calendar: &mut Calendar) {
+    /// Schedules the arrival of a member's response. A random delay keeps one batch from arriving at the same instant.
+    pub(crate) fn answer_reaches_server(&mut self, slot: u32, responded: SimTime, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let server = self.api.servers[request.server.index()].zone;
-        let way = self.zones.delay(
+        let delay = self.zones.delay(
             self.etcd.zone_of(request.member),
             server,
             &mut attempt_draw(self.key, self.requests.at(slot), ETCD_BACK),
         );
-        if answered > request.at_member + request_timeout(&self.model.parameters.etcd) {
-            let trouble = self.etcd.volumes.trouble(request.leader);
-            self.etcd_failures().start_request_timeout(calendar.now(), slot, trouble, calendar);
+        if responded > request.at_member + request_timeout(&self.model.parameters.etcd) {
+            let failure = self.etcd.volumes.trouble(request.leader);
+            self.etcd_failures().start_request_timeout(calendar.now(), slot, failure, calendar);
         }
         let step = if self.requests.at(slot).asks == Work::Write { RequestStep::Committed } else { RequestStep::Read };
-        calendar.schedule(answered + way, attempt_event(&self.requests, slot, step));
+        calendar.schedule(responded + delay, attempt_event(&self.requests, slot, step));
     }
 
-    /// etcd's answer to a read is due.
+    /// Handles the arrival time of etcd's response to a read.
     pub(crate) fn request_read(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         self.etcd_has_answered(now, slot, self.etcd.is_precomputed_valid(self.requests.at(slot)), calendar);
     }
 
-    /// etcd's answer to a write is due. The write takes effect even where its API server has died or given it up.
-    pub(crate) fn request_committed(&mut self, now: SimTime, slot: u32, of: u8, calendar: &mut Calendar) {
-        let as_computed = self.etcd.is_precomputed_valid(self.requests.at(slot));
+    /// Handles the arrival time of etcd's response to a write. The write takes effect even if its API server has failed
+    /// or timed out.
+    pub(crate) fn request_committed(&mut self, now: SimTime, slot: u32, attempt: u8, calendar: &mut Calendar) {
+        let is_precomputed = self.etcd.is_precomputed_valid(self.requests.at(slot));
         if self.requests.at(slot).entry == Entry::Proposed {
-            if !as_computed && self.etcd.entry_fate(now, self.requests.at(slot)) != Fate::Committed {
+            if !is_precomputed && self.etcd.entry_fate(now, self.requests.at(slot)) != Fate::Committed {
                 return self.commit_fails_to_come(now, slot, calendar);
             }
-            self.write_takes_effect(now, slot, as_computed, calendar);
+            self.write_takes_effect(now, slot, is_precomputed, calendar);
         }
         let request = self.requests.at(slot);
         if !self.server_lives_on(slot) {
             self.drop_from_server(slot);
-        } else if request.is_in_hand() && request.etcd_try == of {
-            self.etcd_has_answered(now, slot, as_computed, calendar);
+        } else if request.is_in_hand() && request.etcd_try == attempt {
+            self.etcd_has_answered(now, slot, is_precomputed, calendar);
         } else {
             self.requests.free_if_over(slot);
         }
     }
 
-    /// The entry of a write is committed: what it changes, changes.
-    fn write_takes_effect(&mut self, now: SimTime, slot: u32, as_computed: bool, calendar: &mut Calendar) {
+    /// Applies the effects of a committed write.
+    fn write_takes_effect(&mut self, now: SimTime, slot: u32, is_precomputed: bool, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         request.entry = Entry::Committed;
-        let Request { aim: op, begun, cause, term, trouble, .. } = *request;
-        if !as_computed && self.etcd.raft.leader().is_some_and(|by| self.etcd.raft.term(by) > term) {
-            self.metrics.timeline.record(now, Weight::Step, trouble, EventKind::EtcdWriteSurvives, (), || {
+        let Request { aim: op, begun, cause, term, trouble: failure, .. } = *request;
+        if !is_precomputed && self.etcd.raft.leader().is_some_and(|by| self.etcd.raft.term(by) > term) {
+            self.metrics.timeline.record(now, Weight::Step, failure, EventKind::EtcdWriteSurvives, (), || {
                 "the new etcd leader commits a write from the previous leader's log".to_owned()
             });
         }
@@ -263,12 +267,13 @@ impl World {
         self.committed(now, op, begun, cause, calendar);
     }
 
-    /// The API server still waits for the answer that is due. The member gives it if it knows by now what it takes.
-    fn etcd_has_answered(&mut self, now: SimTime, slot: u32, as_computed: bool, calendar: &mut Calendar) {
+    /// Completes a call that the API server still waits for, if the member is able to respond.
+    fn etcd_has_answered(&mut self, now: SimTime, slot: u32, is_precomputed: bool, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if self.etcd.raft.life(request.member) != request.member_life {
-            self.etcd_failures().fail_with_connection(now, slot, calendar); // it leads to the dead member
-        } else if as_computed || self.etcd.can_respond(now, request, &self.zones) {
+            // the member has failed since it got the request
+            self.etcd_failures().fail_with_connection(now, slot, calendar);
+        } else if is_precomputed || self.etcd.can_respond(now, request, &self.zones) {
             self.done_in_etcd(now, slot, calendar);
         } else if request.asks == Work::Write {
             self.ask_consensus(now, slot, calendar);
@@ -277,16 +282,16 @@ impl World {
         }
     }
 
-    /// The request is done; one that has read the object that it deletes goes on.
+    /// Finishes a request in etcd. A DELETE that has read its object continues with the write.
     fn done_in_etcd(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         self.metrics.inner.etcd_answers(now, request.at_member, request.asks == Work::Write);
-        let wants = request.aim.work();
-        if request.asks == wants {
+        let work = request.aim.work();
+        if request.asks == work {
             return self.leave_server(now, slot, Outcome::Succeeded, calendar);
         }
         self.sample_first_read(now, slot);
-        self.requests.at_mut(slot).asks = wants;
+        self.requests.at_mut(slot).asks = work;
         self.goes_to_etcd(now, slot, calendar);
     }
 }

@@ -1,11 +1,10 @@
-//! What becomes of etcd's disks and of its database:
+//! Compaction, the NOSPACE alarm and its repair:
 //!
 //! ```text
-//! a disk turns slow or stalls -> every fsync on it takes longer -> it is well again
-//! every 5 min: an API server compacts      every 30 s: the size is looked at
-//! a put finds no room -> the alarm: puts are refused, and with them lease renewals, leader leases, graceful deletes
-//!    -> somebody at the provider -> superfluous objects deleted -> compaction -> every member defragmented, the leader last
-//!    -> the alarm is taken back
+//! every 5 min: an API server compacts      every 30 s: the database size is sampled
+//! a put exceeds the quota -> alarm: puts fail, including lease renewals, leader election and graceful deletes
+//!    -> EKS deletes the excess objects -> compaction -> each member is defragmented, the leader last
+//!    -> the alarm is disarmed
 //! ```
 
 use super::failure::EtcdFailures;
@@ -60,7 +59,7 @@ impl World {
         }
     }
 
-    /// Handles a step of the database.
+    /// Handles a database event.
     #[cold]
     pub(crate) fn etcd_storage(&mut self, now: SimTime, step: StorageStep, calendar: &mut Calendar) {
         match step {
@@ -83,7 +82,7 @@ impl World {
         }
     }
 
-    /// The client of a step begins to fill the database.
+    /// Starts the runaway client of a scenario step, which fills the database.
     pub(crate) fn runaway_begins(&mut self, now: SimTime, step: u32, cause: Cause, calendar: &mut Calendar) {
         let Some(number) = self.etcd.runaways.iter().position(|runaway| runaway.step == step) else { return };
         self.etcd.fill_cause = cause;
@@ -91,35 +90,35 @@ impl World {
         self.runaway_creates(now, number as u32, 0, calendar);
     }
 
-    /// A runaway client creates its next object, and goes on whatever the answer.
+    /// Creates a runaway client's next object. The client continues whatever the response is.
     fn runaway_creates(&mut self, now: SimTime, number: u32, object: u32, calendar: &mut Calendar) {
         let runaway = self.etcd.runaways[number as usize];
         let fault = self.faults.active().find(|fault| fault.step == runaway.step && runaway.active);
         let Some(Effect::CreateObjects { per_second }) = fault.map(|fault| &fault.effect) else { return };
         let mut draw = self.key.draw(FILL, u64::from(number), u64::from(object));
-        // Between none and twice the mean, so that no two clients keep step.
-        let pause = SimDuration::from_secs_f64(2.0 * draw.uniform() / f64::from(*per_second));
-        calendar.schedule(now + pause, Event::EtcdStorage(StorageStep::Creates(number, object + 1)));
+        // Uniform between zero and twice the mean, so that clients do not run in lockstep.
+        let interval = SimDuration::from_secs_f64(2.0 * draw.uniform() / f64::from(*per_second));
+        calendar.schedule(now + interval, Event::EtcdStorage(StorageStep::Creates(number, object + 1)));
         self.call(now, Caller::External(runaway.client), ApiOp::Apply(object), self.etcd.fill_cause, calendar);
     }
 }
 
 impl EtcdStorage<'_> {
-    /// The database as it stands when the run begins; its clocks begin.
+    /// Sizes the database at the start of the run and starts its periodic tasks.
     pub(crate) fn start(&mut self, calendar: &mut Calendar) {
         let etcd = &self.model.parameters.etcd;
         let members = self.etcd.raft.ids().count() as u8;
         let quota_gb = if self.etcd.has_journal() { etcd.journal_quota_gb } else { etcd.quota_gb };
         self.etcd.database = Database::new(members, self.live_bytes(), (quota_gb * GIGABYTE) as u64);
         self.etcd.database_gauge.set(SimTime::ZERO, self.etcd.database.used() as f64 / GIGABYTE);
-        // Somewhere in their rounds.
+        // Each task starts at a random phase.
         let phase = |clock, interval: SimDuration| interval.scaled(self.key.draw(PHASE, clock, 0).uniform());
         let (compacts, polled) = (phase(0, etcd.compaction_interval), phase(1, etcd.database_poll));
         calendar.schedule(SimTime::ZERO + compacts, Event::EtcdStorage(StorageStep::Compacts));
         calendar.schedule(SimTime::ZERO + polled, Event::EtcdStorage(StorageStep::Polled));
     }
 
-    /// Bytes of all objects that exist, each with what etcd keeps besides.
+    /// Returns the size in bytes of all live objects, including etcd's overhead per revision.
     pub(crate) fn live_bytes(&self) -> u64 {
         let bytes = &self.model.parameters.object_bytes;
         let nodes = self.cluster.node_objects();
@@ -133,7 +132,7 @@ impl EtcdStorage<'_> {
         bytes.other + all.map(|(count, size)| count * (size + bytes.revision)).sum::<u64>()
     }
 
-    /// An API server compacts. It first writes a key of its own, so that with the alarm on it does not get so far.
+    /// Runs the API server's periodic compaction. The compactor first writes its own key, so it fails during an alarm.
     pub(crate) fn compact(&mut self, now: SimTime, calendar: &mut Calendar) {
         let etcd = &self.model.parameters.etcd;
         calendar.schedule(now + etcd.compaction_interval, Event::EtcdStorage(StorageStep::Compacts));
@@ -143,7 +142,7 @@ impl EtcdStorage<'_> {
         }
     }
 
-    /// Somebody at the provider begins: first the superfluous objects are deleted, without grace.
+    /// Starts the repair by EKS, which first force-deletes the excess objects.
     pub(crate) fn start_repair(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.etcd.repairing.is_some() {
             return;
@@ -151,15 +150,15 @@ impl EtcdStorage<'_> {
         let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
         let objects: u64 = self.etcd.runaways.iter().map(|runaway| runaway.objects).sum();
         let number = u64::from(self.etcd.database.alarms());
-        let noted = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdRepair, number, || {
+        let recorded = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdRepair, number, || {
             format!("EKS starts to free space in etcd by force-deleting {}", counted(objects as usize, "object"))
         });
-        self.etcd.repairing = Some((noted, Vec::new()));
+        self.etcd.repairing = Some((recorded, Vec::new()));
         let took = objects as f64 / self.model.parameters.etcd.repair_delete_rate;
         calendar.schedule(now + SimDuration::from_secs_f64(took), Event::EtcdStorage(StorageStep::Deleted));
     }
 
-    /// The superfluous objects are deleted: compaction follows, then defragmentation, one member after another.
+    /// Compacts the database after the deletion, and starts to defragment one member at a time.
     pub(crate) fn on_objects_deleted(&mut self, now: SimTime, calendar: &mut Calendar) {
         for runaway in &mut self.etcd.runaways {
             self.etcd.database.write(runaway.objects * self.model.parameters.object_bytes.revision);
@@ -168,7 +167,7 @@ impl EtcdStorage<'_> {
         self.etcd.database.compact_all(self.live_bytes());
         let leader = self.etcd.raft.leader();
         let mut members: Vec<MemberId> = self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member)).collect();
-        members.sort_by_key(|member| (Some(*member) != leader, *member)); // taken from the end: the leader last
+        members.sort_by_key(|member| (Some(*member) != leader, *member)); // popped from the end
         let used = self.etcd.database.used() as f64 / GIGABYTE;
         let Some((cause, queue)) = &mut self.etcd.repairing else { return };
         *queue = members;
@@ -198,21 +197,20 @@ impl EtcdStorage<'_> {
         self.etcd.database_gauge.set(now, size);
         let Some((since, _)) = self.etcd.database.alarm() else { return };
         self.etcd.database.disarm(now);
-        let lasted = show_elapsed(now.saturating_since(since));
+        let duration = show_elapsed(now.saturating_since(since));
         self.timeline.record(
             now,
             Weight::Turn,
             cause,
             EventKind::EtcdDisarmed,
             u64::from(self.etcd.database.alarms()),
-            || format!("the etcd NOSPACE alarm is disarmed after {lasted} at {size:.2} GB, and writes resume"),
+            || format!("the etcd NOSPACE alarm is disarmed after {duration} at {size:.2} GB, and writes resume"),
         );
     }
 }
 
 impl EtcdFailures<'_> {
-    /// Whether a member refuses a request's put for its size: `etcdserver: request is too large`, which the API server
-    /// answers with 500.
+    /// Records that a put exceeds the request size limit.
     pub(crate) fn record_too_large(&mut self, now: SimTime, slot: u32) {
         let bytes = self.requests.at(slot).body_bytes;
         let runaway = self.etcd.runaway_of(self.requests.at(slot).caller);
@@ -223,7 +221,7 @@ impl EtcdFailures<'_> {
         });
     }
 
-    /// Whether a member refuses a request's put because there is no room; the first one raises the alarm.
+    /// Records that a put exceeds the quota, raising the alarm on the first. Returns the alarm's timeline event.
     pub(crate) fn on_no_space(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> Cause {
         let member = self.requests.at(slot).member;
         if self.etcd.database.raise(now) {
@@ -240,16 +238,16 @@ impl EtcdFailures<'_> {
         let size = self.etcd.database.file(member) as f64 / GIGABYTE;
         let alarm = self.etcd.database.alarms();
         let cause = self.etcd.fill_cause;
-        let noted = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdAlarm, u64::from(alarm), || {
+        let recorded = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdAlarm, u64::from(alarm), || {
             format!("etcd raises the NOSPACE alarm at {size:.2} GB and rejects all writes except deletes")
         });
-        self.etcd.database.blame(noted);
+        self.etcd.database.blame(recorded);
         let delay =
             self.model.parameters.etcd.repair_delay.duration(&mut self.key.draw(REPAIR_DELAY, 0, u64::from(alarm)));
         calendar.schedule(now + delay, Event::EtcdStorage(StorageStep::RepairBegins(alarm)));
     }
 
-    /// The member answers at once that it does not take a put.
+    /// Responds to a put with an error, without proposing it.
     #[cold]
     pub(crate) fn reject_put(
         &mut self,

@@ -1,26 +1,26 @@
-//! A log as runs of entries of one term: what consensus needs to know of it.
+//! A Raft log without payloads, stored as runs of entries with the same term.
 
-/// The number of a leader's time in office.
+/// A Raft term.
 pub type Term = u32;
 
-/// The place of an entry in the log; the first one is 1.
+/// The index of a log entry, starting at 1.
 pub type Index = u64;
 
-/// Entries of one term, in a row.
+/// Consecutive entries of one term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Run {
     term: Term,
     last: Index,
 }
 
-/// A log. Two logs that have an entry of one term at one index are equal up to there: raft sees to it.
+/// A Raft log. Two logs with the same term at an index are equal up to that index (the Log Matching property).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Log {
     runs: Vec<Run>,
 }
 
 impl Log {
-    /// A log of `last` entries of one term.
+    /// Creates a log of `last` entries of one term.
     pub fn of(term: Term, last: Index) -> Self {
         let mut log = Log::default();
         if last > 0 {
@@ -29,22 +29,22 @@ impl Log {
         log
     }
 
-    /// The index of its last entry; 0 if there is none.
+    /// Returns the index of the last entry, or 0 if the log is empty.
     pub fn last(&self) -> Index {
         self.runs.last().map_or(0, |run| run.last)
     }
 
-    /// The term of its last entry; 0 if there is none.
+    /// Returns the term of the last entry, or 0 if the log is empty.
     pub fn last_term(&self) -> Term {
         self.runs.last().map_or(0, |run| run.term)
     }
 
-    /// The term of an entry: `None` beyond the end, 0 before the first one.
+    /// Returns the term of an entry: 0 for index 0, and `None` beyond the end.
     pub fn term_at(&self, index: Index) -> Option<Term> {
         if index == 0 {
             return Some(0);
         }
-        // The entries that are asked for are nearly always young.
+        // Search backwards, because most lookups are for recent entries.
         let mut found = None;
         for run in self.runs.iter().rev() {
             if run.last < index {
@@ -55,7 +55,7 @@ impl Log {
         found
     }
 
-    /// Appends an entry: its index.
+    /// Appends an entry and returns its index.
     pub fn append(&mut self, term: Term) -> Index {
         let index = self.last() + 1;
         self.put(term, index);
@@ -74,7 +74,7 @@ impl Log {
         }
     }
 
-    /// Forgets what comes after `last`.
+    /// Removes the entries after `last`.
     pub fn truncate(&mut self, last: Index) {
         while let Some(run) = self.runs.last().copied() {
             if run.last <= last {
@@ -88,7 +88,7 @@ impl Log {
         }
     }
 
-    /// The last index up to which two logs are equal.
+    /// Returns the last index up to which two logs are equal.
     pub fn agrees_up_to(&self, other: &Log) -> Index {
         let mut index = self.last().min(other.last());
         while let (Some(ours), Some(theirs)) = (self.term_at(index), other.term_at(index)) {
@@ -101,13 +101,13 @@ impl Log {
         0
     }
 
-    /// The last index of the term before the one at `index`.
+    /// Returns the last index of the term before the one at `index`.
     fn before_term_at(&self, index: Index) -> Index {
         let run = self.runs.partition_point(|run| run.last < index);
         if run == 0 { 0 } else { self.runs[run - 1].last }
     }
 
-    /// Takes another log's entries up to `upto`: where one differs from its own, its own ones from there on are gone.
+    /// Copies another log's entries up to `upto`, truncating this log at the first conflict.
     pub fn adopt(&mut self, other: &Log, upto: Index) {
         let equal = self.agrees_up_to(other);
         if equal >= upto {
@@ -124,7 +124,7 @@ impl Log {
         }
     }
 
-    /// Whether this log has at least what the other one has, as voters judge it.
+    /// Returns whether a candidate's log that ends at `last_term` and `last` is at least as up to date as this one.
     pub fn is_up_to_date_with(&self, last_term: Term, last: Index) -> bool {
         (last_term, last) >= (self.last_term(), self.last())
     }
@@ -147,16 +147,16 @@ mod tests {
     }
 
     #[test]
-    fn a_log_is_told_in_runs() {
+    fn log_is_stored_as_runs() {
         let log = log(&[1, 1, 2, 2, 4]);
         assert_eq!((log.runs.len(), log.last(), log.last_term()), (3, 5, 4));
         assert_eq!(terms(&log), [1, 1, 2, 2, 4]);
         assert_eq!((log.term_at(0), log.term_at(6)), (Some(0), None));
     }
 
-    /// Figure 7 of the raft paper: whatever a follower has, it comes to have the leader's log.
+    /// Figure 7 of the Raft paper: every follower log converges to the leader's.
     #[test]
-    fn a_follower_gives_up_what_differs_and_takes_what_is_missing() {
+    fn follower_replaces_conflicting_entries_and_appends_missing_ones() {
         let leader = log(&[1, 1, 1, 4, 4, 5, 5, 6, 6, 6]);
         let followers: [(&[Term], Index); 6] = [
             (&[1, 1, 1, 4, 4, 5, 5, 6, 6], 9),
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_after_is_forgotten() {
+    fn truncate_removes_later_entries() {
         for last in 0..=5 {
             let mut cut = log(&[1, 1, 2, 2, 4]);
             cut.truncate(last);

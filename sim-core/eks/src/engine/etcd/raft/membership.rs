@@ -1,7 +1,8 @@
-//! Changes of membership: a dead member leaves, an empty one takes its place as a learner, and votes once it has caught up.
+//! Membership changes: a failed member is removed, and an empty one joins as a learner and is promoted once it has
+//! caught up.
 //!
-//! A change is an entry of the log like any other; the next one waits until it is decided. Here it holds for all members
-//! from the moment when it is committed; in etcd each member turns to it when it applies the entry, some milliseconds later.
+//! A change is an ordinary log entry, and only one can be pending. Here it takes effect on all members when it commits.
+//! In etcd each member adopts it when it applies the entry, a few milliseconds later.
 
 use super::log::{Index, Log, Term};
 use super::{Fate, Ground, Progress, Proposed, Raft, Role, Turn};
@@ -9,12 +10,12 @@ use crate::ids::MemberId;
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
 
-/// A change of who belongs to the cluster.
+/// A change of cluster membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MemberChange {
-    /// A dead member leaves for good; an empty one may start in its place, and does not vote.
+    /// Removes a member. An empty learner may start in its place.
     Replace(MemberId),
-    /// A learner votes from now on.
+    /// Promotes a learner to a voter.
     Promote(MemberId),
 }
 
@@ -27,46 +28,46 @@ pub(super) struct UnderWay {
 }
 
 impl Raft {
-    /// How many members decide.
+    /// Returns the quorum size.
     pub fn quorum(&self) -> usize {
         if self.rules.majority { self.voters.count_ones() as usize / 2 + 1 } else { 1 }
     }
 
-    /// Whether a member's vote counts.
     pub fn is_voter(&self, member: MemberId) -> bool {
         self.voters & (1 << member.0) != 0
     }
 
-    /// How many members vote.
+    /// Returns the number of voters.
     pub fn voters(&self) -> usize {
         self.voters.count_ones() as usize
     }
 
-    /// A leader takes a change into its log. `None` while another one is not decided.
+    /// Proposes a membership change. Returns `None` while another is pending.
     pub fn propose_change<G: Ground>(
         &mut self,
         now: SimTime,
         leader: MemberId,
         change: MemberChange,
-        ground: &G,
+        environment: &G,
     ) -> Option<Proposed> {
         if self.under_way.is_some() {
             return None;
         }
-        let proposed = self.propose(now, now, leader, ground);
+        let proposed = self.propose(now, now, leader, environment);
         self.under_way = Some(UnderWay { change, term: proposed.term, index: proposed.index });
         Some(proposed)
     }
 
-    /// The change that is under way, and what becomes of it as is to be seen at `now`.
+    /// Returns the pending change and the status of its entry.
     pub fn change_under_way(&mut self, now: SimTime) -> Option<(MemberChange, Fate)> {
         let UnderWay { change, term, index } = self.under_way?;
         Some((change, self.fate(now, term, index)))
     }
 
-    /// A change that is decided takes effect, or is forgotten. Returns it if it took effect.
-    pub fn settle_change<G: Ground>(&mut self, turn: &mut Turn<'_, G>) -> Option<MemberChange> {
-        let (change, fate) = self.change_under_way(turn.now)?;
+    /// Applies the pending change if it is committed, or discards it if it is lost. Returns the change if it was
+    /// applied.
+    pub fn settle_change<G: Ground>(&mut self, context: &mut Turn<'_, G>) -> Option<MemberChange> {
+        let (change, fate) = self.change_under_way(context.now)?;
         match fate {
             Fate::Committed => {}
             Fate::Lost => {
@@ -84,7 +85,7 @@ impl Raft {
         match change {
             MemberChange::Replace(_) => {
                 if self.is_up(member) {
-                    self.die(turn, member); // it learns that it does not belong any more, and stops
+                    self.die(context, member); // a removed member shuts down
                 }
                 self.wipe(member);
             }
@@ -93,14 +94,13 @@ impl Raft {
         self.breaks += 1;
         self.news += 1;
         for leader in self.ids() {
-            self.commit_anew(turn, leader);
-            self.doubts(turn, leader);
+            self.commit_anew(context, leader);
+            self.doubts(context, leader);
         }
         Some(change)
     }
 
-    /// A dead member is forgotten: who starts in its place has nothing, no leader knows anything of it, and what the old
-    /// one had sent reaches nobody.
+    /// Erases a removed member's state, the leaders' progress for it, and its in-flight messages.
     pub(super) fn wipe(&mut self, member: MemberId) {
         self.voters &= !(1 << member.0);
         for other in self.ids().filter(|id| *id != member) {
@@ -117,18 +117,18 @@ impl Raft {
         (state.hears, state.heard_before) = (None, None);
     }
 
-    /// Whether a learner has so much of its leader's log on disk that it may vote; `share` is how much that must be.
-    pub fn has_caught_up(&self, now: SimTime, learner: MemberId, share: f64) -> bool {
+    /// Returns whether a learner has persisted at least the fraction `fraction` of the leader's log.
+    pub fn has_caught_up(&self, now: SimTime, learner: MemberId, fraction: f64) -> bool {
         let leads = |leader: &MemberId| self.hears(learner, *leader);
         let Some(leader) = self.ids().find(leads) else { return false };
-        let lead = self.at(leader).lead.as_deref().expect("who is heard leads");
+        let lead = self.at(leader).lead.as_deref().expect("the contact is a leader");
         let last = self.at(leader).log.last();
-        lead.progress[learner.index()].acknowledged_by(now) as f64 >= last as f64 * share
+        lead.progress[learner.index()].acknowledged_by(now) as f64 >= last as f64 * fraction
     }
 }
 
 impl Progress {
-    /// Of a follower of which nothing is known.
+    /// Returns the progress of a follower that the leader knows nothing about.
     pub(super) fn unknown() -> Self {
         Progress {
             state: super::Contact::None,
@@ -140,7 +140,7 @@ impl Progress {
         }
     }
 
-    /// Up to where the leader knows by `now` that the follower has the log on disk.
+    /// Returns the highest index that the follower has acknowledged by `now`.
     fn acknowledged_by(&self, now: SimTime) -> Index {
         let acked = self.flights.iter().take_while(|flight| flight.acked <= now);
         acked.last().map_or(self.matched, |flight| flight.index)

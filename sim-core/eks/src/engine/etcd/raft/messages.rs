@@ -1,36 +1,36 @@
-//! The messages on their way between members, and what a member has set itself to do.
+//! In-flight messages between members, and the timers that a member sets for itself.
 
 use super::log::{Index, Log, Term};
 use super::{Effect, Ground, Raft, Turn};
 use crate::ids::MemberId;
 use sim_kernel::SimTime;
 
-/// What a message says.
+/// The payload of a message.
 #[derive(Clone, Debug)]
 pub(super) enum Content {
-    /// Entries after `previous`, and how far the leader knows the log to be committed.
+    /// The entries after `previous`, with the leader's commit index (`MsgApp`).
     Append { term: Term, previous: Index, entries: Log, commit: Index },
-    /// A follower has its leader's log up to here, on disk.
+    /// The follower has persisted the leader's log up to `matched`.
     Appended { term: Term, matched: Index },
-    /// A follower lacks the entry before those that came.
+    /// The follower rejects an append because it lacks the preceding entry.
     Missing { term: Term },
-    /// A member asks for a vote, or if it would get one.
+    /// A vote or pre-vote request.
     AskVote { term: Term, last_term: Term, last: Index, pre: bool },
-    /// The answer.
+    /// A response to a vote or pre-vote request.
     Vote { term: Term, granted: bool, pre: bool },
-    /// The receiver's term is older than this one.
+    /// The sender has a higher term than the receiver.
     NewerTerm { term: Term },
-    /// A heartbeat, where they are explicit.
+    /// An explicit heartbeat.
     Heartbeat { term: Term },
-    /// The answer to it.
+    /// A response to an explicit heartbeat.
     HeartbeatHeard { term: Term },
-    /// To itself: the next tick has come, with which a leader turns to a follower that hears nothing.
+    /// Timer: the leader's next tick, at which it probes a follower.
     TurnTo { follower: MemberId, term: Term },
-    /// To itself: its term and its own vote are on disk.
+    /// Timer: the candidate's term and vote are durable.
     VoteSaved { term: Term },
-    /// Nothing any more: a leader has begun anew with a follower.
+    /// An obsolete message, ignored because the leader has restarted replication.
     Superseded,
-    /// To itself: what had to be on disk first is there, and this goes out.
+    /// Timer: an fsync has completed, so the enclosed message can be sent.
     Send { to: MemberId, content: Box<Content> },
 }
 
@@ -43,7 +43,7 @@ struct Message {
     content: Content,
 }
 
-/// The messages on their way; places are used again.
+/// The in-flight messages, in reusable slots.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Messages {
     places: Vec<Option<Message>>,
@@ -53,9 +53,9 @@ pub(super) struct Messages {
 impl Messages {
     fn add(&mut self, message: Message) -> u32 {
         match self.free.pop() {
-            Some(place) => {
-                self.places[place as usize] = Some(message);
-                place
+            Some(slot) => {
+                self.places[slot as usize] = Some(message);
+                slot
             }
             None => {
                 self.places.push(Some(message));
@@ -64,8 +64,8 @@ impl Messages {
         }
     }
 
-    /// A leader begins anew with a follower, over the same connection: of its earlier appends and their answers nothing may come
-    /// after that, for what it sends from now on is computed.
+    /// Discards the in-flight appends and responses between a leader and a follower. The leader is restarting
+    /// replication on the same connection, and they must not arrive after the precomputed ones.
     pub(super) fn supersede(&mut self, leader: MemberId, follower: MemberId) {
         for message in self.places.iter_mut().flatten() {
             let is_superseded = match &message.content {
@@ -82,26 +82,26 @@ impl Messages {
         }
     }
 
-    fn take(&mut self, place: u32) -> Message {
-        self.free.push(place);
-        self.places[place as usize].take().expect("a message is delivered once")
+    fn take(&mut self, slot: u32) -> Message {
+        self.free.push(slot);
+        self.places[slot as usize].take().expect("a message is delivered once")
     }
 }
 
 impl Raft {
-    /// Sends a message now; nothing comes of it where the link is cut.
-    pub(super) fn send<G: Ground>(&mut self, turn: &mut Turn<'_, G>, from: MemberId, to: MemberId, content: Content) {
+    /// Sends a message. It is dropped if the members are disconnected.
+    pub(super) fn send<G: Ground>(&mut self, context: &mut Turn<'_, G>, from: MemberId, to: MemberId, content: Content) {
         let is_beat = matches!(content, Content::Heartbeat { .. } | Content::HeartbeatHeard { .. });
-        let ground = turn.ground;
-        let way = if is_beat { ground.delay(from, to) } else { ground.way(from, to, turn.now.as_nanos()) };
-        let at = turn.now + way;
-        self.send_to_arrive(turn, from, to, at, content);
+        let environment = context.ground;
+        let delay = if is_beat { environment.delay(from, to) } else { environment.way(from, to, context.now.as_nanos()) };
+        let at = context.now + delay;
+        self.send_to_arrive(context, from, to, at, content);
     }
 
     /// Sends a message that arrives at `at`.
     pub(super) fn send_to_arrive<G: Ground>(
         &mut self,
-        turn: &mut Turn<'_, G>,
+        context: &mut Turn<'_, G>,
         from: MemberId,
         to: MemberId,
         at: SimTime,
@@ -112,44 +112,44 @@ impl Raft {
         }
         let link = self.links[from.index() * self.members.len() + to.index()].generation;
         let message = Message { from, to, receiver_life: self.at(to).lives, link, content };
-        turn.effects.push(Effect::Message(at, self.messages.add(message)));
+        context.effects.push(Effect::Message(at, self.messages.add(message)));
     }
 
-    /// A member sets itself something to do at `at`; nothing comes of it if it dies before.
+    /// Sets a timer for a member. A crash cancels it.
     pub(super) fn set_itself<G: Ground>(
         &mut self,
-        turn: &mut Turn<'_, G>,
+        context: &mut Turn<'_, G>,
         member: MemberId,
         at: SimTime,
         content: Content,
     ) {
-        self.send_to_arrive(turn, member, member, at, content);
+        self.send_to_arrive(context, member, member, at, content);
     }
 
-    /// A message is there, unless its receiver has died or the link was cut meanwhile.
-    pub fn deliver<G: Ground>(&mut self, turn: &mut Turn<'_, G>, place: u32) {
-        let Message { from, to, receiver_life, link, content } = self.messages.take(place);
+    /// Delivers a message, unless its receiver crashed or the link was partitioned in the meantime.
+    pub fn deliver<G: Ground>(&mut self, context: &mut Turn<'_, G>, slot: u32) {
+        let Message { from, to, receiver_life, link, content } = self.messages.take(slot);
         let now = self.links[from.index() * self.members.len() + to.index()];
         if !self.at(to).up || self.at(to).lives != receiver_life || !now.up || now.generation != link {
             return;
         }
         match content {
             Content::Append { term, previous, entries, commit } => {
-                self.append_arrives(turn, from, to, (term, previous, commit), &entries);
+                self.append_arrives(context, from, to, (term, previous, commit), &entries);
             }
-            Content::Appended { term, matched } => self.appended(turn, to, from, term, matched),
-            Content::Missing { term } => self.missing(turn, to, from, term),
+            Content::Appended { term, matched } => self.appended(context, to, from, term, matched),
+            Content::Missing { term } => self.missing(context, to, from, term),
             Content::AskVote { term, last_term, last, pre } => {
-                self.asked_for_vote(turn, to, from, (term, pre), (last_term, last));
+                self.asked_for_vote(context, to, from, (term, pre), (last_term, last));
             }
-            Content::Vote { term, granted, pre } => self.vote_arrives(turn, to, from, (term, pre), granted),
-            Content::NewerTerm { term } => self.hears_of_term(turn, to, term),
-            Content::Heartbeat { term } => self.heartbeat_arrives(turn, to, from, term),
-            Content::HeartbeatHeard { term } => self.heartbeat_answered(turn, to, from, term),
+            Content::Vote { term, granted, pre } => self.vote_arrives(context, to, from, (term, pre), granted),
+            Content::NewerTerm { term } => self.hears_of_term(context, to, term),
+            Content::Heartbeat { term } => self.heartbeat_arrives(context, to, from, term),
+            Content::HeartbeatHeard { term } => self.heartbeat_answered(context, to, from, term),
             Content::Superseded => {}
-            Content::TurnTo { follower, term } => self.turn_to(turn, to, follower, term),
-            Content::VoteSaved { term } => self.vote_saved(turn, to, term),
-            Content::Send { to: receiver, content } => self.send(turn, to, receiver, *content),
+            Content::TurnTo { follower, term } => self.turn_to(context, to, follower, term),
+            Content::VoteSaved { term } => self.vote_saved(context, to, term),
+            Content::Send { to: receiver, content } => self.send(context, to, receiver, *content),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Raft's safety over random histories of faults, delays and partitions: the state machine is the one that runs use.
+//! Randomized tests of Raft's safety under crashes, delays and partitions, with the state machine that runs use.
 
 use super::*;
 use crate::parameters::Parameters;
@@ -12,11 +12,11 @@ const CARRIES_ON: Purpose = Purpose::new("safety/carries-on");
 const PLAN: Purpose = Purpose::new("safety/plan");
 const MS: SimDuration = SimDuration::from_nanos(1_000_000);
 
-/// What lies between the members of a trial: each pair has its distance, each fsync its length, now and then a long one.
+/// A random environment: each pair of members has its own delay, and some fsyncs are long.
 #[derive(Clone)]
 struct Wires {
     key: RunKey,
-    /// How often the distances were drawn anew.
+    /// The number of times that the delays were redrawn.
     weather: u64,
     writes: u64,
 }
@@ -73,13 +73,14 @@ struct Read {
     leader: MemberId,
     asked: SimTime,
     confirmed: SimTime,
-    /// What it sees, and what was acknowledged before it was asked for.
+    /// The read index.
     sees: Index,
+    /// The highest index that was acknowledged before the read started.
     must_see: Index,
     breaks: u32,
 }
 
-/// What a history came to.
+/// The outcome of one history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Tally {
     leaders: u64,
@@ -89,13 +90,13 @@ struct Tally {
     reads: u64,
     replaced: u64,
     promoted: u64,
-    /// Entries that met an fsync so long that followers notice.
+    /// The number of entries whose fsync was long enough for followers to notice.
     hung: u64,
-    /// Times and kinds of what happened, for comparison.
+    /// The timed events, for comparing histories.
     facts: Vec<(SimTime, String)>,
 }
 
-/// One history: members, what is to come, what must hold.
+/// One random history, with its event queue and the state that the invariants need.
 struct Trial {
     raft: Raft,
     wires: Wires,
@@ -108,7 +109,7 @@ struct Trial {
     leaders: BTreeMap<Term, MemberId>,
     tally: Tally,
     weather: bool,
-    /// Whether dead members come back empty and vote all the same.
+    /// Whether failed members restart with an empty log and still vote.
     forgets: bool,
 }
 
@@ -134,7 +135,7 @@ impl Trial {
             weather: false,
             forgets: false,
         };
-        trial.turn(|raft, turn| raft.begin(turn)).expect("calm");
+        trial.turn(|raft, turn| raft.begin(turn)).expect("no faults yet");
         trial
     }
 
@@ -143,7 +144,7 @@ impl Trial {
         self.todo.push(Reverse((at, self.scheduled, todo)));
     }
 
-    /// Something happens: schedules what comes of it, and sees if all still holds.
+    /// Runs a Raft step, schedules its effects and checks the invariants.
     fn turn(&mut self, act: impl FnOnce(&mut Raft, &mut Turn<'_, Wires>)) -> Result<(), String> {
         let (mut effects, news) = (Vec::new(), self.raft.news());
         act(&mut self.raft, &mut Turn { now: self.now, ground: &self.wires, effects: &mut effects });
@@ -172,7 +173,7 @@ impl Trial {
         Ok(())
     }
 
-    /// One leader per term, and no committed entry lost.
+    /// Checks that each term has one leader and that the leader has every acknowledged entry.
     fn leads(&mut self, member: MemberId) -> Result<(), String> {
         let term = self.raft.term(member);
         self.tally.leaders += 1;
@@ -202,7 +203,7 @@ impl Trial {
         }
     }
 
-    /// A client is answered as soon as its entry is committed, as consensus says.
+    /// Acknowledges a write as soon as its entry is committed.
     fn pursue(&mut self, write: usize) -> Result<(), String> {
         let Write { term, index, over } = self.writes[write];
         if over {
@@ -228,7 +229,7 @@ impl Trial {
         Ok(())
     }
 
-    /// No write is acknowledged without a quorum: if everyone died now, so many would have it.
+    /// Checks that an acknowledged entry would survive on a quorum if all members crashed now.
     fn on_a_quorum_of_disks(&self, term: Term, index: Index) -> Result<(), String> {
         let survives = |id: &MemberId| {
             let mut copy = self.raft.clone();
@@ -245,8 +246,8 @@ impl Trial {
         Ok(())
     }
 
-    /// Somebody looks after the members: a change that is decided takes effect; a dead member is replaced; a learner that
-    /// has caught up votes.
+    /// Acts as the operator: applies a decided change, then promotes a learner that has caught up or replaces a failed
+    /// member.
     fn change(&mut self) -> Result<(), String> {
         let mut settled = None;
         self.turn(|raft, turn| settled = raft.settle_change(turn))?;
@@ -279,11 +280,11 @@ impl Trial {
         self.later(confirmed, Todo::ReadAnswer(self.reads.len() - 1));
     }
 
-    /// Linearizable reads are never stale.
+    /// Checks that a linearizable read is not stale.
     fn read_answered(&mut self, read: usize) -> Result<(), String> {
         let Read { leader, asked, confirmed, sees, must_see, breaks } = self.reads[read];
         if breaks != self.raft.breaks() && !self.raft.was_heard(leader, asked, confirmed) {
-            return Ok(()); // it is asked again
+            return Ok(()); // the read would be retried
         }
         self.tally.reads += 1;
         if sees < must_see {
@@ -292,7 +293,7 @@ impl Trial {
         Ok(())
     }
 
-    /// Goes on until `until`, with what `act` does when it is due.
+    /// Runs until `until`, calling `act` at random intervals.
     fn run(&mut self, until: SimTime, act: fn(&mut Trial, Draw) -> Result<(), String>) -> Result<(), String> {
         while let Some(Reverse((at, _, todo))) = self.todo.pop() {
             if at > until {
@@ -327,7 +328,7 @@ impl Trial {
     }
 }
 
-/// A random thing happens, and clients write and read wherever a member believes that it leads.
+/// Injects a random fault or recovery, then writes and reads at every member that considers itself the leader.
 fn anything(trial: &mut Trial, mut draw: Draw) -> Result<(), String> {
     let members = trial.raft.members.len() as u64;
     let one = MemberId(draw.below(members) as u8);
@@ -372,15 +373,15 @@ fn nothing(_: &mut Trial, _: Draw) -> Result<(), String> {
     Ok(())
 }
 
-/// In half of the histories dead members are replaced by empty ones.
+/// Returns whether failed members are replaced by empty ones, which holds in half of the histories.
 fn replaces(trial: &Trial) -> bool {
     trial.wires.key.draw(PLAN, 2, 0).chance(0.5)
 }
 
-/// Half a minute of faults, then a calm in which everyone is back.
-fn history(seed: u64, weather: bool, change: impl FnOnce(&mut Rules)) -> Result<Tally, String> {
+/// Runs 30 s of faults, then restores all members and links.
+fn history(seed: u64, varies_delays: bool, change: impl FnOnce(&mut Rules)) -> Result<Tally, String> {
     let mut trial = Trial::new(seed, change);
-    trial.weather = weather;
+    trial.weather = varies_delays;
     trial.later(SimTime::ZERO + MS, Todo::Act(0));
     if replaces(&trial) {
         trial.later(SimTime::ZERO + MS * 100, Todo::Change);
@@ -393,24 +394,24 @@ fn history(seed: u64, weather: bool, change: impl FnOnce(&mut Rules)) -> Result<
         }
     }
     trial.run(SimTime::ZERO + MS * 60_000, nothing)?;
-    let leader = trial.raft.leader_of_a_quorum().ok_or("nobody leads, half a minute after the last fault")?;
+    let leader = trial.raft.leader_of_a_quorum().ok_or("no leader 30 s after the last fault")?;
     trial.propose(leader);
     trial.run(SimTime::ZERO + MS * 70_000, nothing)?;
     match trial.writes.iter().position(|write| !write.over) {
-        Some(write) => Err(format!("write {write} has no fate, ten seconds after another one")),
+        Some(write) => Err(format!("write {write} is undecided 10 s after a later write")),
         None => Ok(trial.tally),
     }
 }
 
 const HISTORIES: u64 = 10_000;
 
-/// At most one leader per term; no committed entry lost; no write acknowledged without a quorum on disk; linearizable
-/// reads never stale; and once the faults are over, somebody leads and every write has its fate.
+/// Checks that each term has at most one leader, no committed entry is lost, every acknowledged write is durable on a
+/// quorum, and no linearizable read is stale. After the faults, a leader is elected and every write is decided.
 #[test]
 fn raft_is_safe_in_ten_thousand_random_histories() {
     let mut sum = Tally::default();
     for seed in 0..HISTORIES {
-        let tally = history(seed, true, |_| {}).unwrap_or_else(|wrong| panic!("history {seed}: {wrong}"));
+        let tally = history(seed, true, |_| {}).unwrap_or_else(|violation| panic!("history {seed}: {violation}"));
         sum.leaders += tally.leaders;
         sum.steps_down += tally.steps_down;
         sum.acknowledged += tally.acknowledged;
@@ -424,48 +425,48 @@ fn raft_is_safe_in_ten_thousand_random_histories() {
     let rates = counts.map(per_history);
     println!("leaders, steps down, acknowledged, lost, reads, replaced, promoted per history: {rates:?}");
     let least = [2.0, 0.3, 20.0, 0.5, 20.0, 0.5, 0.3];
-    assert!(rates.iter().zip(least).all(|(rate, least)| *rate > least), "the histories are too calm: {rates:?}");
+    assert!(rates.iter().zip(least).all(|(rate, least)| *rate > least), "the histories have too few faults: {rates:?}");
 }
 
-/// A rule that is taken away is missed: so the histories above are no calm ones.
+/// Removing the quorum rule breaks safety, which shows that the random histories can detect bugs.
 #[test]
-fn without_the_quorum_rule_a_history_is_unsafe() {
-    let wrong: Vec<String> =
+fn histories_are_unsafe_without_the_quorum_rule() {
+    let violation: Vec<String> =
         (0..100).filter_map(|seed| history(seed, true, |rules| rules.majority = false).err()).collect();
-    assert!(wrong.len() > 50, "{} of 100", wrong.len());
-    let says = |what: &str| wrong.iter().any(|wrong| wrong.contains(what));
-    assert!(says("disks") && says("lead term"), "{wrong:?}");
+    assert!(violation.len() > 50, "{} of 100", violation.len());
+    let mentions = |what: &str| violation.iter().any(|violation| violation.contains(what));
+    assert!(mentions("disks") && mentions("lead term"), "{violation:?}");
 }
 
-/// An empty member that votes at once may elect a leader that lacks what was committed: hence learners.
+/// An empty member that votes at once can elect a leader that lacks committed entries. Learners prevent this.
 #[test]
-fn without_learners_a_history_is_unsafe() {
-    let wrong = |seed: &u64| {
+fn histories_are_unsafe_without_learners() {
+    let violation = |seed: &u64| {
         let mut trial = Trial::new(*seed, |_| {});
         trial.forgets = true;
         trial.later(SimTime::ZERO + MS, Todo::Act(0));
         trial.run(SimTime::ZERO + MS * 30_000, anything).err()
     };
-    let wrong: Vec<String> = (0..200).filter_map(|seed| wrong(&seed)).collect();
-    assert!(wrong.len() > 20, "{} of 200", wrong.len());
-    assert!(wrong.iter().any(|wrong| wrong.contains("without the acknowledged entry")), "{wrong:?}");
+    let violation: Vec<String> = (0..200).filter_map(|seed| violation(&seed)).collect();
+    assert!(violation.len() > 20, "{} of 200", violation.len());
+    assert!(violation.iter().any(|violation| violation.contains("without the acknowledged entry")), "{violation:?}");
 }
 
 #[test]
-fn heartbeats_that_are_sent_and_heartbeats_that_are_computed_give_the_same_histories() {
+fn explicit_and_computed_heartbeats_give_the_same_histories() {
     for seed in 0..1000 {
-        let told = |explicit| {
+        let outcome = |explicit| {
             history(seed, false, |rules| rules.explicit_heartbeats = explicit)
-                .unwrap_or_else(|wrong| panic!("history {seed}: {wrong}"))
+                .unwrap_or_else(|violation| panic!("history {seed}: {violation}"))
         };
-        assert_eq!(told(false), told(true), "history {seed}");
+        assert_eq!(outcome(false), outcome(true), "history {seed}");
     }
 }
 
-/// Cuts a member off for ten seconds; what becomes of the leader?
+/// Isolates a member for ten seconds.
 fn cut_off(member: MemberId, change: impl FnOnce(&mut Rules)) -> Trial {
     let mut trial = Trial::new(4, change);
-    trial.run(SimTime::ZERO + MS * 5_000, nothing).expect("calm");
+    trial.run(SimTime::ZERO + MS * 5_000, nothing).expect("no faults yet");
     change_ways(&mut trial, |a, b, _| a != member && b != member).expect("safe");
     trial.run(SimTime::ZERO + MS * 15_000, nothing).expect("safe");
     trial
@@ -481,17 +482,17 @@ fn is_deposed_by_a_returning_member(change: impl FnOnce(&mut Rules)) -> bool {
 }
 
 #[test]
-fn with_pre_vote_a_returning_member_does_not_depose_a_healthy_leader_and_without_it_does() {
+fn pre_vote_stops_a_rejoining_member_from_deposing_the_leader() {
     assert!(!is_deposed_by_a_returning_member(|_| {}));
     assert!(is_deposed_by_a_returning_member(|rules| rules.pre_vote = false));
 }
 
 #[test]
-fn with_check_quorum_a_leader_that_is_cut_off_steps_down_and_without_it_does_not() {
+fn check_quorum_makes_an_isolated_leader_step_down() {
     let trial = cut_off(MemberId(0), |_| {});
-    let (at, fact) = trial.tally.facts.iter().find(|(_, fact)| fact.contains("steps down")).expect("it steps down");
+    let (at, event) = trial.tally.facts.iter().find(|(_, event)| event.contains("steps down")).expect("it steps down");
     let after = at.saturating_since(SimTime::ZERO + MS * 5_000);
-    assert_eq!(fact, "etcd-0 steps down");
-    assert!((MS * 1_000..MS * 2_000).contains(&after), "one to two election time-outs: {after:?}");
+    assert_eq!(event, "etcd-0 steps down");
+    assert!((MS * 1_000..MS * 2_000).contains(&after), "one to two election timeouts: {after:?}");
     assert_eq!(cut_off(MemberId(0), |rules| rules.check_quorum = false).tally.steps_down, 0);
 }

@@ -1,4 +1,4 @@
-//! Single mechanisms, told by hand: who commits what, and when.
+//! Tests of single Raft mechanisms, with commit times that can be checked by hand.
 
 use super::*;
 use crate::parameters::Parameters;
@@ -12,12 +12,13 @@ fn at_ms(ms: u64) -> SimTime {
     SimTime::ZERO + MS * ms
 }
 
-/// Every way takes 1 ms, every fsync 1 ms, on the slow member longer.
+/// An environment in which every message and fsync takes 1 ms, except on the given members.
 struct Even {
     slow: Option<MemberId>,
     slow_fsync: SimDuration,
     far: Option<MemberId>,
-    /// Its first message of all numbers divisible by three is lost, both ways, and repeated after 200 ms.
+    /// A member whose messages with numbers divisible by three are lost in both directions and retransmitted after 200
+    /// ms.
     lossy: Option<MemberId>,
 }
 
@@ -42,7 +43,7 @@ impl Ground for Even {
     }
 }
 
-/// Members, what they wait for, and what was told of them.
+/// A test cluster with its pending timers and recorded notifications.
 struct Stage {
     raft: Raft,
     ground: Even,
@@ -101,7 +102,7 @@ impl Stage {
         self.turn(now, |raft, turn| raft.start(turn, member));
     }
 
-    /// Cuts these members off from all others, and heals everything else.
+    /// Isolates these members from all others and restores all other links.
     fn cut_off(&mut self, now: SimTime, members: &[MemberId]) {
         let members = members.to_vec();
         self.turn(now, |raft, turn| raft.ways(turn, |a, b| !members.contains(&a) && !members.contains(&b)));
@@ -113,19 +114,19 @@ impl Stage {
         proposed
     }
 
-    fn when(&self, wanted: Effect) -> Option<SimTime> {
-        self.news.iter().find(|(_, news)| *news == wanted).map(|(at, _)| *at)
+    fn when(&self, expected: Effect) -> Option<SimTime> {
+        self.news.iter().find(|(_, news)| *news == expected).map(|(at, _)| *at)
     }
 }
 
-/// C2 of docs/validation.md: the fsyncs of leader and follower overlap; one slow follower changes nothing, one slow leader
-/// everything; so does a far follower, and so does a far leader.
+/// C2 of docs/validation.md: the leader's and followers' fsyncs overlap. One slow or distant follower does not delay a
+/// commit, but a slow or distant leader does.
 #[test]
 fn a_write_commits_with_the_leader_and_the_faster_follower() {
     let commit = |ground: Even| {
-        let mut stage = Stage::new(1);
-        stage.ground = ground;
-        stage.propose(at_ms(0), A).commit.expect("a quorum").saturating_since(at_ms(0))
+        let mut cluster = Stage::new(1);
+        cluster.ground = ground;
+        cluster.propose(at_ms(0), A).commit.expect("a quorum").saturating_since(at_ms(0))
     };
     assert_eq!(commit(EVEN), MS * 3, "1 there, 1 on disk, 1 back");
     assert_eq!(commit(Even { slow: Some(C), slow_fsync: MS * 100, ..EVEN }), MS * 3);
@@ -136,72 +137,72 @@ fn a_write_commits_with_the_leader_and_the_faster_follower() {
 
 #[test]
 fn a_leader_without_followers_commits_nothing_and_steps_down() {
-    let mut stage = Stage::new(1);
-    stage.die(at_ms(5_000), B);
-    stage.die(at_ms(5_000), C);
-    assert_eq!(stage.propose(at_ms(5_001), A).commit, None);
-    assert_eq!(stage.raft.confirm(at_ms(5_001), A, &stage.ground), None);
-    stage.run(at_ms(60_000));
-    let after = stage.when(Effect::StepsDown(A, false)).expect("it steps down").saturating_since(at_ms(5_000));
+    let mut cluster = Stage::new(1);
+    cluster.die(at_ms(5_000), B);
+    cluster.die(at_ms(5_000), C);
+    assert_eq!(cluster.propose(at_ms(5_001), A).commit, None);
+    assert_eq!(cluster.raft.confirm(at_ms(5_001), A, &cluster.ground), None);
+    cluster.run(at_ms(60_000));
+    let after = cluster.when(Effect::StepsDown(A, false)).expect("it steps down").saturating_since(at_ms(5_000));
     assert!((MS * 1_000..=MS * 2_000).contains(&after), "{after:?}");
-    assert_eq!((stage.raft.view(A), stage.raft.leader()), (View::Leaderless, None));
+    assert_eq!((cluster.raft.view(A), cluster.raft.leader()), (View::Leaderless, None));
 }
 
-/// An entry that was on its way when its leader died arrives; it survives, and one that had not left does not.
+/// An entry in flight when its leader crashes is delivered and survives. An entry that reached no follower is lost.
 #[test]
-fn what_was_sent_before_the_leaders_death_arrives_and_what_reached_nobody_is_lost() {
-    let mut stage = Stage::new(2);
-    stage.cut_off(at_ms(4_000), &[C]);
-    let survives = stage.propose(at_ms(5_000), A);
-    stage.die(at_ms(5_000), A);
-    stage.cut_off(at_ms(5_100), &[]);
-    stage.run(at_ms(8_000));
-    assert_eq!(stage.raft.leader(), Some(B), "C lacks the entry, so it gets no vote");
-    assert_eq!(stage.raft.fate(at_ms(8_000), survives.term, survives.index), Fate::Committed);
+fn sent_entry_survives_leader_crash_and_unreplicated_entry_is_lost() {
+    let mut cluster = Stage::new(2);
+    cluster.cut_off(at_ms(4_000), &[C]);
+    let survives = cluster.propose(at_ms(5_000), A);
+    cluster.die(at_ms(5_000), A);
+    cluster.cut_off(at_ms(5_100), &[]);
+    cluster.run(at_ms(8_000));
+    assert_eq!(cluster.raft.leader(), Some(B), "C lacks the entry, so it gets no vote");
+    assert_eq!(cluster.raft.fate(at_ms(8_000), survives.term, survives.index), Fate::Committed);
 
-    let mut stage = Stage::new(2);
-    stage.cut_off(at_ms(4_999), &[A]);
-    let lost = stage.propose(at_ms(5_000), A);
+    let mut cluster = Stage::new(2);
+    cluster.cut_off(at_ms(4_999), &[A]);
+    let lost = cluster.propose(at_ms(5_000), A);
     assert_eq!(lost.commit, None);
-    stage.run(at_ms(5_500));
-    assert_eq!(stage.raft.fate(at_ms(5_500), lost.term, lost.index), Fate::Open, "its leader holds it");
-    stage.run(at_ms(9_000));
-    assert_eq!(stage.raft.fate(at_ms(9_000), lost.term, lost.index), Fate::Lost, "another leader has begun");
-    stage.cut_off(at_ms(9_000), &[]);
-    stage.run(at_ms(10_000));
-    let applied = |member| stage.raft.applied(at_ms(10_000), member, &stage.ground);
-    let leader = stage.raft.leader().expect("B or C");
+    cluster.run(at_ms(5_500));
+    assert_eq!(cluster.raft.fate(at_ms(5_500), lost.term, lost.index), Fate::Open, "its leader holds it");
+    cluster.run(at_ms(9_000));
+    assert_eq!(cluster.raft.fate(at_ms(9_000), lost.term, lost.index), Fate::Lost, "another leader has begun");
+    cluster.cut_off(at_ms(9_000), &[]);
+    cluster.run(at_ms(10_000));
+    let applied = |member| cluster.raft.applied(at_ms(10_000), member, &cluster.ground);
+    let leader = cluster.raft.leader().expect("B or C");
     assert_eq!(applied(A), applied(leader), "the old leader has the new one's log");
-    assert_eq!(stage.raft.at(leader).log.term_at(applied(A)), Some(2));
+    assert_eq!(cluster.raft.at(leader).log.term_at(applied(A)), Some(2));
 }
 
-/// An entry on its way over a link that is cut never arrives, and its commit waits for the slower follower.
+/// An entry in flight on a partitioned link is dropped, so its commit waits for the slower follower.
 #[test]
-fn a_cut_link_loses_what_is_on_it() {
-    let mut stage = Stage::new(1);
-    stage.ground.far = Some(C);
+fn partition_drops_in_flight_entries() {
+    let mut cluster = Stage::new(1);
+    cluster.ground.far = Some(C);
     let now = at_ms(5_000);
-    let proposed = stage.propose(now, A);
+    let proposed = cluster.propose(now, A);
     assert_eq!(proposed.commit, Some(now + MS * 3));
-    stage.cut_off(now + MS / 2, &[B]);
-    assert_eq!(stage.raft.fate(now + MS / 2, proposed.term, proposed.index), Fate::Due(now + MS * 41));
-    stage.cut_off(now + MS, &[]);
-    stage.run(now + MS * 200);
-    let log = |member| stage.raft.at(member).lead.as_deref().map(|lead| lead.progress[B.index()].matched);
+    cluster.cut_off(now + MS / 2, &[B]);
+    assert_eq!(cluster.raft.fate(now + MS / 2, proposed.term, proposed.index), Fate::Due(now + MS * 41));
+    cluster.cut_off(now + MS, &[]);
+    cluster.run(now + MS * 200);
+    let log = |member| cluster.raft.at(member).lead.as_deref().map(|lead| lead.progress[B.index()].matched);
     assert!(log(A).expect("A leads") >= proposed.index - 1);
-    assert_eq!(stage.raft.applied(now + MS * 400, B, &stage.ground), proposed.index, "it was sent again");
+    assert_eq!(cluster.raft.applied(now + MS * 400, B, &cluster.ground), proposed.index, "it was sent again");
 }
 
-/// etcd-io/raft, raft.go, `resetRandomizedElectionTimeout`: the first of two followers loses patience after 1.18 to 1.28 s on
-/// average, by the phases of their ticks. 4000 elections; the standard error of the mean is below 4 ms.
+/// With `resetRandomizedElectionTimeout` (etcd-io/raft, raft.go), the first of two followers times out after 1.18 to
+/// 1.28 s on average, depending on their tick phases. Over 4,000 elections the standard error is below 4 ms.
 #[test]
 fn a_dead_leader_is_detected_after_one_to_two_election_timeouts() {
     let died = at_ms(10_000);
     let elected = |seed| {
-        let mut stage = Stage::new(seed);
-        stage.die(died, A);
-        stage.run(died + MS * 5_000);
-        let news = stage.news.iter().find(|(_, news)| matches!(news, Effect::Leads(_)));
+        let mut cluster = Stage::new(seed);
+        cluster.die(died, A);
+        cluster.run(died + MS * 5_000);
+        let news = cluster.news.iter().find(|(_, news)| matches!(news, Effect::Leads(_)));
         news.expect("someone leads").0.saturating_since(died).as_secs_f64()
     };
     let times: Vec<f64> = (0..4000).map(elected).collect();
@@ -212,51 +213,51 @@ fn a_dead_leader_is_detected_after_one_to_two_election_timeouts() {
     assert!(times.iter().all(|time| *time > 0.8) && late < 80, "a vote may be split: {late}");
 }
 
-/// A candidate's term and vote are on disk before it asks, the voter's before it answers.
+/// A candidate persists its term and vote before it requests votes, and a voter before it responds.
 #[test]
-fn an_election_takes_two_rounds_and_two_fsyncs_and_the_first_entry_one_more_of_each() {
-    let mut stage = Stage::new(3);
-    stage.die(at_ms(10_000), A);
-    stage.run(at_ms(13_000));
-    let leader = stage.raft.leader().expect("someone leads");
-    let led = stage.when(Effect::Leads(leader)).expect("since then");
+fn election_takes_two_round_trips_and_two_fsyncs_before_the_noop_entry() {
+    let mut cluster = Stage::new(3);
+    cluster.die(at_ms(10_000), A);
+    cluster.run(at_ms(13_000));
+    let leader = cluster.raft.leader().expect("someone leads");
+    let led = cluster.when(Effect::Leads(leader)).expect("since then");
     let patience = led.saturating_since(at_ms(0)).as_nanos() - (MS * 6).as_nanos();
-    let phase = stage.raft.at(leader).tick_phase.as_nanos();
-    assert_eq!((patience - phase) % (MS * 100).as_nanos(), 0, "its patience ended with a tick");
-    let lead = stage.raft.at(leader).lead.as_deref().expect("it leads");
+    let phase = cluster.raft.at(leader).tick_phase.as_nanos();
+    assert_eq!((patience - phase) % (MS * 100).as_nanos(), 0, "the election timeout expires on a tick");
+    let lead = cluster.raft.at(leader).lead.as_deref().expect("it leads");
     assert_eq!(lead.first_commit, led + MS * 3, "1 there, 1 on disk, 1 back");
-    assert_eq!(stage.raft.confirm(led, leader, &stage.ground), Some(led + MS * 5), "no read before that");
+    assert_eq!(cluster.raft.confirm(led, leader, &cluster.ground), Some(led + MS * 5), "no read before that");
 }
 
 #[test]
-fn a_member_that_hears_its_leader_does_not_vote_and_one_with_an_older_log_gets_no_vote() {
-    let mut stage = Stage::new(3);
-    stage.cut_off(at_ms(4_000), &[C]);
-    stage.propose(at_ms(5_000), A);
-    stage.run(at_ms(8_000));
-    assert_eq!(stage.raft.view(C), View::Leaderless);
-    stage.die(at_ms(8_000), A);
-    stage.cut_off(at_ms(8_001), &[]);
-    stage.run(at_ms(12_000));
-    assert_eq!(stage.raft.leader(), Some(B), "C returned too late to be sent the entry: it cannot lead");
-    assert_eq!(stage.raft.term(B), 2, "C did not disturb before");
+fn member_with_a_stale_log_cannot_win_an_election() {
+    let mut cluster = Stage::new(3);
+    cluster.cut_off(at_ms(4_000), &[C]);
+    cluster.propose(at_ms(5_000), A);
+    cluster.run(at_ms(8_000));
+    assert_eq!(cluster.raft.view(C), View::Leaderless);
+    cluster.die(at_ms(8_000), A);
+    cluster.cut_off(at_ms(8_001), &[]);
+    cluster.run(at_ms(12_000));
+    assert_eq!(cluster.raft.leader(), Some(B), "C returned too late to be sent the entry: it cannot lead");
+    assert_eq!(cluster.raft.term(B), 2, "C did not disturb before");
 }
 
-/// A member that was away is sent what it lacks, or the database where the leader has it no more; until then it counts for
-/// no commit, and reads there wait.
+/// A restarted member gets the missing entries, or a snapshot if the leader has discarded them. Until then it counts
+/// towards no commit, and its reads wait.
 #[test]
-fn a_member_that_was_away_catches_up_by_entries_or_by_a_snapshot() {
+fn restarted_member_catches_up_by_entries_or_snapshot() {
     let caught_up_after = |missed: u64| {
-        let mut stage = Stage::new(1);
-        stage.die(at_ms(1_000), C);
+        let mut cluster = Stage::new(1);
+        cluster.die(at_ms(1_000), C);
         for entry in 0..missed {
-            stage.propose(at_ms(1_001 + entry), A);
+            cluster.propose(at_ms(1_001 + entry), A);
         }
         let back = at_ms(100_000);
-        stage.start(back, C);
-        stage.run(back + MS * 150);
-        stage.die(back + MS * 150, B);
-        let proposed = stage.propose(back + MS * 151, A);
+        cluster.start(back, C);
+        cluster.run(back + MS * 150);
+        cluster.die(back + MS * 150, B);
+        let proposed = cluster.propose(back + MS * 151, A);
         proposed.commit.expect("C and A").saturating_since(back + MS * 151)
     };
     assert_eq!(caught_up_after(0), MS * 3);
@@ -267,88 +268,88 @@ fn a_member_that_was_away_catches_up_by_entries_or_by_a_snapshot() {
     assert!((10_000.0 - 160.0..10_000.0).contains(&snapshot), "{snapshot} ms");
 }
 
-/// A cut-off leader answers serializable reads, ever staler; it confirms no linearizable one.
+/// An isolated leader serves increasingly stale serializable reads and confirms no linearizable read.
 #[test]
 fn serializable_reads_at_a_cut_off_member_are_stale() {
-    let mut stage = Stage::new(1);
-    stage.cut_off(at_ms(5_000), &[A]);
-    stage.run(at_ms(9_000));
-    let leader = stage.raft.leader().expect("B or C");
-    let proposed = stage.propose(at_ms(9_000), leader);
-    stage.run(at_ms(9_500));
-    let applied = |member| stage.raft.applied(at_ms(9_500), member, &stage.ground);
+    let mut cluster = Stage::new(1);
+    cluster.cut_off(at_ms(5_000), &[A]);
+    cluster.run(at_ms(9_000));
+    let leader = cluster.raft.leader().expect("B or C");
+    let proposed = cluster.propose(at_ms(9_000), leader);
+    cluster.run(at_ms(9_500));
+    let applied = |member| cluster.raft.applied(at_ms(9_500), member, &cluster.ground);
     assert_eq!((applied(B), applied(C)), (proposed.index, proposed.index));
     assert_eq!(applied(A), proposed.index - 2, "it lacks the new leader's first entry, and the write");
 }
 
 #[test]
-fn three_members_that_are_apart_have_no_leader_and_elect_one_when_they_meet_again() {
+fn fully_partitioned_members_elect_a_leader_once_reconnected() {
     for seed in 0..50 {
-        let mut stage = Stage::new(seed);
-        stage.cut_off(at_ms(5_000), &[A, B, C]);
-        stage.run(at_ms(30_000));
-        assert_eq!(stage.raft.leader(), None);
-        assert!([A, B, C].iter().all(|member| stage.raft.term(*member) == 1), "pre-vote raises no term");
-        stage.cut_off(at_ms(30_000), &[]);
-        stage.run(at_ms(34_000));
-        assert!(stage.raft.leader_of_a_quorum().is_some(), "seed {seed}");
+        let mut cluster = Stage::new(seed);
+        cluster.cut_off(at_ms(5_000), &[A, B, C]);
+        cluster.run(at_ms(30_000));
+        assert_eq!(cluster.raft.leader(), None);
+        assert!([A, B, C].iter().all(|member| cluster.raft.term(*member) == 1), "pre-vote raises no term");
+        cluster.cut_off(at_ms(30_000), &[]);
+        cluster.run(at_ms(34_000));
+        assert!(cluster.raft.leader_of_a_quorum().is_some(), "seed {seed}");
     }
 }
 
-/// etcd-io/website, op-guide/runtime-configuration: a dead member leaves before another one comes. With it gone, five
-/// members of which two are dead bear the death of a third; an empty one in its place counts only when it has caught up.
+/// A failed member is removed before another is added (etcd-io/website, op-guide/runtime-configuration). After removing
+/// two failed members of five, the cluster tolerates a third failure. A learner counts only once it is promoted.
 #[test]
-fn a_dead_member_that_leaves_lowers_the_quorum_and_a_learner_raises_it_only_when_it_votes() {
+fn removal_lowers_the_quorum_and_only_promotion_raises_it() {
     let (d, e) = (MemberId(3), MemberId(4));
-    let mut stage = Stage::new(1);
-    stage.raft = Raft::new(5, A, &Parameters::default().etcd, false, RunKey::new(1, 0));
+    let mut cluster = Stage::new(1);
+    cluster.raft = Raft::new(5, A, &Parameters::default().etcd, false, RunKey::new(1, 0));
     for (ms, member) in [(10, d), (20, e)] {
-        stage.die(at_ms(ms), member);
+        cluster.die(at_ms(ms), member);
     }
-    let leaves = |stage: &mut Stage, ms: u64, change| {
-        let proposed = stage.raft.propose_change(at_ms(ms), A, change, &EVEN).expect("no other is under way");
-        assert_eq!(stage.raft.propose_change(at_ms(ms), A, change, &EVEN), None, "one at a time");
+    let commit_change = |cluster: &mut Stage, ms: u64, change| {
+        let proposed = cluster.raft.propose_change(at_ms(ms), A, change, &EVEN).expect("no other is under way");
+        assert_eq!(cluster.raft.propose_change(at_ms(ms), A, change, &EVEN), None, "one at a time");
         let commit = proposed.commit.expect("a quorum is there");
         let mut settled = None;
-        stage.turn(commit, |raft, turn| settled = raft.settle_change(turn));
+        cluster.turn(commit, |raft, turn| settled = raft.settle_change(turn));
         assert_eq!(settled, Some(change));
     };
-    assert_eq!((stage.raft.voters(), stage.raft.quorum()), (5, 3));
-    leaves(&mut stage, 30, MemberChange::Replace(d));
-    assert_eq!((stage.raft.voters(), stage.raft.quorum()), (4, 3));
-    leaves(&mut stage, 40, MemberChange::Replace(e));
-    assert_eq!((stage.raft.voters(), stage.raft.quorum()), (3, 2));
-    stage.die(at_ms(50), C);
-    assert!(stage.raft.propose(at_ms(60), at_ms(60), A, &EVEN).commit.is_some(), "two of three decide");
-    stage.start(at_ms(100), d);
-    stage.run(at_ms(5_000));
-    assert!(!stage.raft.has_caught_up(at_ms(5_000), d, 0.9), "the database takes ten seconds");
-    assert_eq!(stage.raft.quorum(), 2, "it learns");
-    stage.run(at_ms(11_000));
-    assert!(stage.raft.has_caught_up(at_ms(11_000), d, 0.9));
-    let write = stage.raft.propose(at_ms(11_000), at_ms(11_000), A, &EVEN);
-    let without = stage.raft.confirm(at_ms(11_000), A, &EVEN);
+    assert_eq!((cluster.raft.voters(), cluster.raft.quorum()), (5, 3));
+    commit_change(&mut cluster, 30, MemberChange::Replace(d));
+    assert_eq!((cluster.raft.voters(), cluster.raft.quorum()), (4, 3));
+    commit_change(&mut cluster, 40, MemberChange::Replace(e));
+    assert_eq!((cluster.raft.voters(), cluster.raft.quorum()), (3, 2));
+    cluster.die(at_ms(50), C);
+    assert!(cluster.raft.propose(at_ms(60), at_ms(60), A, &EVEN).commit.is_some(), "two of three decide");
+    cluster.start(at_ms(100), d);
+    cluster.run(at_ms(5_000));
+    assert!(!cluster.raft.has_caught_up(at_ms(5_000), d, 0.9), "the database takes ten seconds");
+    assert_eq!(cluster.raft.quorum(), 2, "a learner does not vote");
+    cluster.run(at_ms(11_000));
+    assert!(cluster.raft.has_caught_up(at_ms(11_000), d, 0.9));
+    let write = cluster.raft.propose(at_ms(11_000), at_ms(11_000), A, &EVEN);
+    let without = cluster.raft.confirm(at_ms(11_000), A, &EVEN);
     assert!(write.commit.is_some() && without.is_some());
-    stage.die(at_ms(11_010), B);
-    assert_eq!(stage.raft.propose(at_ms(11_020), at_ms(11_020), A, &EVEN).commit, None, "a learner does not count");
-    stage.start(at_ms(11_030), B);
-    stage.run(at_ms(11_900));
-    leaves(&mut stage, 11_900, MemberChange::Promote(d));
-    assert_eq!((stage.raft.voters(), stage.raft.quorum()), (4, 3));
+    cluster.die(at_ms(11_010), B);
+    assert_eq!(cluster.raft.propose(at_ms(11_020), at_ms(11_020), A, &EVEN).commit, None, "a learner does not count");
+    cluster.start(at_ms(11_030), B);
+    cluster.run(at_ms(11_900));
+    commit_change(&mut cluster, 11_900, MemberChange::Promote(d));
+    assert_eq!((cluster.raft.voters(), cluster.raft.quorum()), (4, 3));
 }
 
-/// What is lost is repeated by TCP, and what was sent after it waits behind it; a lossy follower delays no commit, a lossy
-/// leader those whose every way is hit.
+/// TCP retransmits a lost message, and later messages queue behind it. A lossy follower delays no commit. A lossy
+/// leader delays the entries that are lost on all its links.
 #[test]
-fn a_lost_entry_is_repeated_and_holds_up_those_after_it() {
+fn retransmitted_entry_delays_later_entries() {
     let commits = |lossy| {
-        let mut stage = Stage::new(1);
-        stage.ground = Even { lossy, ..EVEN };
-        let base = stage.raft.at(A).log.last();
+        let mut cluster = Stage::new(1);
+        cluster.ground = Even { lossy, ..EVEN };
+        let base = cluster.raft.at(A).log.last();
         let mut took = Vec::new();
         for (index, ms) in (base + 1..).zip((10_000..10_060).step_by(10)) {
             let at = at_ms(ms);
-            let proposed = stage.raft.propose(at, at, A, &stage.ground);
+            let proposed = cluster.raft.propose(at, at, A, &cluster.ground);
             assert_eq!(proposed.index, index);
             let commit = proposed.commit.expect("a quorum is there");
             took.push((index % 3, commit.saturating_since(at).as_nanos() / 1_000_000));
@@ -365,23 +366,23 @@ fn a_lost_entry_is_repeated_and_holds_up_those_after_it() {
     }
 }
 
-/// etcd-io/etcd server/etcdserver/raft.go, `start`: a leader sends its entries, then waits for its fsync, and sends no heartbeat
-/// meanwhile. Followers wait for one to two election time-outs.
+/// A leader sends its entries and then blocks on the fsync without sending heartbeats (`raftNode.start` in
+/// etcd-io/etcd, server/etcdserver/raft.go). Followers wait for one to two election timeouts.
 #[test]
-fn a_leader_that_hangs_in_an_fsync_loses_its_place_if_that_outlasts_patience_but_not_its_entry() {
+fn leader_blocked_past_the_election_timeout_is_replaced_but_its_entry_commits() {
     let replaced = |fsync_ms: u64| {
         let of = |seed: &u64| {
-            let mut stage = Stage::new(*seed);
-            stage.ground = Even { slow: Some(A), slow_fsync: MS * fsync_ms, ..EVEN };
-            let written = stage.propose(at_ms(10_000), A);
-            stage.ground = EVEN;
-            stage.run(at_ms(20_000));
+            let mut cluster = Stage::new(*seed);
+            cluster.ground = Even { slow: Some(A), slow_fsync: MS * fsync_ms, ..EVEN };
+            let written = cluster.propose(at_ms(10_000), A);
+            cluster.ground = EVEN;
+            cluster.run(at_ms(20_000));
             assert_eq!(
-                stage.raft.fate(at_ms(20_000), written.term, written.index),
+                cluster.raft.fate(at_ms(20_000), written.term, written.index),
                 Fate::Committed,
                 "it had been sent"
             );
-            stage.raft.leader_of_a_quorum().expect("somebody leads") != A
+            cluster.raft.leader_of_a_quorum().expect("a leader") != A
         };
         (0..50).filter(of).count()
     };
@@ -389,19 +390,20 @@ fn a_leader_that_hangs_in_an_fsync_loses_its_place_if_that_outlasts_patience_but
     assert!(short == 0 && (10..45).contains(&long) && longer == 50, "{short}, {long} and {longer} of 50");
 }
 
-/// A leader whose every fsync is long is slow, but not useless: with each turn of its loop entries go out and answers come in.
+/// A leader whose fsyncs are all long still makes progress, because each loop iteration sends entries and receives
+/// responses.
 #[test]
-fn a_leader_goes_on_between_two_long_fsyncs() {
-    let mut stage = Stage::new(1);
-    stage.ground = Even { slow: Some(A), slow_fsync: MS * 900, ..EVEN };
-    let entries: Vec<Proposed> = (0..4).map(|count| stage.propose(at_ms(10_000 + 10 * count), A)).collect();
-    stage.run(at_ms(10_950));
-    let fates = |stage: &mut Stage, ms| {
-        let of = |entry: &Proposed| stage.raft.fate(at_ms(ms), entry.term, entry.index) == Fate::Committed;
+fn leader_makes_progress_between_long_fsyncs() {
+    let mut cluster = Stage::new(1);
+    cluster.ground = Even { slow: Some(A), slow_fsync: MS * 900, ..EVEN };
+    let entries: Vec<Proposed> = (0..4).map(|count| cluster.propose(at_ms(10_000 + 10 * count), A)).collect();
+    cluster.run(at_ms(10_950));
+    let fates = |cluster: &mut Stage, ms| {
+        let of = |entry: &Proposed| cluster.raft.fate(at_ms(ms), entry.term, entry.index) == Fate::Committed;
         entries.iter().map(of).collect::<Vec<bool>>()
     };
-    assert_eq!(fates(&mut stage, 10_950), [true, false, false, false], "the first fsync is over");
-    stage.run(at_ms(11_850));
-    assert_eq!(fates(&mut stage, 11_850), [true; 4], "the others shared the second one");
-    assert_eq!(stage.raft.leader(), Some(A));
+    assert_eq!(fates(&mut cluster, 10_950), [true, false, false, false], "the first fsync is over");
+    cluster.run(at_ms(11_850));
+    assert_eq!(fates(&mut cluster, 11_850), [true; 4], "the others shared the second one");
+    assert_eq!(cluster.raft.leader(), Some(A));
 }

@@ -1,8 +1,8 @@
-//! The queries of all pods to CoreDNS, a window at a time: none of them is an event.
+//! The DNS queries of all pods, evaluated as rates once per metrics window instead of as events.
 //!
 //! ```text
-//! ready pods -> names -> queries (search path, both families) -> replicas that are listed -> (the VPC's resolver)
-//!     no answer: asked again after the client's time-out, which is load as well
+//! ready pods -> lookups -> queries (search path, A and AAAA) -> CoreDNS endpoints -> (VPC resolver)
+//!     no response: retried after the client's timeout, which adds load
 //! ```
 
 use crate::engine::faults::handlers::impaired;
@@ -18,7 +18,7 @@ use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 
-/// What `names` of a second come to as queries.
+/// Converts a rate of name lookups to query rates.
 pub fn offered(names: f64, parameters: &CorednsParameters) -> Offered {
     let external = names * parameters.external_share;
     let families = if parameters.both_families { 2.0 } else { 1.0 };
@@ -27,19 +27,19 @@ pub fn offered(names: f64, parameters: &CorednsParameters) -> Offered {
     Offered { queries: (names + searched) * families, upstream: handed_on * families }
 }
 
-/// Who can answer the names of a second.
+/// Splits a rate of name lookups into those that CoreDNS answers and those that it forwards.
 fn names_by_answer(names: f64, parameters: &CorednsParameters) -> Names {
     let handed_on = names * parameters.external_share * (1.0 - parameters.cache_hits);
     Names { answered_here: names - handed_on, handed_on }
 }
 
-/// What a replica and the VPC's resolver can do.
+/// Returns the capacity of a replica and of the VPC resolver.
 pub fn dns_settings(parameters: &CorednsParameters) -> DnsSettings {
     DnsSettings { capacity: parameters.core_rate * parameters.cores, packets: parameters.resolver_packets as f64 }
 }
 
 impl World {
-    /// The replicas of CoreDNS that are listed when the run begins.
+    /// Registers the CoreDNS endpoints at the start of the run.
     pub(crate) fn dns_begins(&mut self) {
         let Some(deployment) = self.network.coredns.deployment() else { return };
         for (pod, state) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
@@ -49,16 +49,17 @@ impl World {
         }
     }
 
-    /// The parameters of CoreDNS. Without its upstream every packet to the resolver is lost, and its cache soon holds no outside name.
+    /// Returns the CoreDNS parameters under the active faults. An upstream failure drops all forwarded packets, and the
+    /// cached external names soon expire.
     fn coredns_now(&self) -> CorednsParameters {
-        let usual = self.model.parameters.coredns.clone();
+        let configured = self.model.parameters.coredns.clone();
         match self.faults.find(Target::UpstreamDns, Effect::Stop) {
-            Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..usual },
-            None => usual,
+            Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..configured },
+            None => configured,
         }
     }
 
-    /// The replicas that are listed, and what they make of so many names a second.
+    /// Returns the CoreDNS endpoints and the outcome of `names` lookups per second.
     fn dns_serves(&self, names: f64) -> (Vec<Replica>, Served) {
         let parameters = &self.coredns_now();
         let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
@@ -72,7 +73,8 @@ impl World {
         (replicas, served.losing(self.link_to_dns().loss))
     }
 
-    /// What faults do to a query, on average over the replicas that answer. An answer after the client's time-out is lost.
+    /// Returns the mean effect of faults on a query to a running replica. A response after the client's timeout counts
+    /// as lost.
     pub(crate) fn link_to_dns(&self) -> PodLink {
         if !self.faults.touch_pods() && self.faults.on(Target::ClusterDns).next().is_none() {
             return PodLink::default();
@@ -94,65 +96,66 @@ impl World {
         if link.delay > self.model.parameters.coredns.client_timeout { PodLink::default().losing(1.0) } else { link }
     }
 
-    /// The share of look-ups that get an error for an answer.
+    /// Returns the fraction of lookups that get an error response.
     pub(crate) fn dns_errors(&self) -> f64 {
         let expired = self.serving.as_ref().map_or(0.0, |serving| serving.look_ups.expired);
         1.0 - (1.0 - expired) * (1.0 - self.faults.errors(Target::ClusterDns))
     }
 
-    /// The fault by which queries are lost on their way, if any are.
+    /// Returns the network fault that loses queries, if any.
     fn dns_fault(&self) -> Option<&ActiveFault> {
         let listed = self.network.coredns.listed();
         let on_replicas = listed.iter().flat_map(|pod| self.faults_on(*pod));
-        let mut on_the_way = self.faults.on(Target::ClusterDns).chain(on_replicas);
+        let mut network_fault = self.faults.on(Target::ClusterDns).chain(on_replicas);
         let loses = || self.link_to_dns().loss > 0.0 || listed.iter().any(|pod| self.link_of(*pod).is_cut());
-        on_the_way
+        network_fault
             .find(|fault| matches!(fault.effect, Effect::Delay(_) | Effect::Loss(_) | Effect::Partition))
             .filter(|_| loses())
     }
 
-    /// What becomes of queries now.
+    /// Returns the current outcome of the cluster's DNS queries.
     pub(crate) fn dns_now(&self) -> Served {
         let Some(coredns) = self.network.coredns.deployment() else {
             return Served::default().losing(self.link_to_dns().loss);
         };
-        let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
-        let askers = all - self.cluster.deployments[coredns.index()].serving;
-        let names = f64::from(askers) * self.model.parameters.coredns.names_per_second;
+        let all: u32 = self.cluster.deployments.iter().map(|deployment| deployment.serving).sum();
+        let clients = all - self.cluster.deployments[coredns.index()].serving;
+        let names = f64::from(clients) * self.model.parameters.coredns.names_per_second;
         self.dns_serves(names.max(1.0)).1
     }
 
-    /// Once in a window: what CoreDNS made of the queries since the last look.
+    /// Records the outcome of DNS queries. Runs once per metrics window.
     pub(crate) fn look_at_dns(&mut self, now: SimTime) {
         let Some(coredns) = self.network.coredns.deployment() else { return };
-        let window = self.model.window().as_nanos(); // its grid: when its first event is depends on what is elided
+        // align to the window: the time of its first event depends on the fast paths
+        let window = self.model.window().as_nanos();
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
         let parameters = &self.coredns_now();
-        let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
-        let askers = all - self.cluster.deployments[coredns.index()].serving;
-        if askers == 0 {
-            return; // nobody is served who would tell
+        let all: u32 = self.cluster.deployments.iter().map(|deployment| deployment.serving).sum();
+        let clients = all - self.cluster.deployments[coredns.index()].serving;
+        if clients == 0 {
+            return; // no serving pod sends queries
         }
-        let names = f64::from(askers) * parameters.names_per_second;
+        let names = f64::from(clients) * parameters.names_per_second;
         let (replicas, served) = self.dns_serves(names);
         let names = names_by_answer(names, parameters);
         let (late, errors) = (self.link_to_dns().delay, self.dns_errors());
         let Some(loses) = self.metrics.coredns.look(now, names, served, late, errors) else { return };
-        let living = replicas.iter().filter(|replica| replica.answers).count();
+        let running = replicas.iter().filter(|replica| replica.answers).count();
         let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);
-        let on_the_way = self.dns_fault().map(|fault| fault.cause);
-        let cause = upstream.or(on_the_way).unwrap_or(self.cluster.deployments[coredns.index()].story);
+        let network_fault = self.dns_fault().map(|fault| fault.cause);
+        let cause = upstream.or(network_fault).unwrap_or(self.cluster.deployments[coredns.index()].story);
         self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DnsLoses, u64::from(loses), || match loses {
             true if replicas.is_empty() => "DNS queries fail: CoreDNS has no endpoints".to_owned(),
-            true if on_the_way.is_some() => "DNS lookups time out".to_owned(),
-            true if living < replicas.len() => {
-                format!("DNS queries are lost: only {living} of {} CoreDNS endpoints are running", replicas.len())
+            true if network_fault.is_some() => "DNS lookups time out".to_owned(),
+            true if running < replicas.len() => {
+                format!("DNS queries are lost: only {running} of {} CoreDNS endpoints are running", replicas.len())
             }
             true if upstream.is_some() => "DNS queries for names outside the cluster fail".to_owned(),
             true if served.dropped > 0.0 => {
                 "DNS queries are lost: CoreDNS exceeds the VPC resolver's packet limit per network interface".to_owned()
             }
-            true => format!("DNS queries are lost: CoreDNS is overloaded with {}", counted(living, "replica")),
+            true => format!("DNS queries are lost: CoreDNS is overloaded with {}", counted(running, "replica")),
             false => "CoreDNS resolves all queries again".to_owned(),
         });
     }

@@ -1,16 +1,16 @@
-//! The API endpoint gets another access mode:
+//! Updates of the API endpoint's access mode:
 //!
 //! ```text
-//! asked -> (nothing would change, another update, too few addresses: refused)
-//!       -> new ways open beside the old ones -> Named: the name has its new answers; caches follow in the time to live
-//!       -> Closed: the old ways take no new connections; what is open on them stays until it breaks
-//!       -> the API servers are replaced one by one: connections are closed, and dialled anew by the new answers -> Ended
+//! request -> (rejected if nothing changes, another update runs, or too few addresses are free)
+//!         -> the new access is added -> Named: DNS changes, and caches follow within the TTL
+//!         -> Closed: the old access accepts no new connections; open ones stay
+//!         -> the API servers are replaced one by one, and clients reconnect with the new records -> Ended
 //! ```
 //!
-//! EKS calls the update done when its time is over, though the last old API servers may still be stopping then; until they
-//! are gone it refuses the next one.
+//! EKS reports the update as complete after its nominal duration, although the last old API servers may still be
+//! stopping. It rejects another update until they are gone.
 //!
-//! Nothing here knows who is locked out: whoever has no way left finds out by dialling.
+//! Clients are not notified of a lockout. They find out when they connect.
 
 use crate::engine::api_server::fleet::Reason;
 use crate::engine::event::steps::AccessStep;
@@ -24,33 +24,33 @@ use sim_kernel::{Purpose, SimTime};
 const NAMED: Purpose = Purpose::new("endpoint/named");
 
 impl World {
-    /// Somebody changes how the endpoint may be reached.
-    pub(crate) fn access_changes(&mut self, now: SimTime, wanted: &EndpointAccess, calendar: &mut Calendar) {
+    /// Starts an update of the endpoint's access mode.
+    pub(crate) fn access_changes(&mut self, now: SimTime, target: &EndpointAccess, calendar: &mut Calendar) {
         let before = self.vpc.network().access.clone();
         if self.update_is_refused(
             now,
-            (!before.differs(wanted)).then_some("the endpoint already has this access configuration"),
+            (!before.differs(target)).then_some("the endpoint already has this access configuration"),
         ) {
             return;
         }
-        let text = format!("endpoint access update from {before} to {wanted} begins");
+        let text = format!("endpoint access update from {before} to {target} begins");
         let cause = self.note_update(now, text);
-        let lasts = self.roll_time(Reason::Access);
-        let share = self.key.draw(NAMED, u64::from(self.api.fleet.rolls()), 0).uniform();
+        let duration = self.roll_time(Reason::Access);
+        let fraction = self.key.draw(NAMED, u64::from(self.api.fleet.rolls()), 0).uniform();
         if self.model.parameters.endpoint.update_replaces_servers {
             self.roll_begins(now, Reason::Access, self.api.fleet.kind(), cause, calendar);
         }
-        // The name moves, and the old ways close, before the first API server goes: whoever it leaves must find the new ones.
-        let first = self.api.fleet.roll().map_or(lasts, |roll| roll.next_removal().saturating_since(now));
-        let update = self.vpc.begin_update(wanted.clone(), now, cause);
+        // DNS and access change before the first API server is removed, so that its clients reconnect by the new path.
+        let first = self.api.fleet.roll().map_or(duration, |roll| roll.next_removal().saturating_since(now));
+        let update = self.vpc.begin_update(target.clone(), now, cause);
         self.dials_hear(now, calendar);
-        calendar.schedule(now + first.scaled(share), Event::Access(update, AccessStep::Named));
+        calendar.schedule(now + first.scaled(fraction), Event::Access(update, AccessStep::Named));
         self.steady_state.expect_change(now + first);
         calendar.schedule(now + first, Event::Access(update, AccessStep::Closed));
-        calendar.schedule(now + lasts, Event::Access(update, AccessStep::Ended));
+        calendar.schedule(now + duration, Event::Access(update, AccessStep::Ended));
     }
 
-    /// Handles a step of an update of the access.
+    /// Handles a step of an endpoint access update.
     #[cold]
     pub(crate) fn access_goes_on(&mut self, now: SimTime, update: u32, step: AccessStep) {
         let Some((began, cause)) = self.vpc.update() else { return };
@@ -83,12 +83,12 @@ impl World {
         }
     }
 
-    /// Says whose way to the endpoint rules and routes close.
+    /// Adds a timeline event for each site that cannot reach the endpoint.
     pub(crate) fn note_locked_out(&mut self, now: SimTime) {
         let sites = self.vpc.sites().map(|(site, _)| site).skip(1);
-        let ways: Vec<_> = sites.map(|site| (site, self.network_view().path_to_endpoint(site))).collect();
-        for (site, path) in ways.into_iter().filter(|(_, path)| !path.open) {
-            let noted = self.metrics.timeline.record(
+        let paths: Vec<_> = sites.map(|site| (site, self.network_view().path_to_endpoint(site))).collect();
+        for (site, path) in paths.into_iter().filter(|(_, path)| !path.open) {
+            let recorded = self.metrics.timeline.record(
                 now,
                 Weight::Turn,
                 self.network.vpc_story,
@@ -101,7 +101,7 @@ impl World {
                     )
                 },
             );
-            self.network.site_stories.push((site, noted));
+            self.network.site_stories.push((site, recorded));
         }
     }
 }

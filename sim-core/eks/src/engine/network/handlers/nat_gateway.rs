@@ -1,11 +1,11 @@
-//! A regional NAT gateway follows the hosts of the VPC:
+//! Expansion and failover of a regional NAT gateway:
 //!
 //! ```text
-//! first instance in a zone -> its traffic goes through another zone -> Arrives: through its own
-//! the gateway that serves a zone is lost -> silence -> Reroutes: through another one; its connections are reset
+//! first instance in a zone -> its traffic uses another zone -> Arrives: it uses its own zone
+//! the gateway serving a zone fails -> traffic is dropped -> Reroutes: another zone serves it, and connections are reset
 //! ```
 //!
-//! That a zone which was served from a lost one is served from another after a while is an assumption: it is not documented.
+//! The failover to another zone is an assumption. AWS does not document it.
 
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::event::steps::{ConnectionStep, NatStep};
@@ -21,23 +21,23 @@ const EXPANSION: Purpose = Purpose::new("nat/expansion");
 const REROUTE: Purpose = Purpose::new("nat/reroute");
 
 impl World {
-    /// From the start a regional gateway works in every zone that has network interfaces: those of nodes, and those of EKS.
+    /// Places a regional gateway in every zone that has nodes or EKS interfaces at the start of the run.
     pub(crate) fn nat_gateways_begin(&mut self) {
         if !self.model.cluster.network.regional_nat {
             return;
         }
-        let of_nodes = (0..self.cluster.node_count()).map(|node| self.cluster.zone_of(NodeId(node)));
-        let of_eks = self
+        let node_zones = (0..self.cluster.node_count()).map(|node| self.cluster.zone_of(NodeId(node)));
+        let interface_zones = self
             .network
             .interfaces
             .all()
             .filter(|(_, interface)| interface.exists)
             .map(|(_, interface)| interface.zone);
-        let zones: Vec<ZoneId> = of_nodes.chain(of_eks).collect();
+        let zones: Vec<ZoneId> = node_zones.chain(interface_zones).collect();
         self.vpc.nat_begins_in(&zones);
     }
 
-    /// An instance comes to a zone: a regional gateway that is not there sets out for it.
+    /// Starts to expand a regional gateway to the zone of a new instance, unless it is already there.
     pub(crate) fn nat_follows(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let Some(nat) = self.vpc.nat_sets_out(zone) else { return };
         let time = self.model.parameters.nat.expansion_time.duration(&mut self.key.draw(EXPANSION, u64::from(nat), 0));
@@ -52,7 +52,7 @@ impl World {
         });
     }
 
-    /// Something has happened to NAT gateways: a regional one serves a zone from another, or from its own again.
+    /// Schedules a reroute for each zone of a regional gateway that should be served from a different zone.
     pub(crate) fn nat_may_reroute(&mut self, now: SimTime, calendar: &mut Calendar) {
         if !self.model.cluster.network.regional_nat {
             return;
@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    /// A regional NAT gateway has come a step further in a zone.
+    /// Handles the completion of a regional gateway's expansion or reroute.
     pub(crate) fn nat_gateway(&mut self, now: SimTime, nat: u8, step: NatStep, calendar: &mut Calendar) {
         if step == NatStep::Arrives {
             self.vpc.nat_arrives(nat);
@@ -91,7 +91,7 @@ impl World {
         self.dials_hear(now, calendar);
     }
 
-    /// Another gateway knows nothing of the connections of the one that was lost: what is sent on them is answered by a reset.
+    /// Resets a zone's public connections, because the new gateway has no NAT state for them.
     fn reset_behind_nat(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
@@ -103,7 +103,7 @@ impl World {
         }
     }
 
-    /// The instances of a zone get out of the VPC another way: traffic between zones has its price.
+    /// Updates the cross-zone data transfer cost of a zone's instances after their egress has changed.
     fn ways_out_change(&mut self, now: SimTime, zone: ZoneId) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             if self.cluster.zone_of(node) == zone {

@@ -1,5 +1,4 @@
-//! Who can reach whom, which way, and why not: every flow of the cluster as rules, routes and what is alive have it at one
-//! moment. The same questions that a dial asks are asked here, so what is shown is what requests experience.
+//! Builds the network view and lists all network paths of the cluster.
 
 use crate::engine::network::view::NetworkView;
 use crate::engine::network::vpc::SiteId;
@@ -21,7 +20,7 @@ impl World {
         }
     }
 
-    /// Every flow as it stands now.
+    /// Returns the current state of every network path.
     pub fn paths(&self) -> Vec<Path> {
         let (view, mut paths) = (self.network_view(), Vec::new());
         for (site, _) in self.vpc.sites().skip(1) {
@@ -37,16 +36,16 @@ impl World {
         paths
     }
 
-    /// From the API servers to the nodes that hold pods of admission webhooks.
+    /// Returns the paths from the API servers to the nodes that run admission webhook pods.
     fn paths_to_webhooks(&self) -> Vec<Path> {
         let mut paths = Vec::new();
         for (index, webhook) in self.model.webhooks.iter().enumerate() {
             let nodes = self.api.webhooks.pods(index).iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
             let sites: BTreeSet<SiteId> = nodes.map(|node| self.origin_of(node).site).collect();
-            let what = format!("webhook {}", webhook.name);
-            let way =
-                |site| self.network_view().host_path(Flow::Webhook, SiteId::CONTROL_PLANE, site, webhook.port, &what);
-            paths.extend(sites.into_iter().map(way));
+            let label = format!("webhook {}", webhook.name);
+            let path_to =
+                |site| self.network_view().host_path(Flow::Webhook, SiteId::CONTROL_PLANE, site, webhook.port, &label);
+            paths.extend(sites.into_iter().map(path_to));
         }
         paths
     }

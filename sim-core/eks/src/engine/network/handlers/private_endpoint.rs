@@ -1,17 +1,17 @@
-//! The private way to the API: the interfaces that EKS owns in the cluster's subnets, their names, and the service
-//! `kubernetes`.
+//! The private API endpoint: the EKS network interfaces in the cluster's subnets, their DNS record, and the
+//! `kubernetes` Service.
 //!
 //! ```text
-//! server or zone dies:  interface silent -> the lease of its endpoint runs out -> pods dial the others
-//!                                        -> the provider reacts -> Unnamed: the private answer without it (time to live)
-//! interface dies alone: the same, but its server lives, renews its lease and stays an endpoint
-//! server is ready:      interface named, and an endpoint again
-//! server stops orderly: no endpoint at once, unnamed soon
-//! server terminated:    its interface goes with it, and the address is free again
+//! server or zone fails:    traffic is dropped -> its endpoint lease expires -> pods use the other servers
+//!                                             -> EKS reacts -> Unnamed: removed from DNS (cached for the TTL)
+//! only the interface fails: the same, but the server renews its lease and stays an endpoint
+//! server becomes ready:    added to DNS and to the endpoints
+//! server stops gracefully: removed from the endpoints at once, and from DNS soon after
+//! server is terminated:    the interface is deleted and its address freed
 //! ```
 //!
-//! Nothing checks an interface's health and nothing resets its flows: clients live by their timers alone. Every kube-proxy
-//! is taken to know the endpoints as soon as a watch would have told it; those of nodes without the API are not frozen.
+//! Interfaces have no health checks and send no resets, so clients depend on their own timeouts. Every kube-proxy sees
+//! endpoint changes after the watch delay, even on a node that cannot reach the API.
 
 use crate::cause::Cause;
 use crate::control_plane_placement::CONTROL_PLANE_ZONES;
@@ -33,7 +33,7 @@ const LEASE: Purpose = Purpose::new("interface/lease");
 const ENDPOINT: Purpose = Purpose::new("interface/endpoint");
 
 impl World {
-    /// A new API server gets an interface, if a subnet of the control plane has an address left.
+    /// Creates an interface for a new API server, if a control plane subnet has a free address.
     pub(crate) fn interface_comes(&mut self, now: SimTime, server: ApiServerId, zone: ZoneId, cause: Cause) {
         if self.network.interfaces.attach(self.vpc.network(), server, zone).is_none() {
             self.metrics.timeline.record(
@@ -51,13 +51,13 @@ impl World {
         }
     }
 
-    /// Free addresses in the subnets of the control plane.
+    /// Returns the number of free addresses in the control plane subnets.
     pub(crate) fn free_control_plane_addresses(&self) -> u64 {
         let subnets = &self.vpc.network().control_plane_subnets;
         subnets.iter().map(|subnet| u64::from(self.network.interfaces.free_in(*subnet))).sum()
     }
 
-    /// Who may reach whom has changed: what is closed from now on names this as its cause.
+    /// Adds a VPC change to the timeline. Connections that are blocked afterwards give it as their cause.
     pub(crate) fn vpc_turns(
         &mut self,
         now: SimTime,
@@ -66,12 +66,12 @@ impl World {
         subject: u64,
         text: String,
     ) -> Cause {
-        let noted = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, || text).or(cause);
-        self.network.vpc_story = noted;
-        noted
+        let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, || text).or(cause);
+        self.network.vpc_story = recorded;
+        recorded
     }
 
-    /// The interfaces of a zone let nothing through, or do so again.
+    /// Starts or ends a fault on a zone's interfaces.
     pub(crate) fn interfaces_of_zone_turn(
         &mut self,
         now: SimTime,
@@ -84,114 +84,114 @@ impl World {
         self.interfaces_turn(now, cause, calendar);
     }
 
-    /// The interface of an API server that is terminated goes with it.
+    /// Deletes the interface of a terminated API server.
     pub(crate) fn interface_goes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         self.network.interfaces.detach(server);
         self.interfaces_turn(now, cause, calendar);
         self.silence_broken(now, cause, calendar);
     }
 
-    /// Something has happened to servers or zones: names follow what an interface leads to, endpoints follow the servers.
+    /// Schedules DNS and endpoint updates for the interfaces whose server or zone has changed state.
     pub(crate) fn interfaces_turn(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
-        for place in 0..self.network.interfaces.count() {
-            let works = self.network_view().is_interface_serving(place);
-            let interface = self.network.interfaces.at(place);
+        for slot in 0..self.network.interfaces.count() {
+            let works = self.network_view().is_interface_serving(slot);
+            let interface = self.network.interfaces.at(slot);
             let serves = interface.exists && self.api.servers[interface.server.index()].is_ready();
             if serves != interface.serves {
-                let interface = self.network.interfaces.at_mut(place);
+                let interface = self.network.interfaces.at_mut(slot);
                 (interface.serves, interface.leases) = (serves, interface.leases + 1);
-                self.endpoint_follows(now, place, serves, calendar);
+                self.endpoint_follows(now, slot, serves, calendar);
             }
-            if works != self.network.interfaces.at(place).works {
-                let interface = self.network.interfaces.at_mut(place);
+            if works != self.network.interfaces.at(slot).works {
+                let interface = self.network.interfaces.at_mut(slot);
                 (interface.works, interface.turns) = (works, interface.turns + 1);
                 interface.cause = if works { interface.cause } else { cause };
-                self.name_follows(now, place, works, calendar);
+                self.name_follows(now, slot, works, calendar);
             }
         }
     }
 
-    /// The provider takes an address out of the name soon where that is in order, and else when it has found out.
-    fn name_follows(&mut self, now: SimTime, place: usize, works: bool, calendar: &mut Calendar) {
-        let interface = self.network.interfaces.at(place);
-        let is_orderly =
-            self.network_view().is_interface_up(place) && self.api.servers[interface.server.index()].listens();
-        let (entity, turns) = (place as u64, u64::from(interface.turns));
+    /// Schedules a DNS update. It is quick after a start or a graceful stop, and waits for detection after a failure.
+    fn name_follows(&mut self, now: SimTime, slot: usize, works: bool, calendar: &mut Calendar) {
+        let interface = self.network.interfaces.at(slot);
+        let is_graceful =
+            self.network_view().is_interface_up(slot) && self.api.servers[interface.server.index()].listens();
+        let (entity, generation) = (slot as u64, u64::from(interface.turns));
         let endpoint = &self.model.parameters.endpoint;
-        let (law, purpose) = match works || is_orderly {
+        let (distribution, purpose) = match works || is_graceful {
             true => (&endpoint.interface_naming, NAMING),
             false => (&endpoint.interface_reaction, REACTION),
         };
-        let at = now + law.duration(&mut self.key.draw(purpose, entity, turns));
+        let at = now + distribution.duration(&mut self.key.draw(purpose, entity, generation));
         let step = if works { InterfaceStep::Named } else { InterfaceStep::Unnamed };
-        calendar.schedule(at, Event::Interface(place as u8, interface.turns, step));
+        calendar.schedule(at, Event::Interface(slot as u8, interface.turns, step));
     }
 
-    /// A server that stops in order takes itself out of the endpoints; a dead one's lease must run out. One that lives keeps
-    /// its lease in etcd, whatever has become of its interface.
-    fn endpoint_follows(&mut self, now: SimTime, place: usize, serves: bool, calendar: &mut Calendar) {
-        let interface = self.network.interfaces.at(place);
-        let (entity, leases) = (place as u64, u64::from(interface.leases));
+    /// Schedules an update of the `kubernetes` Service. A stopping server removes itself, while a failed server's lease
+    /// must expire. A running server keeps its lease even if its interface has failed.
+    fn endpoint_follows(&mut self, now: SimTime, slot: usize, serves: bool, calendar: &mut Calendar) {
+        let interface = self.network.interfaces.at(slot);
+        let (entity, leases) = (slot as u64, u64::from(interface.leases));
         let (parameters, endpoint) = (&self.model.parameters, &self.model.parameters.endpoint);
-        let heard = parameters.pod.endpoint_propagation.duration(&mut self.key.draw(ENDPOINT, entity, leases));
+        let propagation = parameters.pod.endpoint_propagation.duration(&mut self.key.draw(ENDPOINT, entity, leases));
         let renewed = endpoint.lease_renewal.scaled(self.key.draw(LEASE, entity, leases).uniform());
         let rest = endpoint.lease_ttl.as_nanos().saturating_sub(renewed.as_nanos());
         let at_once = serves || self.api.servers[interface.server.index()].listens();
         let lease = SimDuration::from_nanos(if at_once { 0 } else { rest });
         let step = if serves { InterfaceStep::Joins } else { InterfaceStep::Leaves };
-        calendar.schedule(now + lease + heard, Event::Interface(place as u8, interface.leases, step));
+        calendar.schedule(now + lease + propagation, Event::Interface(slot as u8, interface.leases, step));
     }
 
-    /// Handles a step of an interface; one of an earlier turn does nothing.
+    /// Handles a DNS or endpoint update, unless it belongs to an earlier generation.
     #[cold]
-    pub(crate) fn interface(&mut self, now: SimTime, place: u8, turns: u32, step: InterfaceStep) {
-        let place = place as usize;
-        let interface = self.network.interfaces.at(place);
+    pub(crate) fn interface(&mut self, now: SimTime, slot: u8, generation: u32, step: InterfaceStep) {
+        let slot = slot as usize;
+        let interface = self.network.interfaces.at(slot);
         let is_name = matches!(step, InterfaceStep::Named | InterfaceStep::Unnamed);
-        if turns != if is_name { interface.turns } else { interface.leases } {
+        if generation != if is_name { interface.turns } else { interface.leases } {
             return;
         }
-        // Without a living API server nobody takes an endpoint away.
-        let anybody = self.api.servers.iter().any(|server| server.is_ready());
-        let interface = self.network.interfaces.at_mut(place);
+        // Only a running API server can remove an endpoint.
+        let has_ready_server = self.api.servers.iter().any(|server| server.is_ready());
+        let interface = self.network.interfaces.at_mut(slot);
         match step {
             InterfaceStep::Named => interface.is_named = true,
             InterfaceStep::Unnamed => interface.is_named = false,
             InterfaceStep::Joins => interface.is_endpoint = true,
-            InterfaceStep::Leaves => interface.is_endpoint &= !anybody,
+            InterfaceStep::Leaves => interface.is_endpoint &= !has_ready_server,
         }
         if is_name {
-            self.publish_private(now, place);
+            self.publish_private(now, slot);
         }
     }
 
-    fn publish_private(&mut self, now: SimTime, place: usize) {
+    fn publish_private(&mut self, now: SimTime, slot: usize) {
         let (gone, back) = self.network.dns.publish(DnsView::Private, self.network.interfaces.named());
         if !self.vpc.network().access.private || gone.is_empty() && back.is_empty() {
-            return; // nobody asks for it
+            return; // no client can see a change
         }
         let (cause, text) =
-            (self.network.interfaces.at(place).cause, self.network_view().describe_address(Address::interface(place)));
+            (self.network.interfaces.at(slot).cause, self.network_view().describe_address(Address::interface(slot)));
         let what = if back.is_empty() {
             "is removed from the private endpoint's DNS record (cached until the TTL expires)"
         } else {
             "is added to the private endpoint's DNS record"
         };
         let kind = if back.is_empty() { EventKind::DnsPrivateWithdrawn } else { EventKind::DnsPrivateListed };
-        self.metrics.timeline.record(now, Weight::Step, cause, kind, place as u64, || format!("{text} {what}"));
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, slot as u64, || format!("{text} {what}"));
     }
 
-    /// Where a node is.
+    /// Returns the network location of a node.
     pub(crate) fn origin_of(&self, node: NodeId) -> Origin {
-        let of = &self.cluster.nodes[node.index()];
-        let (zones, _) = self.model.cluster.places_of(of.group.index());
-        let nth = zones.iter().position(|zone| *zone == of.zone).expect("a node lies in a zone of its group");
-        let site = self.vpc.nodes(of.group.index(), nth);
-        Origin { place: Place::Zone(of.zone), site, is_isolated: self.is_isolated(node) }
+        let state = &self.cluster.nodes[node.index()];
+        let (zones, _) = self.model.cluster.places_of(state.group.index());
+        let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node lies in a zone of its group");
+        let site = self.vpc.nodes(state.group.index(), nth);
+        Origin { place: Place::Zone(state.zone), site, is_isolated: self.is_isolated(node) }
     }
 
-    /// Where the client is that submits pods. It is nobody's, so that no fault is meant for it: it sits at the control
-    /// plane, in a zone that no step of the plan names.
+    /// Returns the location of the synthetic client that submits pods. No fault should affect it, so it is at the
+    /// control plane, in a zone that no scenario step targets.
     pub(crate) fn origin_of_submitter(&self) -> Origin {
         let is_struck = |zone: &ZoneId| Spec::of(&self.model).schedule().any(|step| step.zone() == Some(*zone));
         let zone = (0..CONTROL_PLANE_ZONES).map(ZoneId).find(|zone| !is_struck(zone)).unwrap_or(ZoneId(0));

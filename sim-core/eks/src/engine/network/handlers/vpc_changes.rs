@@ -1,9 +1,9 @@
-//! What people change and what fails in the VPC: rules of security groups, NAT gateways, interfaces of EKS, VPC endpoints.
+//! Changes and faults in the VPC: security group rules, NAT gateways, EKS interfaces and VPC endpoints.
 //!
 //! ```text
-//! rule added:   who dials in vain is heard when its SYN is repeated
-//! rule revoked: open connections stay, new ones are dropped in silence
-//! NAT gone:     what goes through it falls silent -> timers find out; addresses of AWS services cannot be reached
+//! rule added:        a pending connection succeeds at its next SYN retransmission
+//! rule revoked:      open connections stay, and new ones are dropped silently
+//! NAT gateway fails: its connections hang until they time out, and AWS services are unreachable
 //! ```
 
 use crate::api_op::{ApiOp, Caller, Outcome};
@@ -15,19 +15,19 @@ use crate::plan::{AwsService, Rule, ZoneId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
-/// The number of the command with which a tool that deletes the cluster begins.
+/// The command number of the first API call of a cluster deletion.
 const DELETION: u32 = u32::MAX;
 
 impl World {
-    /// A NAT gateway, the interfaces of EKS in a zone or a VPC endpoint stops.
-    pub(crate) fn vpc_part_fails(&mut self, now: SimTime, part: &Target, cause: Cause, calendar: &mut Calendar) {
-        self.count_vpc_fault(now, part, true, cause, calendar);
+    /// Starts a fault on NAT gateways, a zone's EKS interfaces or a VPC endpoint.
+    pub(crate) fn vpc_part_fails(&mut self, now: SimTime, target: &Target, cause: Cause, calendar: &mut Calendar) {
+        self.count_vpc_fault(now, target, true, cause, calendar);
         self.ways_in_vpc_change(now, cause, calendar);
     }
 
-    /// One of the faults of such a part ends.
-    pub(crate) fn vpc_part_recovers(&mut self, now: SimTime, part: &Target, cause: Cause, calendar: &mut Calendar) {
-        self.count_vpc_fault(now, part, false, cause, calendar);
+    /// Ends a fault on NAT gateways, a zone's EKS interfaces or a VPC endpoint.
+    pub(crate) fn vpc_part_recovers(&mut self, now: SimTime, target: &Target, cause: Cause, calendar: &mut Calendar) {
+        self.count_vpc_fault(now, target, false, cause, calendar);
         self.nat_may_reroute(now, calendar);
         for slot in 0..self.connections.slots() {
             self.path_returns(now, slot, calendar);
@@ -35,9 +35,9 @@ impl World {
         self.dials_hear(now, calendar);
     }
 
-    /// Each part counts its faults, and works while it has none.
-    fn count_vpc_fault(&mut self, now: SimTime, part: &Target, fails: bool, cause: Cause, calendar: &mut Calendar) {
-        match *part {
+    /// Updates the target's count of active faults. It works while the count is zero.
+    fn count_vpc_fault(&mut self, now: SimTime, target: &Target, fails: bool, cause: Cause, calendar: &mut Calendar) {
+        match *target {
             Target::NatGateways(zone) => self.nat_gateways_turn(zone, fails),
             Target::Interfaces(zone) => self.interfaces_of_zone_turn(now, zone, fails, cause, calendar),
             Target::VpcEndpoint(service) => self.vpc.endpoint_fails(service, fails),
@@ -51,7 +51,7 @@ impl World {
         self.dials_hear(now, calendar);
     }
 
-    /// A group has each rule once: what is there already is not added, what is not there is not taken away.
+    /// Adds or revokes an inbound rule. Adding an existing rule or revoking a missing one changes nothing.
     pub(crate) fn rule_changes(
         &mut self,
         now: SimTime,
@@ -89,7 +89,7 @@ impl World {
         }
     }
 
-    /// A tool that needs the API of Kubernetes deletes the cluster: it drains the nodes first.
+    /// Starts a cluster deletion by a tool that first needs the Kubernetes API to drain the nodes.
     pub(crate) fn deletes_cluster(&mut self, now: SimTime, client: usize, calendar: &mut Calendar) {
         let first: u32 = self.model.clients[..client].iter().map(|before| before.count).sum();
         let name = self.model.clients[client].name.clone();
@@ -99,7 +99,7 @@ impl World {
         self.call(now, Caller::External(first), ApiOp::List(DELETION), None, calendar);
     }
 
-    /// The first command of a tool that deletes the cluster has ended: it goes on, or gives up.
+    /// Records whether the cluster can be deleted, after the tool's first API call has completed.
     pub(crate) fn deletion_answered(&mut self, now: SimTime, client: u32, op: ApiOp, outcome: Outcome, cause: Cause) {
         if op != ApiOp::List(DELETION) {
             return;

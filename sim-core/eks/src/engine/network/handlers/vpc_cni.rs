@@ -1,14 +1,14 @@
-//! Addresses of pods, from their subnet to the pod and back:
+//! Allocation of pod IP addresses by the VPC CNI:
 //!
 //! ```text
-//! subnet -> EC2 (throttled, or too few: asked again later) -> the pool of a node -> a pod that starts
-//! pod gone -> its address rests -> free for the next pod of the node -> too many: back to the subnet
-//! no address on its node: the pod stays in ContainerCreating, and its kubelet tries again
+//! subnet -> EC2 (retried if throttled or the subnet is full) -> node's pool -> starting pod
+//! pod ends -> cooldown -> free for the node's next pod -> above the warm target: back to the subnet
+//! no free address: the pod stays in ContainerCreating, and its kubelet retries
 //! ```
 //!
-//! The VPC CNI looks at its pool every few seconds, and so does a kubelet that has a pod without an address. Looks that would
-//! find nothing are left out: whatever changes a pool sets the next one that does something. In an IPv6 cluster addresses
-//! never run short.
+//! The VPC CNI reconciles its pool every few seconds, and a kubelet retries about as often. Rounds that would do
+//! nothing are skipped: each change of a pool schedules the next one that has an effect. An IPv6 cluster never runs out
+//! of addresses.
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, Object};
@@ -57,7 +57,7 @@ impl World {
         }
     }
 
-    /// Every node has the addresses that it has had for long, and the subnets have given them.
+    /// Gives every initial node its steady-state pool and charges the addresses to the subnets.
     pub(crate) fn address_pools_begin(&mut self, calendar: &mut Calendar) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             let subnet = self.ipam().subnet_of(node);
@@ -70,19 +70,19 @@ impl World {
         }
     }
 
-    /// Pods that run have their addresses, whether the subnet has so many or not: the more it lacks, the fewer are warm.
+    /// Builds a node's initial pool. Running pods always get addresses, so a short subnet reduces only the warm pool.
     fn pool_is_settled(&mut self, node: NodeId, subnet: usize) {
         let settings = self.ipam().settings_of(node);
-        let of = &self.cluster.nodes[node.index()];
+        let state = &self.cluster.nodes[node.index()];
         let with_address =
-            of.pods().iter().copied().filter(|pod| !self.is_in_host_network(&self.cluster.pods[pod.index()]));
+            state.pods().iter().copied().filter(|pod| !self.is_in_host_network(&self.cluster.pods[pod.index()]));
         let pods: Vec<PodId> = with_address.collect();
         let count = pods.len() as u32;
         let interfaces = &mut self.network.interfaces;
         let (mut pool, mut given) =
-            AddressPool::settled(count, &settings, |wanted| interfaces.take_all(subnet, wanted));
+            AddressPool::settled(count, &settings, |needed| interfaces.take_all(subnet, needed));
         if given.len() < pods.len() {
-            // What the subnet lacks is in use all the same: the plan says that these pods run.
+            // The plan says that these pods are running, so overdraw the subnet.
             let bare = PoolSettings { warm_ips: 0, minimum_ips: count, ..settings };
             interfaces.give_back(subnet, pool.addresses_of_subnet(&settings) - 1);
             (pool, given) = AddressPool::settled(count, &bare, |_| true);
@@ -98,24 +98,25 @@ impl World {
         self.vpc.network().family == Family::IPv4
     }
 
-    /// Whether a node gives its pods addresses of a pool.
+    /// Returns whether a node assigns pod addresses from a pool.
     fn has_pool(&self, node: NodeId) -> bool {
         self.pods_need_addresses() && !self.is_micro_vm(node)
     }
 
-    /// Whether the subnet of a node group, or of a Fargate profile counted after, in a zone has an address for another instance.
+    /// Returns whether a node group's subnet in a zone has an address for another instance. Fargate profiles are
+    /// indexed after the node groups.
     pub(crate) fn has_address_for_node(&self, group: usize, zone: ZoneId) -> bool {
         self.network.interfaces.free_in(subnet_in(&self.model.cluster, group, zone)) > 0
     }
 
-    /// An instance is launched: its primary interface has an address.
+    /// Allocates the primary address of a new instance.
     pub(crate) fn node_takes_address(&mut self, node: NodeId) {
         let subnet = self.ipam().subnet_of(node);
         self.network.interfaces.take(subnet, 1);
         self.ipam().record_subnet_usage(subnet);
     }
 
-    /// An instance is terminated: its interfaces go, and all addresses are free.
+    /// Frees all addresses of a terminated instance.
     pub(crate) fn node_returns_addresses(&mut self, node: NodeId) {
         let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().settings_of(node));
         let pool = &mut self.cluster.pools[node.index()];
@@ -123,26 +124,26 @@ impl World {
         *pool = AddressPool::new(SimTime::ZERO);
     }
 
-    /// All pods of an instance have died with it; what EC2 was asked for it has.
+    /// Frees the pod addresses of a failed instance. A pending allocation still completes.
     pub(crate) fn pool_loses_all_pods(&mut self, now: SimTime, node: NodeId) {
         let settings = self.ipam().settings_of(node);
         let pool = &mut self.cluster.pools[node.index()];
-        if let Some(coming) = pool.coming.take() {
-            pool.gains(now, coming, &settings);
+        if let Some(pending) = pool.coming.take() {
+            pool.gains(now, pending, &settings);
         }
         for pod in pool.loses_all_pods() {
             self.ipam().stop_waiting(pod);
         }
     }
 
-    /// The VPC CNI of a node begins: it has asked for its first addresses before it says that the network is up.
+    /// Starts a node's VPC CNI, which allocates its first addresses before it reports the network as ready.
     pub(crate) fn pool_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.has_pool(node) {
             return;
         }
         let settings = self.ipam().settings_of(node);
-        if let Some(want) = self.cluster.pools[node.index()].wants(now, &settings) {
-            let granted = self.pool_asks(now, node, want);
+        if let Some(change) = self.cluster.pools[node.index()].wants(now, &settings) {
+            let granted = self.pool_asks(now, node, change);
             if let Some(granted) = granted {
                 self.cluster.pools[node.index()].gains(now, granted, &settings);
             }
@@ -150,7 +151,7 @@ impl World {
         self.ipam().schedule_reconcile(now, node, calendar);
     }
 
-    /// A pod that starts takes an address of its node. Whether there is one, or it needs none.
+    /// Assigns an address to a starting pod. Returns whether the pod has one or needs none.
     pub(crate) fn pod_takes_address(
         &mut self,
         now: SimTime,
@@ -178,7 +179,7 @@ impl World {
         eni.is_some()
     }
 
-    /// A pod's containers have stopped, or it is gone: its address rests.
+    /// Releases the address of a stopped or deleted pod into cooldown.
     pub(crate) fn pod_returns_address(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         let is_over = state.object() == Object::Gone;
@@ -195,24 +196,24 @@ impl World {
         self.ipam().schedule_reconcile(now, node, calendar);
     }
 
-    /// The VPC CNI of a node looks at its pool, or has got what it asked for.
+    /// Handles a pool's reconcile, a completed allocation, or a kubelet's retry.
     pub(crate) fn address_pool(
         &mut self,
         now: SimTime,
         node: NodeId,
-        life: u32,
+        generation: u32,
         step: PoolStep,
         calendar: &mut Calendar,
     ) {
-        if self.cluster.nodes[node.index()].life() != life {
+        if self.cluster.nodes[node.index()].life() != generation {
             return;
         }
         let settings = self.ipam().settings_of(node);
         let pool = &mut self.cluster.pools[node.index()];
         match step {
             PoolStep::Gains => {
-                if let Some(coming) = pool.coming.take() {
-                    pool.gains(now, coming, &settings);
+                if let Some(pending) = pool.coming.take() {
+                    pool.gains(now, pending, &settings);
                 }
             }
             PoolStep::Turn => {
@@ -222,8 +223,8 @@ impl World {
             PoolStep::Looks if pool.alarm != Some(now) => return,
             PoolStep::Looks => {
                 pool.alarm = None;
-                if let Some(want) = pool.wants(now, &settings) {
-                    let granted = self.pool_asks(now, node, want);
+                if let Some(change) = pool.wants(now, &settings) {
+                    let granted = self.pool_asks(now, node, change);
                     self.ipam().await_allocation(now, node, granted, calendar);
                 }
             }
@@ -231,10 +232,10 @@ impl World {
         self.ipam().schedule_reconcile(now, node, calendar);
     }
 
-    /// The VPC CNI of a node asks EC2 for what its pool wants: what it will get.
-    fn pool_asks(&mut self, now: SimTime, node: NodeId, want: Want) -> Option<Want> {
+    /// Calls EC2 for a change of a node's pool and returns the granted allocation, if any.
+    fn pool_asks(&mut self, now: SimTime, node: NodeId, change: Want) -> Option<Want> {
         let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().settings_of(node));
-        let action = match want {
+        let action = match change {
             Want::Interface { .. } => Ec2Action::CreateInterface,
             _ => Ec2Action::AssignAddresses,
         };
@@ -249,8 +250,8 @@ impl World {
             self.ipam().back_off(now, node);
             return None;
         }
-        if matches!(want, Want::Release { .. } | Want::Detach { .. }) {
-            let given = self.cluster.pools[node.index()].gives(now, want, &settings);
+        if matches!(change, Want::Release { .. } | Want::Detach { .. }) {
+            let given = self.cluster.pools[node.index()].gives(now, change, &settings);
             self.network.interfaces.give_back(subnet, given);
             return None;
         }
@@ -259,7 +260,7 @@ impl World {
             self.ipam().back_off(now, node);
             return None;
         }
-        let granted = self.ipam().allocate(now, subnet, want, settings.block());
+        let granted = self.ipam().allocate(now, subnet, change, settings.block());
         self.ipam().record_subnet_usage(subnet);
         if granted.is_none() {
             self.ipam().on_subnet_exhausted(now, node, subnet);
@@ -276,7 +277,7 @@ impl World {
                 format!("{nodes} cannot allocate more pod IP addresses because AWS {name} is unreachable: {why}");
             Message::from(text).with_nat_gateway(nat_gateway)
         };
-        let story = self.metrics.timeline.record(
+        let recorded = self.metrics.timeline.record(
             now,
             Weight::Step,
             self.network.vpc_story,
@@ -284,7 +285,7 @@ impl World {
             u64::from(site.0),
             note,
         );
-        self.network.address_stories[subnet] = story.or(self.network.vpc_story);
+        self.network.address_stories[subnet] = recorded.or(self.network.vpc_story);
     }
 }
 
@@ -294,15 +295,15 @@ impl Ipam<'_> {
     }
 
     pub(crate) fn subnet_of(&self, node: NodeId) -> usize {
-        let of = &self.cluster.nodes[node.index()];
-        subnet_in(&self.model.cluster, of.group.index(), of.zone)
+        let state = &self.cluster.nodes[node.index()];
+        subnet_in(&self.model.cluster, state.group.index(), state.zone)
     }
 
     pub(crate) fn record_subnet_usage(&mut self, subnet: usize) {
         self.addresses.subnet_has(self.network.interfaces.free_in(subnet));
     }
 
-    /// A pod finds no address on its node: its kubelet tries again and again.
+    /// Marks a pod as waiting for an address. Its kubelet retries the sandbox periodically.
     pub(crate) fn start_sandbox_retries(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let subnet = self.subnet_of(node);
         let name = &self.model.cluster.network.subnets[subnet].name;
@@ -324,37 +325,37 @@ impl Ipam<'_> {
         self.addresses.pod_waits_no_more();
     }
 
-    /// A pool has changed: the next look that will find something to do is set, and the next try that will find an address.
+    /// Schedules the pool's next reconcile that has work to do, and the next retry that will get an address.
     pub(crate) fn schedule_reconcile(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.schedule_sandbox_retry(now, node, calendar);
         let state = &self.cluster.nodes[node.index()];
-        let (life, has_network) = (state.life(), state.has_network());
+        let (generation, has_network) = (state.life(), state.has_network());
         let settings = self.settings_of(node);
         let pool = &mut self.cluster.pools[node.index()];
         self.addresses.node_holds(pool.addresses_of_subnet(&settings));
         let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
-        if pool.alarm.is_some_and(|alarm| alarm > now && alarm <= due) {
+        if pool.alarm.is_some_and(|reconcile_at| reconcile_at > now && reconcile_at <= due) {
             return;
         }
-        let alarm = self.next_reconcile_after(due.max(now), node);
+        let reconcile_at = self.next_reconcile_after(due.max(now), node);
         let pool = &mut self.cluster.pools[node.index()];
-        if pool.alarm.is_none_or(|set| set <= now || set > alarm) {
-            pool.alarm = Some(alarm);
-            calendar.schedule(alarm, Event::AddressPool(node, life, PoolStep::Looks));
+        if pool.alarm.is_none_or(|set| set <= now || set > reconcile_at) {
+            pool.alarm = Some(reconcile_at);
+            calendar.schedule(reconcile_at, Event::AddressPool(node, generation, PoolStep::Looks));
         }
     }
 
     pub(crate) fn schedule_sandbox_retry(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let (life, settings) = (self.cluster.nodes[node.index()].life(), self.settings_of(node));
+        let (generation, settings) = (self.cluster.nodes[node.index()].life(), self.settings_of(node));
         let pool = &mut self.cluster.pools[node.index()];
-        let turn = pool.next_turn(now, &settings);
-        if let Some((at, _)) = turn.filter(|_| turn != pool.turn) {
-            calendar.schedule(at, Event::AddressPool(node, life, PoolStep::Turn));
+        let retry = pool.next_turn(now, &settings);
+        if let Some((at, _)) = retry.filter(|_| retry != pool.turn) {
+            calendar.schedule(at, Event::AddressPool(node, generation, PoolStep::Turn));
         }
-        pool.turn = turn;
+        pool.turn = retry;
     }
 
-    /// The first look of a node's VPC CNI after a time.
+    /// Returns the time of a node's first periodic reconcile after `time`.
     pub(crate) fn next_reconcile_after(&self, time: SimTime, node: NodeId) -> SimTime {
         let period = self.model.parameters.vpc_cni.pool_check;
         let phase = period.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform()).as_nanos();
@@ -363,13 +364,13 @@ impl Ipam<'_> {
         SimTime::ZERO + SimDuration::from_nanos(phase + rounds * period.as_nanos())
     }
 
-    /// What a subnet has of what is wanted: all of it, or of addresses at least one.
-    pub(crate) fn allocate(&mut self, now: SimTime, subnet: usize, want: Want, block: u32) -> Option<Want> {
-        match want {
-            Want::Interface { count } => self.network.interfaces.take_all(subnet, 1 + count * block).then_some(want),
+    /// Takes a request's addresses from the subnet. A request for several addresses or prefixes falls back to one.
+    pub(crate) fn allocate(&mut self, now: SimTime, subnet: usize, change: Want, block: u32) -> Option<Want> {
+        match change {
+            Want::Interface { count } => self.network.interfaces.take_all(subnet, 1 + count * block).then_some(change),
             Want::Blocks { eni, count } => {
                 if self.network.interfaces.take_all(subnet, count * block) {
-                    return Some(want);
+                    return Some(change);
                 }
                 let again = count > 1 && self.network.ec2.call(now, Ec2Action::AssignAddresses);
                 (again && self.network.interfaces.take_all(subnet, block)).then_some(Want::Blocks { eni, count: 1 })
@@ -387,19 +388,19 @@ impl Ipam<'_> {
     ) {
         let Some(granted) = granted else { return };
         let parameters = &self.model.parameters.vpc_cni;
-        let law = match granted {
+        let distribution = match granted {
             Want::Interface { .. } => &parameters.attach_time,
             _ => &parameters.assign_time,
         };
-        let life = self.cluster.nodes[node.index()].life();
+        let generation = self.cluster.nodes[node.index()].life();
         let pool = &mut self.cluster.pools[node.index()];
         pool.draws += 1;
-        let took = law.duration(&mut self.key.draw(CALL, u64::from(node.0), u64::from(pool.draws)));
+        let took = distribution.duration(&mut self.key.draw(CALL, u64::from(node.0), u64::from(pool.draws)));
         pool.coming = Some(granted);
-        calendar.schedule(now + took, Event::AddressPool(node, life, PoolStep::Gains));
+        calendar.schedule(now + took, Event::AddressPool(node, generation, PoolStep::Gains));
     }
 
-    /// A call has failed: the next one follows after a pause that doubles.
+    /// Delays the next EC2 call with exponential backoff.
     pub(crate) fn back_off(&mut self, now: SimTime, node: NodeId) {
         let parameters = &self.model.parameters.vpc_cni;
         let pool = &mut self.cluster.pools[node.index()];
@@ -410,7 +411,7 @@ impl Ipam<'_> {
         pool.waits_until(now + pause);
     }
 
-    /// A subnet has too few addresses: the node asks for none for a while.
+    /// Pauses a node's allocations because its subnet has too few free addresses.
     pub(crate) fn on_subnet_exhausted(&mut self, now: SimTime, node: NodeId, subnet: usize) {
         let pause = self.model.parameters.vpc_cni.subnet_pause;
         self.cluster.pools[node.index()].waits_until(now + pause);
@@ -418,7 +419,7 @@ impl Ipam<'_> {
         let what = if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
         let cause = self.cluster.nodes[node.index()].story;
         let note = || format!("subnet {name} has {what}, and the VPC CNI retries after {pause}");
-        let story = self.timeline.record(
+        let recorded = self.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -426,7 +427,7 @@ impl Ipam<'_> {
             subnet as u64 * 2 + u64::from(free == 0),
             note,
         );
-        self.network.address_stories[subnet] = story.or(self.network.address_stories[subnet]);
+        self.network.address_stories[subnet] = recorded.or(self.network.address_stories[subnet]);
     }
 
     pub(crate) fn record_throttling(&mut self, now: SimTime, subnet: usize) {

@@ -1,12 +1,12 @@
-//! Between zones that live: a zone that is cut off, and one that is slow and lossy at its border.
+//! Network partitions between zones that still have power.
 //!
 //! ```text
-//! cut:  connections over it fall silent, nothing is reset -> their clients give them up, or dial elsewhere
-//! heal: TCP repeats what was not acknowledged -> Resumed: requests and answers go on
-//!       (not before its next repetition, and never where the client's ping has waited too long by then: GivenUp)
+//! partition: connections hang without a reset -> clients time out or connect elsewhere
+//! heal:      TCP retransmits unacknowledged data -> Resumed: requests and responses continue
+//!            (at the next retransmission, unless the client's ping has timed out by then: GivenUp)
 //! ```
 //!
-//! What an impaired zone does to single messages lies in the station ([`Zones`]).
+//! [`Zones`] models the latency and loss of impaired zones.
 //!
 //! [`Zones`]: crate::engine::network::zones::Zones
 
@@ -21,7 +21,7 @@ use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
 impl World {
-    /// A zone that lives is cut off from the others, and from the internet too if `internet`.
+    /// Partitions a zone from the other zones, and also from the internet if `internet` is set.
     pub(crate) fn zone_cut_off(
         &mut self,
         now: SimTime,
@@ -30,8 +30,8 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        for way in self.ways_to_cut(zone, internet) {
-            self.zones.cut(way);
+        for link in self.ways_to_cut(zone, internet) {
+            self.zones.cut(link);
         }
         self.zones_part_or_meet(now);
         if internet && self.api.nlb.has_node(zone) {
@@ -43,14 +43,14 @@ impl World {
     }
 
     fn ways_to_cut(&self, zone: ZoneId, internet: bool) -> Vec<Way> {
-        let mut ways = self.zones.ways_out(zone);
+        let mut links = self.zones.ways_out(zone);
         if internet {
-            ways.push(Way::Internet(zone));
+            links.push(Way::Internet(zone));
         }
-        ways
+        links
     }
 
-    /// A zone that was cut off is reached again.
+    /// Heals the partition of a zone.
     pub(crate) fn zone_reached_again(
         &mut self,
         now: SimTime,
@@ -59,8 +59,8 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        for way in self.ways_to_cut(zone, internet) {
-            self.zones.heal(way);
+        for link in self.ways_to_cut(zone, internet) {
+            self.zones.heal(link);
         }
         self.zones_part_or_meet(now);
         if internet && self.api.nlb.has_node(zone) {
@@ -74,8 +74,7 @@ impl World {
         self.etcd_ways_change(now, cause, calendar);
     }
 
-    /// The path of a silent connection may be whole again: it carries on when TCP next repeats what was sent into the
-    /// silence, or at once where nothing was.
+    /// Resumes a hung connection if its path works again: at TCP's next retransmission, or at once if nothing was sent.
     pub(crate) fn path_returns(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { through, server, silent: Some((since, _)) } = connection.state else { return };
@@ -110,13 +109,13 @@ impl World {
         self.network_view().legs(connection.origin, through, server).iter().map(|leg| self.zones.mean_of(*leg)).sum()
     }
 
-    /// What was sent into the silence gets through: the connection carries on. `is_answered` tells whether the client reads
-    /// something by it.
+    /// Resumes a connection whose retransmission got through. `is_answered` says whether the client receives data with
+    /// it.
     pub(crate) fn resumed(&mut self, now: SimTime, slot: u32, is_answered: bool, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { through, server, silent: Some(_) } = connection.state else { return };
         if !self.network_view().is_path_up(connection.origin, through, server) {
-            return; // cut again
+            return; // partitioned again
         }
         let (owner, origin) = (connection.owner, connection.origin);
         let answers = connection.unheard.map(|since| self.zones.next_repeat(since, self.mean_way(slot), now));

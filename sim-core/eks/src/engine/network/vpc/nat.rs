@@ -1,12 +1,12 @@
-//! The NAT gateways of the VPC: which of them faults hold down, and which one serves the routes to each.
+//! The NAT gateways of the VPC: their faults, and which gateway serves the routes to each.
 //!
-//! A regional NAT gateway is one for all zones: it works in every zone that has network interfaces, comes to a new one after a
-//! while, and until then the hosts there go through a zone that has it. Here each of its zones is a gateway of the plan.
-//! Source: VPC user guide, "Regional NAT gateways for automatic multi-AZ expansion".
+//! A regional NAT gateway is present in every zone that has network interfaces. It takes a while to expand to a new
+//! zone, whose hosts meanwhile use another zone. Each of its zones is modelled as one gateway. Source: VPC user guide,
+//! "Regional NAT gateways for automatic multi-AZ expansion".
 //!
-//! Left out: it leaves zones without interfaces, when is not documented; here it stays, and its price goes on.
+//! AWS does not document when the gateway withdraws from an unused zone, so here it stays and is still billed.
 
-/// How far a gateway is in its zone. A zonal one is always there.
+/// The presence of a gateway in its zone. A zonal gateway is always present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reach {
     Absent,
@@ -17,24 +17,24 @@ enum Reach {
 /// A NAT gateway, or a regional one in one of its zones.
 #[derive(Clone, Copy, Debug)]
 struct Gateway {
-    /// How many faults hold it down.
+    /// The number of active faults.
     faults: u32,
     reach: Reach,
-    /// Which gateway serves the routes that lead here.
+    /// The gateway that serves the routes to this one.
     served_by: usize,
 }
 
-/// All of them, by their index in [`crate::plan::Network::nat_gateways`].
+/// All NAT gateways, indexed as in [`crate::plan::Network::nat_gateways`].
 #[derive(Clone, Debug)]
 pub struct NatGateways(Vec<Gateway>);
 
 impl NatGateways {
-    /// So many, each in its place.
+    /// Creates `count` gateways that each serve their own routes.
     pub fn new(count: usize) -> Self {
         NatGateways((0..count).map(|at| Gateway { faults: 0, reach: Reach::There, served_by: at }).collect())
     }
 
-    /// A regional gateway begins in some zones only; where it is in none, nothing changes.
+    /// Restricts a regional gateway to its initial zones. Does nothing if there are none.
     pub fn begins_in(&mut self, is_there: impl Fn(usize) -> bool) {
         let Some(first) = (0..self.0.len()).find(|nat| is_there(*nat)) else { return };
         for nat in (0..self.0.len()).filter(|nat| !is_there(*nat)) {
@@ -42,49 +42,49 @@ impl NatGateways {
         }
     }
 
-    /// A fault strikes a gateway, or one of its faults ends.
+    /// Starts or ends a fault on a gateway.
     pub fn fails(&mut self, nat: usize, fails: bool) {
         let faults = &mut self.0[nat].faults;
         *faults = if fails { *faults + 1 } else { faults.saturating_sub(1) };
     }
 
-    /// Whether no fault holds it down.
+    /// Returns whether a gateway has no active fault.
     pub fn is_up(&self, nat: usize) -> bool {
         self.0[nat].faults == 0
     }
 
-    /// Whether it works in its zone, faults aside.
+    /// Returns whether a gateway is present in its zone, regardless of faults.
     pub fn is_there(&self, nat: usize) -> bool {
         self.0[nat].reach == Reach::There
     }
 
-    /// The gateway that serves the routes to this one.
+    /// Returns the gateway that serves the routes to `nat`.
     pub fn serving(&self, nat: usize) -> usize {
         self.0[nat].served_by
     }
 
-    /// A network interface is in its zone: whether a regional gateway sets out for there.
+    /// Starts to expand a regional gateway to a zone. Returns false if it is already present or expanding.
     pub fn sets_out(&mut self, nat: usize) -> bool {
-        let sets_out = self.0[nat].reach == Reach::Absent;
-        if sets_out {
+        let is_absent = self.0[nat].reach == Reach::Absent;
+        if is_absent {
             self.0[nat].reach = Reach::Coming;
         }
-        sets_out
+        is_absent
     }
 
-    /// It works in its zone from now on.
+    /// Completes the expansion to a zone.
     pub fn arrives(&mut self, nat: usize) {
         self.0[nat].reach = Reach::There;
     }
 
-    /// Which gateway should serve the routes to this one: itself, else the present one, else any other that is there and lives.
-    pub fn wanted(&self, nat: usize, lives: impl Fn(usize) -> bool) -> usize {
-        let works = |nat: &usize| self.is_there(*nat) && lives(*nat);
+    /// Returns the gateway that should serve the routes to `nat`: itself, else the current one, else any working one.
+    pub fn wanted(&self, nat: usize, is_up: impl Fn(usize) -> bool) -> usize {
+        let works = |nat: &usize| self.is_there(*nat) && is_up(*nat);
         let others = [nat, self.serving(nat)].into_iter().chain(0..self.0.len());
         others.into_iter().find(works).unwrap_or(self.serving(nat))
     }
 
-    /// The routes to a gateway are served by this one from now on.
+    /// Serves the routes to `nat` from the gateway `to`.
     pub fn reroutes(&mut self, nat: usize, to: usize) {
         self.0[nat].served_by = to;
     }
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_regional_gateway_serves_a_new_zone_from_another_until_it_is_there() {
+    fn regional_gateway_serves_a_new_zone_from_another_until_it_has_expanded() {
         let mut nats = NatGateways::new(3);
         nats.begins_in(|nat| nat < 2);
         assert_eq!([nats.serving(0), nats.serving(1), nats.serving(2)], [0, 1, 0]);

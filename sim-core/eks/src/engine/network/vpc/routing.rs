@@ -1,9 +1,8 @@
-//! The way of a flow through the VPC: which routes it takes, and which rules let it pass. Whether everything on it lives is
-//! another matter.
+//! Traces a connection through the VPC's routes and security rules. Failures on the path are checked elsewhere.
 //!
-//! In an IPv6 cluster the endpoint has addresses of both families: who has both tries IPv6 first, and IPv4 if that is
-//! closed. Pods, and nodes as the API knows them, have IPv6 addresses there; AWS services are called over IPv4.
-//! Source: EKS user guide, cluster-endpoint and cni-ipv6.
+//! In an IPv6 cluster the endpoint is dual-stack, and a dual-stack client tries IPv6 first and then IPv4. Pods and
+//! nodes use IPv6 addresses there, and AWS services are called over IPv4. Source: EKS user guide, cluster-endpoint and
+//! cni-ipv6.
 
 use super::{Site, SiteAt, SiteId, Target, Vpc};
 use crate::engine::network::security_groups as packet_filter;
@@ -14,15 +13,15 @@ use ipnet::IpNet;
 use std::net::IpAddr;
 
 impl Vpc {
-    /// The way of a flow by rules and routes; whether everything on it lives is another matter. Of the families that it can
-    /// use, the first that is open, or the last.
+    /// Traces a connection through routes and security rules, ignoring failures. Uses the first IP family that is open,
+    /// or else the last one tried.
     pub fn trace(&self, from: SiteId, to: Target) -> Trace {
         let (last, others) = self.families(from, to).split_last().expect("a host has an address");
         let open = others.iter().map(|family| self.trace_over(*family, from, to)).find(|trace| trace.closed.is_none());
         open.unwrap_or_else(|| self.trace_over(*last, from, to))
     }
 
-    /// The families that a flow tries, one after another.
+    /// Returns the IP families that a connection tries, in order.
     fn families(&self, from: SiteId, to: Target) -> &'static [Family] {
         const FOUR: &[Family] = &[Family::IPv4];
         const SIX: &[Family] = &[Family::IPv6];
@@ -69,7 +68,7 @@ impl Vpc {
         if !access.public {
             return Err(Closure::PublicEndpointOff);
         }
-        let seen = out.seen_as.unwrap_or(everywhere(trace.family)); // one that changes may be any
+        let seen = out.seen_as.unwrap_or(everywhere(trace.family)); // a changing address could be any address
         let Some(listed) = access.public_cidrs.iter().find(|cidr| cidr.contains(&seen)) else {
             return Err(Closure::NotListed { address: out.seen_as.map(|seen| of_host(&seen)).unwrap_or_default() });
         };
@@ -77,12 +76,12 @@ impl Vpc {
         Ok(())
     }
 
-    /// Whether the security groups of a host let it send to port 443 of any IPv4 address.
+    /// Returns whether a host's security groups allow outbound HTTPS to any IPv4 address.
     pub(super) fn lets_to_internet(&self, from: SiteId) -> bool {
         self.lets_out(from, Family::IPv4, &[everywhere(Family::IPv4)]).is_ok()
     }
 
-    /// Whether the security groups of a host let it send to port 443 of these addresses.
+    /// Checks that a host's security groups allow outbound HTTPS to these ranges.
     fn lets_out(&self, from: SiteId, family: Family, to: &[IpNet]) -> Result<(), Closure> {
         let source = self.end_of(from, family);
         let passes = || {
@@ -120,7 +119,7 @@ impl Vpc {
         Ok(())
     }
 
-    /// From a host of one site to one of another, over private addresses.
+    /// Traces a connection between two sites over private addresses.
     fn to_host(&self, from: SiteId, to: SiteId, port: u16, trace: &mut Trace) -> Result<(), Closure> {
         self.enter(from, to, trace)?;
         trace.hops.push(self.hop_of(to, trace.family));
@@ -144,14 +143,14 @@ impl Vpc {
         }
     }
 
-    /// The name that a missing rule is said to be for: the group that stands for the endpoint's own rules last.
+    /// Describes a missing inbound rule. It names the control plane security group if the destination has it.
     fn no_rule_inbound(&self, source: End<'_>, destination: End<'_>, port: u16) -> Closure {
         let group = destination.groups.iter().max_by_key(|group| **group == Network::CONTROL_PLANE_GROUP);
         let groups = group.map(|group| self.network.security_groups[*group].name.clone()).unwrap_or_default();
         Closure::NoRuleInbound { groups, source: shown(source.ranges), port }
     }
 
-    /// How a flow gets into the subnet of its destination.
+    /// Traces a connection into its destination's subnet.
     fn enter(&self, from: SiteId, to: SiteId, trace: &mut Trace) -> Result<(), Closure> {
         match &self.sites[from.index()].at {
             SiteAt::Internet(_) => {
@@ -166,7 +165,7 @@ impl Vpc {
         }
     }
 
-    /// From a connected network: the answers need a route back.
+    /// Traces a connection from a connected network, which needs a return route.
     fn enter_from(&self, network: usize, to: SiteId, trace: &mut Trace) -> Result<(), Closure> {
         let connected = &self.network.connected[network];
         trace.hops.push(hop(&format!("connection {}", connected.name), &connected.cidr.to_string(), None));
@@ -184,11 +183,12 @@ impl Vpc {
         Ok(())
     }
 
-    /// The way of a site to public addresses.
+    /// Returns a site's route to public addresses.
     pub(super) fn way_out(&self, from: SiteId, family: Family) -> Result<WayOut, Closure> {
         let subnet = match &self.site(from).at {
             SiteAt::Internet(address) => return Ok(WayOut::own(*address)),
-            SiteAt::Connected { network, .. } => return Ok(WayOut::own(office_address(*network))), // its own way
+            // uses its own internet access
+            SiteAt::Connected { network, .. } => return Ok(WayOut::own(office_address(*network))),
             SiteAt::Interfaces => return Ok(WayOut::default()),
             SiteAt::Subnet { subnet, .. } => *subnet,
         };
@@ -208,8 +208,8 @@ impl Vpc {
         Ok(WayOut { through, seen_as })
     }
 
-    /// The public address of a single host in a public subnet: its last numbers in a range that is kept for tests. Those of
-    /// nodes change with every instance.
+    /// Returns the public address of a single host in a public subnet, made from its last two octets in the
+    /// benchmarking range 198.18.0.0/15. Nodes have none, because theirs change with every instance.
     fn own_public_address(&self, site: SiteId) -> Option<IpAddr> {
         match &self.site(site).at {
             SiteAt::Subnet { address: Some(IpAddr::V4(address)), .. } => {
@@ -242,15 +242,14 @@ impl Vpc {
         End { ranges: &self.ranges[site.index()][family as usize], groups }
     }
 
-    /// The ranges that the addresses of a site's hosts lie in. The interfaces of the control plane may lie in any subnet that
-    /// it was given.
+    /// Returns the address ranges of a site's hosts. The control plane's interfaces may be in any of its subnets.
     pub(super) fn ranges_of(network: &Network, site: &Site, family: Family) -> Vec<IpNet> {
         let subnet = |subnet: &usize| network.subnet_range(*subnet, family);
         match &site.at {
             SiteAt::Internet(address) | SiteAt::Connected { address, .. } => vec![IpNet::from(*address)],
             SiteAt::Interfaces => network.control_plane_subnets.iter().map(subnet).collect(),
             SiteAt::Subnet { address: Some(address), .. } if family == Family::IPv4 => vec![IpNet::from(*address)],
-            SiteAt::Subnet { subnet: of, .. } => vec![subnet(of)],
+            SiteAt::Subnet { subnet: index, .. } => vec![subnet(index)],
         }
     }
 
@@ -268,12 +267,12 @@ impl Vpc {
     }
 }
 
-/// How a site gets to public addresses.
+/// A site's route to public addresses.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct WayOut {
-    /// What leads out of the VPC; `None` for what is not in it.
+    /// The route target that leaves the VPC, or `None` for a site outside it.
     pub(super) through: Option<RouteTarget>,
-    /// Where the address lies that it appears under; `None` where that changes with every instance.
+    /// The public source address or range, or `None` if it changes with every instance.
     seen_as: Option<IpNet>,
 }
 
@@ -282,7 +281,7 @@ impl WayOut {
         WayOut { through: None, seen_as: Some(IpNet::from(address)) }
     }
 
-    /// The NAT gateway on it, if there is one.
+    /// Returns the NAT gateway on the route, if any.
     pub(super) fn nat(&self) -> Option<usize> {
         match self.through {
             Some(RouteTarget::Nat(nat)) => Some(nat),
@@ -309,7 +308,7 @@ fn leave(network: &Network, out: &WayOut, trace: &mut Trace) {
     trace.decide(format!("route {everywhere} to the {name}"));
 }
 
-/// An address as people write it, and a range of several as it is.
+/// Formats a range, omitting the prefix length of a single address.
 fn of_host(range: &IpNet) -> String {
     if range.prefix_len() == range.max_prefix_len() { range.addr().to_string() } else { range.to_string() }
 }
@@ -327,7 +326,7 @@ fn hop(name: &str, address: &str, zone: Option<ZoneId>) -> Hop {
     Hop { name: name.to_owned(), address: address.to_owned(), zone }
 }
 
-/// All public addresses: which of them the endpoint and AWS services have is not known to a rule.
+/// Returns the range of all addresses. A rule cannot know which of them the endpoint and AWS services use.
 fn everywhere(family: Family) -> IpNet {
     match family {
         Family::IPv4 => IpNet::V4(ipnet::Ipv4Net::default()),
@@ -339,7 +338,7 @@ fn shown(ranges: &[IpNet]) -> String {
     ranges.iter().map(IpNet::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// The public address of a connected network: of a range that is kept for documentation.
+/// Returns the public address of a connected network, from the documentation range 198.51.100.0/24.
 fn office_address(network: usize) -> IpAddr {
     IpAddr::V4([198, 51, 100, (network % 100) as u8 + 100].into())
 }
