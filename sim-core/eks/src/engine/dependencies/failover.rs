@@ -6,8 +6,8 @@
 //!           DNS record changes -> TTL and cache expire           -> usable again
 //! ```
 //!
-//! A failover begins when the primary's zone loses power, or has been cut off from the other zones for the detection time. A
-//! zone that is only slow or lossy causes none. The old primary becomes a standby: nothing fails back.
+//! A failover begins when the primary's zone loses power, or has been isolated from the other zones for the detection
+//! time. Latency and packet loss cause no failover. The old primary becomes a standby, and there is no failback.
 
 use crate::objects::{Dependency, DependencyKind, InstanceZone};
 use crate::plan::ZoneId;
@@ -17,16 +17,16 @@ const ZONES: Purpose = Purpose::new("dependency/zones");
 const FAILOVER: Purpose = Purpose::new("dependency/failover");
 const RESTART: Purpose = Purpose::new("dependency/restart");
 
-/// The state of a zone, as far as an instance in it is concerned.
+/// The state of an instance's zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ZoneState {
     Healthy,
-    /// It has power, and reaches no other zone.
+    /// The zone has power but reaches no other zone.
     CutOff,
     Down,
 }
 
-/// What a client meets at an instance's address.
+/// The behaviour that a client sees at an instance's address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Response {
     Serves,
@@ -37,17 +37,17 @@ pub(crate) enum Response {
 /// A change that the timeline reports. The numbers are indices of instances.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Transition {
-    /// The service has stopped taking writes.
+    /// The service has stopped accepting writes.
     Lost,
     FailoverBegins,
     Promoted(usize),
-    /// The same primary takes writes again.
+    /// The same primary accepts writes again.
     Restored,
-    /// Clients can use it again. Says what they waited for last, if that was not the service.
+    /// Clients can use the service again. Holds their last wait, unless that was for the service itself.
     Usable(Option<ClientWait>),
 }
 
-/// Why clients cannot use a service that takes writes.
+/// The reason why clients cannot use a service that accepts writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClientWait {
     Dns,
@@ -59,9 +59,9 @@ pub(crate) struct Instance {
     /// `None` for a regional service.
     pub zone: Option<InstanceZone>,
     state: ZoneState,
-    /// Since when its zone has been in that state.
+    /// The time of the zone's last state change.
     since: SimTime,
-    /// When its restart is over.
+    /// The end of the instance's restart.
     ready_at: Option<SimTime>,
 }
 
@@ -69,7 +69,7 @@ pub(crate) struct Instance {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Connections {
     Open(usize),
-    /// To a silent instance, until the clients abandon them.
+    /// Connected to an unresponsive instance, until the clients time out.
     Dead(usize, SimTime),
     Closed,
 }
@@ -83,18 +83,18 @@ pub(crate) struct DependencyState {
     pub resolved: usize,
     /// Whether the primary has just failed in a healthy zone.
     has_failed: bool,
-    /// When the failover in progress is over.
+    /// The end of the failover in progress.
     failover_ends: Option<SimTime>,
-    /// When clients resolve the name to the new primary.
+    /// The time at which clients resolve the name to the new primary.
     dns_expires: Option<SimTime>,
     connections: Connections,
-    /// Whether a fault keeps all instances from answering.
+    /// Whether a fault keeps all instances from responding.
     pub is_held_down: bool,
-    /// What was last reported: whether it took writes, and what clients waited for.
+    /// The last reported state: whether the service accepted writes, and what clients waited for.
     took_writes: bool,
     wait: Option<ClientWait>,
     was_usable: bool,
-    /// The entity of its draws, and the number of times drawn.
+    /// The entity and ordinal of the random draws.
     entity: u64,
     draws: u64,
 }
@@ -106,7 +106,7 @@ impl Instance {
 }
 
 impl DependencyState {
-    /// A healthy dependency. Its draws are keyed by its name, so that other dependencies do not move them.
+    /// Creates a healthy dependency. Its draws are keyed by its name, so that other dependencies do not affect them.
     pub fn new(spec: &Dependency, cluster_zones: &[ZoneId], key: RunKey) -> Self {
         let entity = spec.name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3) // FNV-1a
@@ -133,7 +133,7 @@ impl DependencyState {
         }
     }
 
-    /// Takes the state of each instance's zone. [`DependencyState::advance`] must follow.
+    /// Updates the state of each instance's zone. [`DependencyState::advance`] must follow.
     pub fn observe(&mut self, now: SimTime, spec: &Dependency, key: RunKey, state_of: impl Fn(ZoneId) -> ZoneState) {
         for index in 0..self.instances.len() {
             let zone = self.instances[index].zone.as_ref().and_then(InstanceZone::planned);
@@ -151,7 +151,8 @@ impl DependencyState {
         }
     }
 
-    /// The primary closes its connections and restarts, as in a forced failover. [`DependencyState::advance`] must follow.
+    /// Closes the primary's connections and restarts it, as a forced failover does. [`DependencyState::advance`] must
+    /// follow.
     pub fn fail_primary(&mut self, now: SimTime, spec: &Dependency, key: RunKey) {
         if self.failover_ends.is_none() && self.instances[self.primary].state != ZoneState::Down {
             self.instances[self.primary].ready_at = Some(now + self.draw(&spec.restart_time, RESTART, key));
@@ -159,14 +160,14 @@ impl DependencyState {
         }
     }
 
-    /// Carries out what is due, and returns what has changed.
+    /// Applies the changes that are due, and returns the transitions.
     pub fn advance(&mut self, now: SimTime, spec: &Dependency, key: RunKey) -> Vec<Transition> {
         let mut transitions = Vec::new();
         for instance in &mut self.instances {
             instance.ready_at.take_if(|at| *at <= now);
         }
         let begins = self.begin_failover(now, spec, key);
-        // A failover of no duration still is an outage: connections break, and the DNS record changes.
+        // A zero-length failover is still an outage: connections break, and the DNS record changes.
         if !self.takes_writes() && std::mem::take(&mut self.took_writes) {
             self.was_usable = false;
             transitions.push(Transition::Lost);
@@ -192,7 +193,7 @@ impl DependencyState {
         transitions
     }
 
-    /// When [`DependencyState::advance`] has something to do next.
+    /// Returns when [`DependencyState::advance`] must next be called.
     pub fn next_timer(&self, now: SimTime, spec: &Dependency) -> Option<SimTime> {
         let primary = &self.instances[self.primary];
         let detected = (primary.state == ZoneState::CutOff).then(|| primary.since + spec.detection_time);
@@ -202,31 +203,31 @@ impl DependencyState {
         timers.flatten().filter(|at| *at > now).min()
     }
 
-    /// Whether clients in the other zones can write to the primary, once they have found it.
+    /// Returns whether the primary accepts writes from clients in other zones.
     pub fn takes_writes(&self) -> bool {
         self.instances[self.primary].is_healthy() && self.failover_ends.is_none() && !self.is_held_down
     }
 
-    /// What clients wait for although the service takes writes.
+    /// Returns what clients still wait for although the service accepts writes.
     pub fn client_wait(&self) -> Option<ClientWait> {
         let abandoned = if let Connections::Dead(_, until) = self.connections { Some(until) } else { None };
         let resolves = self.dns_expires.filter(|_| self.resolved != self.primary);
-        // The later of the two decides.
+        // The wait that ends later is reported.
         let wait = if abandoned > resolves { ClientWait::DeadConnections } else { ClientWait::Dns };
         (self.takes_writes() && abandoned.or(resolves).is_some()).then_some(wait)
     }
 
-    /// Whether a standby is being promoted.
+    /// Returns whether a standby is being promoted.
     pub fn is_failing_over(&self) -> bool {
         self.failover_ends.is_some()
     }
 
-    /// Whether the loss of the primary now would leave another instance to promote.
+    /// Returns whether a healthy standby is available for promotion.
     pub fn has_standby(&self) -> bool {
         self.standby().is_some()
     }
 
-    /// What a client in an instance's own zone meets there.
+    /// Returns how an instance responds to a client in the same zone.
     pub fn response(&self, index: usize) -> Response {
         let instance = &self.instances[index];
         let is_active = index == self.primary && self.failover_ends.is_none();
@@ -260,7 +261,7 @@ impl DependencyState {
         true
     }
 
-    /// Promotes a standby. If all have been lost meanwhile, the old primary stays.
+    /// Promotes a standby. If all standbys have failed meanwhile, the old primary remains.
     fn finish_failover(&mut self, now: SimTime, spec: &Dependency) -> Option<usize> {
         self.failover_ends.take_if(|at| *at <= now)?;
         self.primary = self.standby()?;
@@ -277,19 +278,20 @@ impl DependencyState {
             other => other,
         };
         self.connections = match connections {
-            // A host that answers again resumes a connection or resets it.
+            // A host that responds again either resumes or resets the connection.
             Connections::Dead(index, until) if until <= now || !is_silent(index) => Connections::Closed,
             other => other,
         };
     }
 
-    fn draw(&mut self, law: &Law, purpose: Purpose, key: RunKey) -> SimDuration {
+    fn draw(&mut self, distribution: &Law, purpose: Purpose, key: RunKey) -> SimDuration {
         self.draws += 1;
-        law.duration(&mut key.draw(purpose, self.entity, self.draws))
+        distribution.duration(&mut key.draw(purpose, self.entity, self.draws))
     }
 }
 
-/// The zones of the primary and the standbys. Each unknown one is drawn from those with the fewest instances.
+/// Returns the zones of the primary and the standbys. An unspecified zone is drawn from those with the fewest
+/// instances.
 fn place(spec: &Dependency, cluster_zones: &[ZoneId], draw: &mut Draw) -> Vec<InstanceZone> {
     let choices: Vec<InstanceZone> = match spec.zones.is_empty() {
         true => cluster_zones.iter().copied().map(InstanceZone::Planned).collect(),
@@ -300,7 +302,7 @@ fn place(spec: &Dependency, cluster_zones: &[ZoneId], draw: &mut Draw) -> Vec<In
         if zones[index].is_some() {
             continue;
         }
-        let instances_in = |zone: &InstanceZone| zones.iter().flatten().filter(|own| *own == zone).count();
+        let instances_in = |zone: &InstanceZone| zones.iter().flatten().filter(|placed| *placed == zone).count();
         let fewest = choices.iter().map(instances_in).min();
         let emptiest: Vec<&InstanceZone> = choices.iter().filter(|zone| Some(instances_in(zone)) == fewest).collect();
         zones[index] = Some(emptiest[draw.below(emptiest.len() as u64) as usize].clone());

@@ -1,4 +1,4 @@
-//! Dependencies outside the cluster follow the zones, their own faults and their timers.
+//! Advances the external dependencies on zone faults, dependency faults and timers.
 //!
 //! ```text
 //! zone fault | dependency fault | timer -> the dependency advances -> timeline, outages, traffic -> next timer
@@ -16,7 +16,7 @@ use crate::record::{DependencyOutage, DependencyRecord, EventKind, OutageCause, 
 use sim_kernel::SimTime;
 
 impl World {
-    /// A fault has begun or ended: each dependency takes the state that the zones and its own faults add up to.
+    /// Updates each dependency from the zones and the active faults, after a fault has begun or ended.
     pub(crate) fn dependencies_follow_faults(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         if self.dependencies.is_empty() {
             return;
@@ -35,7 +35,7 @@ impl World {
         }
     }
 
-    /// The fault `dependency.failover`.
+    /// Applies the fault `dependency.failover`.
     pub(crate) fn dependency_fails_over(&mut self, now: SimTime, name: &str, cause: Cause, calendar: &mut Calendar) {
         let all = &self.model.objects.dependencies;
         let Some(index) = all.iter().position(|spec| spec.name == name) else { return };
@@ -44,7 +44,7 @@ impl World {
         self.advance_dependency(now, index, calendar);
     }
 
-    /// The latest timeline event of the dependency that a server of the traffic stands for.
+    /// Returns the latest timeline event of the dependency that a traffic server represents.
     pub(crate) fn latest_of_dependency(&self, server: usize) -> Cause {
         self.dependencies.get(server.checked_sub(self.model.traffic.servers.len())?)?.latest
     }
@@ -66,7 +66,7 @@ impl World {
         DependencyResults::of(records.collect(), SimTime::ZERO + self.model.warm_up, end)
     }
 
-    /// Carries out what is due. A timer that is no longer needed changes nothing.
+    /// Applies a dependency's due changes and schedules its next timer. A stale timer has no effect.
     #[cold]
     pub(crate) fn advance_dependency(&mut self, now: SimTime, index: usize, calendar: &mut Calendar) {
         let plan = self.model.clone();

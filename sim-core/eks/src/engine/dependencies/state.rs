@@ -1,4 +1,4 @@
-//! The dependencies outside the cluster, and what has been reported of each.
+//! The external dependencies of a run, with their outages and their stand-ins in the request stream.
 
 use crate::cause::Cause;
 use crate::engine::dependencies::failover::{DependencyState, Response};
@@ -13,15 +13,15 @@ pub(crate) struct Tracked {
     pub state: DependencyState,
     pub outages: Vec<DependencyOutage>,
     pub failovers: u64,
-    /// Its latest timeline event, or the fault that is about to cause one.
+    /// The dependency's latest timeline event, or the fault that is about to cause one.
     pub latest: Cause,
     /// The last timer that was set.
     pub timer: Option<SimTime>,
-    /// The servers that stand for its instances in the traffic.
+    /// The servers that represent the instances in the request stream.
     pub stand_ins: Vec<StandIn>,
 }
 
-/// A server of `sim-traffic` that stands for an instance, with what the stream has been told of it.
+/// A `sim-traffic` server that represents an instance, with the state last sent to the stream.
 #[derive(Clone)]
 pub(crate) struct StandIn {
     pub id: sim_traffic::PodId,
@@ -31,7 +31,7 @@ pub(crate) struct StandIn {
     pub is_listed: bool,
 }
 
-/// The dependencies of a model, healthy and in their zones.
+/// Creates the dependencies of a model, healthy and placed in their zones.
 pub(crate) fn of(model: &Model, key: RunKey) -> Vec<Tracked> {
     let zones = (0..).map(ZoneId).zip(&model.cluster.zones).filter(|(_, zone)| zone.in_cluster);
     let zones: Vec<ZoneId> = zones.map(|(id, _)| id).collect();

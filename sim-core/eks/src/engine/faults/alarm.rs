@@ -1,9 +1,9 @@
-//! The alarm behind a stop condition: it fires when enough data points in a row are below its threshold.
+//! The alarm of a stop condition, which fires when enough consecutive data points are below its threshold.
 
 use crate::plan::StopCondition;
 use sim_kernel::SimDuration;
 
-/// What an alarm remembers.
+/// The state of an alarm.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Alarm {
     breached_for: SimDuration,
@@ -13,14 +13,14 @@ pub(crate) struct Alarm {
 }
 
 impl Alarm {
-    /// The share of requests answered since the last call, from running totals; `None` if no request has ended.
+    /// Returns the success rate since the last call, from running totals, or `None` if no request has ended.
     pub fn share_answered(&mut self, answered: u64, failed: u64) -> Option<f64> {
         let answered = answered - std::mem::replace(&mut self.answered, answered);
         let failed = failed - std::mem::replace(&mut self.failed, failed);
         (answered + failed > 0).then(|| answered as f64 / (answered + failed) as f64)
     }
 
-    /// Takes a data point, and returns whether the alarm fires. A missing one is ignored.
+    /// Adds a data point and returns whether the alarm fires. A missing data point is ignored.
     pub fn fires(&mut self, value: Option<f64>, condition: StopCondition) -> bool {
         let Some(value) = value else { return false };
         let breaches = value < condition.below;
@@ -35,7 +35,7 @@ mod tests {
     use crate::plan::StopMetric;
 
     #[test]
-    fn a_good_data_point_restarts_the_count_and_a_missing_one_does_not() {
+    fn alarm_resets_on_a_good_data_point_but_not_on_a_missing_one() {
         let period = SimDuration::from_secs(10);
         let condition = StopCondition { metric: StopMetric::Requests, below: 0.9, period, lasting: period * 2 };
         let mut alarm = Alarm::default();

@@ -1,8 +1,8 @@
-//! The life of a fault:
+//! The lifecycle of a fault:
 //!
 //! ```text
 //! begins: select its targets -> record it -> apply its effect
-//! active: other journeys ask `World::faults` whether it is in their way
+//! active: other components query `World::faults` for its effect
 //! ends:   record it -> revert its effect, as far as no other active fault has the same
 //! ```
 //!
@@ -95,7 +95,7 @@ impl World {
         self.dependencies_follow_faults(now, fault.cause, calendar);
     }
 
-    /// Ends the faults whose time is over.
+    /// Ends the expired faults.
     pub(crate) fn end_faults(&mut self, now: SimTime, calendar: &mut Calendar) {
         while let Some(fault) = self.faults.take_expired(now) {
             let cause = self.record_end(now, &fault);
@@ -119,7 +119,7 @@ impl World {
             (&Target::Zone(zone), ShiftEndpoint) => {
                 self.shift_zone(now, zone, true, calendar);
                 if self.api.nlb.shifted() != Some(zone) {
-                    self.faults.discard(step); // refused, as another zone is shifted
+                    self.faults.discard(step); // rejected, because another zone is shifted
                 }
             }
             (&Target::Zone(zone), ShiftCluster) => self.shift_cluster(now, step, zone, calendar),
@@ -139,7 +139,7 @@ impl World {
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
                 self.vpc_part_fails(now, &fault.target, cause, calendar);
             }
-            // Callers that do not reach a service name the latest turn of the network as the cause.
+            // Callers that cannot reach a service name the latest network event as the cause.
             (Target::UpstreamDns, _) | (Target::AwsApi(_), Errors(1.0..)) => self.network.vpc_story = cause,
 
             (Target::Nodes(_), Reclaim) => self.spot_is_reclaimed(now, fault, calendar),
@@ -229,7 +229,7 @@ impl World {
         }
     }
 
-    /// Whether another active fault has the same effect on the same target as one that has ended.
+    /// Returns whether another active fault has the same target and effect as an ended one.
     fn is_still_in_force(&self, ended: &ActiveFault) -> bool {
         self.faults.find(ended.target.clone(), ended.effect.clone()).is_some()
     }
@@ -251,7 +251,7 @@ impl World {
         }
     }
 
-    /// A fault has begun or ended: the pods that it touches take the state that all active faults add up to.
+    /// Applies the combined effect of all active faults to the pods of a fault that has begun or ended.
     fn pods_follow_fault(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         if !fault.touches_pods() {
             return;
@@ -279,7 +279,7 @@ impl World {
         bound.filter(|(id, pod)| fault.touches(pod, self.cluster.volumes.of(*id))).map(|(id, _)| id).collect()
     }
 
-    /// The active faults on a pod, its volume, or the resources of its node.
+    /// Returns the active faults on a pod, its volume, or the resources of its node.
     pub(crate) fn faults_on(&self, pod: PodId) -> impl Iterator<Item = &ActiveFault> {
         self.faults.on_pod(&self.cluster, pod)
     }

@@ -1,7 +1,7 @@
-//! The steps of a run, and the faults that are active.
+//! The schedule of faults and changes, and the active faults.
 //!
-//! Whatever a fault affects asks here, or is recomputed from here when a fault begins or ends. So faults may overlap:
-//! the end of one leaves the others in force.
+//! Components query this state, or are recomputed from it when a fault begins or ends. Faults may therefore overlap:
+//! ending one leaves the others active.
 
 use crate::cause::Cause;
 use crate::engine::cluster::pod::Pod;
@@ -21,32 +21,32 @@ pub(crate) struct Faults {
     steps: Arc<Vec<Step>>,
     /// The indices of the model's steps, in the order in which they are due.
     order: Arc<[u32]>,
-    /// In the order in which they began.
+    /// Ordered by start time.
     active: Vec<ActiveFault>,
 
-    /// When the first fault struck.
+    /// The start time of the first fault.
     pub first: Option<SimTime>,
-    /// The first fact of the latest fault, change or surge of traffic.
+    /// The first timeline event of the latest fault, change or traffic surge.
     pub latest: Cause,
-    /// By zone: the latest turn of what happened to it, to be named as a cause.
+    /// By zone: its latest major timeline event, which later failures name as their cause.
     pub stories: Vec<Cause>,
     /// One for each stop condition of the plan.
     pub alarms: Vec<Alarm>,
-    /// Whether a stop condition has called the faults off.
+    /// Whether a stop condition has cancelled the faults.
     pub are_stopped: bool,
 
-    // What outlasts the step that caused it.
+    // The remaining fields outlast the step that caused them.
     /// The API servers whose instances were terminated.
     pub terminated: BTreeSet<ApiServerId>,
-    /// The nodes whose bootstrap has failed for good.
+    /// The nodes whose bootstrap has failed permanently.
     pub unborn: BTreeSet<NodeId>,
-    /// What kubelets know of the disks that faults have filled.
+    /// The kubelets' eviction state for the disks that faults have filled.
     pub disks: BTreeMap<NodeId, Watch>,
-    /// From when on the new pods of a workload have which priority, in the order of time.
+    /// The priority changes of workloads, in time order. Each applies to the pods created after it.
     pub priorities: Vec<(SimTime, WorkloadId, i32)>,
 }
 
-/// A fault that has begun, with what was selected for it.
+/// A fault that has begun, with its selected targets.
 #[derive(Clone, Debug)]
 pub(crate) struct ActiveFault {
     pub step: u32,
@@ -56,9 +56,9 @@ pub(crate) struct ActiveFault {
     pub until: Option<SimTime>,
     /// The timeline event of its beginning.
     pub cause: Cause,
-    /// Each with the life of its instance at the beginning.
+    /// The target nodes, each with its instance generation when the fault began.
     pub nodes: BTreeMap<NodeId, u32>,
-    /// By their entities, each with the life of its containers at the beginning.
+    /// The entities of the target pods, each with its container generation when the fault began.
     pub pods: BTreeMap<u64, u32>,
     pub volumes: BTreeSet<VolumeId>,
     /// API servers or etcd members.
@@ -66,26 +66,26 @@ pub(crate) struct ActiveFault {
 }
 
 impl ActiveFault {
-    /// One for which nothing has been selected yet.
+    /// Creates a fault with no targets selected yet.
     pub fn new(step: u32, fault: &Fault, since: SimTime, until: Option<SimTime>) -> Self {
         let (target, effect) = (fault.target.clone(), fault.effect.clone());
         let (nodes, pods, volumes, parts) = Default::default();
         ActiveFault { step, target, effect, since, until, cause: None, nodes, pods, volumes, parts }
     }
 
-    /// Whether it acts on a pod, the pod's volume, or the resources that the pod uses on its node.
+    /// Returns whether the fault affects a pod, its volume, or the resources of its node.
     pub fn touches(&self, pod: &Pod, volume: Option<VolumeId>) -> bool {
         self.pods.contains_key(&pod.entity())
             || volume.is_some_and(|volume| self.volumes.contains(&volume))
             || pod.node.is_some_and(|node| self.impairs(node))
     }
 
-    /// Whether it acts on the network, CPU, memory or disk of a node.
+    /// Returns whether the fault affects the network, CPU, memory or disk of a node.
     pub fn impairs(&self, node: NodeId) -> bool {
         self.impairs_nodes() && self.nodes.contains_key(&node)
     }
 
-    /// Whether there can be a pod that it [touches](Self::touches).
+    /// Returns whether the fault can [affect](Self::touches) any pod.
     pub fn touches_pods(&self) -> bool {
         !self.pods.is_empty() || !self.volumes.is_empty() || self.impairs_nodes()
     }
@@ -96,7 +96,7 @@ impl ActiveFault {
             && matches!(self.effect, Delay(_) | Loss(_) | Partition | StressNode { .. } | FillDisk(_))
     }
 
-    /// Whether it cuts its nodes off from the network.
+    /// Returns whether the fault isolates its nodes from the network.
     pub fn isolates_nodes(&self) -> bool {
         matches!((&self.target, &self.effect), (Target::Nodes(_), Effect::Partition))
     }
@@ -112,7 +112,7 @@ impl ActiveFault {
 
 /// The schedule.
 impl Faults {
-    /// The steps of a model, none of which has begun.
+    /// Compiles the steps of a model. None has begun yet.
     pub fn new(model: &Model) -> Self {
         let steps = compile(model);
         let mut order: Vec<u32> = (0..steps.len() as u32).collect();
@@ -137,7 +137,7 @@ impl Faults {
         &self.steps[index as usize]
     }
 
-    /// The index of the step that is due after `position` others.
+    /// Returns the index of the step at `position` in time order.
     pub fn due_at_position(&self, position: u32) -> Option<u32> {
         self.order.get(position as usize).copied()
     }
@@ -157,14 +157,14 @@ impl Faults {
         self.active.retain(|fault| fault.step != step);
     }
 
-    /// Removes the first fault, in the order of the steps, whose time is over.
+    /// Removes and returns the expired fault with the lowest step index.
     pub fn take_expired(&mut self, now: SimTime) -> Option<ActiveFault> {
         let expired = self.active.iter().enumerate().filter(|(_, fault)| fault.until.is_some_and(|end| end <= now));
         let (position, _) = expired.min_by_key(|(_, fault)| fault.step)?;
         Some(self.active.remove(position))
     }
 
-    /// Lets every fault expire now that can be undone. Countermeasures and the crash loops of a dump go on.
+    /// Expires all reversible faults now. Mitigations and the crash loops of a cluster snapshot continue.
     pub fn call_off(&mut self, now: SimTime) {
         self.are_stopped = true;
         for fault in &mut self.active {
@@ -174,7 +174,7 @@ impl Faults {
         }
     }
 
-    /// The machine of an etcd member was replaced: the faults whose effect matches no longer act on the member.
+    /// Removes a replaced etcd member from the faults whose effect matches.
     pub fn release_member(&mut self, member: MemberId, matches: impl Fn(&Effect) -> bool) {
         for fault in self.active.iter_mut().filter(|fault| matches(&fault.effect)) {
             fault.parts.retain(|part| *part != Part::EtcdMember(member));
@@ -182,18 +182,18 @@ impl Faults {
     }
 }
 
-/// What the active faults add up to.
+/// Queries over the active faults.
 impl Faults {
     pub fn active(&self) -> std::slice::Iter<'_, ActiveFault> {
         self.active.iter()
     }
 
-    /// Those on a target that needs no selection.
+    /// Returns the active faults on a target that needs no selection.
     pub fn on(&self, target: Target) -> impl Iterator<Item = &ActiveFault> {
         self.active.iter().filter(move |fault| fault.target == target)
     }
 
-    /// The oldest one with this effect on a target.
+    /// Returns the oldest active fault with this target and effect.
     pub fn find(&self, target: Target, effect: Effect) -> Option<&ActiveFault> {
         self.on(target).find(|fault| fault.effect == effect)
     }
@@ -203,29 +203,30 @@ impl Faults {
         self.on(target).filter_map(|fault| if let Effect::Delay(by) = fault.effect { Some(by) } else { None }).sum()
     }
 
-    /// The share of a target's calls that fail, where each fault strikes independently.
+    /// Returns the fraction of a target's calls that fail, treating the faults as independent.
     pub fn errors(&self, target: Target) -> f64 {
-        let spared = |fault: &ActiveFault| if let Effect::Errors(share) = fault.effect { 1.0 - share } else { 1.0 };
-        1.0 - self.on(target).map(spared).product::<f64>()
+        let success_rate =
+            |fault: &ActiveFault| if let Effect::Errors(share) = fault.effect { 1.0 - share } else { 1.0 };
+        1.0 - self.on(target).map(success_rate).product::<f64>()
     }
 
-    /// Whether any pod can be touched by a fault. It spares most runs a look at each pod.
+    /// Returns whether any fault can affect a pod. This lets most runs skip the check of each pod.
     pub fn touch_pods(&self) -> bool {
         self.active.iter().any(ActiveFault::touches_pods)
     }
 
-    /// Whether an API server or an etcd member stays down even if it has power.
+    /// Returns whether a fault keeps an API server or etcd member down.
     pub fn hold_down(&self, part: Part) -> bool {
         matches!(part, Part::ApiServer(server) if self.terminated.contains(&server))
             || self.stops().any(|fault| fault.parts.contains(&part))
     }
 
-    /// Whether an instance stays down even if it has power.
+    /// Returns whether a fault keeps an instance down.
     pub fn hold_instance(&self, node: NodeId) -> bool {
         self.stops().any(|fault| matches!(fault.target, Target::Nodes(_)) && fault.nodes.contains_key(&node))
     }
 
-    /// Whether the kubelet is stopped in this life of an instance. A reboot starts it again.
+    /// Returns whether a fault keeps the kubelet stopped in this instance generation. A reboot restarts it.
     pub fn hold_kubelet(&self, node: NodeId, life: u32) -> bool {
         self.stops().any(|fault| matches!(fault.target, Target::Kubelets(_)) && fault.nodes.get(&node) == Some(&life))
     }
@@ -239,10 +240,10 @@ impl Faults {
         self.active.iter().filter(|fault| fault.effect == Effect::Partition && !fault.parts.is_empty())
     }
 
-    /// The event of the fault that keeps a dependency down, if one does.
+    /// Returns the cause of the fault that keeps a dependency down, if any.
     pub fn dependency_outage(&self, name: &str) -> Option<Cause> {
         self.stops()
-            .find(|fault| matches!(&fault.target, Target::Dependency(own) if own == name))
+            .find(|fault| matches!(&fault.target, Target::Dependency(target) if target == name))
             .map(|fault| fault.cause)
     }
 }

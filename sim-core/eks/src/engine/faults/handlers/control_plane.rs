@@ -1,10 +1,9 @@
-//! Faults of the control plane and their ends: a zone without power, an API server or an etcd member that stops, a process
-//! that crashes.
+//! Control plane faults and their recovery: zone power loss, stopped API servers and etcd members, and process crashes.
 //!
 //! ```text
-//! zone dark: NLB node, API server, etcd member, instances stop at once -> connections fall silent -> timers find out
-//! power back: instances boot, the member and the server start, unless another fault holds them down
-//! crash:     the kernel resets the process's connections and refuses new ones -> the process starts again
+//! power loss:     NLB node, API server, etcd member and instances stop -> connections go silent -> timeouts detect it
+//! power restored: instances boot, the member and the server start, unless another fault holds them down
+//! crash:          the kernel resets the process's connections and refuses new ones -> the process restarts
 //! ```
 
 use crate::cause::Cause;
@@ -66,7 +65,7 @@ impl World {
         self.dials_hear(now, calendar);
     }
 
-    /// Notes a turn of what happens to a zone, and keeps it as the zone's story.
+    /// Records a major timeline event of a zone, and keeps it as the cause of later failures there.
     pub(crate) fn turn(
         &mut self,
         now: SimTime,
@@ -77,13 +76,13 @@ impl World {
         text: impl FnOnce() -> String,
     ) -> Cause {
         let subject = Involved::from(zone).with_key(u64::from(index));
-        let noted = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text);
-        self.faults.stories[zone.index()] = noted;
-        noted
+        let event = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text);
+        self.faults.stories[zone.index()] = event;
+        event
     }
 
-    /// The instance of an API server is terminated. While it shuts down its kernel resets the connections; then nothing
-    /// answers at its address, to which the balancer sends new flows until it has found out.
+    /// Terminates an API server's instance. Its kernel resets the connections during shutdown. Its address is then
+    /// unresponsive, but gets new flows from the load balancer until health checks fail.
     pub(crate) fn server_is_terminated(
         &mut self,
         now: SimTime,
@@ -92,28 +91,28 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.faults.terminated.insert(server);
-        let had = self.api.servers[server.index()].crash(now, cause);
-        self.requests.drop_all_from_server(had);
+        let in_flight = self.api.servers[server.index()].crash(now, cause);
+        self.requests.drop_all_from_server(in_flight);
         self.reset_by_the_machine(now, server, cause, calendar);
         self.server_dies(now, server, cause, calendar);
     }
 
-    /// The machine of an API server dies silently, with the components on it.
+    /// Stops an API server's machine and the components on it, without closing any connection.
     pub(crate) fn server_dies(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         if self.api.servers[server.index()].is_silent() {
             return;
         }
         self.components_end(now, server, cause);
         self.api.token_caches[server.index()].forgets_all();
-        let had = self.api.servers[server.index()].die(now, cause);
-        self.requests.drop_all_from_server(had);
+        let in_flight = self.api.servers[server.index()].die(now, cause);
+        self.requests.drop_all_from_server(in_flight);
         self.silence_broken(now, cause, calendar);
         self.interfaces_turn(now, cause, calendar);
         self.will_be_found_dead(now, server, calendar);
     }
 
-    /// The process of an API server dies, while its machine and the components on it live on: the kernel resets its
-    /// connections and refuses new ones until the process runs again.
+    /// Crashes an API server process while its machine and the other components keep running. The kernel resets its
+    /// connections and refuses new ones until the process restarts.
     pub(crate) fn server_crashes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         if !self.api.servers[server.index()].is_up() {
             return;
@@ -124,8 +123,8 @@ impl World {
             .turn(now, cause, EventKind::ServerCrash, life, zone, || format!("API server in {name} crashes"))
             .or(cause);
         self.api.token_caches[server.index()].forgets_all();
-        let had = self.api.servers[server.index()].crash(now, cause);
-        self.requests.drop_all_from_server(had);
+        let in_flight = self.api.servers[server.index()].crash(now, cause);
+        self.requests.drop_all_from_server(in_flight);
         self.reset_by_the_machine(now, server, cause, calendar);
         self.interfaces_turn(now, cause, calendar);
         let life = self.api.servers[server.index()].life();
@@ -134,10 +133,10 @@ impl World {
         calendar.schedule(now + time, Event::Start(Part::ApiServer(server), life));
     }
 
-    /// Something starts once it has power and its time has passed.
+    /// Schedules the start of an API server or etcd member after its start time.
     pub(crate) fn start_later(&mut self, now: SimTime, part: Part, calendar: &mut Calendar) {
         let parameters = &self.model.parameters;
-        let (law, entity, life) = match part {
+        let (distribution, entity, life) = match part {
             Part::ApiServer(server) => {
                 let life = self.api.servers[server.index()].life();
                 (&parameters.api_server.start_time, u64::from(server.0) << 1, life)
@@ -146,11 +145,11 @@ impl World {
                 (&parameters.etcd.member_start_time, u64::from(member.0) << 1 | 1, self.etcd.raft.life(member))
             }
         };
-        let time = law.duration(&mut self.key.draw(START, entity, u64::from(life)));
+        let time = distribution.duration(&mut self.key.draw(START, entity, u64::from(life)));
         calendar.schedule(now + time, Event::Start(part, life));
     }
 
-    /// A part of the control plane starts, unless it has died again or has no power.
+    /// Starts an API server or etcd member, unless it has failed again or has no power.
     pub(crate) fn start(&mut self, now: SimTime, part: Part, life: u32, calendar: &mut Calendar) {
         if self.faults.hold_down(part) {
             return;
@@ -185,8 +184,8 @@ impl World {
         self.turn(now, cause, EventKind::ServerBack, subject, zone, || format!("API server in {name} {what}"));
         let boots = self.api.servers[server.index()].is_silent();
         let (etcd, zones, places) = (&self.etcd.raft, &self.zones, &self.etcd.places);
-        let answers = |member: MemberId| etcd.serves(member) && zones.reaches(zone, places[member.index()]);
-        self.api.servers[server.index()].start(answers);
+        let is_serving = |member: MemberId| etcd.serves(member) && zones.reaches(zone, places[member.index()]);
+        self.api.servers[server.index()].start(is_serving);
         self.api.servers[server.index()].watch_cache.starts(now);
         if self.etcd.is_load_balanced() {
             self.etcd_links().dial(now, server, calendar);
@@ -195,7 +194,7 @@ impl World {
         self.dials_hear(now, calendar);
         self.make_first_lists(now, server, calendar);
         if !boots {
-            return; // the components on the machine live on, and dial their loopbacks themselves
+            return; // the components on the machine kept running, and reconnect their loopbacks themselves
         }
         for component in Component::ALL {
             self.connect_loopback(self.api.loopbacks[component.index()][server.index()], server);
@@ -204,7 +203,7 @@ impl World {
         }
     }
 
-    /// The loopback of a component reaches the API server of its instance, if that is up.
+    /// Connects a component's loopback to the API server on its instance, if that is up.
     pub(crate) fn connect_loopback(&mut self, slot: u32, server: ApiServerId) {
         let process = &self.api.servers[server.index()];
         let open = ConnectionState::Open { through: Address::balancer(process.zone), server, silent: None };

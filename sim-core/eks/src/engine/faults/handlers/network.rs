@@ -1,8 +1,9 @@
 //! Latency, packet loss and partitions of single pods and nodes.
 //!
 //! ```text
-//! a pod's link  -> requests, its calls, health checks, DNS queries, webhook calls; the kubelet's probes, but for a partition
-//! a node's link -> the same for all its pods, but no probe; cut: its connections to the API fall silent -> NotReady
+//! pod link  -> requests, calls, health checks, DNS queries, webhook calls; the kubelet's probes, except for a
+//! partition
+//! node link -> the same for all its pods, but not probes; partitioned: its API connections go silent -> NotReady
 //! ```
 
 use crate::engine::clients::connections::Owner;
@@ -17,26 +18,26 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 const PROBE: Purpose = Purpose::new("disturbance/probe");
 
 impl World {
-    /// The way between a pod and its peers.
+    /// Returns the combined delay and packet loss on a pod's link.
     pub(crate) fn link_of(&self, pod: PodId) -> PodLink {
         self.faults_on(pod).fold(PodLink::default(), impaired)
     }
 
-    /// What the network adds to a kubelet's probe, which opens a connection and sends a request; `None` if it gets no answer.
+    /// Returns the network delay of a kubelet probe (connect plus request), or `None` if it gets no response.
     pub(crate) fn probe_delay(&self, now: SimTime, pod: PodId) -> Option<SimDuration> {
-        let is_in_the_way = |fault: &&ActiveFault| fault.nodes.is_empty() && fault.effect != Effect::Partition;
-        let link = self.faults_on(pod).filter(is_in_the_way).fold(PodLink::default(), impaired);
+        let affects_probe = |fault: &&ActiveFault| fault.nodes.is_empty() && fault.effect != Effect::Partition;
+        let link = self.faults_on(pod).filter(affects_probe).fold(PodLink::default(), impaired);
         let mut draw = self.key.draw(PROBE, self.cluster.pods[pod.index()].entity(), now.as_nanos());
         let connect = link.round_trip(self.model.parameters.connection.syn_retry, &mut draw)?;
         Some(connect + link.round_trip(self.model.parameters.network.rto_min, &mut draw)?)
     }
 
-    /// Whether no packet leaves or reaches a node.
+    /// Returns whether a fault isolates a node from the network.
     pub(crate) fn is_isolated(&self, node: NodeId) -> bool {
         self.faults.on_node(node).any(ActiveFault::isolates_nodes)
     }
 
-    /// The partition of some nodes has begun or ended: their connections fall silent, or carry on.
+    /// Silences or resumes the connections of nodes whose partition has begun or ended.
     pub(super) fn nodes_part_or_rejoin(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let node = match self.connections.at(slot).owner {
@@ -54,13 +55,13 @@ impl World {
         fault.nodes.keys().for_each(|node| self.traffic_follows_node(now, *node));
     }
 
-    /// The latest partition of nodes that is in force.
+    /// Returns the latest active partition of nodes.
     pub(crate) fn partition_of_nodes(&self) -> Option<&ActiveFault> {
         self.faults.active().rfind(|fault| fault.isolates_nodes())
     }
 }
 
-/// A link with one more fault on it.
+/// Returns `link` with the effect of `fault` added.
 pub(crate) fn impaired(link: PodLink, fault: &ActiveFault) -> PodLink {
     match fault.effect {
         Effect::Delay(by) => link.slower(by),

@@ -1,4 +1,4 @@
-//! Nodes that are terminated, stop, reboot, lose their kubelets or their credentials, or never come up.
+//! Node faults: termination, stops, reboots, stopped kubelets, revoked credentials and failed bootstraps.
 
 use crate::api_op::Caller;
 use crate::cause::Cause;
@@ -26,7 +26,7 @@ impl World {
         }
         for node in nodes {
             let state = &mut self.cluster.nodes[node.index()];
-            // The story of a node that is down stays the reason why it is.
+            // A node that is already down keeps its original cause.
             if state.instance() != Instance::Dark && !matches!(fault.effect, Effect::Taint(_)) {
                 state.story = cause;
             }
@@ -40,7 +40,7 @@ impl World {
         }
     }
 
-    /// A fault on nodes has ended, in the event `cause`.
+    /// Reverts a fault on nodes. `cause` is the timeline event of its end.
     pub(super) fn release_nodes(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         let nodes = fault.nodes.keys().copied();
         match (&fault.target, &fault.effect) {
@@ -68,7 +68,7 @@ impl World {
         self.instance(now, node, self.cluster.nodes[node.index()].life(), InstanceStep::PowerReturns, calendar);
     }
 
-    /// Stopped kubelets start again, unless their instances have stopped since or another fault holds them down.
+    /// Restarts stopped kubelets, unless their instances have since stopped or another fault holds them down.
     fn kubelets_resume(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         for (&node, &life) in &fault.nodes {
             let state = &self.cluster.nodes[node.index()];
@@ -79,10 +79,10 @@ impl World {
         }
     }
 
-    /// Whether a fault permanently keeps a new node from reaching this stage.
-    pub(crate) fn bootstrap_fails(&mut self, now: SimTime, node: NodeId, so_far: Arrival) -> bool {
+    /// Applies bootstrap faults to a new node that is about to reach `stage`. Returns whether its bootstrap has failed.
+    pub(crate) fn bootstrap_fails(&mut self, now: SimTime, node: NodeId, stage: Arrival) -> bool {
         let state = &self.cluster.nodes[node.index()];
-        let strikes = |fault: &ActiveFault| match (&fault.effect, &so_far) {
+        let failure_of = |fault: &ActiveFault| match (&fault.effect, &stage) {
             (Effect::NeverJoin, Arrival::Registered) if self.is_drawn(node, fault) => {
                 Some((fault.cause, EventKind::NodeNeverJoins, "instance boots but never joins the cluster"))
             }
@@ -93,7 +93,8 @@ impl World {
             )),
             _ => None,
         };
-        if let Some((cause, kind, text)) = self.faults.active().find_map(strikes).filter(|_| !state.has_been_ready()) {
+        if let Some((cause, kind, text)) = self.faults.active().find_map(failure_of).filter(|_| !state.has_been_ready())
+        {
             self.cluster.nodes[node.index()].story =
                 self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
             self.faults.unborn.insert(node);
@@ -101,7 +102,7 @@ impl World {
         self.faults.unborn.contains(&node)
     }
 
-    /// Why the API servers refuse the credentials of a caller, if they do.
+    /// Returns the cause if the API servers reject a caller's credentials.
     pub(crate) fn credentials_are_refused(&self, now: SimTime, caller: Caller) -> Option<Cause> {
         let refuses = |fault: &&ActiveFault| match (&fault.target, &fault.effect, caller) {
             (_, Effect::RevokeCredentials { within }, Caller::Kubelet(node)) => {

@@ -1,4 +1,4 @@
-//! Pods that a dump shows in `CrashLoopBackOff`.
+//! Pods that are in `CrashLoopBackOff` in the cluster snapshot.
 
 use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 const NO_STEP: u32 = u32::MAX;
 
 impl World {
-    /// The pods that were observed crashing keep crashing. Their replacements are healthy.
+    /// Starts a permanent crash loop for each pod that was observed crashing. Replacement pods are healthy.
     pub(crate) fn observed_crash_loops_begin(&mut self, calendar: &mut Calendar) {
         let model = self.model.clone();
         let mut crashing = model.objects.pods.iter().filter(|pod| pod.is_crash_looping).peekable();
@@ -28,10 +28,10 @@ impl World {
             let node = observed.node.as_deref().and_then(|name| nodes.get(name));
             let (Some(node), Some(workload)) = (node, index.find(&observed.workload)) else { continue };
             let mut pods = self.cluster.nodes[node.index()].pods().iter().copied();
-            let is_its = |pod: &PodId| {
+            let is_match = |pod: &PodId| {
                 self.faults_on(*pod).next().is_none() && self.cluster.pods[pod.index()].deployment.index() == workload
             };
-            let Some(pod) = pods.find(is_its) else { continue };
+            let Some(pod) = pods.find(is_match) else { continue };
             let state = &self.cluster.pods[pod.index()];
             let text = || {
                 format!("{} pod is already in CrashLoopBackOff in the cluster snapshot", model.workload_name(workload))

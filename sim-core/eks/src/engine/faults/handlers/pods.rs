@@ -15,7 +15,7 @@ impl World {
         for pod in self.pods_touched_by(fault) {
             let state = &mut self.cluster.pods[pod.index()];
             if state.containers() != Containers::Running {
-                continue; // it meets the fault when its containers start
+                continue; // the fault applies when its containers start
             }
             state.story = fault.cause;
             match fault.effect {
@@ -32,13 +32,13 @@ impl World {
         }
     }
 
-    /// Whether a pod hangs on the I/O of its volume.
+    /// Returns whether a pod is blocked on the I/O of its volume.
     pub(crate) fn hangs(&self, pod: PodId) -> bool {
         self.faults_on(pod).any(|fault| fault.effect == Effect::StallDisk)
     }
 
-    /// Whether a container that would now be ready hangs on its volume, or is out of its readiness probe's reach.
-    /// If so, the probe is repeated.
+    /// Schedules another readiness probe for a starting container that is blocked on its volume or that the probe
+    /// cannot reach. Returns whether it did.
     pub(crate) fn start_is_held_up(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         if self.faults_on(pod).next().is_none() {
             return false;
@@ -54,7 +54,7 @@ impl World {
         true
     }
 
-    /// Whether a container that would now be ready crashes again. If so, its kubelet backs off and restarts it.
+    /// Restarts a starting container that a crash loop fault affects. Returns whether it did.
     pub(crate) fn crashes_again(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let crashes = |fault: &&ActiveFault| fault.effect == Effect::CrashLoop;

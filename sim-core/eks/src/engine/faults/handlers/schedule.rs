@@ -1,4 +1,4 @@
-//! The faults and changes of a model: when each is due, and who carries out a change. For faults see `faults.rs`.
+//! Schedules the faults and changes of a model, and dispatches each change to its component.
 //!
 //! ```text
 //! due -> kubectl retries while the API server rejects writes -> a fault begins, or a change is made
@@ -30,7 +30,7 @@ impl World {
         }
     }
 
-    /// At one instant, faults end before others begin.
+    /// Handles a due step. Faults that end at the same instant end first.
     #[cold]
     pub(crate) fn step_is_due(&mut self, now: SimTime, position: u32, calendar: &mut Calendar) {
         let index = self.faults.due_at_position(position).expect("only steps that exist are scheduled");
@@ -39,7 +39,7 @@ impl World {
         self.try_step(now, index, calendar);
     }
 
-    /// Makes a change that the model does not have, as if it were planned for now.
+    /// Applies a change that the model does not have, as if it were planned for now.
     pub(crate) fn make_change_now(&mut self, now: SimTime, change: &Change, calendar: &mut Calendar) {
         let index = self.faults.add_step(Step::of_change(&self.model, now, change));
         self.steady_state.note_change(now);
@@ -48,7 +48,7 @@ impl World {
         self.try_step(now, index, calendar);
     }
 
-    /// Carries a step out, unless it was called off or its time ran out while the API server rejected it.
+    /// Applies a step, unless it was cancelled or expired while the API server rejected it.
     pub(crate) fn try_step(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         let step = self.faults.step(index).clone();
         let duration = if let Action::Fault(fault) = &step.action { fault.duration } else { None };
@@ -61,12 +61,12 @@ impl World {
         }
         self.bill_stands(now);
         self.faults.first = self.faults.first.or(step.is_fault.then_some(now));
-        let known = self.metrics.timeline.count_of_facts();
+        let event_count = self.metrics.timeline.count_of_facts();
         match &step.action {
             Action::Fault(fault) => self.begin_fault(now, index, fault, calendar),
             Action::Change(change) => self.make_change(now, index, change, calendar),
         }
-        self.faults.latest = self.metrics.timeline.fact_at(known).or(self.faults.latest);
+        self.faults.latest = self.metrics.timeline.fact_at(event_count).or(self.faults.latest);
         self.traffic_follows_surroundings(now);
     }
 
@@ -128,7 +128,7 @@ impl World {
         }
     }
 
-    /// This run goes on with a copy of the plan that has another value.
+    /// Sets a parameter in this run's private copy of the model.
     fn parameter_changes(&mut self, now: SimTime, index: u32, change: &Change, (path, value): (&str, &str)) {
         match Change::PARAMETERS.contains(&path) && Arc::make_mut(&mut self.model).parameters.set(path, value).is_ok() {
             true => self.note_change(now, index, change),
@@ -146,7 +146,7 @@ impl World {
             .record(now, Weight::Turn, None, EventKind::ChangeMade, u64::from(index), || self.model.describe(change));
     }
 
-    /// Whether the API takes writes: an API server lives, and etcd has its quorum.
+    /// Returns whether the API accepts writes: an API server is up, and etcd has quorum.
     fn api_takes_writes(&self) -> bool {
         let serves = |server: ApiServerId| {
             let process = &self.api.servers[server.index()];

@@ -1,8 +1,8 @@
 //! Selects the nodes, pods, volumes, API servers and etcd members that a fault acts on.
 //!
-//! One rule holds for all of them. A fault takes its share or count of the candidates that run, and at least one. A fault
-//! that lasts also takes candidates that are down for now, if it asks for all or for more than run: otherwise they would
-//! be healthy as soon as an earlier fault ends.
+//! A fault selects its fraction or count of the running candidates, and at least one. A reversible fault also selects
+//! candidates that are temporarily down, if it asks for all of them or for more than are running. Otherwise they would
+//! become healthy as soon as an earlier fault ends.
 
 use crate::engine::api_server::fleet::Role;
 use crate::engine::cluster::node::Instance;
@@ -23,7 +23,7 @@ const SPOT_LOT: Purpose = Purpose::new("spot/reclaimed");
 pub(super) const NO_TRAFFIC: &str = "fault has no effect: there is no traffic";
 const NOTHING_RUNS: &str = "fault has no effect: none of its targets is running";
 
-/// The state of a candidate. Those that run sort first.
+/// The state of a candidate. Running candidates sort first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum State {
     Runs,
@@ -34,13 +34,13 @@ enum State {
 /// A node or pod that matches a fault's target.
 struct Candidate<Id> {
     id: Id,
-    /// The key of its random draw.
+    /// The key of the candidate's random draw.
     entity: u64,
     state: State,
 }
 
 impl World {
-    /// Fills in what the fault acts on, or says why there is nothing.
+    /// Selects the fault's targets, or returns the reason why there are none.
     pub(super) fn select_targets(&self, fault: &mut ActiveFault) -> Result<(), &'static str> {
         let (is_found, otherwise) = match fault.target {
             Target::Nodes(choice) | Target::Kubelets(choice) => {
@@ -87,21 +87,22 @@ impl World {
             candidates.retain(|candidate| candidate.state == State::Runs);
         }
         let running = candidates.iter().filter(|candidate| candidate.state == State::Runs).count();
-        let wanted = match count {
+        let target_count = match count {
             Some(count) => count as usize,
             None if share >= 1.0 => candidates.len(),
             None if running == 0 => (candidates.len() as f64 * share).round() as usize,
             None => (running as f64 * share).round() as usize,
         };
-        // The lots are alike. They keep their keys so that a seed selects the same nodes as in earlier releases.
-        let lot = match (&fault.target, &fault.effect) {
+        // The three streams are equivalent. They keep their keys so that a seed selects the same nodes as in earlier
+        // releases.
+        let purpose = match (&fault.target, &fault.effect) {
             (Target::Nodes(_), Stop) => STOP_LOT,
             (_, Reclaim) => SPOT_LOT,
             _ => LOT,
         };
-        let ticket = |entity| self.key.draw(lot, entity, u64::from(fault.step)).next_u64();
+        let ticket = |entity| self.key.draw(purpose, entity, u64::from(fault.step)).next_u64();
         candidates.sort_by_cached_key(|candidate| (candidate.state, ticket(candidate.entity)));
-        candidates.truncate(wanted.max(usize::from(share > 0.0)));
+        candidates.truncate(target_count.max(usize::from(share > 0.0)));
         candidates.into_iter().map(|candidate| candidate.id).collect()
     }
 
@@ -112,7 +113,7 @@ impl World {
         matching.filter_map(candidate).collect()
     }
 
-    /// The number of nodes from which those of a fault were drawn.
+    /// Returns the number of nodes from which a fault's targets are drawn.
     pub(crate) fn candidate_node_count(&self, fault: &ActiveFault) -> usize {
         if let Target::Nodes(choice) = fault.target { self.candidate_nodes(fault, choice).len() } else { 0 }
     }
@@ -123,14 +124,14 @@ impl World {
             && choice.node_group.is_none_or(|group| group == node.group.index())
     }
 
-    /// `None` if the fault cannot act on the node.
+    /// Returns `None` if the fault cannot act on the node.
     fn node_state(&self, id: NodeId, fault: &ActiveFault) -> Option<State> {
         let node = &self.cluster.nodes[id.index()];
         if node.instance() == Instance::Terminated || node.is_shutting_down() {
             return None;
         }
         if self.is_micro_vm(id) {
-            // Users have no access to the hosts of Fargate, but their hardware can fail. A micro-VM never returns.
+            // Users have no access to Fargate hosts, but their hardware can fail. A micro-VM never restarts.
             let is_stop = matches!((&fault.target, &fault.effect), (Target::Nodes(_), Stop));
             return (is_stop && node.lives()).then_some(State::Runs);
         }
@@ -153,9 +154,9 @@ impl World {
     fn candidate_pods(&self, choice: PodChoice) -> Vec<Candidate<PodId>> {
         let mut candidates = Vec::new();
         for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
-            let is_there = choice.zone.is_none() || choice.zone == pod.node.map(|node| self.cluster.zone_of(node));
+            let is_in_zone = choice.zone.is_none() || choice.zone == pod.node.map(|node| self.cluster.zone_of(node));
             if pod.deployment.index() == choice.deployment
-                && is_there
+                && is_in_zone
                 && pod.is_served()
                 && pod.object() == Object::Bound
             {
@@ -191,7 +192,7 @@ impl World {
         selected.into_iter().map(Part::EtcdMember).collect()
     }
 
-    /// Whether a fault on [`Target::EachNode`] acts on this node.
+    /// Returns whether a fault on [`Target::EachNode`] selects this node.
     pub(super) fn is_drawn(&self, node: NodeId, fault: &ActiveFault) -> bool {
         let Target::EachNode(choice) = fault.target else { return false };
         !self.is_micro_vm(node)
@@ -199,7 +200,7 @@ impl World {
             && self.key.draw(LOT, u64::from(node.0), u64::from(fault.step)).uniform() < choice.share
     }
 
-    /// Whether a fault acts on requests alone, and none come its way.
+    /// Returns whether a fault affects only requests, and no traffic reaches its target.
     pub(super) fn finds_no_requests(&self, fault: &ActiveFault) -> bool {
         let (has_traffic, dns) = (self.model.has_traffic(), self.network.coredns.deployment().map(WorkloadId::index));
         let serves = |workload: usize| self.model.traffic.servers.iter().any(|server| server.deployment == workload);

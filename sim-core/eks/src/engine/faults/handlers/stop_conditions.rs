@@ -1,10 +1,10 @@
-//! An experiment that is called off:
+//! Stop conditions, which cancel an experiment:
 //!
 //! ```text
-//! a data point each period -> below the threshold for long enough -> faults in force end, later ones never begin
+//! one data point per period -> below the threshold for long enough -> active faults end, later ones never begin
 //! ```
 //!
-//! Changes go on as planned, and what a fault has destroyed stays destroyed.
+//! Changes continue as planned, and resources that a fault has destroyed are not restored.
 
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -25,7 +25,7 @@ impl World {
         }
     }
 
-    /// Data points count from the first fault on.
+    /// Evaluates a stop condition. Data points before the first fault are ignored.
     #[cold]
     pub(crate) fn check_stop_condition(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         let condition = self.model.stop_conditions[index as usize];
@@ -48,7 +48,7 @@ impl World {
 
     fn faults_are_stopped(&mut self, now: SimTime, condition: StopCondition, calendar: &mut Calendar) {
         self.faults.call_off(now);
-        // Metrics take the times of faults from the model, so the run goes on with a copy in which all are over.
+        // Metrics read the fault times from the model, so the run continues with a copy in which all faults have ended.
         let stopped = Arc::make_mut(&mut self.model).call_off_faults(now);
         if stopped > 0 {
             let text = || format!("a stop condition ends {}: {}", counted(stopped, "fault"), condition.describe());

@@ -32,13 +32,13 @@ impl World {
         self.record_fault_event(now, fault, cause, message)
     }
 
-    /// Records that a step does nothing, and why.
+    /// Records that a step has no effect, with the reason.
     pub(crate) fn no_target(&mut self, now: SimTime, step: u32, text: &str) {
         let text = || text.to_owned();
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FaultNoTarget, u64::from(step), text);
     }
 
-    /// The event also becomes the story of the zone or the VPC, which later failures there name as their cause.
+    /// Records a fault event. It also becomes the cause of later failures in its zone or in the VPC.
     fn record_fault_event(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, (kind, text): Message) -> Cause {
         match (&fault.target, &fault.effect, &fault.parts[..]) {
             (&Target::Zone(zone), Stop | Partition | PartitionFromZones | ImpairBorder { .. }, _) => {
@@ -54,7 +54,7 @@ impl World {
         }
     }
 
-    /// `None` where applying the effect records the first event, or a part of the control plane was not found.
+    /// Returns the start message, or `None` if applying the effect records the first event or no target was found.
     fn beginning(&self, fault: &ActiveFault) -> Option<Message> {
         let step = self.faults.step(fault.step);
         Some(match (&fault.target, &fault.effect) {
@@ -120,13 +120,13 @@ impl World {
 
     fn shortage(&self, launches: &Launches) -> String {
         let what = if launches.only_spot { "Spot capacity" } else { "capacity" };
-        let of = launches.instance_type.as_ref().map_or_else(String::new, |name| format!("{name} "));
+        let instance_type = launches.instance_type.as_ref().map_or_else(String::new, |name| format!("{name} "));
         let place = launches.zone.map_or_else(|| "all zones".to_owned(), |zone| self.zone_name(zone));
-        let whose = launches.group.map_or("all node groups", |id| &self.model.cluster.node_groups[id.index()].name);
-        format!("EC2 has insufficient {of}{what} in {place} for {whose}")
+        let groups = launches.group.map_or("all node groups", |id| &self.model.cluster.node_groups[id.index()].name);
+        format!("EC2 has insufficient {instance_type}{what} in {place} for {groups}")
     }
 
-    /// `None` where reverting the effect records what follows from it.
+    /// Returns the end message, or `None` if reverting the effect records the consequences.
     fn ending(&self, fault: &ActiveFault) -> Option<Message> {
         let summary = &self.faults.step(fault.step).summary;
         let (kind, recovered) = match (&fault.target, &fault.effect) {
@@ -170,7 +170,7 @@ impl World {
             }
             _ => return Some((EventKind::FaultEnds, format!("fault ends: {summary}"))),
         };
-        // These events say that the target has recovered, so a fault that another outlasts gets none.
+        // These events report a recovery, so they are replaced while an overlapping fault is still active.
         let outlasts = |other: &ActiveFault| other.until.is_none() || other.until > fault.until;
         if self.faults.active().any(|other| outlasts(other) && overlap(fault, other)) {
             return Some((
@@ -189,7 +189,7 @@ impl World {
     }
 }
 
-/// Whether only the requests of applications notice a fault, wherever they go.
+/// Returns whether a fault affects only application requests.
 fn is_of_traffic(fault: &ActiveFault) -> bool {
     matches!(
         (&fault.target, &fault.effect),
@@ -197,16 +197,16 @@ fn is_of_traffic(fault: &ActiveFault) -> bool {
     )
 }
 
-/// Whether `other` keeps the target of a fault that has ended from recovering.
+/// Returns whether `other` keeps the target of an ended fault from recovering.
 fn overlap(ended: &ActiveFault, other: &ActiveFault) -> bool {
     let is_cut = |effect: &Effect| matches!(effect, Partition | PartitionFromZones);
-    let is_of_disk = |effect: &Effect| matches!(effect, SlowFsync { .. } | StallDisk);
+    let is_disk_fault = |effect: &Effect| matches!(effect, SlowFsync { .. } | StallDisk);
     match (&ended.target, &other.target) {
         (Target::NatGateways(_), Target::NatGateways(_)) => true,
         (Target::Launches(_), Target::Launches(_)) => other.effect == Stop,
         (Target::EtcdMembers(_), Target::EtcdMembers(_)) if is_cut(&ended.effect) => is_cut(&other.effect),
-        (Target::EtcdMembers(_), Target::EtcdMembers(_)) => is_of_disk(&other.effect) && ended.parts == other.parts,
-        (own, others) if own != others => false,
+        (Target::EtcdMembers(_), Target::EtcdMembers(_)) => is_disk_fault(&other.effect) && ended.parts == other.parts,
+        (target, other_target) if target != other_target => false,
         (Target::Zone(_), _) if is_cut(&ended.effect) => is_cut(&other.effect),
         (Target::Zone(_), _) => std::mem::discriminant(&ended.effect) == std::mem::discriminant(&other.effect),
         (Target::Webhook(_), _) => !matches!(other.effect, Delay(_)),
@@ -214,7 +214,7 @@ fn overlap(ended: &ActiveFault, other: &ActiveFault) -> bool {
     }
 }
 
-/// A stop of such nodes keeps the kinds of event that released programs look for.
+/// Returns whether a choice is a fraction of one zone's nodes. Such stops keep their released event kinds.
 fn is_share_of_a_zone(choice: &NodeChoice) -> bool {
     choice.zone.is_some() && choice.node_group.is_none() && choice.count.is_none()
 }
