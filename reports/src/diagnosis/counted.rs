@@ -7,6 +7,7 @@ use crate::diagnosis::events::{self, brief, causes, clause, of_the_run, when};
 use crate::story::counted;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, Fact, Weight};
+use sim_eks::spec::Spec;
 use sim_kernel::SimDuration;
 
 /// Event kinds that prevent new nodes from being added.
@@ -295,9 +296,8 @@ fn rule(model: &Model, record: &DetailedRecord, kind: EventKind) -> Option<Strin
 
 /// Returns the fallback part for a metric that no timeline event explains.
 fn untraced(model: &Model, record: &DetailedRecord) -> Part {
-    // Dependency faults are not among the plan's steps.
     let has_fault = record.timeline.iter().any(|event| event.is(EventKind::FaultBegins));
-    let text = match model.steps.is_empty() && !has_fault {
+    let text = match Spec::of(model).schedule().next().is_none() && !has_fault {
         true => "this is the cluster's steady state, because the run has no fault and no change",
         false => "no fault or change in the timeline explains this value. Run without them to see the steady state",
     };

@@ -43,7 +43,7 @@ fn wait_of(run: &Run<'_>, workload: usize, pod: &LastPod) -> PodWait {
     let window = (pod.missed_since, wait.until);
     let is_relevant = |event: &&Fact| run.workload_of(event).is_none_or(|other| other == workload);
     let first = |kinds: &[EventKind]| kinds.iter().find_map(|kind| run.events_in(*kind, window).find(is_relevant));
-    let has_volume = run.model.deployments[workload].control.volume_gib.is_some();
+    let has_volume = run.spec().workload(workload).has_volume();
     wait.volume_zone =
         first(&[EventKind::PodBoundToZone]).filter(|_| has_volume).and_then(|_| run.failed_zones(window).next());
     let not_ready = first(&[EventKind::NodeNotReady, EventKind::NodeNotReadyFalsely]);

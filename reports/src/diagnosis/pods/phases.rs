@@ -221,8 +221,7 @@ fn attachment(run: &Run<'_>, span: &Span<'_>) -> Part {
     if let Some(event) = blocker.filter(|event| event.is(EventKind::PodNoAddress)) {
         return ordinary_up_to(PROMPT_S, span, obstacles::no_address(run, event, span.window));
     }
-    let planned = &run.model.deployments[span.workload()];
-    if span.wait.volume_zone.is_none() && planned.control.volume_gib.is_none() {
+    if span.wait.volume_zone.is_none() && !run.spec().workload(span.workload()).has_volume() {
         let text = "the kubelet starts a pod only after it observes the binding and the node's network is ready";
         return ordinary_up_to(SHORT_S, span, of_cluster(Cause::StartupTime, text));
     }
