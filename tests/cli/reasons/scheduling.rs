@@ -158,3 +158,17 @@ topology_spread = [{ topology_key = "topology.kubernetes.io/zone", min_domains =
     assert!(template_after("set whenUnsatisfiable ScheduleAnyway").scheduling.topology_spread[0].schedule_anyway);
     assert!(remedies.iter().all(|remedy| !remedy.name.starts_with("add a topology spread across zones for web")));
 }
+
+#[test]
+fn zone_spread_is_named_in_whichever_form_it_is_written() {
+    let host = r#"{ topology_key = "kubernetes.io/hostname", max_skew = 5 }"#;
+    for spread in [
+        format!("spread_zones = true, topology_spread = [{host}]"),
+        format!("zone_skew = 1, topology_spread = [{host}]"),
+        "spread_zones = true, host_skew = 5".to_owned(),
+    ] {
+        let web = format!(r#"deployments = [{{ name = "web", replicas = 6, {spread} }}]"#);
+        let text = first_lines(&format!("{web}\nobjectives = {{ 'workload.recovery' = '<= 3m' }}"));
+        says(&text, &["the topology spread constraint of web (maxSkew 1, DoNotSchedule)"]);
+    }
+}

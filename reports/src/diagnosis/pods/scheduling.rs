@@ -7,7 +7,7 @@ use super::spans::Span;
 use crate::diagnosis::{Cause, Part, Stage, Subject, baseline, faults};
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::record::{DecidingFilter, EventKind, SchedulingFailure, WaitPhase};
-use sim_eks::spec::StepSpec;
+use sim_eks::spec::{SpreadSpec, StepSpec};
 
 /// An autoscaler that requests a node within this many seconds counts as prompt. Assumed.
 const PROMPT_DECISION_S: f64 = 90.0;
@@ -127,14 +127,12 @@ fn constraint(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Op
     Some(own(run, span, cause, text))
 }
 
-/// Returns the `maxSkew` of a workload's `DoNotSchedule` constraint, preferring the zone constraint if there are
-/// several.
+/// Returns the `maxSkew` of a workload's `DoNotSchedule` constraint. Of several, it takes the strictest zone
+/// constraint, or else the strictest of the others.
 fn max_skew(run: &Run<'_>, workload: usize) -> u32 {
-    let placing = &run.model.deployments[workload].control.placing;
-    let constraints = run.model.workload(workload).into_iter().flat_map(|own| &own.template.scheduling.topology_spread);
-    let hard =
-        constraints.filter(|spread| !spread.schedule_anyway).min_by_key(|spread| spread.topology_key != ZONE_LABEL);
-    placing.zone_skew.or(hard.map(|spread| spread.max_skew)).or(placing.host_skew).unwrap_or(1)
+    let required = run.spec().workload(workload).topology_spread().filter(SpreadSpec::is_required);
+    let deciding = required.min_by_key(|spread| (spread.topology_key() != ZONE_LABEL, spread.max_skew()));
+    deciding.map_or(1, |spread| spread.max_skew())
 }
 
 /// Describes the resource that the nodes lack, as a clause.
