@@ -120,6 +120,14 @@ impl Report {
         Spec::of_parts(&self.plan, &self.objects)
     }
 
+    /// Returns the resolved model of each variant, in order.
+    pub(crate) fn variant_specs(&self) -> impl Iterator<Item = Spec<'_>> {
+        self.plan.variants.iter().enumerate().map(|(index, variant)| match self.variant_objects.get(index) {
+            Some(objects) => Spec::of_parts(&variant.plan, objects),
+            None => Spec::of_plan(&variant.plan),
+        })
+    }
+
     /// Returns the base plan and the plans of its variants.
     pub(crate) fn plans(&self) -> Vec<&Plan> {
         std::iter::once(&self.plan).chain(self.plan.variants.iter().map(|variant| &variant.plan)).collect()

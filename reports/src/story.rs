@@ -2,7 +2,7 @@
 //! milestones.
 
 use crate::text::harmless;
-use crate::{Document, numbers};
+use crate::{Document, Report, numbers};
 use sim_eks::measures::{self, Told};
 use sim_eks::objects::Objects;
 use sim_eks::parameters::VersionRule;
@@ -390,9 +390,9 @@ pub fn older_rules(plan: &Plan) -> Vec<&'static str> {
 }
 
 /// Splits the model's omissions into those that affect the plan or one of its variants, and the rest.
-pub fn omissions(document: &Document) -> (Vec<&'static Omission>, Vec<&'static Omission>) {
-    let plans = || std::iter::once(&document.plan).chain(document.plan.variants.iter().map(|variant| &variant.plan));
-    OMISSIONS.iter().partition(|omission| plans().any(|plan| omission.matters_to(plan)))
+pub fn omissions(report: &Report) -> (Vec<&'static Omission>, Vec<&'static Omission>) {
+    let specs = || std::iter::once(report.spec()).chain(report.variant_specs());
+    OMISSIONS.iter().partition(|omission| specs().any(|spec| spec.is_affected_by(omission)))
 }
 
 /// Returns the warnings about the run itself, as opposed to the notes on its input.

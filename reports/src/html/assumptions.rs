@@ -1,7 +1,7 @@
 //! The assumptions section: parameters, applied defaults, features that are not modeled, and warnings.
 
 use crate::text::harmless;
-use crate::{Document, story};
+use crate::{Report, story};
 use serde::Serialize;
 use sim_eks::parameters::SourcePart;
 use sim_eks::plan::NoteKind;
@@ -40,9 +40,9 @@ struct Note {
     text: String,
 }
 
-/// Builds the assumptions section of a document.
-pub fn assumptions(document: &Document) -> Assumptions {
-    let plan = &document.plan;
+/// Builds the assumptions section of a report.
+pub fn assumptions(report: &Report) -> Assumptions {
+    let plan = &report.plan;
     let defaults = Parameters::default();
     let mut changed = Vec::new();
     let mut groups: Vec<(String, Vec<Parameter>)> = Vec::new();
@@ -59,12 +59,12 @@ pub fn assumptions(document: &Document) -> Assumptions {
         }
     }
     let mut warnings = notes(plan, NoteKind::Warning);
-    warnings.extend(story::warnings(document).into_iter().map(|text| Note {
+    warnings.extend(story::warnings(report).into_iter().map(|text| Note {
         place: String::new(),
         field: "simulation".to_owned(),
         text: harmless(&text),
     }));
-    let (omissions, other_omissions) = story::omissions(document);
+    let (omissions, other_omissions) = story::omissions(report);
     Assumptions {
         changed,
         groups,

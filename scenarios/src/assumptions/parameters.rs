@@ -3,6 +3,7 @@
 use super::{Assumption, Kind, Mechanism, better, either, worse};
 use sim_eks::Model;
 use sim_eks::plan::traffic::{Demand, LoadBalancerKind, TargetType};
+use sim_eks::spec::Spec;
 
 const TIME_LAST_REQUEST: &str = "delete a pod under load and time its last new request in its access log";
 const TIME_NEW_TARGET: &str = "time a new target from initial to healthy with aws elbv2 describe-target-health";
@@ -369,8 +370,7 @@ fn has_assumed_clients(model: &Model) -> bool {
 }
 
 fn has_volumes(model: &Model) -> bool {
-    model.deployments.iter().any(|workload| workload.control.volume_gib.is_some())
-        || !model.objects.volume_claims.is_empty()
+    Spec::of(model).workloads().any(|workload| workload.has_volume())
 }
 
 fn has_node_groups(model: &Model) -> bool {

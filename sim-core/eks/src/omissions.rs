@@ -4,6 +4,7 @@
 mod concern;
 
 use crate::plan::Plan;
+use crate::spec::Spec;
 use concern::Concern;
 use serde::Serialize;
 
@@ -22,7 +23,14 @@ pub struct Omission {
 impl Omission {
     /// Whether a plan has what this is about: a cluster without Fargate misses nothing of Fargate.
     pub fn matters_to(&self, plan: &Plan) -> bool {
-        self.concern.is_of(plan)
+        self.concern.applies_to(Spec::of_plan(plan))
+    }
+}
+
+impl Spec<'_> {
+    /// Returns whether an omission can affect the results of the model, including its objects.
+    pub fn is_affected_by(self, omission: &Omission) -> bool {
+        omission.concern.applies_to(self)
     }
 }
 

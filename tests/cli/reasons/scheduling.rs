@@ -172,3 +172,23 @@ fn zone_spread_is_named_in_whichever_form_it_is_written() {
         says(&text, &["the topology spread constraint of web (maxSkew 1, DoNotSchedule)"]);
     }
 }
+
+#[test]
+fn volume_omissions_are_relevant_only_if_a_pod_mounts_a_volume() {
+    // The page lists the omissions that affect the run first.
+    let is_relevant = |tables: &str| {
+        let dir = Place::new();
+        let cluster = r#"cluster.node_groups = [{ name = "general", desired = 3 }]"#;
+        dir.write("case.toml", &format!("duration = \"1m\"\nwarm_up = \"0s\"\n{cluster}\n{tables}"));
+        answer(&dir, "run case.toml --replications 1 --quiet --out out");
+        let page = dir.read("out/report.html");
+        page.find("The pods of the EBS CSI driver").expect("the omission")
+            < page.find("more that do not affect this run").expect("the rest")
+    };
+    let workload = |keys: &str| format!("deployments = [{{ name = \"db\", replicas = 1, {keys} }}]\n");
+    let claim = "volume_claims = [{ name = \"data\", size = \"10Gi\" }]\n";
+
+    assert!(is_relevant(&(workload("volume_claims = [\"data\"]") + claim)));
+    assert!(is_relevant(&workload("kind = \"StatefulSet\", volume = \"1Gi\"")));
+    assert!(!is_relevant(&workload("kind = \"StatefulSet\"")));
+}

@@ -1,8 +1,7 @@
 //! Which plans an omission matters to.
 
-use crate::plan::{
-    AmiFamily, AutoscalerKind, Change, Control, Disturbance, Family, Network, NodeGroup, Placing, Plan, WorkloadKind,
-};
+use crate::plan::{AmiFamily, AutoscalerKind, Change, Control, Disturbance, Family, Network, NodeGroup};
+use crate::spec::{Spec, StepSpec, WorkloadSpec};
 
 /// What a plan must have, or do, for an omission to change its results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,12 +63,13 @@ pub(super) enum Concern {
 
 impl Concern {
     /// Whether a plan has it.
-    pub fn is_of(self, plan: &Plan) -> bool {
-        let changes = |which: fn(&Change) -> bool| plan.steps.iter().any(|step| which(&step.change));
+    pub fn applies_to(self, spec: Spec<'_>) -> bool {
+        let plan = spec.plan();
+        let changes = |predicate: fn(&Change) -> bool| spec.schedule().filter_map(StepSpec::change).any(predicate);
         let groups = |which: fn(&NodeGroup) -> bool| plan.cluster.node_groups.iter().any(which);
         let pods = |which: fn(&Control) -> bool| plan.deployments.iter().any(|deployment| which(&deployment.control));
         let disturbs = |which: fn(Disturbance) -> bool| {
-            plan.steps.iter().any(|step| matches!(step.change, Change::Disturbance { what, .. } if which(what)))
+            spec.schedule().any(|step| matches!(step.change(), Some(Change::Disturbance { what, .. }) if which(*what)))
         };
         let network = &plan.cluster.network;
         match self {
@@ -90,9 +90,9 @@ impl Concern {
             }
             Concern::EtcdFaults => changes(hits_etcd),
             Concern::Fargate => !plan.cluster.fargate_profiles.is_empty(),
-            Concern::Faults => !plan.steps.is_empty(),
+            Concern::Faults => spec.schedule().next().is_some(),
             Concern::FourthZone => plan.cluster.zones.len() > 3,
-            Concern::HorizontalAutoscalers => pods(|control| control.autoscaler.is_some()),
+            Concern::HorizontalAutoscalers => spec.workloads().any(|workload| workload.has_autoscaler()),
             Concern::Ipv6 => network.family == Family::IPv6,
             Concern::Jobs => pods(|control| control.job.is_some()),
             Concern::Karpenter => groups(|group| group.pool.is_some()),
@@ -101,7 +101,10 @@ impl Concern {
             Concern::ManagedGroups => groups(|group| group.managed && group.pool.is_none()),
             Concern::Memory => changes(Change::takes_memory) || pods(|control| control.memory.used_mib.is_some()),
             Concern::Nodes => groups(|_| true),
-            Concern::Placing => pods(|control| control.placing != Placing::default()),
+            Concern::Placing => {
+                let mut workloads = spec.workloads().filter(|workload| !workload.is_daemon_set());
+                workloads.any(|workload| has_scheduling_constraints(&workload))
+            }
             Concern::Priorities => pods(|control| control.priority != 0),
             Concern::PrivateNodes => {
                 network.regional_nat || !network.nat_gateways.is_empty() || !network.vpc_endpoints.is_empty()
@@ -116,7 +119,7 @@ impl Concern {
             Concern::Upgrades => {
                 changes(|it| matches!(it, Change::UpgradeControlPlane | Change::UpdateNodeGroup { .. }))
             }
-            Concern::Volumes => pods(|control| control.kind == WorkloadKind::StatefulSet),
+            Concern::Volumes => spec.workloads().any(|workload| workload.has_volume()),
             Concern::Webhooks => !plan.webhooks.is_empty(),
             Concern::Windows => groups(|group| group.ami == AmiFamily::Windows),
             Concern::WorkloadClients => !plan.workloads.is_empty(),
@@ -127,6 +130,15 @@ impl Concern {
             }
         }
     }
+}
+
+fn has_scheduling_constraints(workload: &WorkloadSpec<'_>) -> bool {
+    workload.topology_spread().next().is_some()
+        || workload.affinity().next().is_some()
+        || workload.node_affinity().next().is_some()
+        || workload.preferred_node_terms().next().is_some()
+        || workload.gpus() > 0
+        || workload.is_gated()
 }
 
 fn loses_capacity(change: &Change) -> bool {

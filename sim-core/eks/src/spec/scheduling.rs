@@ -59,6 +59,11 @@ impl<'m> WorkloadSpec<'m> {
         self.deployment().map_or(0, |deployment| deployment.control.placing.gpus)
     }
 
+    /// Returns whether new pods have a scheduling gate.
+    pub(crate) fn is_gated(&self) -> bool {
+        self.deployment().is_some_and(|deployment| deployment.control.placing.gated_for.is_some())
+    }
+
     /// Returns the requests other than CPU, memory and GPUs, in bytes or units.
     pub(crate) fn other_requests(&self) -> &'m BTreeMap<String, u64> {
         &self.template().scheduling.other_requests
