@@ -1,30 +1,31 @@
 //! Describes pods that could not run even before the first fault or change.
 
 use crate::story::counted;
-use sim_eks::Plan;
+use sim_eks::Model;
 use sim_eks::plan::Deployment;
 use sim_eks::record::{DetailedRecord, Details, EventKind, Fact, Record, UnschedulablePods};
+use sim_eks::spec::Spec;
 
 /// The maximum number of other workloads that a sentence lists by name.
 const NAMED: usize = 2;
 
 /// Describes why pods could not run before the first fault or change; `None` if the cluster was healthy.
-pub(crate) fn unhealthy(plan: &Plan, record: &Record, details: &Details) -> Option<String> {
-    let failing = || lasting_failure(record, details).map(|event| format!("already {}, {}", when(plan), event.text));
-    describe_unschedulable(plan, details, None).or_else(failing)
+pub(crate) fn unhealthy(spec: Spec<'_>, record: &Record, details: &Details) -> Option<String> {
+    let failing = || lasting_failure(record, details).map(|event| format!("already {}, {}", when(spec), event.text));
+    describe_unschedulable(spec, details, None).or_else(failing)
 }
 
 /// Describes the pods that were unschedulable at the baseline, starting with `workload`; `None` if it had none.
-pub(super) fn unschedulable(plan: &Plan, record: &DetailedRecord, workload: usize) -> Option<String> {
-    let name = plan.workload_full_name(workload);
+pub(super) fn unschedulable(model: &Model, record: &DetailedRecord, workload: usize) -> Option<String> {
+    let name = model.workload_full_name(workload);
     record.details.baseline.as_ref()?.unschedulable.iter().find(|pods| pods.workload == name)?;
-    describe_unschedulable(plan, &record.details, Some(&name))
+    describe_unschedulable(Spec::of(model), &record.details, Some(&name))
 }
 
 /// Returns a phrase for the time of the baseline, such as `before the fault`.
-pub(super) fn when(plan: &Plan) -> &'static str {
-    match plan.steps.iter().min_by_key(|step| step.at) {
-        Some(step) if step.change.is_fault() => "before the fault",
+pub(super) fn when(spec: Spec<'_>) -> &'static str {
+    match spec.schedule().min_by_key(|step| step.at()) {
+        Some(step) if step.is_fault() => "before the fault",
         Some(_) => "before the first change",
         None => "after the warm-up",
     }
@@ -43,17 +44,18 @@ fn lasting_failure<'r>(record: &'r Record, details: &Details) -> Option<&'r Fact
     record.timeline.iter().find(|event| event.first <= at && event.last > at && event.is_any(&KINDS))
 }
 
-fn describe_unschedulable(plan: &Plan, details: &Details, first: Option<&str>) -> Option<String> {
+fn describe_unschedulable(spec: Spec<'_>, details: &Details, first: Option<&str>) -> Option<String> {
     let mut all: Vec<&UnschedulablePods> = details.baseline.as_ref()?.unschedulable.iter().collect();
     all.sort_by_key(|pods| Some(pods.workload.as_str()) != first);
     let (main, others) = all.split_first()?;
-    let planned = plan
+    let planned = spec
+        .plan()
         .deployments
         .iter()
         .find(|workload| main.workload.split_once('/') == Some((&workload.namespace, &workload.name)));
     let (pods, verb) = (counted(u64::from(main.pods), "pod"), if main.pods == 1 { "is" } else { "are" });
     let selector = planned.map(selector).unwrap_or_default();
-    let mut text = format!("{pods} of {}{selector} {verb} unschedulable {}", short_name(&main.workload), when(plan));
+    let mut text = format!("{pods} of {}{selector} {verb} unschedulable {}", short_name(&main.workload), when(spec));
     if !others.is_empty() {
         let pods = counted(others.iter().map(|other| u64::from(other.pods)).sum(), "pod");
         text.push_str(&format!(", along with {pods} of {}", list(others.iter().map(|other| &*other.workload))));

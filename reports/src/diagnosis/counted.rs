@@ -7,7 +7,7 @@ use crate::diagnosis::events::{self, brief, causes, clause, of_the_run, when};
 use crate::story::counted;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, Fact, Weight};
-use sim_eks::spec::Spec;
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
 
 /// Event kinds that prevent new nodes from being added.
@@ -175,7 +175,7 @@ pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> 
     if let Some(part) = api::of_event(model, record, event).filter(|found| typed.is_none() && !found.is_ordinary) {
         return part;
     }
-    let has_fault = model.steps.iter().any(|step| step.change.is_fault());
+    let has_fault = Spec::of(model).schedule().any(StepSpec::is_fault);
     let (named, cause) = typed.unwrap_or((event, if has_fault { Cause::Fault } else { Cause::Other }));
     let details = record.details.of(named);
     let workload = details.and_then(|found| found.workload.clone());
@@ -247,12 +247,11 @@ fn most_frequent(model: &Model, record: &DetailedRecord, events: &[&Fact]) -> Op
     // Scale-ins and scale-outs share an event kind but are counted separately.
     let is_scale_in = |event: &Fact| record.details.of(event).is_some_and(|details| details.is_scale_in);
     let repeats: Vec<&Fact> = events.iter().copied().filter(|other| is_scale_in(other) == is_scale_in(event)).collect();
-    let fault = model.steps.iter().find(|step| event.cause.is_none() && step.at == event.first);
+    let fault = Spec::of(model).schedule().find(|step| event.cause.is_none() && step.at() == event.first);
     let stop = record.timeline.iter().find(|event| event.is(EventKind::FaultStopped));
     let until_stop =
-        fault.filter(|step| step.change.is_fault()).zip(stop).map(|(step, stop)| stop.first.saturating_since(step.at));
-    let duration =
-        fault.and_then(|step| step.change.lasts()).map(|duration| duration.min(until_stop.unwrap_or(duration)));
+        fault.filter(|step| step.is_fault()).zip(stop).map(|(step, stop)| stop.first.saturating_since(step.at()));
+    let duration = fault.and_then(StepSpec::duration).map(|duration| duration.min(until_stop.unwrap_or(duration)));
     let time = match (duration, repeats.iter().map(|event| event.count).sum()) {
         (Some(duration), _) => format!("it lasts for {}", of_the_run(model, duration)),
         (None, 1) => format!("in one run, it happens {}", when(&repeats)),

@@ -89,7 +89,8 @@ impl<'m> Spec<'m> {
         LabelIndex::new(entries, self.plan.deployments.len())
     }
 
-    pub(crate) fn plan(self) -> &'m Plan {
+    /// Returns the plan, for the settings that are stored only there.
+    pub fn plan(self) -> &'m Plan {
         self.plan
     }
 }

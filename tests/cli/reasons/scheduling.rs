@@ -192,3 +192,18 @@ fn volume_omissions_are_relevant_only_if_a_pod_mounts_a_volume() {
     assert!(is_relevant(&workload("kind = \"StatefulSet\", volume = \"1Gi\"")));
     assert!(!is_relevant(&workload("kind = \"StatefulSet\"")));
 }
+
+#[test]
+fn dependency_fault_counts_as_the_fault_that_pending_pods_predate() {
+    let dir = Place::new();
+    let scenario = r#"
+duration = "5m"
+warm_up = "1m"
+cluster.node_groups = [{ name = "general", instance_type = "m5.large", desired = 3 }]
+dependencies = [{ name = "db", type = "rds", zone = "a" }]
+faults = [{ kind = "dependency.down", dependency = "db", at = "2m", lasts = "1m" }]
+objectives = { "workload.availability" = ">= 99%" }
+"#;
+    dir.write("case.toml", &format!("{scenario}deployments = [{NEVER_FITS}]"));
+    says(&answer(&dir, "run case.toml --replications 1").1, &["are unschedulable before the fault"]);
+}

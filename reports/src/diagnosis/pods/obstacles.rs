@@ -110,7 +110,7 @@ pub(super) fn refused_creation(run: &Run<'_>, workload: usize, window: Window) -
         let namespace = run.model.namespace_of(workload);
         let quota = run.model.objects.resource_quotas.iter().find(|quota| quota.namespace == namespace);
         let predates_fault = run.spans_baseline(window) && run.spans_baseline((event.first, run.end));
-        let already = if predates_fault { format!("already {}, ", baseline::when(run.model)) } else { String::new() };
+        let already = if predates_fault { format!("already {}, ", baseline::when(run.spec())) } else { String::new() };
         let text = format!("{already}a ResourceQuota in namespace {namespace} rejects new {} pods", run.name(workload));
         let mut part = run.part_of(workload, Stage::Other, Cause::ResourceQuota, text).resting_on([event.id]);
         part.detail = run

@@ -41,7 +41,9 @@ pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
             part.detail =
                 Some(format!("in one run, the scheduler reported \"{}\"", failure.message.trim_end_matches('.')));
         }
-        if let Some(already) = already.as_ref().filter(|_| !run.model.steps.is_empty() || failure.groups.is_empty()) {
+        if let Some(already) =
+            already.as_ref().filter(|_| run.spec().schedule().next().is_some() || failure.groups.is_empty())
+        {
             let is_implied = failure.groups.is_empty() || part.cause == Cause::NoSpareCapacity;
             (part.text, part.detail) = match is_implied {
                 true => (already.clone(), None),
