@@ -188,7 +188,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Volumes,
-        what: "The pods of the EBS CSI driver, with their requests and EC2's rate limits, other volume types, and maxUnavailable of StatefulSets.",
+        what: "The pods of the EBS CSI driver, with their requests and EC2's rate limits, and other volume types.",
         effect: "A volume can be created, attached and detached whenever its zone has power, regardless of other volume operations. The claims of one pod move as one EBS volume.",
     },
     Omission {

@@ -5,7 +5,7 @@ use super::part::Part;
 use super::pod::Pod;
 use super::remarks::Remarks;
 use super::start::seconds;
-use crate::diagnostics::{Class, Diagnostics, Remark};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Node};
 use crate::yaml::IntOrPercent;
@@ -36,13 +36,14 @@ fn read(kind: &str, object: Part<'_>, table: &mut Table, remarks: &mut Remarks) 
             set_word(table, "pod_management", spec.get("podManagementPolicy"), &["OrderedReady", "Parallel"]);
             set_word(table, "strategy", spec.at("updateStrategy.type"), &["RollingUpdate", "OnDelete"]);
             set_count(table, "partition", spec.at("updateStrategy.rollingUpdate.partition"));
-            leave_out_unless(spec, "maxUnavailable", 1, kind, remarks);
+            let bound = spec.at("updateStrategy.rollingUpdate.maxUnavailable");
+            set_amount(table, "max_unavailable", bound, IntOrPercent::Int(1));
         }
         "DaemonSet" => {
             set_word(table, "strategy", spec.at("updateStrategy.type"), &["RollingUpdate", "OnDelete"]);
             let bound = spec.at("updateStrategy.rollingUpdate.maxUnavailable");
             set_amount(table, "max_unavailable", bound, IntOrPercent::Int(1));
-            leave_out_unless(spec, "maxSurge", 0, kind, remarks);
+            leave_out_surge(spec, remarks);
         }
         "Rollout" => match (spec.at("strategy.canary"), spec.at("strategy.blueGreen")) {
             (Some(strategy), _) => canary(strategy, table, remarks),
@@ -53,18 +54,12 @@ fn read(kind: &str, object: Part<'_>, table: &mut Table, remarks: &mut Remarks) 
     }
 }
 
-/// Reports a non-default bound of `updateStrategy.rollingUpdate`, for which the model only supports the default.
-fn leave_out_unless(spec: Part<'_>, field: &str, default: u64, kind: &str, remarks: &mut Remarks) {
-    let path = format!("updateStrategy.rollingUpdate.{field}");
-    let is_default =
-        |amount| amount == IntOrPercent::Int(default) || (default == 0 && amount == IntOrPercent::Percent(0));
-    if let Some(bound) = spec.at(&path).filter(|bound| !bound.int_or_percent("").is_none_or(is_default)) {
-        // A StatefulSet would lose more pods at a time than the model does; a DaemonSet's surge only helps.
-        let name = format!("{kind}.spec.{path}");
-        match kind {
-            "StatefulSet" => remarks.leave_out_as(Class::Warn, name, bound.line()),
-            _ => remarks.leave_out(name, bound.line()),
-        }
+/// Reports a DaemonSet's `maxSurge` other than 0, which is not modeled. A surge only improves availability.
+fn leave_out_surge(spec: Part<'_>, remarks: &mut Remarks) {
+    const PATH: &str = "updateStrategy.rollingUpdate.maxSurge";
+    let is_zero = |amount| matches!(amount, IntOrPercent::Int(0) | IntOrPercent::Percent(0));
+    if let Some(bound) = spec.at(PATH).filter(|bound| !bound.int_or_percent("").is_none_or(is_zero)) {
+        remarks.leave_out(format!("DaemonSet.spec.{PATH}"), bound.line());
     }
 }
 

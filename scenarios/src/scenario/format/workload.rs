@@ -242,7 +242,7 @@ const DEPLOYMENT_KEYS: &[Key] = &[
         "max_unavailable",
         Text,
         Then("parameter controllers.max_unavailable"),
-        "Rolling update: the maximum number of unavailable replicas, such as \"1\" or \"25%\" (maxUnavailable).",
+        "Rolling update: the maximum number of unavailable replicas, such as \"1\" or \"25%\" (maxUnavailable). A StatefulSet defaults to 1, and ignores it before Kubernetes 1.37.",
     ),
     key(
         "workers",

@@ -19,7 +19,8 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
         table.update(model, |workload| workload.rollout = rollout.clone());
     }
     let unfinished = rollouts::unfinished_updates(model);
-    model.notes.extend(unfinished);
+    let ignored = rollouts::ignored_max_unavailable(workloads, model);
+    model.notes.extend(unfinished.into_iter().chain(ignored));
     budgets::resolve(file, workloads, model, errors);
     quotas::resolve(file, model, errors);
     if errors.are_none() {

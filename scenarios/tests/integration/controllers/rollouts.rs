@@ -64,6 +64,46 @@ fn stateful_set_updates_only_the_ordinals_from_its_partition() {
     }
 }
 
+/// Updates a StatefulSet of six pods that each count as available 20 s after they are Ready.
+fn update_stateful_set(version: &str, policy: &str, rolling_update: &str) -> Outcome {
+    let spec = format!(
+        "replicas: 6, minReadySeconds: 20, podManagementPolicy: {policy}, updateStrategy: {{rollingUpdate: {{{rolling_update}}}}},"
+    );
+    let tables = format!("cluster.version = \"{version}\"\n{UPDATE}{LEAST_SERVING}");
+    run(&workload("StatefulSet", "web", &spec, ""), 240, &tables)
+}
+
+#[test]
+fn parallel_stateful_set_replaces_max_unavailable_pods_at_a_time() {
+    for (rolling_update, batches) in [("", 6.0), ("maxUnavailable: 3", 2.0), ("maxUnavailable: 45%", 3.0)] {
+        let outcome = update_stateful_set("1.37", "Parallel", rolling_update);
+        assert_within(took(&outcome), 20.0 * batches, 29.0 * batches);
+        assert!(!outcome.warns("maxUnavailable"), "{rolling_update}");
+    }
+}
+
+#[test]
+fn ordered_stateful_set_deletes_a_batch_and_recreates_it_in_order() {
+    let outcome = update_stateful_set("1.37", "OrderedReady", "maxUnavailable: 3, partition: 3");
+    assert_eq!(outcome.metric("pods.recreated"), 3.0);
+    assert_within(took(&outcome), 60.0, 85.0);
+    let one_by_one = update_stateful_set("1.37", "OrderedReady", "partition: 3");
+    assert!(outcome.metric("workload.web.serving") < one_by_one.metric("workload.web.serving"));
+}
+
+#[test]
+fn stateful_set_ignores_max_unavailable_before_1_37_with_a_warning() {
+    let outcome = update_stateful_set("1.36", "Parallel", "maxUnavailable: 3");
+    assert_eq!(took(&outcome), took(&update_stateful_set("1.36", "Parallel", "")));
+    assert!(outcome.warns("EKS ignores the maxUnavailable of a StatefulSet before Kubernetes 1.37"));
+}
+
+#[test]
+fn stateful_set_with_max_unavailable_of_zero_is_a_warning() {
+    let outcome = update_stateful_set("1.37", "Parallel", "maxUnavailable: 0");
+    assert!(outcome.warns("Kubernetes rejects a maxUnavailable of 0") && took(&outcome) >= 120.0);
+}
+
 #[test]
 fn daemon_set_follows_its_update_strategy() {
     let update = |spec: &str| {

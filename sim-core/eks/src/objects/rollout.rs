@@ -16,7 +16,7 @@ pub struct Rollout {
     /// `maxSurge`. It overrides the plan's number of pods, which cannot follow the replicas.
     #[serde(skip_serializing_if = "is_default")]
     pub max_surge: Option<Amount>,
-    /// `maxUnavailable` of a Deployment or DaemonSet. It overrides the plan's number of pods.
+    /// `maxUnavailable`. It overrides the plan's number of pods.
     #[serde(skip_serializing_if = "is_default")]
     pub max_unavailable: Option<Amount>,
     /// `minReadySeconds`: how long a pod must be Ready before its controller counts it as available.

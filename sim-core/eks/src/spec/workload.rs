@@ -2,11 +2,15 @@
 
 use super::Spec;
 use crate::objects::{CronJob, LOST_NODE_TAINTS, PodSelector, PodTemplate, Rollout, TimedToleration, Workload};
-use crate::plan::{Amount, DaemonSet, Deployment, TaintEffect, Toleration};
+use crate::plan::{Amount, DaemonSet, Deployment, TaintEffect, Toleration, WorkloadKind};
 use sim_kernel::SimDuration;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+
+/// The first minor version in which the feature gate `MaxUnavailableStatefulSet` stays on by default. It was on in
+/// 1.35.0 to 1.35.3, until a regression. Source: `pkg/features/kube_features.go`. EKS users cannot set feature gates.
+const STATEFUL_MAX_UNAVAILABLE_SINCE: u32 = 37;
 
 /// A Deployment, StatefulSet, Job or DaemonSet, or the shape of bare pods.
 #[derive(Clone, Debug)]
@@ -125,20 +129,35 @@ impl<'m> WorkloadSpec<'m> {
         all
     }
 
-    /// Returns the controller settings. `max_surge` and `max_unavailable` are always set.
+    /// Returns the controller settings. `max_surge` is always set. So is `max_unavailable`, except for a StatefulSet in
+    /// a Kubernetes version that drops the field.
     pub fn rollout(&self) -> Rollout {
         let defaults = &self.spec.plan.parameters.controllers;
+        let default_unavailable =
+            if self.is_stateful_set() { Amount::Pods(1) } else { Amount::Share(defaults.max_unavailable) };
         let (max_surge, max_unavailable) = match self.deployment() {
             Some(deployment) => (
                 deployment.control.max_surge.map_or(Amount::Share(defaults.max_surge), Amount::Pods),
-                deployment.control.max_unavailable.map_or(Amount::Share(defaults.max_unavailable), Amount::Pods),
+                deployment.control.max_unavailable.map_or(default_unavailable, Amount::Pods),
             ),
             None => (Amount::Pods(0), Amount::Pods(defaults.daemon_set_max_unavailable as u32)),
         };
         let mut rollout = self.object().rollout.clone();
         rollout.max_surge.get_or_insert(max_surge);
         rollout.max_unavailable.get_or_insert(max_unavailable);
+        if self.drops_max_unavailable() {
+            rollout.max_unavailable = None;
+        }
         rollout
+    }
+
+    fn is_stateful_set(&self) -> bool {
+        self.deployment().is_some_and(|deployment| deployment.control.kind == WorkloadKind::StatefulSet)
+    }
+
+    /// Returns whether the API server drops the workload's `maxUnavailable`. An upgrade does not bring the field back.
+    fn drops_max_unavailable(&self) -> bool {
+        self.is_stateful_set() && self.spec.plan.cluster.version.minor < STATEFUL_MAX_UNAVAILABLE_SINCE
     }
 
     /// Returns the CronJob that creates this Job.
@@ -156,7 +175,7 @@ impl<'m> WorkloadSpec<'m> {
     /// Returns `maxUnavailable` in pods at the initial replicas, or `None` if it has its default or the workload is a
     /// DaemonSet.
     pub fn declared_max_unavailable(&self) -> Option<u32> {
-        let deployment = self.deployment()?;
+        let deployment = self.deployment().filter(|_| !self.drops_max_unavailable())?;
         let from_object = || Some(self.object().rollout.max_unavailable?.scaled(deployment.replicas, f64::floor));
         deployment.control.max_unavailable.or_else(from_object)
     }

@@ -138,6 +138,30 @@ pub(super) fn unfinished_updates(model: &Model) -> Option<Note> {
     Some(Note { kind: NoteKind::Warning, place, field: "deployments".to_owned(), text })
 }
 
+/// Warns about StatefulSets whose `max_unavailable` does not take effect as written.
+pub(super) fn ignored_max_unavailable(workloads: &[WorkloadTable<'_>], model: &Model) -> Vec<Note> {
+    let (mut dropped, mut zero) = (Vec::new(), Vec::new());
+    for table in workloads.iter().filter(|table| table.fields.text("kind").is_some_and(|kind| kind == "StatefulSet")) {
+        let declared = table.fields.text("max_unavailable").and_then(|text| parse_amount(text));
+        let (Some(declared), Some(index)) = (declared, table.deployment_index(model)) else { continue };
+        let found = (&table.source, model.workload_full_name(index));
+        if Spec::of(model).workload(index).rollout().max_unavailable.is_none() {
+            dropped.extend((declared != Amount::Pods(1)).then_some(found));
+        } else if declared == Amount::Pods(0) || declared == Amount::Share(0.0) {
+            zero.push(found);
+        }
+    }
+    let warn = |found: Vec<(&String, String)>, problem: &str| {
+        let place = found.first()?.0.clone();
+        let names = first_few(found.into_iter().map(|(_, name)| name).collect());
+        let text = format!("{problem}, so a rolling update replaces one pod at a time: {names}");
+        Some(Note { kind: NoteKind::Warning, place, field: "max_unavailable".to_owned(), text })
+    };
+    let dropped = warn(dropped, "EKS ignores the maxUnavailable of a StatefulSet before Kubernetes 1.37");
+    let zero = warn(zero, "Kubernetes rejects a maxUnavailable of 0 for a StatefulSet. The simulation uses 1");
+    dropped.into_iter().chain(zero).collect()
+}
+
 fn waiting_time(delivery: &ProgressiveDelivery) -> SimDuration {
     let delay = if delivery.keeps_stable { delivery.scale_down_delay } else { SimDuration::ZERO };
     delivery.steps.iter().fold(delay, |sum, step| match step {

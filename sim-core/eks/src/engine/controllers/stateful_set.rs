@@ -4,14 +4,14 @@
 //! With `OrderedReady`, an ordinal gets its pod once all lower ones are Ready and not terminating, and a scale-down
 //! deletes one pod at a time from the highest ordinal. `Parallel` does not wait. Under both policies a terminating pod
 //! holds its ordinal until its object is removed. A rolling update deletes one pod at a time from the highest ordinal
-//! down, each once all higher ones are Ready again.
+//! down, each once all higher ones are Ready again. From Kubernetes 1.37, it deletes up to `maxUnavailable` at a time.
 //!
-//! Pod counts and status are kept in a [`crate::engine::controllers::replica_set::ReplicaSet`]. Left out: the
-//! `maxUnavailable` of a rolling update.
+//! Pod counts and status are kept in a [`crate::engine::controllers::replica_set::ReplicaSet`].
 
 use crate::cause::Cause;
 use crate::ids::{PodId, WorkloadId};
 use crate::objects::{Rollout, UpdateStrategy};
+use crate::plan::Amount;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
@@ -69,6 +69,8 @@ pub struct StatefulSet {
     /// Ordinals below it keep the first template.
     partition: u32,
     updates_on_delete: bool,
+    /// `None` if the feature gate `MaxUnavailableStatefulSet` is off.
+    max_unavailable: Option<Amount>,
 }
 
 impl StatefulSet {
@@ -86,6 +88,7 @@ impl StatefulSet {
             rollout_since: None,
             partition: 0,
             updates_on_delete: false,
+            max_unavailable: None,
         }
     }
 
@@ -107,6 +110,7 @@ impl StatefulSet {
     /// Sets the `updateStrategy`.
     pub(crate) fn set_strategy(&mut self, rollout: &Rollout) {
         (self.partition, self.updates_on_delete) = (rollout.partition, rollout.strategy == UpdateStrategy::OnDelete);
+        self.max_unavailable = rollout.max_unavailable;
     }
 
     /// Returns the start time of the update in progress.
@@ -215,6 +219,9 @@ impl StatefulSet {
         if self.updates_on_delete {
             return Action::Nothing;
         }
+        if let Some(limit) = self.max_unavailable {
+            return self.update_in_batches(limit, member_of);
+        }
         for pod in (self.partition..self.wanted).rev().filter_map(|ordinal| self.pod_at(ordinal)) {
             let member = member_of(pod);
             if member.revision != self.revision && !member.is_terminating {
@@ -225,6 +232,25 @@ impl StatefulSet {
             }
         }
         Action::Nothing
+    }
+
+    /// Returns the next step of a rolling update with `maxUnavailable` (`updateStatefulSetAfterInvariantEstablished`).
+    ///
+    /// With `OrderedReady`, a sync gets here only while all pods are available, so each batch waits for the one before.
+    fn update_in_batches(&self, limit: Amount, member_of: &impl Fn(PodId) -> Member) -> Action {
+        // `getStatefulSetMaxUnavailable` rounds down, but allows at least one pod.
+        let limit = limit.scaled(self.wanted, f64::floor).max(1) as usize;
+        // Pods below the partition count too.
+        let replicas = (0..self.wanted).filter_map(|ordinal| self.pod_at(ordinal));
+        let unavailable = replicas.filter(|pod| !member_of(*pod).is_healthy()).count();
+        let outdated = (self.partition..self.wanted).rev().filter_map(|ordinal| self.pod_at(ordinal)).filter(|pod| {
+            let member = member_of(*pod);
+            member.revision != self.revision && !member.is_terminating
+        });
+        // Replacing a pod that is already unavailable costs nothing, and lets an update fix a broken revision.
+        let (available, mut deleted): (Vec<PodId>, Vec<PodId>) = outdated.partition(|pod| member_of(*pod).is_ready);
+        deleted.extend(available.into_iter().take(limit.saturating_sub(unavailable)));
+        if deleted.is_empty() { Action::Nothing } else { Action::Delete(deleted) }
     }
 
     /// Returns the pods beyond the desired replicas, highest ordinal first.
@@ -308,5 +334,49 @@ mod tests {
             assert_eq!(set.rollout_ends(|_| new(true)), Some(SimTime::ZERO));
             assert_eq!(set.rollout_ends(|_| new(true)), None, "it is told once");
         }
+    }
+
+    /// Returns a StatefulSet with six pods of revision 0 whose template has just changed.
+    fn updating(max_unavailable: Amount, partition: u32, is_parallel: bool) -> StatefulSet {
+        let mut set = with_pods(6, 6, is_parallel);
+        set.set_strategy(&Rollout { max_unavailable: Some(max_unavailable), partition, ..Rollout::default() });
+        set.wants_another_template(SimTime::ZERO);
+        set
+    }
+
+    fn delete(ordinals: &[u32]) -> Action {
+        Action::Delete(ordinals.iter().copied().map(PodId).collect())
+    }
+
+    #[test]
+    fn max_unavailable_rounds_down_to_at_least_one_pod() {
+        for is_parallel in [false, true] {
+            let first_batch = |limit| updating(limit, 0, is_parallel).sync(|_| HEALTHY);
+            assert_eq!(first_batch(Amount::Pods(3)), delete(&[5, 4, 3]));
+            assert_eq!(first_batch(Amount::Share(0.45)), delete(&[5, 4]));
+            assert_eq!(first_batch(Amount::Share(0.1)), delete(&[5]));
+            assert_eq!(first_batch(Amount::Pods(9)), delete(&[5, 4, 3, 2, 1, 0]));
+        }
+    }
+
+    #[test]
+    fn max_unavailable_stops_at_the_partition_but_counts_the_pods_below_it() {
+        assert_eq!(updating(Amount::Pods(3), 4, false).sync(|_| HEALTHY), delete(&[5, 4]));
+        assert_eq!(updating(Amount::Pods(2), 2, true).sync(but(0, STARTING)), delete(&[5]));
+        assert_eq!(updating(Amount::Pods(1), 2, true).sync(but(0, STARTING)), Action::Nothing);
+    }
+
+    #[test]
+    fn ordered_ready_waits_for_the_whole_batch_and_parallel_does_not() {
+        for unavailable in [Member { revision: 1, ..STARTING }, TERMINATING] {
+            assert_eq!(updating(Amount::Pods(3), 0, false).sync(but(5, unavailable)), Action::Nothing);
+            assert_eq!(updating(Amount::Pods(3), 0, true).sync(but(5, unavailable)), delete(&[4, 3]));
+        }
+    }
+
+    #[test]
+    fn parallel_update_replaces_unavailable_old_pods_first() {
+        assert_eq!(updating(Amount::Pods(2), 0, true).sync(but(1, STARTING)), delete(&[1, 5]));
+        assert_eq!(updating(Amount::Pods(1), 0, true).sync(|_| STARTING), delete(&[5, 4, 3, 2, 1, 0]));
     }
 }
