@@ -1,7 +1,7 @@
 //! The engine's representation of a fault: a target, an effect and a duration.
 //!
-//! A plan stores faults in the released enums, which have a variant for each combination and several for some.
-//! [`compile`] translates them when a run starts, and `journeys/faults.rs` carries them out.
+//! A plan stores faults in the released enums, which have one or more variants for each combination. [`compile`]
+//! translates them when a run starts, and `engine/faults` applies them.
 
 mod compile;
 
@@ -16,17 +16,17 @@ use sim_kernel::{Law, SimDuration, SimTime};
 pub(crate) struct Step {
     pub start: SimTime,
     pub action: Action,
-    /// Whether it breaks something, rather than being an operator's decision.
+    /// Whether the step is a fault, rather than an operator's decision.
     pub is_fault: bool,
-    /// Whether it is a write to the Kubernetes API, and has to wait for an API server.
+    /// Whether the step is a write to the Kubernetes API, and so has to wait for an API server.
     pub is_a_write: bool,
-    /// What happens, for the timeline.
+    /// The text for the timeline.
     pub summary: String,
-    /// The same with the duration.
+    /// The summary with the duration.
     pub description: String,
 }
 
-/// What a step does.
+/// The action of a step.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Action {
     /// A fault, or an operator's countermeasure that is undone after a time, such as a zonal shift.
@@ -40,11 +40,12 @@ pub(crate) enum Action {
 pub(crate) struct Fault {
     pub target: Target,
     pub effect: Effect,
-    /// `None` is until the end of the run, or no time at all for an effect that is not [reversible](Effect::is_reversible).
+    /// `None` lasts until the end of the run, or is instantaneous if the effect is not
+    /// [reversible](Effect::is_reversible).
     pub duration: Option<SimDuration>,
 }
 
-/// What a fault acts on. Indices are those of the plan's lists.
+/// The target of a fault. Indices refer to the plan's lists.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Target {
     // These are selected when the fault begins, so their replacements are healthy.
@@ -53,13 +54,13 @@ pub(crate) enum Target {
     Pods(PodChoice),
     /// The volumes of these pods, whichever pod uses them later.
     Volumes(PodChoice),
-    /// The API server of a zone, or the one beside the controllers' leader.
+    /// The API server of a zone, or else the one that runs with the controller manager's leader.
     ApiServer(Option<ZoneId>),
     EtcdMembers(Members),
 
     // These need no selection.
     Zone(ZoneId),
-    /// Every matching node with a probability of the choice's share, including those that join later.
+    /// Each matching node, including those that join later, with the choice's `share` as the probability.
     EachNode(NodeChoice),
     /// All pods of a workload, including those that start later.
     Workload(usize),
@@ -82,7 +83,7 @@ pub(crate) enum Target {
     Registries,
     /// The operations of EBS that create, attach and detach volumes, in a zone or everywhere.
     Ebs(Option<ZoneId>),
-    /// EC2's launches of some kind of instance.
+    /// EC2 instance launches that match a filter.
     Launches(Launches),
     /// The account's quota of vCPUs for Spot or for On-Demand instances.
     VcpuQuota {
@@ -99,13 +100,13 @@ pub(crate) enum Target {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Members {
     Leader,
-    /// The first living member that does not lead.
+    /// The first running member that is not the leader.
     Follower,
     InZone(ZoneId),
     All,
 }
 
-/// Launches of instances. The default is all of them.
+/// A filter for instance launches. The default matches all.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Launches {
     pub zone: Option<ZoneId>,
@@ -114,40 +115,41 @@ pub(crate) struct Launches {
     pub only_spot: bool,
 }
 
-/// What a fault does. Shares are 0 to 1.
+/// The effect of a fault. Fractions are 0 to 1.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Effect {
-    /// The target stops working without telling anyone.
+    /// The target stops silently.
     Stop,
     /// The target crashes once and starts again by itself. A dependency fails over.
     Restart,
     /// The target crashes at every start.
     CrashLoop,
-    /// The target is removed. A pod gets this grace period in place of its own.
+    /// The target is removed. For a pod, `grace` overrides its grace period.
     Terminate {
         grace: Option<SimDuration>,
     },
-    /// EC2 takes Spot instances back. With a duration, it recommends replacing them for so long first.
+    /// EC2 interrupts Spot instances. With a duration, a rebalance recommendation precedes that by this time.
     Reclaim,
     /// No I/O completes on the target's disk.
     StallDisk,
 
-    /// Each round trip or operation takes so much longer.
+    /// Each round trip or operation takes longer by this time.
     Delay(SimDuration),
-    /// This share of the round trips loses a packet.
+    /// This fraction of round trips loses a packet.
     Loss(f64),
-    /// This share of the calls fails at once.
+    /// This fraction of calls fails immediately.
     Errors(f64),
-    /// The target runs, but is cut off from its peers. A pod is still reached by its kubelet's probes.
+    /// The target runs, but is partitioned from its peers. The kubelet's probes still reach a pod.
     Partition,
-    /// A zone is cut off from the other zones, but not from the internet.
+    /// A zone is partitioned from the other zones, but not from the internet.
     PartitionFromZones,
     /// Each message that crosses a zone's border is delayed, and may be lost.
     ImpairBorder {
         latency: Law,
         loss: f64,
     },
-    /// Servers work `slowdown` times as long, answer `delay` later, and end a share of their requests with a 500.
+    /// Servers take `slowdown` times as long, respond `delay` later, and fail the fraction `errors` of requests with
+    /// a 500.
     Degrade {
         slowdown: f64,
         delay: SimDuration,
@@ -156,7 +158,7 @@ pub(crate) enum Effect {
 
     /// A process in each container uses these resources, until that container ends.
     Stress(Resources),
-    /// A process outside all pods uses these shares of a node's allocatable resources.
+    /// A process outside all pods uses these fractions of a node's allocatable resources.
     StressNode {
         cpu: f64,
         memory: f64,
@@ -166,18 +168,18 @@ pub(crate) enum Effect {
         mib_per_minute: u64,
         up_to_mib: Option<u64>,
     },
-    /// The root disk is full to this share.
+    /// The root disk is filled to this fraction.
     FillDisk(f64),
-    /// An fsync takes `times` as long as the law says. See [`crate::plan::StorageChange::SlowDisk`].
+    /// An fsync takes `times` as long as the distribution `law` gives. See [`crate::plan::StorageChange::SlowDisk`].
     SlowFsync {
         law: Option<Law>,
         times: u32,
     },
-    /// A client creates so many large objects a second.
+    /// A client creates large objects at this rate.
     CreateObjects {
         per_second: u32,
     },
-    /// The most vCPUs of a quota, or the most requests in flight that a container survives.
+    /// The vCPU limit of a quota, or the maximum number of requests in flight that a container survives.
     Limit(u64),
 
     Taint(Taint),
@@ -185,7 +187,7 @@ pub(crate) enum Effect {
     NeverJoin,
     /// New nodes register, but their network never comes up, not even after the fault.
     NeverInitialise,
-    /// The API servers refuse the target's credentials, from a moment that is drawn within this time.
+    /// The API servers reject the target's credentials, starting at a random time within `within`.
     RevokeCredentials {
         within: SimDuration,
     },
@@ -199,7 +201,7 @@ pub(crate) enum Effect {
 }
 
 impl Fault {
-    /// Whether it stays active after it has begun.
+    /// Returns whether the fault stays active after it has begun.
     pub fn lasts(&self) -> bool {
         self.effect.is_reversible() || self.duration.is_some()
     }
@@ -209,12 +211,12 @@ impl Effect {
     /// Every call fails.
     pub const OUTAGE: Effect = Effect::Errors(1.0);
 
-    /// Whether the end of the fault undoes it.
+    /// Returns whether the end of the fault reverts the effect.
     pub fn is_reversible(&self) -> bool {
         !matches!(self, Effect::Restart | Effect::Terminate { .. } | Effect::Reclaim | Effect::Leak { .. })
     }
 
-    /// Whether it makes pods or nodes use memory that no pod has requested.
+    /// Returns whether the effect makes pods or nodes use memory that no pod has requested.
     pub fn takes_memory(&self) -> bool {
         match self {
             Effect::Stress(uses) => uses.memory_mib > 0,
@@ -225,15 +227,15 @@ impl Effect {
 }
 
 impl Launches {
-    /// Whether these include the launch of an offering by a group in a zone.
+    /// Returns whether the filter matches the launch of an offering by a group in a zone.
     pub fn include(&self, group: GroupId, zone: ZoneId, offering: &Offering) -> bool {
         (offering.spot || !self.only_spot)
-            && self.instance_type.as_ref().is_none_or(|own| *own == offering.instance_type)
+            && self.instance_type.as_ref().is_none_or(|required| *required == offering.instance_type)
             && self.concern(group, zone)
     }
 
-    /// Whether these include some launch by a group in a zone.
+    /// Returns whether the filter matches any launch by a group in a zone.
     pub fn concern(&self, group: GroupId, zone: ZoneId) -> bool {
-        self.zone.is_none_or(|own| own == zone) && self.group.is_none_or(|own| own == group)
+        self.zone.is_none_or(|required| required == zone) && self.group.is_none_or(|required| required == group)
     }
 }

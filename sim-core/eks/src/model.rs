@@ -20,10 +20,10 @@ use sim_kernel::{Digest, SimTime};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-/// Everything that a run needs. It dereferences to its plan.
+/// The complete input of a run. It dereferences to its plan.
 ///
 /// Some fields of a plan are shorthand for objects: a workload's `budget` is a PodDisruptionBudget that selects that
-/// workload. The engine expands them when a run starts, so `Model::from(plan)` loses nothing.
+/// workload. They are expanded when they are read, so `Model::from(plan)` loses nothing.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Model {
@@ -31,39 +31,39 @@ pub struct Model {
     pub plan: Plan,
     /// The objects that the plan has no shorthand for.
     pub objects: Objects,
-    /// The objects of each of [`Plan::variants`], in order. A variant beyond the end has none.
+    /// The objects of each of [`Plan::variants`], in order. A variant without an entry has none.
     pub variant_objects: Vec<Objects>,
-    /// What its runs collect. Studies set this; no file does.
+    /// The results that runs collect. Only studies set this; it cannot be set in a file.
     pub collection: Collection,
 }
 
 impl Model {
-    /// A model without objects for its variants.
+    /// Creates a model whose variants have no objects.
     pub fn new(plan: Plan, objects: Objects) -> Model {
         Model { plan, objects, variant_objects: Vec::new(), collection: Collection::Everything }
     }
 
-    /// The models of the plan's variants, in order.
+    /// Returns the models of the plan's variants, in order.
     pub fn variant_models(&self) -> impl Iterator<Item = Model> {
         let objects = self.variant_objects.iter().cloned().chain(std::iter::repeat_with(Objects::default));
         self.plan.variants.iter().zip(objects).map(|(variant, objects)| Model::new(self.plan.variant(variant), objects))
     }
 
-    /// The same objects with a changed copy of the plan.
+    /// Returns a model with the same objects and another plan.
     pub fn with_plan(&self, plan: Plan) -> Model {
         let variant_objects = self.variant_objects.iter().take(plan.variants.len()).cloned().collect();
         Model { plan, objects: self.objects.clone(), variant_objects, collection: self.collection }
     }
 
-    /// The same model without its variants.
+    /// Returns the model without its variants.
     pub fn without_variants(mut self) -> Model {
         self.plan.variants.clear();
         self.variant_objects.clear();
         self
     }
 
-    /// The same faults in each other zone, with the name of the zone. See [`Plan::elsewhere`].
-    /// Empty if studies judge every zone anyway.
+    /// Returns a copy with the faults moved to each other zone, and the zone's name. See [`Plan::elsewhere`]. Empty if
+    /// studies evaluate every zone anyway.
     pub fn elsewhere(&self) -> Vec<(String, Model)> {
         if self.judges_every_zone() {
             return Vec::new();
@@ -71,13 +71,14 @@ impl Model {
         self.plan.elsewhere().into_iter().map(|(zone, plan)| (zone, self.with_plan(plan))).collect()
     }
 
-    /// [`Plan::disturbance`] with the faults of the objects, where rolling updates are over at `settled`.
+    /// Returns [`Plan::disturbance`] including the faults of the objects, assuming that rolling updates end at
+    /// `settled`.
     pub(crate) fn disturbance_with_updates_until(&self, settled: SimTime) -> Option<(SimTime, SimTime)> {
         let faults = self.objects.faults.iter().map(|fault| (fault.at, fault.lasts.map(|lasts| fault.at + lasts)));
         self.plan.disturbance_with(settled, faults)
     }
 
-    /// Ends every fault at `now` that can be undone, and removes the later ones. Returns how many that were.
+    /// Ends all reversible faults at `now`, and removes the faults that have not started. Returns the number of both.
     pub(crate) fn call_off_faults(&mut self, now: SimTime) -> usize {
         let mut count = self.plan.steps.extract_if(.., |step| step.at > now && step.change.is_fault()).count();
         count += self.objects.faults.extract_if(.., |fault| fault.at > now).count();
@@ -90,7 +91,7 @@ impl Model {
         count
     }
 
-    /// The plan alone, with a warning if objects are lost.
+    /// Returns the plan alone, with a warning if that drops any objects.
     pub fn into_plan(self) -> Plan {
         let mut plan = self.plan;
         let mut all = std::iter::once(&self.objects).chain(&self.variant_objects);
@@ -102,9 +103,9 @@ impl Model {
         plan
     }
 
-    /// How another model differs from this one, in its plan and in its objects. See [`Plan::differences`].
+    /// Describes how another model differs from this one, in its plan and in its objects. See [`Plan::differences`].
     pub fn differences(&self, other: &Model) -> Vec<String> {
-        // Which zone came out worst is a result, not a difference between the models.
+        // The worst zone is a result of the study, not a difference between the models.
         let moved = self.struck_zone().filter(|_| self.judges_every_zone() && other.judges_every_zone()).map(|zone| {
             let mut moved = other.clone();
             moved.move_faults_to(zone);
@@ -115,7 +116,8 @@ impl Model {
         differences
     }
 
-    /// Each object with a name such as `disruption_budgets shop/web`, and its fields without its source position.
+    /// Returns each object as a name, such as `disruption_budgets shop/web`, and its fields without the source
+    /// location.
     pub fn named_objects(&self) -> Vec<(String, Value)> {
         let Ok(Value::Object(kinds)) = serde_json::to_value(self.objects.without_sources()) else { return Vec::new() };
         let mut named = Vec::new();
@@ -134,7 +136,7 @@ impl Model {
         named
     }
 
-    /// The hash of everything that decides the results. Without objects it is that of the plan.
+    /// Returns the hash of all input that affects the results. Without objects, it equals the plan's hash.
     pub fn hash(&self) -> Digest {
         let all = std::iter::once(&self.objects).chain(&self.variant_objects);
         let all: Vec<Objects> = all.map(Objects::without_sources).collect();
@@ -144,12 +146,12 @@ impl Model {
         Digest::of_bytes(&serde_json::to_vec(&(self.plan.hash(), all)).expect("objects are plain data"))
     }
 
-    /// The number of workloads. A workload's index counts [`Plan::deployments`] first, then the DaemonSets.
+    /// Returns the number of workloads. Workload indices cover [`Plan::deployments`] first, then the DaemonSets.
     pub fn workload_count(&self) -> usize {
         self.plan.deployments.len() + self.plan.cluster.daemon_sets.len()
     }
 
-    /// The parts of a workload that the plan does not hold, if it has any.
+    /// Returns the settings of a workload that the plan does not hold, if there are any.
     pub fn workload(&self, index: usize) -> Option<&Workload> {
         if self.objects.workloads.is_empty() {
             return None;
@@ -157,23 +159,23 @@ impl Model {
         self.objects.workloads.get(&self.plan.workload_full_name(index))
     }
 
-    /// The namespace of a workload's pods.
+    /// Returns the namespace of a workload's pods.
     pub fn namespace_of(&self, index: usize) -> &str {
         Spec::of(self).workload(index).namespace()
     }
 
-    /// The labels of a workload's pods.
+    /// Returns the labels of a workload's pods.
     pub fn labels_of(&self, index: usize) -> &BTreeMap<String, String> {
         Spec::of(self).workload(index).labels()
     }
 
-    /// An index that finds the workloads of a selector. Build it once for many selectors.
+    /// Builds an index from selectors to workloads. Reuse it for many selectors.
     pub fn label_index(&self) -> LabelIndex<'_> {
         Spec::of(self).label_index()
     }
 }
 
-/// `namespace/name` or `name`, or the position in its list for an object without a name.
+/// Returns an object's `namespace/name` or `name`, or its list index if it has no name.
 fn object_name(index: usize, fields: &Value) -> String {
     let text = |key: &str| fields[key].as_str().filter(|text| !text.is_empty());
     match (text("namespace"), text("name")) {

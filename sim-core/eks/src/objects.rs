@@ -1,7 +1,7 @@
-//! Kubernetes objects, typed, with real selectors and the file and line that each comes from.
+//! Typed Kubernetes objects, with their selectors and source locations.
 //!
 //! A workload is named as [`crate::Plan::workload_full_name`] names it: `namespace/name`, or the name of a DaemonSet.
-//! Every struct here can grow: start from `Default::default()` and set its fields.
+//! Every struct here may gain fields: start from `Default::default()` and set the ones you need.
 
 pub(crate) mod branches;
 mod calls;
@@ -72,19 +72,19 @@ pub struct Objects {
     /// The indices of the [`crate::Plan::steps`] that studies run in each zone in turn.
     #[serde(skip_serializing_if = "is_default")]
     pub every_zone: Vec<usize>,
-    /// Settings of traffic.
+    /// Traffic settings.
     #[serde(skip_serializing_if = "is_default")]
     pub traffic: TrafficSettings,
     /// Databases and other services outside the cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub dependencies: Vec<Dependency>,
-    /// The calls that the plan's servers make to them, in the order of the servers and their calls.
+    /// The calls from the plan's servers to the dependencies, in the order of the servers and their calls.
     #[serde(skip_serializing_if = "is_default")]
     pub dependency_calls: Vec<DependencyCall>,
-    /// What pods use of the CPU, and the ceilings of instances.
+    /// The CPU usage of pods, and the limits of instances.
     #[serde(skip_serializing_if = "is_default")]
     pub cpu: CpuSettings,
-    /// The pods that webhooks intercept, where that is not all.
+    /// The scopes of the webhooks that do not intercept all pods.
     #[serde(skip_serializing_if = "is_default")]
     pub webhook_scopes: Vec<WebhookScope>,
     /// ResourceQuotas.
@@ -111,21 +111,22 @@ pub struct Objects {
     /// The minor version of the kubelets of node groups that are older than the control plane, by group name.
     #[serde(skip_serializing_if = "is_default")]
     pub kubelet_versions: BTreeMap<String, u32>,
-    /// What was measured in the real cluster.
+    /// Measurements from the real cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub measured: Measurements,
-    /// Simulate every request by itself, also where steady state could be advanced in aggregate: `--exact`.
+    /// Whether to simulate every request individually, even where the steady state could be advanced in aggregate
+    /// (`--exact`).
     #[serde(skip_serializing_if = "is_default")]
     pub exact: bool,
 }
 
 impl Objects {
-    /// Whether the plan says everything.
+    /// Returns whether there are no objects, so that the plan is the whole model.
     pub fn is_empty(&self) -> bool {
         is_default(self)
     }
 
-    /// A copy without what decides no result of a run: file names and lines, measurements, and the zones that studies go on to.
+    /// Returns a copy without the fields that do not affect a run: source locations, measurements and `every_zone`.
     pub(crate) fn without_sources(&self) -> Objects {
         let mut objects = Objects { every_zone: Vec::new(), measured: Measurements::default(), ..self.clone() };
         let sources = (objects.workloads.values_mut().map(|each| &mut each.source))
@@ -152,15 +153,15 @@ pub struct Workload {
     /// The namespace of a DaemonSet. The plan has that of other workloads.
     #[serde(skip_serializing_if = "is_default")]
     pub namespace: Option<String>,
-    /// The template of its pods.
+    /// The pod template.
     #[serde(skip_serializing_if = "is_default")]
     pub template: PodTemplate,
-    /// How its controller creates and replaces pods.
+    /// The controller settings.
     #[serde(skip_serializing_if = "is_default")]
     pub rollout: Rollout,
 }
 
-/// A pod template. Each rollout creates a revision of it, which selectors can tell apart by `matchLabelKeys`.
+/// A pod template. Each rollout creates a revision of it, which selectors can distinguish with `matchLabelKeys`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -178,7 +179,7 @@ pub struct PodTemplate {
     /// Tolerations with `tolerationSeconds`.
     #[serde(skip_serializing_if = "is_default")]
     pub timed_tolerations: Vec<TimedToleration>,
-    /// The claims in its namespace that all its pods mount, by name. See [`Objects::volume_claims`].
+    /// The names of the claims that all pods mount, in the workload's namespace. See [`Objects::volume_claims`].
     #[serde(skip_serializing_if = "is_default")]
     pub volume_claims: Vec<String>,
     /// The annotation `karpenter.sh/do-not-disrupt`.
@@ -187,12 +188,12 @@ pub struct PodTemplate {
     /// The annotation `cluster-autoscaler.kubernetes.io/safe-to-evict`.
     #[serde(skip_serializing_if = "is_default")]
     pub safe_to_evict: Option<bool>,
-    /// Whether it has an `emptyDir` on disk or a `hostPath` that `safe-to-evict-local-volumes` does not list.
+    /// Whether the pod has an `emptyDir` on disk or a `hostPath` that `safe-to-evict-local-volumes` does not list.
     #[serde(skip_serializing_if = "is_default")]
     pub has_local_storage: bool,
 }
 
-/// Keeps defaults out of the JSON.
+/// Returns whether a value is the default, which serialization skips.
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }

@@ -1,5 +1,5 @@
-//! What the model leaves out, and what that does to results: printed in every report. Whoever fills a gap deletes its
-//! line here.
+//! The behavior that the model leaves out, and its effect on results. Every report prints this list. When you model one
+//! of these, delete its entry.
 
 mod concern;
 
@@ -8,20 +8,21 @@ use crate::spec::Spec;
 use concern::Concern;
 use serde::Serialize;
 
-/// One thing that the real system does and the model does not.
+/// A behavior of the real system that the model leaves out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Omission {
-    /// Which plans it matters to.
+    /// The models that the omission is relevant to.
     #[serde(skip)]
     concern: Concern,
-    /// What is left out.
+    /// The behavior that is left out.
     pub what: &'static str,
-    /// What that does to results.
+    /// The effect on results.
     pub effect: &'static str,
 }
 
 impl Omission {
-    /// Whether a plan has what this is about: a cluster without Fargate misses nothing of Fargate.
+    /// Returns whether the omission can affect a plan's results. For example, those about Fargate need a Fargate
+    /// profile.
     pub fn matters_to(&self, plan: &Plan) -> bool {
         self.concern.applies_to(Spec::of_plan(plan))
     }
@@ -34,7 +35,7 @@ impl Spec<'_> {
     }
 }
 
-/// Everything that is known to be left out.
+/// All known omissions.
 pub const OMISSIONS: &[Omission] = &[
     Omission {
         concern: Concern::Rules,

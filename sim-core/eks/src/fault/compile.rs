@@ -1,4 +1,4 @@
-//! Translates the stored forms of faults into [`Fault`]. Forms that mean the same become the same value.
+//! Translates the stored forms of faults into [`Fault`]. Equivalent forms become the same value.
 
 use super::Effect::*;
 use super::{Action, Effect, Fault, Launches, Members, Step, Target};
@@ -15,7 +15,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 const TERMINATE: Effect = Terminate { grace: None };
 
-/// The steps of the plan, then the faults of the objects. A step's index keys its random draws.
+/// Compiles the schedule. A step's index keys its random draws.
 pub(crate) fn compile(model: &Model) -> Vec<Step> {
     let compile_step = |step: StepSpec<'_>| match step.stored() {
         StoredStep::Change(change) => Step::of_change(model, step.at(), change),
@@ -25,7 +25,7 @@ pub(crate) fn compile(model: &Model) -> Vec<Step> {
 }
 
 impl Step {
-    /// The step that makes a change at a time.
+    /// Compiles a change that starts at `start`.
     pub fn of_change(model: &Model, start: SimTime, change: &Change) -> Step {
         if let Change::NodeLoss { zone, share, lasts } = *change {
             let what = Disturbance::Stop(nodes_in(zone, share));
@@ -66,7 +66,7 @@ fn fault(target: Target, effect: Effect, lasts: Option<SimDuration>) -> Fault {
     Fault { target, effect, duration }
 }
 
-/// `None` for a change that is never undone.
+/// Returns the target and effect of a change, or `None` if the change is never reverted.
 fn of_change(model: &Model, start: SimTime, change: &Change) -> Option<(Target, Effect)> {
     Some(match change.clone() {
         Change::ZonePowerLoss { zone, .. } => (Target::Zone(zone), Stop),

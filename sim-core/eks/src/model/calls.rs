@@ -7,20 +7,20 @@ use sim_kernel::Law;
 use sim_traffic::{Alternative, Balancing, ClassCost, Discovery, Service, SourceId, Topology};
 
 impl Model {
-    /// The class of a source's requests: its name, unless it has another.
+    /// Returns the class of a source's requests, which defaults to the source's name.
     pub fn class_of<'m>(&'m self, source: &'m Source) -> &'m str {
         let settings = self.objects.traffic.sources.get(&source.name);
         settings.and_then(|settings| settings.class.as_deref()).unwrap_or(&source.name)
     }
 
-    /// The service time that is given for a source's requests at a server; `None` if the parameters decide.
+    /// Returns the declared service time of a source's requests at a server, or `None` if the parameters decide it.
     pub fn given_service_time<'m>(&'m self, server: &'m Server, source: &Source) -> Option<&'m Law> {
         let settings = self.objects.traffic.servers.get(&server.name);
         let cost = settings.and_then(|settings| settings.classes.get(self.class_of(source)));
         cost.and_then(|cost| cost.service_time.as_ref()).or(server.service_time.as_ref())
     }
 
-    /// How often one request of a source makes each of a server's calls, on average.
+    /// Returns the mean number of times that one request of a source makes each of a server's calls.
     pub fn calls_per_request(&self, server: &Server, source: &Source) -> Vec<f64> {
         let settings = |call: &Call| self.objects.traffic.calls.get(&call.name);
         let group = |call: &Call| Some(&settings(call)?.alternative.as_ref()?.group);
@@ -33,16 +33,16 @@ impl Model {
         means
     }
 
-    /// How often one request that a source sends to the server `start` reaches each server, on average. A shared Service
-    /// divides its requests by the replicas of its workloads.
+    /// Returns the mean number of visits to each server for one request that a source sends to the server `start`. A
+    /// shared Service splits its requests in proportion to the replicas of its workloads.
     pub fn visits_per_request(&self, source: &Source, start: usize) -> Vec<f64> {
         let servers = &self.traffic.servers;
         let mut visits = vec![0.0; servers.len()];
         visits[start] = 1.0;
         let replicas = |server: &usize| f64::from(self.deployments[servers[*server].deployment].replicas);
         for ((index, server), members) in servers.iter().enumerate().zip(self.service_members()) {
-            let for_each_pod = visits[index] / members.iter().map(replicas).sum::<f64>().max(1.0);
-            members.iter().for_each(|member| visits[*member] += for_each_pod * replicas(member));
+            let visits_per_pod = visits[index] / members.iter().map(replicas).sum::<f64>().max(1.0);
+            members.iter().for_each(|member| visits[*member] += visits_per_pod * replicas(member));
             for (call, mean) in server.calls.iter().zip(self.calls_per_request(server, source)) {
                 visits[call.to] += visits[index] * mean;
             }
@@ -50,12 +50,13 @@ impl Model {
         visits
     }
 
-    /// Whether a call was guessed from an address in the caller's configuration.
+    /// Returns whether a call was guessed from an address in the caller's configuration.
     pub fn is_guessed(&self, call: &Call) -> bool {
         self.objects.traffic.calls.get(&call.name).is_some_and(|settings| settings.guessed)
     }
 
-    /// Whether each calling pod sends all these calls over one connection, and so to one pod, for as long as that pod lives.
+    /// Returns whether each calling pod sends all these calls over one connection, and so to a single pod for that
+    /// pod's lifetime.
     pub fn is_pinned(&self, call: &Call) -> bool {
         let settings = &self.objects.traffic;
         let server = self.traffic.servers.get(call.to).and_then(|server| settings.servers.get(&server.name));
@@ -63,10 +64,11 @@ impl Model {
             && self.proxy_policy(&call.name).is_none_or(|policy| policy.uses_cluster_ip)
             && server.is_none_or(|server| server.max_connection_age.is_none())
             && (settings.calls.get(&call.name))
-                .is_none_or(|own| own.balancing.is_none() && own.max_connection_age.is_none())
+                .is_none_or(|declared| declared.balancing.is_none() && declared.max_connection_age.is_none())
     }
 
-    /// If a call [is pinned](Model::is_pinned) and its callers are fewer than the pods that they call: how many each are, as planned.
+    /// Returns the planned numbers of calling and called pods, if the call [is pinned](Model::is_pinned) and has fewer
+    /// callers than backends.
     pub fn pinned_pods(&self, caller: &Server, call: &Call) -> Option<(u32, u32)> {
         if !self.is_pinned(call) {
             return None;
@@ -80,35 +82,37 @@ impl Model {
         (replicas(caller) < pods).then_some((replicas(caller), pods))
     }
 
-    /// Adds the settings of the call graph to the topology of this traffic.
+    /// Adds the call graph settings to the topology that was built from `traffic`.
     pub(super) fn add_call_graph(&self, traffic: &Traffic, topology: &mut Topology) {
         let settings = &self.objects.traffic;
-        for (source, filled) in traffic.sources.iter().zip(&mut topology.layout.sources) {
-            let age = settings.sources.get(&source.name).and_then(|own| own.max_connection_age);
-            filled.client.connection_age_max = age.or(filled.client.connection_age_max);
+        for (source, layout_source) in traffic.sources.iter().zip(&mut topology.layout.sources) {
+            let age = settings.sources.get(&source.name).and_then(|declared| declared.max_connection_age);
+            layout_source.client.connection_age_max = age.or(layout_source.client.connection_age_max);
         }
         for (index, server) in traffic.servers.iter().enumerate() {
             let (service, options) = (&mut topology.layout.services[index], &mut topology.services[index]);
-            if let Some(own) = settings.servers.get(&server.name) {
-                options.class_costs = self.class_costs(server, own, service);
-                options.operations = own.operations.iter().map(|one| self.operation(traffic, server, one)).collect();
-                if own.has_independent_cpu {
-                    (service.cpu_share, options.cpu_variation) = (0.0, own.cpu_variation);
+            if let Some(declared) = settings.servers.get(&server.name) {
+                options.class_costs = self.class_costs(server, declared, service);
+                options.operations =
+                    declared.operations.iter().map(|one| self.operation(traffic, server, one)).collect();
+                if declared.has_independent_cpu {
+                    (service.cpu_share, options.cpu_variation) = (0.0, declared.cpu_variation);
                     options.independent_cpu = server.cpu_per_request.unwrap_or(self.parameters.server.cpu_per_request);
                 }
-                (options.connection_age_max, options.drops_abandoned) = (own.max_connection_age, own.drops_abandoned);
+                (options.connection_age_max, options.drops_abandoned) =
+                    (declared.max_connection_age, declared.drops_abandoned);
             }
             let (mut group, mut group_name) = (0, None);
             for (position, call) in server.calls.iter().enumerate() {
-                let Some(own) = settings.calls.get(&call.name) else { continue };
-                let name = own.alternative.as_ref().map(|alternative| &alternative.group);
+                let Some(declared) = settings.calls.get(&call.name) else { continue };
+                let name = declared.alternative.as_ref().map(|alternative| &alternative.group);
                 group += u32::from(std::mem::replace(&mut group_name, name) != name);
                 let options = &mut options.calls[position];
-                options.sources = source_ids(traffic, own);
-                options.alternative = own.alternative.as_ref().map(|one| Alternative::new(group, one.weight));
-                options.with_previous = own.with_previous;
-                options.balancing = own.balancing.map(from_dns);
-                service.calls[position].client.connection_age_max = own.max_connection_age;
+                options.sources = source_ids(traffic, declared);
+                options.alternative = declared.alternative.as_ref().map(|one| Alternative::new(group, one.weight));
+                options.with_previous = declared.with_previous;
+                options.balancing = declared.balancing.map(from_dns);
+                service.calls[position].client.connection_age_max = declared.max_connection_age;
             }
         }
     }
@@ -117,7 +121,7 @@ impl Model {
         let mut built = sim_traffic::Operation::new(operation.weight);
         built.service_time.clone_from(&operation.service_time);
         for OperationStep { call, times, fan_out, with_previous, operation } in &operation.steps {
-            let Some(position) = server.calls.iter().position(|own| own.name == *call) else { continue };
+            let Some(position) = server.calls.iter().position(|declared| declared.name == *call) else { continue };
             let mut step = sim_traffic::OperationStep::new(position as u16);
             step.fan_out = *fan_out;
             step.operation =
@@ -136,12 +140,12 @@ impl Model {
     }
 
     fn class_costs(&self, server: &Server, settings: &ServerSettings, service: &Service) -> Vec<ClassCost> {
-        let usual_cpu = server.cpu_per_request.unwrap_or(self.parameters.server.cpu_per_request);
+        let default_cpu = server.cpu_per_request.unwrap_or(self.parameters.server.cpu_per_request);
         let costs = settings.classes.iter().map(|(class, cost)| {
             let sources = (0..).map(SourceId).zip(&self.traffic.sources);
             let sources = sources.filter(|(_, source)| self.class_of(source) == class).map(|(id, _)| id);
             let time = cost.service_time.as_ref().unwrap_or(&service.service_time);
-            let cpu_share = cost.cpu_per_request.unwrap_or(usual_cpu).as_secs_f64() / time.mean();
+            let cpu_share = cost.cpu_per_request.unwrap_or(default_cpu).as_secs_f64() / time.mean();
             ClassCost::new(sources.collect(), time.clone(), cpu_share.min(1.0))
         });
         costs.collect()
@@ -154,8 +158,8 @@ fn source_ids(traffic: &Traffic, call: &CallSettings) -> Option<Vec<SourceId>> {
     Some(sources.filter(|(_, source)| names.contains(&source.name)).map(|(id, _)| id).collect())
 }
 
-fn from_dns(own: ClientBalancing) -> Balancing {
-    let mut balancing = Balancing::new(Discovery::Dns { min_interval: own.resolve_interval }, own.dns_lag());
-    balancing.algorithm = own.algorithm;
+fn from_dns(declared: ClientBalancing) -> Balancing {
+    let mut balancing = Balancing::new(Discovery::Dns { min_interval: declared.resolve_interval }, declared.dns_lag());
+    balancing.algorithm = declared.algorithm;
     balancing
 }

@@ -1,11 +1,11 @@
-//! Whether a model needs the CPU of its nodes.
+//! Decides whether a run has to simulate node CPU.
 
 use super::Model;
 use crate::plan::{Change, Disturbance};
 
 impl Model {
-    /// Whether anything says what CPU pods use: traffic, a `load`, `cpu_use`, `startup_cpu` or stress. Only then does a run
-    /// have the metrics of [`crate::record::cpu_measures`].
+    /// Returns whether the model specifies any CPU usage of pods: traffic, `load`, `cpu_use`, `startup_cpu` or a stress
+    /// fault. Only then does a run report the metrics of [`crate::record::cpu_measures`].
     pub fn uses_cpu(&self) -> bool {
         let takes_cpu = |change: &Change| match change {
             Change::Disturbance { what: Disturbance::PodStress(_, uses), .. } => uses.milli_cpu > 0,

@@ -1,4 +1,4 @@
-//! Dependencies as servers of the traffic.
+//! Represents dependencies as traffic servers.
 
 use super::Model;
 use crate::objects::{Dependency, DependencyCall};
@@ -8,10 +8,11 @@ use sim_traffic::{Connections, Topology};
 use std::borrow::Cow;
 
 impl Model {
-    /// The plan's traffic with one more server for each dependency, and the calls to those in their places.
+    /// Returns the plan's traffic with an additional server for each dependency, and with the calls to those servers
+    /// inserted.
     ///
     /// The services and flows of a run, and the indices of [`crate::record::FailedRequests`], follow this list. The
-    /// `deployment` of such a server is no index of the plan.
+    /// `deployment` of a dependency's server is not a valid index into the plan.
     pub fn full_traffic(&self) -> Cow<'_, Traffic> {
         if self.objects.dependencies.is_empty() || !self.has_traffic() {
             return Cow::Borrowed(&self.traffic);
@@ -30,7 +31,8 @@ impl Model {
         Cow::Owned(traffic)
     }
 
-    /// Moves the calls whose `to` lies beyond the plan's servers into the objects: the inverse of [`Model::full_traffic`].
+    /// Moves the calls whose `to` is past the plan's servers into the objects. This is the inverse of
+    /// [`Model::full_traffic`].
     pub fn separate_dependency_calls(&mut self) {
         let first = self.plan.traffic.servers.len();
         for (server, caller) in self.plan.traffic.servers.iter_mut().enumerate() {
@@ -45,13 +47,13 @@ impl Model {
         }
     }
 
-    /// The dependency that a server of [`Model::full_traffic`] stands for.
+    /// Returns the dependency that a server of [`Model::full_traffic`] represents.
     pub fn dependency_of_server(&self, server: usize) -> Option<&Dependency> {
         self.objects.dependencies.get(server.checked_sub(self.traffic.servers.len())?)
     }
 
-    /// A database driver keeps its connections until the peer closes them or has been silent for long enough, which is how
-    /// `sim-traffic` treats a multiplexed connection.
+    /// Makes the connections to dependencies multiplexed. Like those, a database driver's connections stay open until
+    /// the peer closes them or stops responding for long enough.
     pub(super) fn connect_to_dependencies(&self, topology: &mut Topology) {
         for call in topology.layout.services.iter_mut().flat_map(|service| &mut service.calls) {
             let Some(dependency) = self.dependency_of_server(call.to.index()) else { continue };
@@ -62,7 +64,7 @@ impl Model {
     }
 }
 
-/// A dependency has no limit of capacity.
+/// Returns the server for a dependency, which has unlimited capacity.
 fn stand_in(deployment: usize, dependency: &Dependency) -> Server {
     Server {
         name: dependency.name.clone(),

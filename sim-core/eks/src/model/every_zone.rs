@@ -6,24 +6,24 @@ use crate::plan::ZoneId;
 use crate::spec::{Spec, StepSpec};
 
 impl Model {
-    /// Whether studies judge the model in every zone. A single run strikes the zone that its steps name.
+    /// Returns whether studies evaluate the model in every zone. A single run uses the zone that its steps name.
     pub fn judges_every_zone(&self) -> bool {
         self.moving_zone().is_some()
     }
 
-    /// The zone that the faults strike, if they strike exactly one or are moved from zone to zone.
+    /// Returns the zone that the faults affect, if they affect exactly one or are moved from zone to zone.
     pub fn struck_zone(&self) -> Option<ZoneId> {
-        let mut struck = Spec::of(self).schedule().filter_map(StepSpec::zone);
-        self.moving_zone().or_else(|| struck.next().filter(|first| struck.all(|other| other == *first)))
+        let mut affected = Spec::of(self).schedule().filter_map(StepSpec::zone);
+        self.moving_zone().or_else(|| affected.next().filter(|first| affected.all(|other| other == *first)))
     }
 
-    /// The number of zones that a study runs the model in, at least 1.
+    /// Returns the number of zones that a study runs the model in, at least 1.
     pub fn zones_judged(&self) -> usize {
         if self.judges_every_zone() { self.zones_in_use().len().max(1) } else { 1 }
     }
 
-    /// The model with its faults in each zone, and the name of that zone; empty unless it judges every zone.
-    /// Each of these judges every zone as well, and has no variants.
+    /// Returns a copy of the model for each zone, with its faults moved there, and the zone's name. Empty unless
+    /// [`Model::judges_every_zone`] is true. The copies keep that property and have no variants.
     pub fn in_every_zone(&self) -> Vec<(String, Model)> {
         let zones = if self.judges_every_zone() { self.zones_in_use() } else { Vec::new() };
         let in_zone = |zone: ZoneId| {
@@ -34,7 +34,7 @@ impl Model {
         zones.into_iter().map(in_zone).collect()
     }
 
-    /// The same model, judged only in the zone that its faults are in now.
+    /// Returns the model restricted to the zone that its faults are currently in.
     pub fn in_this_zone(mut self) -> Model {
         self.objects.every_zone.clear();
         self
@@ -43,8 +43,8 @@ impl Model {
     /// Moves the steps that are written with `zone = "every"` to a zone.
     pub fn move_faults_to(&mut self, zone: ZoneId) {
         for &index in &self.objects.every_zone {
-            if let Some(own) = self.plan.steps.get_mut(index).and_then(|step| step.change.zone_mut()) {
-                *own = zone;
+            if let Some(step_zone) = self.plan.steps.get_mut(index).and_then(|step| step.change.zone_mut()) {
+                *step_zone = zone;
             }
         }
     }
@@ -53,7 +53,7 @@ impl Model {
         Spec::of(self).every_zone_step()?.limited_to()
     }
 
-    /// The zones with a subnet of the cluster, a NAT gateway or the primary of a dependency.
+    /// Returns the zones with a cluster subnet, a NAT gateway or the primary of a dependency.
     fn zones_in_use(&self) -> Vec<ZoneId> {
         let has_gateway = |zone| self.cluster.network.nat_gateways.iter().any(|gateway| gateway.zone == zone);
         let has_primary =

@@ -6,8 +6,8 @@ use crate::plan::metric_names::served_workloads;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Model {
-    /// Every Deployment and StatefulSet, then the Services that select several of them. A Service takes the place of
-    /// the workload of the same name.
+    /// Returns every Deployment and StatefulSet, then the Services that select several of them. A Service replaces the
+    /// workload of the same name.
     pub fn monitored_services(&self) -> Vec<MonitoredService> {
         let selected = &self.objects.service_map.selected;
         let members: BTreeSet<&String> = selected.values().flatten().collect();
@@ -30,16 +30,16 @@ impl Model {
     fn selecting_services(&self, workloads: &[MonitoredService]) -> Vec<MonitoredService> {
         let selected = &self.objects.service_map.selected;
         let by_name: BTreeMap<&String, &MonitoredService> = workloads.iter().map(|each| (&each.name, each)).collect();
-        let mut namesakes: BTreeMap<&str, BTreeSet<&String>> = BTreeMap::new();
+        let mut by_short_name: BTreeMap<&str, BTreeSet<&String>> = BTreeMap::new();
         for name in by_name.keys().copied().chain(selected.keys()) {
-            namesakes.entry(without_namespace(name)).or_default().insert(name);
+            by_short_name.entry(without_namespace(name)).or_default().insert(name);
         }
         let mut seen = BTreeSet::new();
         let mut services = Vec::new();
         for (name, members) in selected {
             let metric_name = match by_name.get(name) {
                 Some(workload) => workload.metric_name.clone(),
-                None if namesakes[without_namespace(name)].len() > 1 => name.clone(),
+                None if by_short_name[without_namespace(name)].len() > 1 => name.clone(),
                 None => without_namespace(name).to_owned(),
             };
             let mut indices: Vec<usize> = members.iter().filter_map(|it| Some(by_name.get(it)?.workloads[0])).collect();

@@ -1,4 +1,4 @@
-//! The labels and resources that a newly launched node has, and the settings of its NodePool.
+//! The labels and resources of a newly launched node, and the settings of its NodePool.
 
 use super::Model;
 use crate::ids::{GroupId, OfferingId};
@@ -8,28 +8,29 @@ use std::borrow::Cow;
 
 /// The resource name of a node's root volume.
 const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
-/// The label with the zone's ID, such as `euw1-az1`. Each AWS account maps these to zone names in its own way.
+/// The label with the zone ID, such as `euw1-az1`. The mapping to zone names differs between AWS accounts.
 const ZONE_ID_LABEL: &str = "topology.k8s.aws/zone-id";
 
 impl Model {
-    /// The settings of a node group that is a NodePool, if it has any.
+    /// Returns the NodePool settings of a node group, if it has any.
     pub(crate) fn pool_settings(&self, group: GroupId) -> Option<&NodePoolSettings> {
         self.objects.node_autoscaling.pools.get(&self.cluster.node_groups.get(group.index())?.name)
     }
 
-    /// The number of nodes that a static NodePool keeps; `None` for any other group.
+    /// Returns the node count of a static NodePool, or `None` for any other group.
     pub(crate) fn static_size(&self, group: GroupId) -> Option<u32> {
         let settings = self.pool_settings(group)?;
         Some(u64::from(settings.replicas?).min(settings.node_limit.unwrap_or(u64::MAX)) as u32)
     }
 
-    /// Whether any NodePool uses the default AMIs, which Karpenter looks up in Systems Manager.
+    /// Returns whether any NodePool uses the default AMIs, which Karpenter looks up in Systems Manager.
     pub fn karpenter_resolves_amis(&self) -> bool {
         let mut pools = (0..).map(GroupId).zip(&self.cluster.node_groups).filter(|(_, group)| group.pool.is_some());
         pools.any(|(id, _)| !self.pool_settings(id).is_some_and(|settings| settings.has_custom_ami))
     }
 
-    /// The value of a label on a new node of an offering: its group's, or one that the kubelet, AWS or Karpenter sets.
+    /// Returns the value of a label on a new node of an offering. It comes from the node group, or from the kubelet,
+    /// AWS or Karpenter.
     pub(crate) fn node_label(&self, offering: OfferingId, zone: ZoneId, key: &str) -> Option<Cow<'_, str>> {
         let cluster = &self.plan.cluster;
         let id = GroupId(cluster.group_of(offering) as u16);
@@ -43,7 +44,7 @@ impl Model {
             return Some(value.into());
         }
         let (is_pool, is_auto_mode) = (group.pool.is_some(), self.is_of_auto_mode(id));
-        // EKS Auto Mode has Karpenter's instance labels under a prefix of its own.
+        // EKS Auto Mode uses a different prefix for Karpenter's instance labels.
         if key.starts_with("eks.amazonaws.com/instance-") && !is_auto_mode
             || key.starts_with("karpenter.k8s.aws/") && is_auto_mode
         {
@@ -70,8 +71,8 @@ impl Model {
         }
     }
 
-    /// A new node's allocatable amount of a resource other than CPU, memory, pods and GPUs, in bytes or units.
-    /// `None` if no input says, in which case the scheduler does not limit it.
+    /// Returns a new node's allocatable amount of a resource other than CPU, memory, pods and GPUs, in bytes or units.
+    /// `None` if the input does not specify it, in which case the scheduler does not limit it.
     pub(crate) fn node_allocatable(&self, offering: OfferingId, resource: &str) -> Option<u64> {
         let cluster = &self.plan.cluster;
         let id = GroupId(cluster.group_of(offering) as u16);
@@ -79,13 +80,13 @@ impl Model {
         let siblings =
             || self.objects.nodes.iter().filter(|node| node.group == group.name && !node.other_allocatable.is_empty());
         let instance_type = &cluster.offering(offering).instance_type;
-        let alike = siblings().find(|node| node.instance_type == *instance_type).or_else(|| siblings().next());
-        match alike.map(|node| node.other_allocatable.get(resource).copied()) {
+        let similar = siblings().find(|node| node.instance_type == *instance_type).or_else(|| siblings().next());
+        match similar.map(|node| node.other_allocatable.get(resource).copied()) {
             Some(Some(amount)) => Some(amount),
             _ if resource == EPHEMERAL_STORAGE => {
-                let usual =
+                let default_gib =
                     if self.is_of_auto_mode(id) { AUTO_MODE_VOLUME_GIB } else { self.parameters.cost.volume_gib };
-                Some(ephemeral_storage(group.volume_gib.unwrap_or(usual)))
+                Some(ephemeral_storage(group.volume_gib.unwrap_or(default_gib)))
             }
             Some(None) => Some(0),
             None => None,
@@ -93,11 +94,11 @@ impl Model {
     }
 }
 
-/// The data volume of a node of EKS Auto Mode. Source: the EKS user guide, Create a Node Class.
+/// The size of an EKS Auto Mode node's data volume. Source: the EKS user guide, Create a Node Class.
 const AUTO_MODE_VOLUME_GIB: u64 = 80;
 
-/// The bytes that pods can request of a volume. The kubelet keeps 10 % free (`nodefs.available`), and the EKS AMIs reserve
-/// 1 GiB (`kubeReserved`).
+/// Returns the allocatable bytes of a volume. The kubelet keeps 10 % free (`nodefs.available`), and the EKS AMIs
+/// reserve 1 GiB (`kubeReserved`).
 fn ephemeral_storage(volume_gib: u64) -> u64 {
     (volume_gib.saturating_mul(1 << 30) / 10 * 9).saturating_sub(1 << 30)
 }

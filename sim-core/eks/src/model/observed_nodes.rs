@@ -1,4 +1,4 @@
-//! Where an observed node belongs in the plan.
+//! Maps an observed node to a node group, offering and zone of the plan.
 
 use super::Model;
 use crate::ids::{GroupId, OfferingId};
@@ -6,13 +6,15 @@ use crate::objects::Node;
 use crate::plan::{Offering, ZoneId};
 
 impl Model {
-    /// The group, offering and zone of an observed node; `None` if the cluster has no such group or zone.
+    /// Returns the group, offering and zone of an observed node, or `None` if the cluster has no such group or zone.
     pub(crate) fn launch_of(&self, node: &Node) -> Option<(GroupId, OfferingId, ZoneId)> {
         let index = self.cluster.node_groups.iter().position(|group| group.name == node.group)?;
         let group = &self.cluster.node_groups[index];
         let zone = group.zones.iter().find(|zone| self.cluster.zones[zone.index()].name == node.zone)?;
-        let is_its = |offering: &Offering| offering.instance_type == node.instance_type && offering.spot == node.spot;
-        let offering = self.cluster.offering_ids(index).nth(group.offerings.iter().position(is_its).unwrap_or(0))?;
+        let matches_node =
+            |offering: &Offering| offering.instance_type == node.instance_type && offering.spot == node.spot;
+        let offering =
+            self.cluster.offering_ids(index).nth(group.offerings.iter().position(matches_node).unwrap_or(0))?;
         Some((GroupId(index as u16), offering, *zone))
     }
 }

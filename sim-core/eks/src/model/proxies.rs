@@ -1,4 +1,4 @@
-//! A model's proxies as `sim-traffic` takes them.
+//! Converts a model's proxies to their `sim-traffic` form.
 
 use super::Model;
 use crate::objects::{OutlierDetection, Proxy, ProxyPolicy, ProxyPreset};
@@ -10,23 +10,24 @@ use sim_traffic::{
 };
 
 impl Model {
-    /// The proxy in the pods of one of the plan's servers: the workload itself, or its sidecar.
+    /// Returns the proxy in the pods of a server, which is either the workload itself or its sidecar.
     pub fn proxy_of(&self, server: usize) -> Option<&Proxy> {
         self.objects.traffic.servers.get(&self.traffic.servers.get(server)?.name)?.proxy.as_ref()
     }
 
-    /// How a proxy forwards the call of this name; `None` if the application makes it itself.
+    /// Returns the policy with which a proxy forwards the named call, or `None` if the application makes the call
+    /// directly.
     pub fn proxy_policy(&self, call: &str) -> Option<&ProxyPolicy> {
         self.objects.traffic.calls.get(call)?.proxy.as_ref()
     }
 
-    /// The servers that are ingress controllers or gateways.
+    /// Returns the indices of the servers that are ingress controllers or gateways.
     pub(crate) fn gateways(&self) -> Vec<usize> {
         let is_gateway = |server: &usize| self.proxy_of(*server).is_some_and(|proxy| !proxy.is_sidecar());
         (0..self.traffic.servers.len()).filter(is_gateway).collect()
     }
 
-    /// Hands the calls of proxies, and of pods with a sidecar, to those proxies.
+    /// Routes the calls of gateways, and of pods with a sidecar, through their proxy.
     pub(super) fn add_proxies(&self, traffic: &Traffic, topology: &mut Topology) {
         let tcp_timeout = self.parameters.app_client.dead_after;
         let services = topology.layout.services.iter_mut().zip(&mut topology.services);
@@ -45,7 +46,7 @@ impl Model {
     }
 }
 
-/// Lets a proxy make a call. An attempt without a timeout ends when TCP times out.
+/// Configures a call to be made by a proxy. An attempt without a timeout ends when TCP times out.
 fn forward(call: &mut Call, options: &mut CallOptions, proxy: &Proxy, policy: &ProxyPolicy, tcp_timeout: SimDuration) {
     let role = if proxy.is_sidecar() { ProxyRole::Sidecar(call.client) } else { ProxyRole::Gateway };
     let codes = if proxy.preset == ProxyPreset::IngressNginx { StatusCodes::NGINX } else { StatusCodes::ENVOY };
@@ -88,28 +89,28 @@ fn balancing(proxy: &Proxy, policy: &ProxyPolicy) -> Balancing {
     balancing
 }
 
-/// Adds a sidecar's work to each request: one pass on the way in, and one for each call.
+/// Adds a sidecar's work to each request: one inbound pass, and one pass for each call.
 fn add_sidecar(service: &mut Service, options: &mut ServiceOptions, sidecar: &Proxy) {
     let passes = 1.0 + mean_calls(service, options);
     sidecar.add_passes(&mut service.service_time, &mut service.cpu_share, passes);
     for cost in &mut options.class_costs {
         sidecar.add_passes(&mut cost.service_time, &mut cost.cpu_share, passes);
     }
-    for law in options.operations.iter_mut().filter_map(|operation| operation.service_time.as_mut()) {
-        sidecar.add_passes(law, &mut 0.0, passes);
+    for service_time in options.operations.iter_mut().filter_map(|operation| operation.service_time.as_mut()) {
+        sidecar.add_passes(service_time, &mut 0.0, passes);
     }
-    // The sidecar holds the connections of clients, and retries a request that meets one closed by the application.
+    // The sidecar terminates client connections, and retries a request whose connection the application has closed.
     service.keep_alive = None;
 }
 
-/// The mean number of calls that a request makes through the sidecar, if all apply to it.
+/// Returns the mean number of calls that a request makes through the sidecar, assuming that all calls apply to it.
 fn mean_calls(service: &Service, options: &ServiceOptions) -> f64 {
     let weight_of_group = |group: u32| -> f64 {
         let alternatives = options.calls.iter().filter_map(|call| call.alternative);
         alternatives.filter(|other| other.group == group).map(|other| other.weight).sum()
     };
     let chance = |call: &CallOptions| match call.alternative {
-        Some(own) if own.weight > 0.0 => own.weight / weight_of_group(own.group),
+        Some(alternative) if alternative.weight > 0.0 => alternative.weight / weight_of_group(alternative.group),
         Some(_) => 0.0,
         None => 1.0,
     };

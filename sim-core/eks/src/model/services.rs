@@ -1,4 +1,4 @@
-//! Services, HorizontalPodAutoscalers and webhooks, with the plan's shorthand expanded.
+//! Queries on a model's containers, HorizontalPodAutoscalers, webhooks and Services.
 
 use super::Model;
 use crate::objects::{Container, HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget};
@@ -6,21 +6,21 @@ use crate::spec::Spec;
 use std::collections::BTreeMap;
 
 impl Model {
-    /// The containers of a workload's pods. Empty where the plan describes the only one.
+    /// Returns the containers of a workload's pods. Empty if the plan describes the only container.
     pub fn containers_of(&self, workload: usize) -> &[Container] {
         self.workload(workload).map_or(&[], |object| &object.template.containers)
     }
 
-    /// The autoscaler of each of [`crate::Plan::deployments`].
+    /// Returns the HorizontalPodAutoscaler of each of [`crate::Plan::deployments`].
     pub fn pod_autoscalers(&self) -> Vec<Option<HorizontalPodAutoscaler>> {
         Spec::of(self).autoscalers()
     }
 
-    /// The request of one pod against which a metric of a Deployment's autoscaler is measured; 0 if its target needs none.
+    /// Returns the per-pod resource request that an autoscaler metric is relative to, or 0 if its target needs none.
     /// Follows `calculateRequests` in upstream's replica_calculator.go.
     ///
     /// # Errors
-    /// If the autoscaler can never compute the metric.
+    /// Returns the reason if the autoscaler can never compute the metric.
     pub fn metric_request(&self, deployment: usize, metric: &Metric) -> Result<u64, MetricProblem> {
         let Metric::Resource { resource, container, target } = metric else { return Err(MetricProblem::NotSimulated) };
         let containers = self.containers_of(deployment);
@@ -46,7 +46,7 @@ impl Model {
         if sum == 0 { Err(MetricProblem::NoRequest(None)) } else { Ok(sum) }
     }
 
-    /// For each webhook, the workloads whose pods it does not intercept, in ascending order.
+    /// Returns the workloads that each webhook does not intercept, in ascending order.
     pub(crate) fn webhook_exemptions(&self) -> Vec<Vec<usize>> {
         let scopes = &self.objects.webhook_scopes;
         let labels = (!scopes.is_empty()).then(|| self.label_index());
@@ -54,30 +54,32 @@ impl Model {
             let scope = scopes.iter().find(|scope| scope.webhook == webhook.name);
             let selected = scope.zip(labels.as_ref()).map(|(scope, labels)| labels.select(&scope.selector));
             let is_exempt = |workload: &usize| {
-                let is_own = webhook.exempts_itself && webhook.deployment == Some(*workload);
-                is_own || selected.as_ref().is_some_and(|selected| selected.binary_search(workload).is_err())
+                let is_backend = webhook.exempts_itself && webhook.deployment == Some(*workload);
+                is_backend || selected.as_ref().is_some_and(|selected| selected.binary_search(workload).is_err())
             };
             (0..self.workload_count()).filter(is_exempt).collect()
         };
         self.webhooks.iter().map(exempt).collect()
     }
 
-    /// For each of the plan's servers that is a shared Service, the servers whose pods it selects. Empty for the others.
+    /// Returns, for each server that is a shared Service, the servers whose pods it selects. The other servers have an
+    /// empty list.
     pub fn service_members(&self) -> Vec<Vec<usize>> {
         let servers = &self.traffic.servers;
-        // Of two entries with one workload, the later one has its pods.
-        let own: BTreeMap<usize, usize> = servers.iter().map(|server| server.deployment).zip(0..).collect();
+        // If two servers name the same workload, the later one owns its pods.
+        let owners: BTreeMap<usize, usize> = servers.iter().map(|server| server.deployment).zip(0..).collect();
         let mut members = vec![Vec::new(); servers.len()];
-        if own.len() == servers.len() {
+        if owners.len() == servers.len() {
             return members;
         }
         let labels = self.label_index();
-        for (index, server) in servers.iter().enumerate().filter(|(index, server)| own[&server.deployment] != *index) {
+        for (index, server) in servers.iter().enumerate().filter(|(index, server)| owners[&server.deployment] != *index)
+        {
             let object = self.objects.services.iter().find(|service| service.name == server.name);
             let selected = object.map(|service| labels.select(&service.selector)).unwrap_or_default();
-            members[index] = selected.iter().filter_map(|workload| own.get(workload).copied()).collect();
+            members[index] = selected.iter().filter_map(|workload| owners.get(workload).copied()).collect();
             if members[index].is_empty() {
-                members[index].push(own[&server.deployment]);
+                members[index].push(owners[&server.deployment]);
             }
         }
         members

@@ -1,4 +1,4 @@
-//! A model's traffic as `sim-traffic` takes it.
+//! Converts a model's traffic to a `sim-traffic` topology.
 
 use super::Model;
 use crate::objects::target_group::first_check_delay;
@@ -6,15 +6,15 @@ use crate::parameters::{AlbParameters, ClassicLbParameters};
 use sim_traffic::{BalancerKind, LayoutError, ServiceId, Topology};
 
 impl Model {
-    /// Checks the limits of the traffic.
+    /// Validates the traffic against the simulator's limits.
     ///
     /// # Errors
-    /// The first limit that it exceeds.
+    /// Returns the first limit that is exceeded.
     pub fn check_traffic(&self) -> Result<(), LayoutError> {
         self.traffic_topology().check()
     }
 
-    /// The plan's layout, with what the objects add to it.
+    /// Returns the plan's traffic layout, extended with the settings in the objects.
     pub(crate) fn traffic_topology(&self) -> Topology {
         let traffic = self.full_traffic();
         let mut topology = Topology::from(self.layout_of(&traffic));
@@ -32,8 +32,8 @@ impl Model {
         topology
     }
 
-    /// A new target of an ALB or a Classic Load Balancer gets its first health check within one interval, unless the user
-    /// has set that time. An NLB's is measured, and much longer.
+    /// Schedules the first health check of a new ALB or Classic Load Balancer target within one check interval, unless
+    /// the user has set the registration time. An NLB's registration time is a measured value, and much longer.
     fn follow_check_intervals(&self, topology: &mut Topology) {
         let (alb, classic) = (AlbParameters::default(), ClassicLbParameters::default());
         for (options, group) in topology.groups.iter_mut().zip(&topology.layout.groups) {

@@ -1,14 +1,14 @@
-//! How a run is copied to estimate rare API failures. These values are assumed. They change the variance and the cost of the
-//! estimate, and not its expected value.
+//! Settings for splitting a run into copies, to estimate rare API failures. The values are assumed. They affect the
+//! variance and cost of the estimate, but not its expected value.
 
 use sim_kernel::SimDuration;
 
-/// The copies of a run. In `az-failure` they cut the variance to less than a third. More would gain little, since the runs
-/// also differ in what happened before.
+/// The number of copies. In `az-failure` they cut the variance to less than a third. More would gain little, because
+/// replications also differ in their state before the split.
 pub(crate) const COPIES: u32 = 5;
-/// They begin so long before the fault that they send other commands.
+/// How long before the fault the copies start, so that each sends different commands.
 pub(crate) const LEAD: SimDuration = SimDuration::from_secs(5);
-/// They last until the commands that waited for an etcd election have timed out.
+/// The duration of a copy: long enough for commands that wait for an etcd election to time out.
 pub(crate) const LENGTH: SimDuration = SimDuration::from_secs(15);
-/// A larger cluster is run once by default, and a copy would double its memory.
+/// The largest cluster that is split. A larger one runs once by default, and a copy would double its memory.
 pub(crate) const NODES_MAX: u32 = 500;

@@ -1,4 +1,4 @@
-//! The parts of a call graph: alternatives, operations, client-side balancing, and what request classes cost.
+//! The parts of a call graph: alternatives, operations, client-side balancing, and the costs of request classes.
 
 use super::is_default;
 use serde::{Deserialize, Serialize};
@@ -6,18 +6,18 @@ use sim_kernel::{Law, SimDuration};
 use sim_traffic::Algorithm;
 pub use sim_traffic::CpuQuota;
 
-/// Makes a call one of several adjacent calls, of which a request makes exactly one.
+/// A call's membership in a group of adjacent calls, of which a request makes exactly one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Alternative {
-    /// The name that the alternatives share.
+    /// The name of the group.
     pub group: String,
-    /// Its chance, relative to the other alternatives that apply to a request; at least 0.
+    /// The call's weight relative to the other alternatives that apply to a request; at least 0.
     pub weight: f64,
 }
 
 impl Alternative {
-    /// An alternative of this group, with this weight.
+    /// Creates an alternative in `group`.
     pub fn new(group: impl Into<String>, weight: f64) -> Self {
         Self { group: group.into(), weight }
     }
@@ -27,38 +27,39 @@ impl Alternative {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ClientBalancing {
-    /// How the caller picks a pod for each call.
+    /// The algorithm that picks a pod for each call.
     pub algorithm: Algorithm,
     /// The minimum time between two resolutions.
     pub resolve_interval: SimDuration,
-    /// How long DNS may answer with an old list of pods.
+    /// The time for which DNS may return a stale list of pods.
     pub dns_ttl: SimDuration,
 }
 
 impl ClientBalancing {
-    /// Source: grpc/grpc-go, internal/resolver/dns/dns_resolver.go, `MinResolutionInterval`.
+    /// The default minimum time between resolutions. Source: grpc/grpc-go, internal/resolver/dns/dns_resolver.go,
+    /// `MinResolutionInterval`.
     pub const RESOLVE_INTERVAL: SimDuration = SimDuration::from_secs(30);
-    /// Source: coredns/coredns, plugin/kubernetes/README.md, `ttl`.
+    /// The default TTL of cluster DNS records. Source: coredns/coredns, plugin/kubernetes/README.md, `ttl`.
     pub const DNS_TTL: SimDuration = SimDuration::from_secs(5);
 
-    /// With the defaults of grpc-go and CoreDNS.
+    /// Creates the settings with the defaults of grpc-go and CoreDNS.
     pub fn new(algorithm: Algorithm) -> Self {
         Self { algorithm, resolve_interval: Self::RESOLVE_INTERVAL, dns_ttl: Self::DNS_TTL }
     }
 
-    /// How old the list of pods in a DNS answer is, in seconds: any age up to the TTL.
+    /// Returns the age distribution of the pod list in a DNS response, in seconds: uniform up to the TTL.
     pub(crate) fn dns_lag(&self) -> Law {
         let ttl = self.dns_ttl.as_secs_f64();
         if ttl > 0.0 { Law::uniform(0.0, ttl) } else { Law::constant(0.0) }
     }
 }
 
-/// The cost of one request class to a workload. Where a field is `None`, the workload's own value holds.
+/// The cost of one request class to a workload. A field that is `None` defaults to the workload's value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct ClassCost {
-    /// A request's own time in the pod, in seconds.
+    /// The service time of a request in seconds, excluding its calls.
     pub service_time: Option<Law>,
     /// The mean CPU time of a request, which is part of its service time.
     pub cpu_per_request: Option<SimDuration>,
@@ -68,20 +69,20 @@ pub struct ClassCost {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Operation {
-    /// Its name, unique among those of its server.
+    /// The name, unique within the server.
     pub name: String,
-    /// Its chance among the requests whose caller names no operation; at least 0.
+    /// The weight among requests whose caller names no operation; at least 0.
     pub weight: f64,
-    /// A request's own time in seconds; `None` for the server's. Its mean CPU time changes in proportion.
+    /// The service time in seconds, excluding calls; `None` for the server's. The mean CPU time scales in proportion.
     #[serde(default, skip_serializing_if = "is_default")]
     pub service_time: Option<Law>,
-    /// What it calls, in order, after the server's calls that are in no step of any operation.
+    /// The calls to make, in order. They follow the server's calls that no operation has among its steps.
     #[serde(default, skip_serializing_if = "is_default")]
     pub steps: Vec<OperationStep>,
 }
 
 impl Operation {
-    /// An operation without steps or a service time of its own.
+    /// Creates an operation without steps, with the server's service time.
     pub fn new(name: impl Into<String>, weight: f64) -> Self {
         Self { name: name.into(), weight, service_time: None, steps: Vec::new() }
     }
@@ -93,31 +94,31 @@ impl Operation {
 pub struct OperationStep {
     /// The name of the call. The step is skipped if the server has no such call.
     pub call: String,
-    /// How often it is made in sequence.
+    /// The number of sequential repetitions.
     pub times: u32,
-    /// The concurrent calls each time. A fraction is the chance of one more.
+    /// The concurrent calls per repetition. The fractional part is the probability of one more call.
     pub fan_out: f64,
-    /// Whether the first time is concurrent with the last time of the step before it.
+    /// Whether the first repetition is concurrent with the last repetition of the previous step.
     #[serde(default, skip_serializing_if = "is_default")]
     pub with_previous: bool,
-    /// The operation of the called server; a random one if it has none of this name.
+    /// The operation to request from the called server. A random one is used if the server has none of this name.
     #[serde(default, skip_serializing_if = "is_default")]
     pub operation: Option<String>,
 }
 
 impl OperationStep {
-    /// A step that makes a call once, after the step before it.
+    /// Creates a step that makes a call once, after the previous step.
     pub fn new(call: impl Into<String>) -> Self {
         Self { call: call.into(), times: 1, fan_out: 1.0, with_previous: false, operation: None }
     }
 }
 
-/// A moment in the termination of a pod.
+/// A stage of pod termination.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum TerminationStep {
-    /// The kubelet learns of the deletion, and starts the preStop hook if there is one.
+    /// The kubelet observes the deletion, and starts the preStop hook if there is one.
     PreStop,
     /// The server gets SIGTERM.
     Sigterm,

@@ -8,9 +8,9 @@ use sim_kernel::SimDuration;
 #[serde(default)]
 #[non_exhaustive]
 pub struct Container {
-    /// Its name, unique in the pod.
+    /// The name, unique in the pod.
     pub name: String,
-    /// Whether it runs the application, which serves the pod's requests. Exactly one container does.
+    /// Whether the container runs the application that serves the pod's requests. Exactly one container does.
     pub is_main: bool,
     /// CPU request in millicores.
     pub milli_cpu: Option<u64>,
@@ -20,11 +20,11 @@ pub struct Container {
     pub milli_cpu_limit: Option<u64>,
     /// Memory limit in MiB.
     pub memory_limit_mib: Option<u64>,
-    /// Its startup probe.
+    /// The startup probe.
     pub startup_probe: Option<Probe>,
-    /// Its liveness probe.
+    /// The liveness probe.
     pub liveness_probe: Option<Probe>,
-    /// Its readiness probe.
+    /// The readiness probe.
     pub readiness_probe: Option<Probe>,
 }
 

@@ -1,4 +1,4 @@
-//! The CPU that workloads use besides their requests and their `load`, and the ceilings of instances.
+//! The CPU usage of workloads apart from traffic and `load`, and the CPU credit and bandwidth limits of instances.
 
 use super::is_default;
 use crate::plan::traffic::Probe;
@@ -6,53 +6,54 @@ use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-/// The millicores that a program uses until it answers, where its workload gives no `startup_cpu`. Assumed: a start is
-/// mostly waiting, so that a guess alone does not slow the pods that start together on an idle node.
+/// The millicores that a program uses while it starts, if its workload sets no `startup_cpu`. Assumed: startup is
+/// mostly waiting, so that this guess alone does not slow down pods that start together on an idle node.
 pub const STARTUP_MILLI_CPU: u64 = 250;
 
-/// Requests that wait this long for a core are a backlog, whatever else is known of the node: a whole CFS period.
+/// The wait for a core from which requests always count as a backlog: one whole CFS period.
 pub(crate) const CLEAR_BACKLOG: SimDuration = SimDuration::from_millis(100);
 
 /// USD for a vCPU-hour of surplus credits of a T2, T3 or T3a instance in unlimited mode, and of a T4g instance.
 /// Source: EC2's On-Demand pricing page, Linux.
 pub const SURPLUS_USD_PER_VCPU_HOUR: [f64; 2] = [0.05, 0.04];
 
-/// CPU use and ceilings. What has no entry has the defaults.
+/// CPU usage and instance limits. Workloads and node groups without an entry have the defaults.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct CpuSettings {
-    /// By the full name of the workload.
+    /// The CPU usage of workloads, by full name.
     #[serde(skip_serializing_if = "is_default")]
     pub workloads: BTreeMap<String, CpuUse>,
-    /// By the name of the node group.
+    /// The instance limits of node groups, by name.
     #[serde(skip_serializing_if = "is_default")]
     pub node_groups: BTreeMap<String, InstanceLimits>,
 }
 
-/// The CPU use of each pod of a workload.
+/// The CPU usage of each pod of a workload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct CpuUse {
-    /// The millicores that its main container uses all the time.
+    /// The constant usage of the main container, in millicores.
     pub main_milli: u64,
-    /// The same of its other containers, by name.
+    /// The constant usage of the other containers by name, in millicores.
     pub sidecar_milli: BTreeMap<String, u64>,
-    /// The CPU time that its program needs before it answers.
+    /// The CPU time that the program needs before it responds to requests.
     pub startup: Option<SimDuration>,
-    /// The readiness probe that waits behind the workload's `load`.
+    /// The readiness probe, which competes for CPU with the workload's `load`.
     pub readiness_probe: Option<Probe>,
-    /// The liveness probe that does.
+    /// The liveness probe, which competes for CPU with the workload's `load`.
     pub liveness_probe: Option<Probe>,
 }
 
-/// The settings of a node group's instances that decide their ceilings.
+/// The CPU credit mode and network bandwidth of a node group's instances.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct InstanceLimits {
-    /// Whether burstable instances are in unlimited mode; `None` for EC2's default, which is so for all but T2.
+    /// Whether burstable instances are in unlimited mode. `None` is EC2's default: unlimited for all families except
+    /// T2.
     pub has_unlimited_credits: Option<bool>,
     /// The baseline bandwidth in Mbit/s; `None` to estimate it from the instance type.
     pub network_mbps: Option<u64>,

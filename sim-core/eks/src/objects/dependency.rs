@@ -6,42 +6,42 @@ use crate::plan::traffic::Call;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Law, SimDuration};
 
-/// A service outside the cluster: one primary instance, and standbys that can take its place.
+/// A service outside the cluster, with one primary instance and standbys that it can fail over to.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Dependency {
-    /// Its name in metrics and reports.
+    /// The name in metrics and reports.
     pub name: String,
     /// File and line, such as `rds.json:12`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub source: String,
-    /// What it is.
+    /// The kind of service.
     pub kind: DependencyKind,
     /// The zone of the primary; `None` to draw it from [`Dependency::zones`] for each replication.
     #[serde(default, skip_serializing_if = "is_default")]
     pub primary: Option<InstanceZone>,
-    /// The zone of each standby, in the order of promotion; `None` to draw one that has no instance yet, if there is any.
+    /// The zone of each standby, in promotion order. `None` draws a zone, preferring those without an instance.
     #[serde(default, skip_serializing_if = "is_default")]
     pub standbys: Vec<Option<InstanceZone>>,
-    /// The zones from which unknown ones are drawn; empty for those of the cluster.
+    /// The candidates for zones that are drawn; empty for the cluster's zones.
     #[serde(default, skip_serializing_if = "is_default")]
     pub zones: Vec<InstanceZone>,
-    /// From the loss of the primary until a standby takes writes and the DNS record names it, in seconds.
+    /// The time in seconds from the loss of the primary until a standby accepts writes and the DNS record points to it.
     pub failover_time: Law,
-    /// How long the primary may be cut off before a failover begins. It is part of the failover time.
+    /// The time for which the primary may be unreachable before a failover begins. It is part of the failover time.
     pub detection_time: SimDuration,
-    /// From the return of power, or a reboot, until an instance takes writes, in seconds.
+    /// The time in seconds from the return of power, or a reboot, until an instance accepts writes.
     pub restart_time: Law,
-    /// The TTL of its DNS record.
+    /// The TTL of the DNS record.
     pub dns_ttl: SimDuration,
-    /// Its own time for a call, without the network, in seconds.
+    /// The service time of a call in seconds, excluding the network.
     pub latency: Law,
     /// The bytes of a call and its response; `None` for the parameter `server.request_bytes`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub request_bytes: Option<u32>,
-    /// How long its clients keep an address beyond the TTL.
+    /// The time for which clients cache an address beyond the TTL.
     pub client_dns_cache: SimDuration,
-    /// How long its clients keep a connection to an instance that no longer responds.
+    /// The time for which clients keep a connection to an instance that no longer responds.
     pub client_dead_after: SimDuration,
 }
 
@@ -62,7 +62,7 @@ pub enum DependencyKind {
     Elasticache,
     /// Any other service with a primary in one zone.
     Zonal,
-    /// A service that outlives any one zone, such as DynamoDB or S3.
+    /// A service that survives the loss of any one zone, such as DynamoDB or S3.
     Regional,
 }
 
@@ -73,7 +73,7 @@ pub enum DependencyKind {
 pub enum InstanceZone {
     /// One of the plan's zones.
     Planned(ZoneId),
-    /// Another zone of the region, by its name. No fault of a zone can reach it.
+    /// Another zone of the Region, by name. Zone faults never affect it.
     Other(String),
 }
 
@@ -83,21 +83,22 @@ pub enum InstanceZone {
 pub struct DependencyCall {
     /// The caller: an index in the plan's servers.
     pub server: usize,
-    /// Its place among all calls of that server, to workloads and dependencies alike.
+    /// The position among all calls of that server, both to workloads and to dependencies.
     pub position: usize,
     /// The call. Its `to` is an index in [`super::Objects::dependencies`].
     pub call: Call,
 }
 
 impl Dependency {
-    /// Assumed: AWS documents failover times, but not how much of them is detection.
+    /// The default detection time. Assumed: AWS documents failover times, but not how much of them is detection.
     pub const DETECTION_TIME: SimDuration = SimDuration::from_secs(10);
-    /// Aurora's TTL (Aurora User Guide); assumed for the other kinds.
+    /// The default TTL. It is Aurora's (Aurora User Guide), and assumed for the other kinds.
     pub const DNS_TTL: SimDuration = SimDuration::from_secs(5);
-    /// Assumed: a client that closes a connection when a call times out, with the default of `app_client.call_timeout`.
+    /// The default for `client_dead_after`. Assumed: a client closes a connection when a call times out, after the
+    /// default of `app_client.call_timeout`.
     pub const CLIENT_DEAD_AFTER: SimDuration = SimDuration::from_secs(10);
 
-    /// A dependency with the defaults of its kind, whose zones are drawn.
+    /// Creates a dependency with the defaults of its kind and randomly drawn zones.
     pub fn new(name: impl Into<String>, kind: DependencyKind) -> Dependency {
         Dependency {
             name: name.into(),
@@ -118,7 +119,7 @@ impl Dependency {
         }
     }
 
-    /// Whether the loss of one zone can leave it without an instance to promote.
+    /// Returns whether the loss of one zone can leave no instance to promote.
     pub fn depends_on_one_zone(&self) -> bool {
         let has_one_choice = self.zones.len() == 1 && self.primary.iter().all(|zone| *zone == self.zones[0]);
         let shares_primary_zone = |standby: &Option<InstanceZone>| match standby {
@@ -141,7 +142,7 @@ impl DependencyKind {
         Self::Regional,
     ];
 
-    /// Its name in scenario files.
+    /// Returns the name in scenario files.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Rds => "rds",
@@ -154,7 +155,7 @@ impl DependencyKind {
         }
     }
 
-    /// Its name in a sentence.
+    /// Returns the name for use in a sentence.
     pub fn title(self) -> &'static str {
         match self {
             Self::Rds => "RDS in a single zone",
@@ -167,7 +168,7 @@ impl DependencyKind {
         }
     }
 
-    /// The number of standbys, if the kind decides it.
+    /// Returns the number of standbys, if the kind determines it.
     pub fn fixed_standbys(self) -> Option<usize> {
         match self {
             Self::Rds | Self::Regional => Some(0),
@@ -177,7 +178,8 @@ impl DependencyKind {
         }
     }
 
-    /// These are general failover times, not measurements of zone outages. Lower bounds without a source are assumed.
+    /// Returns the documented failover time, which is not specific to zone outages. Lower bounds without a source are
+    /// assumed.
     fn failover_time(self) -> Law {
         match self {
             // RDS User Guide, "Failing over a Multi-AZ DB instance": typically 60 to 120 seconds.
@@ -192,7 +194,7 @@ impl DependencyKind {
         }
     }
 
-    /// Assumed: an indexed query, a cache lookup, and a call to an HTTP API.
+    /// Returns the assumed latency of an indexed query, a cache lookup, or a call to an HTTP API.
     fn latency(self) -> Law {
         match self {
             Self::Rds | Self::RdsMultiAz | Self::RdsMultiAzCluster | Self::Aurora => Law::lognormal(0.002, 0.006),
@@ -203,7 +205,7 @@ impl DependencyKind {
 }
 
 impl InstanceZone {
-    /// The plan's zone, if it is one.
+    /// Returns the zone's ID, if it is one of the plan's zones.
     pub fn planned(&self) -> Option<ZoneId> {
         match self {
             InstanceZone::Planned(zone) => Some(*zone),
@@ -211,7 +213,7 @@ impl InstanceZone {
         }
     }
 
-    /// The name of the zone, such as `eu-west-1a`.
+    /// Returns the name of the zone, such as `eu-west-1a`.
     pub fn name<'a>(&'a self, cluster: &'a crate::plan::Cluster) -> &'a str {
         match self {
             InstanceZone::Planned(zone) => cluster.zones.get(zone.index()).map_or("?", |zone| &zone.name),
@@ -221,7 +223,7 @@ impl InstanceZone {
 }
 
 impl DependencyCall {
-    /// The call at a place among the calls of a server.
+    /// Creates a call at a position among the calls of a server.
     pub fn new(server: usize, position: usize, call: Call) -> DependencyCall {
         DependencyCall { server, position, call }
     }

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 pub struct PodDisruptionBudget {
     /// File and line, such as `web.yaml:12`.
     pub source: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// The pods that it protects.
+    /// The pods that the budget protects.
     pub selector: PodSelector,
     /// `minAvailable` or `maxUnavailable`. A budget with neither allows no disruption.
     pub limit: Option<DisruptionBudget>,

@@ -11,23 +11,23 @@ use sim_kernel::{SimDuration, SimTime};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Fault {
-    /// When it begins, from the start of the run.
+    /// The start time, from the start of the run.
     pub at: SimTime,
-    /// How long it lasts; `None` is until the end of the run. A fault that happens at one moment ignores it.
+    /// The duration; `None` lasts until the end of the run. An instantaneous fault ignores it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lasts: Option<SimDuration>,
-    /// What fails.
+    /// The kind of fault and its target.
     pub kind: FaultKind,
 }
 
-/// What fails in a [`Fault`].
+/// The kind and target of a [`Fault`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum FaultKind {
     /// The dependency of this name fails over to its standby.
     DependencyFailover(String),
-    /// The dependency of this name does not answer.
+    /// The dependency of this name does not respond.
     DependencyDown(String),
 }
 
@@ -35,28 +35,28 @@ pub enum FaultKind {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ScheduledStep {
-    /// When it begins, from the start of the run.
+    /// The start time, from the start of the run.
     pub at: SimTime,
-    /// How long it lasts, if it has a planned end.
+    /// The duration, if the step has a planned end.
     pub lasts: Option<SimDuration>,
-    /// Whether it is a fault, rather than a planned change.
+    /// Whether the step is a fault, rather than a planned change.
     pub is_fault: bool,
-    /// What happens, and for how long.
+    /// A description that includes the duration.
     pub description: String,
 }
 
 impl Fault {
-    /// A fault that begins at `at`.
+    /// Creates a fault that begins at `at`.
     pub fn new(at: SimTime, lasts: Option<SimDuration>, kind: FaultKind) -> Fault {
         Fault { at, lasts, kind }
     }
 
-    /// Ends it at `now`. Returns whether it would have lasted longer.
+    /// Ends the fault at `now`. Returns whether it would have lasted longer.
     pub(crate) fn cut_short(&mut self, now: SimTime) -> bool {
-        let lasted = now.saturating_since(self.at);
-        let is_cut = !self.kind.is_momentary() && self.lasts.is_none_or(|lasts| lasts > lasted);
+        let elapsed = now.saturating_since(self.at);
+        let is_cut = !self.kind.is_momentary() && self.lasts.is_none_or(|lasts| lasts > elapsed);
         if is_cut {
-            self.lasts = Some(lasted);
+            self.lasts = Some(elapsed);
         }
         is_cut
     }
@@ -77,7 +77,7 @@ impl Fault {
 }
 
 impl FaultKind {
-    /// What happens, without the duration.
+    /// Describes the fault, without its duration.
     pub fn describe(&self) -> String {
         match self {
             FaultKind::DependencyFailover(name) => format!("dependency {name} fails over"),
@@ -91,7 +91,7 @@ impl FaultKind {
 }
 
 impl Objects {
-    /// The steps of a plan and the faults of these objects, in the order of their times.
+    /// Returns the steps of a plan and the faults of these objects in chronological order.
     pub fn schedule(&self, plan: &Plan) -> Vec<ScheduledStep> {
         let steps = Spec::of_parts(plan, self).schedule().map(|step| ScheduledStep {
             at: step.at(),
@@ -104,7 +104,7 @@ impl Objects {
         schedule
     }
 
-    /// The time of the first entry of [`Objects::schedule`].
+    /// Returns the time of the first entry of [`Objects::schedule`].
     pub fn first_step(&self, plan: &Plan) -> Option<SimTime> {
         Spec::of_parts(plan, self).schedule().map(StepSpec::at).min()
     }

@@ -1,4 +1,4 @@
-//! What telemetry says of a workload in the real cluster. No run reads it: studies compare their runs with it.
+//! Telemetry of the workloads in the real cluster. Runs do not read it; studies compare their results with it.
 
 use super::is_default;
 use serde::{Deserialize, Serialize};
@@ -10,15 +10,15 @@ use std::collections::BTreeMap;
 #[serde(default)]
 #[non_exhaustive]
 pub struct Measurements {
-    /// By the full name of the workload.
+    /// The measurements of each workload, by full name.
     #[serde(skip_serializing_if = "is_default")]
     pub workloads: BTreeMap<String, MeasuredWorkload>,
-    /// The load that the scenario asks for; `None` if it does not say.
+    /// The load level that the scenario selects, if it does.
     #[serde(skip_serializing_if = "is_default")]
     pub load: Option<MeasuredLoad>,
 }
 
-/// Which load a model with measurements runs at.
+/// The load level at which a model with measurements runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -34,7 +34,7 @@ pub enum MeasuredLoad {
 #[serde(default)]
 #[non_exhaustive]
 pub struct MeasuredWorkload {
-    /// Where the values come from, such as `Prometheus`.
+    /// The source of the values, such as `Prometheus`.
     #[serde(skip_serializing_if = "is_default")]
     pub source: String,
     /// The length of time that the means cover.
@@ -46,7 +46,7 @@ pub struct MeasuredWorkload {
     /// The mean number of pods, at least 1.
     #[serde(skip_serializing_if = "is_default")]
     pub pods: Option<u32>,
-    /// The requests a second to all pods together.
+    /// The requests per second to all pods together.
     #[serde(skip_serializing_if = "is_default")]
     pub requests_per_s: MeanAndPeak,
     /// The millicores that all pods use together.
@@ -55,16 +55,16 @@ pub struct MeasuredWorkload {
     /// The working set of one pod, in MiB.
     #[serde(skip_serializing_if = "is_default")]
     pub memory_mib: MeanAndPeak,
-    /// The latency of its requests.
+    /// The request latency.
     #[serde(skip_serializing_if = "is_default")]
     pub latency: LatencySummary,
-    /// Where that latency was measured.
+    /// The point at which the latency was measured.
     #[serde(skip_serializing_if = "is_default")]
     pub latency_seen_by: LatencyObserver,
-    /// What the workload's CPU time per request rests on.
+    /// The evidence for the workload's CPU time per request.
     #[serde(skip_serializing_if = "is_default")]
     pub cpu_basis: CpuBasis,
-    /// Why a simulation may differ from these values, the likeliest reason first. Each is a clause.
+    /// Possible reasons for a simulation to differ from these values, the most likely first. Each is a clause.
     #[serde(skip_serializing_if = "is_default")]
     pub notes: Vec<String>,
 }
@@ -74,22 +74,22 @@ pub struct MeasuredWorkload {
 #[serde(default)]
 #[non_exhaustive]
 pub struct MeanAndPeak {
-    /// Its mean, or its only sample.
+    /// The mean, or the only sample.
     #[serde(skip_serializing_if = "is_default")]
     pub mean: Option<f64>,
-    /// Its highest value, no less than the mean; `None` without a time series.
+    /// The highest value, no less than the mean; `None` without a time series.
     #[serde(skip_serializing_if = "is_default")]
     pub peak: Option<f64>,
 }
 
 impl MeanAndPeak {
-    /// The peak, or else the mean.
+    /// Returns the peak, or else the mean.
     pub fn highest(self) -> Option<f64> {
         self.peak.or(self.mean)
     }
 }
 
-/// The latencies of some requests, in seconds.
+/// A summary of request latencies, in seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -111,7 +111,7 @@ pub struct LatencySummary {
     pub p99_s: Option<f64>,
 }
 
-/// Where a latency is measured.
+/// The point at which a latency is measured.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -123,7 +123,7 @@ pub enum LatencyObserver {
     Caller,
 }
 
-/// What a CPU time per request rests on.
+/// The evidence for a CPU time per request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

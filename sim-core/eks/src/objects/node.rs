@@ -1,4 +1,4 @@
-//! The nodes and pods that a dump shows.
+//! The nodes and pods observed in a cluster dump.
 
 use crate::plan::Taint;
 use crate::quantity::Resources;
@@ -7,31 +7,31 @@ use std::collections::BTreeMap;
 
 /// A node that exists when the simulation starts.
 ///
-/// It counts towards the `desired` size of its group. A group that is larger than its known nodes gets the rest as usual,
-/// and a smaller one keeps the first of them. A NodePool starts with all its known nodes.
+/// It counts towards the `desired` size of its group. If that exceeds the observed nodes, the remainder are default
+/// nodes. If it is lower, only the first observed nodes are kept. A NodePool starts with all its observed nodes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Node {
     /// File and line, such as `web.yaml:12`.
     pub source: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// The name of its node group or NodePool.
+    /// The name of the node group or NodePool.
     pub group: String,
-    /// The name of its zone.
+    /// The name of the zone.
     pub zone: String,
-    /// Its instance type. Without an offering of this type in its group, it gets the group's usual one.
+    /// The instance type. If the group has no offering of this type, the node gets the group's first offering.
     pub instance_type: String,
-    /// Whether it is a Spot instance.
+    /// Whether the node is a Spot instance.
     pub spot: bool,
     /// Labels that add to those of its group and instance type, or override them.
     pub labels: BTreeMap<String, String>,
     /// Taints in addition to those of its group.
     pub taints: Vec<Taint>,
-    /// Whether it is cordoned.
+    /// Whether the node is cordoned.
     pub unschedulable: bool,
-    /// Whether its `Ready` condition is false or unknown.
+    /// Whether the `Ready` condition is false or unknown.
     pub not_ready: bool,
     /// The annotation `karpenter.sh/do-not-disrupt`.
     pub do_not_disrupt: bool,
@@ -44,17 +44,17 @@ pub struct Node {
     pub other_allocatable: BTreeMap<String, u64>,
 }
 
-/// A pod that exists when the simulation starts. Replicas that no such pod stands for are scheduled as usual.
+/// A pod that exists when the simulation starts. Replicas without an observed pod are scheduled as usual.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Pod {
-    /// The full name of its workload.
+    /// The full name of the pod's workload.
     pub workload: String,
-    /// Its ordinal, if it belongs to a StatefulSet.
+    /// The ordinal, if the pod belongs to a StatefulSet.
     pub ordinal: Option<u32>,
-    /// The name of its node; `None` if it is Pending.
+    /// The name of the pod's node; `None` if the pod is Pending.
     pub node: Option<String>,
-    /// Whether its containers keep crashing.
+    /// Whether the pod's containers keep crashing.
     pub is_crash_looping: bool,
 }

@@ -104,10 +104,11 @@ pub struct NodePoolSettings {
     /// once for each combination, in this order.
     #[serde(skip_serializing_if = "is_default")]
     pub label_choices: Vec<BTreeMap<String, String>>,
-    /// Whether all its nodes have the annotation `karpenter.sh/do-not-disrupt`.
+    /// Whether all nodes of the pool have the annotation `karpenter.sh/do-not-disrupt`.
     #[serde(skip_serializing_if = "is_default")]
     pub do_not_disrupt: bool,
-    /// Whether its node class selects AMIs by ID, name or tag. Such nodes do not drift when the control plane is upgraded.
+    /// Whether the node class selects AMIs by ID, name or tag. Such nodes do not drift when the control plane is
+    /// upgraded.
     #[serde(skip_serializing_if = "is_default")]
     pub has_custom_ami: bool,
 }
@@ -116,27 +117,27 @@ pub struct NodePoolSettings {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NodeBudget {
-    /// The nodes that may be deleting or not Ready at a time. A percentage is rounded up.
+    /// The maximum number of nodes that are deleting or NotReady at a time. A percentage is rounded up.
     pub nodes: Amount,
-    /// The reasons that it applies to; empty for all.
+    /// The reasons that the budget applies to; empty for all.
     pub reasons: Vec<DisruptionReason>,
 }
 
 impl NodeBudget {
-    /// A budget for these reasons, or for all if there is none.
+    /// Creates a budget for `reasons`, or for all reasons if that is empty.
     pub fn new(nodes: Amount, reasons: Vec<DisruptionReason>) -> Self {
         NodeBudget { nodes, reasons }
     }
 }
 
-/// Why Karpenter disrupts a node voluntarily.
+/// The reason for a voluntary disruption by Karpenter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum DisruptionReason {
-    /// It has no pods to move.
+    /// The node has no pods to reschedule.
     Empty,
-    /// It no longer matches its NodePool.
+    /// The node no longer matches its NodePool.
     Drifted,
-    /// Its pods fit elsewhere or on a cheaper node.
+    /// The node's pods fit on other nodes or on a cheaper one.
     Underutilized,
 }

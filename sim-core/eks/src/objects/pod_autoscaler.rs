@@ -5,11 +5,11 @@ use crate::plan::AutoscalerBounds;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 
-/// For this long after its start, a pod's CPU counts only once it has been Ready for a whole sample. Source: the default of
-/// kube-controller-manager's `--horizontal-pod-autoscaler-cpu-initialization-period`.
+/// The time after a pod's start during which its CPU usage counts only if it was Ready for the whole sample. Source:
+/// the default of kube-controller-manager's `--horizontal-pod-autoscaler-cpu-initialization-period`.
 pub(crate) const CPU_INITIALIZATION_PERIOD: SimDuration = SimDuration::from_mins(5);
 
-/// A HorizontalPodAutoscaler. It takes the place of the plan's shorthand for the same workload.
+/// A HorizontalPodAutoscaler. It overrides the plan's shorthand for the same workload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -22,7 +22,7 @@ pub struct HorizontalPodAutoscaler {
     pub min_replicas: u32,
     /// `maxReplicas`.
     pub max_replicas: u32,
-    /// Its metrics. The one that asks for the most replicas decides.
+    /// The metrics. The one that proposes the most replicas decides.
     pub metrics: Vec<Metric>,
     /// `behavior`. Even an empty one differs from none: it selects another algorithm.
     #[serde(skip_serializing_if = "is_default")]
@@ -40,7 +40,7 @@ pub enum Metric {
         resource: MetricResource,
         /// The container; `None` for the whole pod.
         container: Option<String>,
-        /// The mean use that the autoscaler aims at.
+        /// The target for the mean usage.
         target: MetricTarget,
     },
     /// A custom or external metric, by its name. It is not simulated, and counts as unavailable.
@@ -69,19 +69,20 @@ pub enum MetricTarget {
     AverageValue(u64),
 }
 
-/// Why an autoscaler cannot compute a metric.
+/// The reason why an autoscaler cannot compute a metric.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum MetricProblem {
-    /// A utilization target needs a request in every container that it covers. This one, or else the pod, has none.
+    /// A utilization target needs a request in every container that it covers. The named container has none, or with
+    /// `None`, the whole pod.
     NoRequest(Option<String>),
     /// The pod has no container of this name.
     NoContainer(String),
-    /// The simulation has no values for it: it is a custom or external metric, or that of a sidecar.
+    /// The metric is not simulated: it is a custom or external metric, or that of a sidecar.
     NotSimulated,
 }
 
-/// How fast an autoscaler scales.
+/// The scaling rates and stabilization windows of an autoscaler.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -92,7 +93,7 @@ pub struct ScalingBehavior {
     pub scale_down: ScalingRules,
 }
 
-/// The rules of one direction. What is absent has the default of Kubernetes, or of the `hpa` parameters.
+/// The rules for one scaling direction. Unset fields default to the values of Kubernetes, or to the `hpa` parameters.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -107,17 +108,17 @@ pub struct ScalingRules {
     pub tolerance: Option<f64>,
 }
 
-/// Which of several policies applies.
+/// The rule that selects among several scaling policies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum SelectPolicy {
-    /// The one that allows the largest change.
+    /// The policy that allows the largest change.
     #[default]
     Max,
-    /// The one that allows the smallest change.
+    /// The policy that allows the smallest change.
     Min,
-    /// None: the autoscaler does not scale in this direction.
+    /// No policy: the autoscaler does not scale in this direction.
     Disabled,
 }
 
@@ -135,7 +136,7 @@ pub enum ScalingPolicy {
 impl From<AutoscalerBounds> for HorizontalPodAutoscaler {
     /// Expands the shorthand, which names no workload.
     fn from(bounds: AutoscalerBounds) -> Self {
-        // Rounded, so that a target of 0.55 is 55 % and not a hair more.
+        // Rounding removes the floating-point error, so that a target of 0.55 is exactly 55 %.
         let target = MetricTarget::Utilization((bounds.target * 1e8).round() / 1e6);
         HorizontalPodAutoscaler {
             min_replicas: bounds.min,
@@ -147,7 +148,7 @@ impl From<AutoscalerBounds> for HorizontalPodAutoscaler {
 }
 
 impl MetricResource {
-    /// Its name in Kubernetes.
+    /// Returns the resource name in Kubernetes.
     pub fn name(self) -> &'static str {
         match self {
             MetricResource::Cpu => "cpu",

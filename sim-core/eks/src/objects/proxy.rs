@@ -8,12 +8,13 @@ pub use sim_traffic::RetryOn;
 /// The requests that a proxy pod handles at once. Source: ingress-nginx's `max-worker-connections`, for one worker
 /// process and with two connections for each request. Assumed for Envoy too.
 pub const PROXY_WORKERS: u32 = 16_384 / 2;
-/// Source: Istio's performance page (1.24): 0.20 vCPU at 1,000 requests a second. Assumed for nginx too.
+/// The default CPU time per request. Source: Istio's performance page (1.24): 0.20 vCPU at 1,000 requests a second.
+/// Assumed for nginx too.
 const CPU_PER_REQUEST: SimDuration = SimDuration::from_micros(200);
-/// Assumed: the CPU time, and about as much for the kernel and for scheduling.
+/// The default added latency. Assumed: the CPU time, and about as much again for the kernel and for scheduling.
 const LATENCY: SimDuration = SimDuration::from_micros(500);
 
-/// A program whose defaults are known.
+/// A proxy implementation with known defaults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -33,41 +34,42 @@ pub enum ProxyPreset {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Proxy {
-    /// Its name in the scenario.
+    /// The name in the scenario.
     pub name: String,
-    /// The program.
+    /// The implementation.
     pub preset: ProxyPreset,
-    /// The full name of the workload that sends it endpoints; `None` if it watches the API server itself.
+    /// The full name of the workload that pushes endpoints to the proxy; `None` if the proxy watches the API server
+    /// itself.
     pub control_plane: Option<String>,
-    /// From a write of an EndpointSlice until a proxy pod uses it, in seconds.
+    /// The delay in seconds from an EndpointSlice write until a proxy pod uses it.
     pub endpoint_lag: Law,
-    /// How long it goes on as usual after SIGTERM.
+    /// The time for which the proxy keeps serving normally after SIGTERM.
     pub shutdown_delay: SimDuration,
-    /// How long it then drains, until it exits.
+    /// The drain time between the shutdown delay and the exit.
     pub drain_time: SimDuration,
-    /// How long a gateway still accepts connections once it has begun to drain.
+    /// The time for which a gateway still accepts connections after it starts to drain.
     pub accept_time: SimDuration,
-    /// Whether it is a native sidecar, which gets SIGTERM only after the application has exited.
+    /// Whether the proxy is a native sidecar, which gets SIGTERM only after the application has exited.
     pub native: bool,
-    /// The time that it adds to a request.
+    /// The latency added to each request.
     pub latency: SimDuration,
-    /// The CPU time that it uses for a request.
+    /// The CPU time per request.
     pub cpu_per_request: SimDuration,
 }
 
-/// How a proxy forwards the requests of one call.
+/// The policy with which a proxy forwards the requests of one call.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ProxyPolicy {
     /// The timeout of all attempts together, above zero.
     pub timeout: Option<SimDuration>,
-    /// The timeout of each attempt from when it has a connection, above zero.
+    /// The timeout of each attempt, above zero. It starts once the attempt has a connection.
     pub try_timeout: Option<SimDuration>,
     /// Attempts after the first, at most 100.
     pub retries: u32,
     /// The failures that are retried.
     pub retry_on: Vec<RetryOn>,
-    /// No retry starts later than this after the first attempt.
+    /// The time after the first attempt within which a retry may start.
     pub retry_within: Option<SimDuration>,
     /// The fraction of requests that are not retried once they have been sent, 0 to 1.
     pub non_idempotent: f64,
@@ -75,15 +77,15 @@ pub struct ProxyPolicy {
     pub backoff: SimDuration,
     /// The timeout for opening a connection, above zero.
     pub connect_timeout: SimDuration,
-    /// Whether it sends to the ClusterIP, so that kube-proxy picks a pod for each connection.
+    /// Whether the proxy sends to the ClusterIP, so that kube-proxy picks a pod for each connection.
     pub uses_cluster_ip: bool,
-    /// How it picks a pod otherwise.
+    /// The load balancing algorithm, unless the proxy uses the ClusterIP.
     pub algorithm: Algorithm,
-    /// Whether it prefers the pods in its own zone.
+    /// Whether the proxy prefers pods in its own zone.
     pub locality: bool,
     /// The ejection of pods that fail repeatedly.
     pub outlier_detection: Option<OutlierDetection>,
-    /// How long it keeps an idle connection; `None` if it opens one for each attempt.
+    /// The idle timeout of upstream connections; `None` if the proxy opens one for each attempt.
     pub keep_alive: Option<SimDuration>,
 }
 
@@ -91,7 +93,7 @@ pub struct ProxyPolicy {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct OutlierDetection {
-    /// Errors in a row that eject a pod; 0 for never.
+    /// The number of consecutive errors that ejects a pod; 0 disables ejection.
     pub consecutive_errors: u32,
     /// The time between two sweeps, above zero.
     pub interval: SimDuration,
@@ -104,7 +106,8 @@ pub struct OutlierDetection {
 }
 
 impl OutlierDetection {
-    /// Source: envoyproxy/envoy, `max_ejection_time` in api/envoy/config/cluster/v3/outlier_detection.proto.
+    /// The longest ejection. Source: envoyproxy/envoy, `max_ejection_time` in
+    /// api/envoy/config/cluster/v3/outlier_detection.proto.
     pub(crate) const MAX_EJECTION_TIME: SimDuration = SimDuration::from_secs(300);
 }
 
@@ -114,24 +117,24 @@ impl ProxyPreset {
     /// Envoy caps the backoff at ten times its base (`RetryPolicy.RetryBackOff.max_interval`).
     pub(crate) const BACKOFF_CAP: u64 = 10;
 
-    /// Whether Istio configures it, so that it follows DestinationRules.
+    /// Returns whether Istio configures the proxy, so that DestinationRules apply.
     pub fn is_istio(self) -> bool {
         matches!(self, Self::IstioGateway | Self::IstioSidecar)
     }
 
-    /// How often a retry picks again to avoid a pod that has been tried. Source: istio/istio,
-    /// `HostSelectionRetryMaxAttempts` in retry.go. nginx and plain Envoy take the next pod in turn.
+    /// Returns how often a retry reselects a host to avoid a pod that was already tried. Source: istio/istio,
+    /// `HostSelectionRetryMaxAttempts` in retry.go. nginx and plain Envoy take the next pod in round-robin order.
     pub(crate) fn reselections(self) -> u32 {
         if self.is_istio() { 5 } else { 0 }
     }
 
-    /// The idle connections that it keeps. Source: ingress-nginx's `upstream-keepalive-connections`. Assumed for
-    /// Envoy: its default `max_connections`, which Istio lifts.
+    /// Returns the maximum number of idle connections. Source: ingress-nginx's `upstream-keepalive-connections`.
+    /// Assumed for Envoy: its default `max_connections`, a limit that Istio removes.
     pub(crate) fn idle_connections(self) -> u32 {
         if self == Self::IngressNginx { 320 } else { 1_024 }
     }
 
-    /// A proxy with the program's defaults.
+    /// Returns a proxy with the preset's defaults.
     pub fn proxy(self, name: String) -> Proxy {
         let (endpoint_lag, drain_s, accept_s) = match self {
             // kubernetes/ingress-nginx: at most 0.3 syncs a second (flags.go), workers poll every second (balancer.lua),
@@ -158,7 +161,7 @@ impl ProxyPreset {
         }
     }
 
-    /// The program's default policy, for HTTP/1.1 or for gRPC.
+    /// Returns the preset's default policy, for HTTP/1.1 or for gRPC.
     pub fn policy(self, is_grpc: bool) -> ProxyPolicy {
         let seconds = SimDuration::from_secs;
         // Envoy's v3 API: the route's `timeout`, the cluster's `connect_timeout`, `idle_timeout`, `base_interval`.
@@ -206,32 +209,34 @@ impl ProxyPreset {
 }
 
 impl Proxy {
-    /// Whether it runs next to an application, and not as the workload itself.
+    /// Returns whether the proxy runs next to an application, rather than as the workload itself.
     pub fn is_sidecar(&self) -> bool {
         self.preset == ProxyPreset::IstioSidecar
     }
 
-    /// The time from its SIGTERM to its exit.
+    /// Returns the time from SIGTERM to the proxy's exit.
     pub fn exits_after(&self) -> SimDuration {
         self.shutdown_delay + self.drain_time
     }
 
-    /// The time from a gateway's SIGTERM until it closes its port; `None` if it accepts connections until it exits.
+    /// Returns the time from SIGTERM until a gateway closes its port, or `None` if it accepts connections until it
+    /// exits.
     pub fn closes_after(&self) -> Option<SimDuration> {
         (self.accept_time < self.drain_time).then(|| self.shutdown_delay + self.accept_time)
     }
 
-    /// Adds passes through it to a service time, and to the fraction of that time that is CPU.
+    /// Adds the latency of `passes` passes through the proxy to a service time, and updates the CPU fraction of that
+    /// time.
     pub(crate) fn add_passes(&self, service_time: &mut Law, cpu_share: &mut f64, passes: f64) {
-        let own = service_time.mean();
-        let mean = own + passes * self.latency.max(self.cpu_per_request).as_secs_f64();
-        if mean > own {
-            *cpu_share = ((own * *cpu_share + passes * self.cpu_per_request.as_secs_f64()) / mean).min(1.0);
-            *service_time = service_time.scaled(mean / own).unwrap_or_else(|| Law::constant(mean));
+        let base = service_time.mean();
+        let mean = base + passes * self.latency.max(self.cpu_per_request).as_secs_f64();
+        if mean > base {
+            *cpu_share = ((base * *cpu_share + passes * self.cpu_per_request.as_secs_f64()) / mean).min(1.0);
+            *service_time = service_time.scaled(mean / base).unwrap_or_else(|| Law::constant(mean));
         }
     }
 
-    /// Its program's name, or its own if it is generic.
+    /// Returns the name of the implementation, or the proxy's own name if it is generic.
     pub fn title(&self) -> &str {
         match self.preset {
             ProxyPreset::IngressNginx => "ingress-nginx",

@@ -8,16 +8,16 @@ use std::collections::BTreeMap;
 /// `--resource-quota-sync-period`.
 pub(crate) const QUOTA_SYNC_PERIOD: SimDuration = SimDuration::from_mins(5);
 
-/// A ResourceQuota, as far as it limits pods.
+/// The limits of a ResourceQuota that apply to pods.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct ResourceQuota {
     /// File and line, such as `web.yaml:12`.
     pub source: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// The namespace that it limits.
+    /// The namespace that the quota limits.
     pub namespace: String,
     /// `spec.hard`, in pods, millicores, MiB or GPUs.
     pub hard: BTreeMap<QuotaResource, u64>,
@@ -45,7 +45,7 @@ pub enum QuotaResource {
 }
 
 impl QuotaResource {
-    /// Its key in `spec.hard`.
+    /// Returns the key in `spec.hard`.
     pub fn name(self) -> &'static str {
         match self {
             QuotaResource::Pods => "pods",

@@ -1,4 +1,4 @@
-//! How a workload's controller creates and replaces pods.
+//! The update strategies and other controller settings of workloads.
 
 use super::is_default;
 use crate::plan::Amount;
@@ -10,10 +10,10 @@ use sim_kernel::{SimDuration, SimTime};
 #[serde(default)]
 #[non_exhaustive]
 pub struct Rollout {
-    /// How pods of an old template are replaced.
+    /// The update strategy.
     #[serde(skip_serializing_if = "is_default")]
     pub strategy: UpdateStrategy,
-    /// `maxSurge`. It overrides the plan's number of pods, which cannot follow the replicas.
+    /// `maxSurge`. It overrides the plan's value, which is a fixed number of pods and cannot be a percentage.
     #[serde(skip_serializing_if = "is_default")]
     pub max_surge: Option<Amount>,
     /// `maxUnavailable`. It overrides the plan's number of pods.
@@ -28,7 +28,8 @@ pub struct Rollout {
     /// The lowest ordinal of a StatefulSet that gets a new template.
     #[serde(skip_serializing_if = "is_default")]
     pub partition: u32,
-    /// Whether its pods have no controller. They are replaced like a Deployment's, but give a PodDisruptionBudget no scale.
+    /// Whether the pods have no controller. They are replaced like a Deployment's, but add no replicas to the expected
+    /// count of a PodDisruptionBudget.
     #[serde(skip_serializing_if = "is_default")]
     pub is_unmanaged: bool,
     /// The CronJob that creates this Job.
@@ -36,12 +37,12 @@ pub struct Rollout {
     pub cron_job: Option<CronJob>,
 }
 
-/// How pods of an old template are replaced.
+/// The strategy for replacing the pods of an old template.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum UpdateStrategy {
-    /// A few at a time.
+    /// Pods are replaced a few at a time.
     #[default]
     RollingUpdate,
     /// A Deployment creates no new pod before all old ones are gone.
@@ -85,9 +86,9 @@ pub enum RolloutStep {
 #[serde(default)]
 #[non_exhaustive]
 pub struct CronJob {
-    /// Its name, unique in the namespace of its Jobs.
+    /// The name, unique in the namespace of its Jobs.
     pub name: String,
-    /// What it does when a Job is due while an earlier one is active.
+    /// The policy for a Job that is due while an earlier one is active.
     pub concurrency_policy: ConcurrencyPolicy,
     /// `startingDeadlineSeconds`: how late a Job may still be created.
     pub starting_deadline: Option<SimDuration>,
@@ -97,7 +98,7 @@ pub struct CronJob {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ConcurrencyPolicy {
-    /// Jobs run side by side.
+    /// Jobs run concurrently.
     #[default]
     Allow,
     /// The new Job waits until the active one has finished.
@@ -117,17 +118,17 @@ pub struct PodKill {
     pub workload: String,
     /// The time of the fault.
     pub at: SimTime,
-    /// The grace period, in place of the pods' own.
+    /// The grace period, which overrides that of the pods.
     pub grace: SimDuration,
 }
 
 impl PodKill {
-    /// The grace period of the fault on `workload` at `at`.
+    /// Creates the grace period of the fault on `workload` at `at`.
     pub fn new(workload: String, at: SimTime, grace: SimDuration) -> Self {
         PodKill { workload, at, grace }
     }
 
-    /// The time that the kubelet gives the containers.
+    /// Returns the time that the kubelet gives the containers to exit.
     pub(crate) fn effective_grace(&self) -> SimDuration {
         self.grace.max(MINIMUM_GRACE)
     }

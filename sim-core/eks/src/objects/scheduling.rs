@@ -14,7 +14,7 @@ pub const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 /// The node label that holds the node's name.
 pub const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 
-/// Where a pod may run, and where it prefers to.
+/// The required and preferred scheduling constraints of a pod.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -45,11 +45,11 @@ pub struct Scheduling {
 #[serde(default)]
 #[non_exhaustive]
 pub struct AffinityTerm {
-    /// The pods that it is about. `matchLabelKeys` other than the revision's are merged in.
+    /// The pods that the term refers to. `matchLabelKeys` other than the revision hash are merged in.
     pub selector: PodSelector,
     /// The node label whose values are the domains.
     pub topology_key: String,
-    /// Whether it is anti-affinity.
+    /// Whether the term is anti-affinity.
     pub is_anti: bool,
     /// The weight of a preference, 1 to 100; `None` if it is required.
     pub weight: Option<u32>,
@@ -62,7 +62,7 @@ pub struct AffinityTerm {
 #[serde(default)]
 #[non_exhaustive]
 pub struct TopologySpread {
-    /// The pods that it counts. `matchLabelKeys` other than the revision's are merged in.
+    /// The pods that the constraint counts. `matchLabelKeys` other than the revision hash are merged in.
     pub selector: PodSelector,
     /// The node label whose values are the domains.
     pub topology_key: String,
@@ -80,18 +80,18 @@ pub struct TopologySpread {
     pub same_revision: bool,
 }
 
-/// A toleration of a `NoExecute` taint that runs out. Until then it also lets the pod be scheduled.
+/// A toleration of a `NoExecute` taint with `tolerationSeconds`. It also lets the pod be scheduled on a tainted node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TimedToleration {
-    /// The taints that it matches.
+    /// The taints that are tolerated.
     pub toleration: Toleration,
     /// `tolerationSeconds`.
     pub duration: SimDuration,
 }
 
 impl TimedToleration {
-    /// A toleration that lasts for `duration`.
+    /// Creates a toleration that lasts for `duration`.
     pub fn new(toleration: Toleration, duration: SimDuration) -> Self {
         TimedToleration { toleration, duration }
     }

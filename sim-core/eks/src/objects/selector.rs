@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum PodSelector {
-    /// No pod, as a null label selector.
+    /// No pods, like a null label selector.
     #[default]
     Nothing,
     /// The pods of one workload, by its full name.
     Workload(String),
     /// The pods whose labels meet all requirements.
     Labels {
-        /// Their namespaces; `None` for all.
+        /// The namespaces of the pods; `None` for all.
         namespaces: Option<Vec<String>>,
         /// `matchLabels` and `matchExpressions`. An empty list selects every pod.
         requirements: Vec<NodeRequirement>,
@@ -32,7 +32,7 @@ impl PodSelector {
     }
 }
 
-/// Finds workloads by selector without comparing every pair. See [`crate::Model::label_index`].
+/// An index that finds workloads by selector without testing each one. See [`crate::Model::label_index`].
 #[derive(Debug)]
 pub struct LabelIndex<'a> {
     workloads: Vec<(&'a str, &'a BTreeMap<String, String>)>,
@@ -41,28 +41,28 @@ pub struct LabelIndex<'a> {
 }
 
 impl<'a> LabelIndex<'a> {
-    /// Takes the name, namespace and labels of each workload. Those from `first_daemon_set` on are DaemonSets.
+    /// Indexes the name, namespace and labels of each workload. Those from `first_daemon_set` on are DaemonSets.
     pub(crate) fn new(
         workloads: impl Iterator<Item = (&'a str, &'a str, &'a BTreeMap<String, String>)>,
         first_daemon_set: usize,
     ) -> Self {
         let mut index = LabelIndex { workloads: Vec::new(), by_name: BTreeMap::new(), by_label: BTreeMap::new() };
-        for (at, (name, namespace, labels)) in workloads.enumerate() {
+        for (position, (name, namespace, labels)) in workloads.enumerate() {
             index.workloads.push((namespace, labels));
-            index.by_name.insert((if at < first_daemon_set { namespace } else { "" }, name), at);
+            index.by_name.insert((if position < first_daemon_set { namespace } else { "" }, name), position);
             for (key, value) in labels {
-                index.by_label.entry((key, value)).or_default().push(at);
+                index.by_label.entry((key, value)).or_default().push(position);
             }
         }
         index
     }
 
-    /// The index of the workload with this full name.
+    /// Returns the index of the workload with this full name.
     pub fn find(&self, full_name: &str) -> Option<usize> {
         self.by_name.get(&full_name.split_once('/').unwrap_or(("", full_name))).copied()
     }
 
-    /// The indices of the workloads whose pods match, in ascending order.
+    /// Returns the indices of the workloads whose pods match, in ascending order.
     pub fn select(&self, selector: &PodSelector) -> Vec<usize> {
         let requirements = match selector {
             PodSelector::Nothing => return Vec::new(),

@@ -2,7 +2,8 @@
 
 use sim_kernel::{Law, SimDuration};
 
-/// The time from a target's registration to its first health check: `alb.registration_time` for any check interval.
+/// Returns the delay from a target's registration to its first health check. This generalizes `alb.registration_time`
+/// to any check interval.
 pub(crate) fn first_check_delay(interval: SimDuration) -> Law {
     let interval = interval.as_secs_f64();
     Law::uniform((interval / 2.0).min(1.0), interval)

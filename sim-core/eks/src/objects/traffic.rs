@@ -1,4 +1,4 @@
-//! The settings of traffic that [`crate::plan::Traffic`] cannot hold, by the names of its entries.
+//! The traffic settings that [`crate::plan::Traffic`] cannot hold, keyed by the names of its entries.
 
 use super::{Alternative, ClassCost, ClientBalancing, Operation, TerminationStep, is_default};
 use super::{Proxy, ProxyPolicy};
@@ -7,27 +7,27 @@ use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-/// Further settings of sources, servers, calls and load balancers. One without an entry has the defaults.
+/// Additional settings of sources, servers, calls and load balancers. Those without an entry have the defaults.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct TrafficSettings {
-    /// Of the sources.
+    /// The settings of sources.
     #[serde(skip_serializing_if = "is_default")]
     pub sources: BTreeMap<String, SourceSettings>,
-    /// Of the servers.
+    /// The settings of servers.
     #[serde(skip_serializing_if = "is_default")]
     pub servers: BTreeMap<String, ServerSettings>,
-    /// Of the calls.
+    /// The settings of calls.
     #[serde(skip_serializing_if = "is_default")]
     pub calls: BTreeMap<String, CallSettings>,
-    /// Of the load balancers.
+    /// The settings of load balancers.
     #[serde(skip_serializing_if = "is_default")]
     pub load_balancers: BTreeMap<String, LoadBalancerSettings>,
 }
 
 impl TrafficSettings {
-    /// The path of a source's requests, such as `NLB -> ingress-nginx -> web`; `None` if they pass no proxy.
+    /// Returns the path of a source's requests, such as `NLB -> ingress-nginx -> web`, or `None` if they pass no proxy.
     pub fn path_of(&self, traffic: &Traffic, source: &Source) -> Option<String> {
         let hops = self.sources.get(&source.name).map(|settings| &settings.path).filter(|hops| !hops.is_empty())?;
         let balancer = source.load_balancer.and_then(|index| traffic.load_balancers.get(index));
@@ -35,15 +35,15 @@ impl TrafficSettings {
     }
 }
 
-/// Further settings of a population of clients.
+/// Additional settings of a client population.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct SourceSettings {
-    /// The proxies that its requests pass, and then their backends. Empty if they pass none.
+    /// The proxies that the requests pass through, followed by their backends. Empty without a proxy.
     #[serde(skip_serializing_if = "is_default")]
     pub path: Vec<String>,
-    /// The class of its requests; `None` for its name.
+    /// The request class; `None` for the source's name.
     #[serde(skip_serializing_if = "is_default")]
     pub class: Option<String>,
     /// How long a client reuses a connection; `None` for `app_client.connection_age`.
@@ -51,52 +51,53 @@ pub struct SourceSettings {
     pub max_connection_age: Option<SimDuration>,
 }
 
-/// Further settings of a workload that serves requests.
+/// Additional settings of a workload that serves requests.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct ServerSettings {
-    /// The proxy in its pods: the workload itself, or a sidecar.
+    /// The proxy in the pods, which is either the workload itself or a sidecar.
     #[serde(skip_serializing_if = "is_default")]
     pub proxy: Option<Proxy>,
     /// The request classes that have a cost of their own, by name.
     #[serde(skip_serializing_if = "is_default")]
     pub classes: BTreeMap<String, ClassCost>,
-    /// The kinds of its requests. The `fan_out` of a call that is in their steps is its mean per request.
+    /// The kinds of request. For a call that appears in their steps, `fan_out` is the mean number per request.
     #[serde(skip_serializing_if = "is_default")]
     pub operations: Vec<Operation>,
-    /// Whether a request's CPU time is drawn by itself, instead of being proportional to its service time.
+    /// Whether a request's CPU time is drawn independently, instead of being proportional to its service time.
     #[serde(skip_serializing_if = "is_default")]
     pub has_independent_cpu: bool,
-    /// The coefficient of variation of that time, which has a gamma distribution: 0.1 to 10. `None` for 1.
+    /// The coefficient of variation of the independent CPU time, which has a gamma distribution: 0.1 to 10. `None`
+    /// for 1.
     #[serde(skip_serializing_if = "is_default")]
     pub cpu_variation: Option<f64>,
-    /// The age at which it asks a client to reconnect.
+    /// The connection age at which the server asks a client to reconnect.
     #[serde(skip_serializing_if = "is_default")]
     pub max_connection_age: Option<SimDuration>,
-    /// Whether it skips a queued request whose client no longer waits.
+    /// Whether the server skips a queued request whose client is no longer waiting.
     #[serde(skip_serializing_if = "is_default")]
     pub drops_abandoned: bool,
-    /// From when a terminating pod fails the HTTP health checks of load balancers.
+    /// The termination stage from which a pod fails the HTTP health checks of load balancers.
     #[serde(skip_serializing_if = "is_default")]
     pub fails_health_check: Option<TerminationStep>,
 }
 
-/// Further settings of a call.
+/// Additional settings of a call.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct CallSettings {
-    /// How the proxy in the calling pod forwards it; `None` if the application makes it itself.
+    /// The policy of the proxy in the calling pod; `None` if the application makes the call directly.
     #[serde(skip_serializing_if = "is_default")]
     pub proxy: Option<ProxyPolicy>,
-    /// The sources whose requests make it, by name; `None` for all.
+    /// The sources whose requests make the call, by name; `None` for all.
     #[serde(skip_serializing_if = "is_default")]
     pub sources: Option<Vec<String>>,
-    /// Makes it one of several adjacent calls, of which a request makes exactly one.
+    /// The group of adjacent calls that this one belongs to, of which a request makes exactly one.
     #[serde(skip_serializing_if = "is_default")]
     pub alternative: Option<Alternative>,
-    /// Whether it is made at the same time as the call before it, instead of after it.
+    /// Whether the call is concurrent with the previous one, instead of following it.
     #[serde(skip_serializing_if = "is_default")]
     pub with_previous: bool,
     /// Client-side balancing by DNS; `None` if kube-proxy picks the pod.
@@ -105,25 +106,27 @@ pub struct CallSettings {
     /// How long the caller reuses a connection; `None` for no limit.
     #[serde(skip_serializing_if = "is_default")]
     pub max_connection_age: Option<SimDuration>,
-    /// Whether it is a guess from an address in the caller's configuration.
+    /// Whether the call was guessed from an address in the caller's configuration.
     #[serde(skip_serializing_if = "is_default")]
     pub guessed: bool,
 }
 
 impl CallSettings {
-    /// Its weight among its alternatives, or 1 without any; 0 if the requests of this source do not make it.
+    /// Returns the call's weight among its alternatives, or 1 without any. Returns 0 if this source's requests skip the
+    /// call.
     pub fn weight_for(&self, source: &str) -> f64 {
         let applies = self.sources.as_ref().is_none_or(|names| names.iter().any(|name| name == source));
         if applies { self.alternative.as_ref().map_or(1.0, |alternative| alternative.weight) } else { 0.0 }
     }
 }
 
-/// Further settings of a load balancer and its target group.
+/// Additional settings of a load balancer and its target group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct LoadBalancerSettings {
-    /// Whether it is assumed in place of an entry that is not modelled, so that its settings cannot be changed in reality.
+    /// Whether the load balancer is a placeholder for an entry point that is not modeled, so that users cannot change
+    /// its settings.
     #[serde(skip_serializing_if = "is_default")]
     pub is_stand_in: bool,
 }

@@ -1,4 +1,4 @@
-//! Claims of volumes that exist in one zone, as those of EBS do.
+//! Claims of zonal volumes, such as those of EBS.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,13 +11,13 @@ use serde::{Deserialize, Serialize};
 pub struct VolumeClaim {
     /// File and line, such as `web.yaml:12`.
     pub source: String,
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Its size in GiB.
+    /// The size in GiB.
     pub size_gib: u64,
-    /// The zone of its volume. Without one, the volume is created in the zone where its first pod is scheduled.
+    /// The zone of the volume. With `None`, the volume is created in the zone where its first pod is scheduled.
     pub zone: Option<String>,
     /// The full name of the StatefulSet that created it from a template, and the pod's ordinal.
     pub stateful_pod: Option<(String, u32)>,

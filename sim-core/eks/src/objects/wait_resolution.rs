@@ -1,10 +1,11 @@
-//! How finely the waits of pods are recorded for the diagnosis. These times are assumed, and change no metric.
+//! The time resolution at which pod waits are recorded for the diagnosis. The values are assumed, and affect no metric.
 
 use sim_kernel::SimDuration;
 
-/// A phase that is shorter than this counts as part of the next one.
+/// The shortest recorded phase. A shorter one counts as part of the next phase.
 pub(crate) const SHORTEST_STEP: SimDuration = SimDuration::from_millis(500);
-/// A pod that is bound later than this after its node opened has waited for something other than that node.
+/// The longest time from a node becoming schedulable to a pod's binding for which the pod counts as having waited for
+/// that node.
 pub(crate) const BINDING: SimDuration = SimDuration::from_secs(60);
-/// How long the result of running the filters on all nodes stands for the other pods of a workload.
+/// The time for which one pod's filter results are reused for the other pods of its workload.
 pub(crate) const REJECTION_AGE: SimDuration = SimDuration::from_secs(60);

@@ -1,38 +1,38 @@
-//! Which plans an omission matters to.
+//! Decides which models an omission is relevant to.
 
 use crate::plan::{AmiFamily, AutoscalerKind, Change, Control, Disturbance, Family, Network, NodeGroup};
 use crate::spec::{Spec, StepSpec, WorkloadSpec};
 
-/// What a plan must have, or do, for an omission to change its results.
+/// The feature that a model must use for an omission to affect its results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Concern {
-    /// Every plan has it.
+    /// Every model.
     Everything,
-    /// A zone, or instances in it, are lost while others take over.
+    /// A zone, or instances in it, are lost and their pods move elsewhere.
     Capacity,
     ClusterAutoscaler,
     /// The cluster is created or deleted.
     Creation,
     CutZones,
     Disturbances,
-    /// Faults slow down or cut the network of pods or nodes.
+    /// Faults delay or partition the network of pods or nodes.
     PodNetworks,
-    /// Faults take CPU, memory or disk space.
+    /// Faults consume CPU, memory or disk space.
     Stress,
-    /// Calls to AWS fail in part, or a quota is reached.
+    /// Some calls to AWS fail, or a quota is reached.
     AwsLimits,
-    /// Something happens to etcd, or to a zone that holds a member.
+    /// A fault affects etcd, or a zone with an etcd member.
     EtcdFaults,
     Fargate,
-    /// Anything happens at all.
+    /// The scenario has any fault or change.
     Faults,
-    /// There are more zones than the control plane has.
+    /// The cluster has more zones than the control plane.
     FourthZone,
     HorizontalAutoscalers,
     Ipv6,
     Jobs,
     Karpenter,
-    /// The AWS Security Token Service has trouble.
+    /// A fault affects the AWS Security Token Service.
     Logins,
     LossyZones,
     ManagedGroups,
@@ -40,16 +40,16 @@ pub(super) enum Concern {
     Memory,
     /// There are EC2 instances.
     Nodes,
-    /// Pods say where they want to run.
+    /// Pods have scheduling constraints.
     Placing,
-    /// Some pods are more important than others.
+    /// Pods have priorities.
     Priorities,
     /// Nodes reach AWS through NAT gateways or VPC endpoints.
     PrivateNodes,
-    /// Security groups are not those that EKS and eksctl make.
+    /// Security groups differ from those that EKS and eksctl create.
     Rules,
     SelfManagedNodes,
-    /// Applications get requests, or get none.
+    /// Application requests are simulated.
     Traffic,
     NoTraffic,
     Upgrades,
@@ -62,13 +62,13 @@ pub(super) enum Concern {
 }
 
 impl Concern {
-    /// Whether a plan has it.
+    /// Returns whether a model uses the feature.
     pub fn applies_to(self, spec: Spec<'_>) -> bool {
         let plan = spec.plan();
         let changes = |predicate: fn(&Change) -> bool| spec.schedule().filter_map(StepSpec::change).any(predicate);
         let groups = |which: fn(&NodeGroup) -> bool| plan.cluster.node_groups.iter().any(which);
         let pods = |which: fn(&Control) -> bool| plan.deployments.iter().any(|deployment| which(&deployment.control));
-        let disturbs = |which: fn(Disturbance) -> bool| {
+        let has_disturbance = |which: fn(Disturbance) -> bool| {
             spec.schedule().any(|step| matches!(step.change(), Some(Change::Disturbance { what, .. }) if which(*what)))
         };
         let network = &plan.cluster.network;
@@ -76,17 +76,17 @@ impl Concern {
             Concern::Everything => true,
             Concern::Capacity => changes(loses_capacity),
             Concern::ClusterAutoscaler => plan.autoscaler.as_ref().is_some_and(|scaler| {
-                // Of one that runs in addition to Karpenter, a plan holds only the Deployment.
+                // If it runs in addition to Karpenter, the plan holds only its Deployment.
                 matches!(scaler.kind, AutoscalerKind::ClusterAutoscaler { .. })
                     || plan.deployments.iter().any(|deployment| deployment.name == "cluster-autoscaler")
             }),
             Concern::Creation => plan.creation.is_some() || changes(|it| matches!(it, Change::DeleteCluster { .. })),
             Concern::CutZones => changes(|it| matches!(it, Change::ZoneCut { .. })),
             Concern::Disturbances => changes(|change| matches!(change, Change::Disturbance { .. })),
-            Concern::PodNetworks => disturbs(hits_pod_networks),
-            Concern::Stress => disturbs(takes_resources),
+            Concern::PodNetworks => has_disturbance(hits_pod_networks),
+            Concern::Stress => has_disturbance(takes_resources),
             Concern::AwsLimits => {
-                disturbs(|it| matches!(it, Disturbance::AwsErrors(..) | Disturbance::VcpuQuota { .. }))
+                has_disturbance(|it| matches!(it, Disturbance::AwsErrors(..) | Disturbance::VcpuQuota { .. }))
             }
             Concern::EtcdFaults => changes(hits_etcd),
             Concern::Fargate => !plan.cluster.fargate_profiles.is_empty(),

@@ -12,7 +12,7 @@ pub const LOCAL_NVME_LABEL: &str = "karpenter.k8s.aws/instance-local-nvme";
 
 const KARPENTER_PREFIX: &str = "karpenter.k8s.aws/instance-";
 
-/// The labels behind [`KARPENTER_PREFIX`] that [`instance_label`] knows.
+/// The labels with the prefix [`KARPENTER_PREFIX`] that [`instance_label`] supports.
 const KNOWN_ATTRIBUTES: [&str; 14] = [
     "category",
     "generation",
@@ -30,7 +30,7 @@ const KNOWN_ATTRIBUTES: [&str; 14] = [
     "local-nvme",
 ];
 
-/// The current name of a label that has a deprecated alias or another name in EKS Auto Mode.
+/// Returns the canonical name of a label that has a deprecated alias or another name in EKS Auto Mode.
 pub fn canonical_label(key: &str) -> Cow<'_, str> {
     match key {
         "beta.kubernetes.io/os" => "kubernetes.io/os".into(),
@@ -47,14 +47,14 @@ pub fn canonical_label(key: &str) -> Cow<'_, str> {
     }
 }
 
-/// Whether [`instance_label`] knows for every offering what the label is, or that it is absent.
+/// Returns whether [`instance_label`] can determine a label's value, or its absence, for every offering.
 pub fn is_instance_label(key: &str) -> bool {
     let general =
         ["kubernetes.io/os", "kubernetes.io/arch", "node.kubernetes.io/instance-type", "karpenter.sh/capacity-type"];
     general.contains(&key) || key.strip_prefix(KARPENTER_PREFIX).is_some_and(|rest| KNOWN_ATTRIBUTES.contains(&rest))
 }
 
-/// The value of a label, by its canonical name, on a node that Karpenter launches from this offering.
+/// Returns the value of a label, given by its canonical name, on a node that Karpenter launches from this offering.
 pub fn instance_label<'a>(offering: &'a Offering, key: &str) -> Option<Cow<'a, str>> {
     let Some(attribute) = key.strip_prefix(KARPENTER_PREFIX) else { return offering.label(key) };
     let (family, size) = offering.instance_type.split_once('.').unwrap_or((&offering.instance_type, ""));
@@ -111,13 +111,13 @@ impl<'a> FamilyName<'a> {
         FamilyName { category, generation: digits.parse().unwrap_or(0), options }
     }
 
-    /// The option `a` stands for AMD. Some accelerated families have AMD hosts without it.
+    /// Returns whether the family has AMD CPUs. The option `a` marks that, but some accelerated families omit it.
     fn is_amd(&self) -> bool {
-        let unnamed = matches!((self.category, self.generation), ("g" | "gr", 5 | 6) | ("p", 5) | ("inf", 2));
-        self.options.starts_with('a') || unnamed && self.options != "en"
+        let is_unmarked_amd = matches!((self.category, self.generation), ("g" | "gr", 5 | 6) | ("p", 5) | ("inf", 2));
+        self.options.starts_with('a') || is_unmarked_amd && self.options != "en"
     }
 
-    /// An estimate: the sizes of a family scale with its vCPUs, but differ among families.
+    /// Estimates the local NVMe storage per vCPU. It is about constant within a family, but differs among families.
     fn nvme_gb_per_vcpu(&self) -> Option<u64> {
         match (self.category, self.generation) {
             ("i" | "im" | "is", 3..) if self.options.contains('e') => Some(625),
