@@ -1,9 +1,9 @@
-//! Addresses of pods: how many pods lack one, and how few a subnet has left.
+//! Pod IP address metrics: pods waiting for an address, and free addresses in subnets.
 
 use crate::measures::{count, measure};
 use sim_study::Measure;
 
-/// What is seen of the addresses of pods.
+/// Collects the pod IP address metrics.
 #[derive(Clone, Debug, Default)]
 pub struct AddressProbe {
     waiting: u64,
@@ -14,28 +14,28 @@ pub struct AddressProbe {
 }
 
 impl AddressProbe {
-    /// A pod finds no address on its node.
+    /// Counts a pod that finds no free IP address on its node.
     pub fn pod_waits(&mut self) {
         (self.waiting, self.waited) = (self.waiting + 1, self.waited + 1);
         self.most_waiting = self.most_waiting.max(self.waiting);
     }
 
-    /// A pod that had found none has one, or is no more.
+    /// Ends a pod's wait, because it got an address or was deleted.
     pub fn pod_waits_no_more(&mut self) {
         self.waiting -= 1;
     }
 
-    /// A subnet of nodes has so many addresses left.
+    /// Records the number of free addresses in a node subnet.
     pub fn subnet_has(&mut self, free: u32) {
         self.least = Some(self.least.map_or(free, |least| least.min(free)));
     }
 
-    /// A node holds so many addresses of its subnet.
+    /// Records the number of addresses that a node holds.
     pub fn node_holds(&mut self, addresses: u32) {
         self.most_held = self.most_held.max(Some(addresses));
     }
 
-    /// What it tells.
+    /// Returns the metrics. `throttled` is the number of throttled EC2 calls.
     pub fn measures(&self, throttled: u64) -> Vec<Measure> {
         vec![
             count("pods.without_address", self.waited),

@@ -1,11 +1,11 @@
-//! What kubelets saw by where they are: in a zone that a fault of the plan names, or elsewhere.
+//! Kubelet request latency inside and outside the zones that faults target.
 
 use crate::measures::time;
 use crate::plan::{Plan, ZoneId};
 use sim_kernel::{SimTime, statistics::Histogram};
 use sim_study::Measure;
 
-/// Latency of the kubelets' successful requests, inside the zones that faults name and outside of them.
+/// Collects the latency of successful kubelet requests, inside and outside the zones that faults target.
 #[derive(Clone, Debug)]
 pub struct StruckZone {
     off: bool,
@@ -15,16 +15,16 @@ pub struct StruckZone {
 }
 
 impl StruckZone {
-    /// A probe for the faults of a plan.
+    /// Creates a collector for the faults of a plan.
     pub fn new(plan: &Plan) -> Self {
-        let mut struck = vec![false; plan.cluster.zones.len()];
+        let mut affected = vec![false; plan.cluster.zones.len()];
         for zone in plan.steps.iter().filter_map(|step| step.change.zone()) {
-            struck[zone.index()] = true;
+            affected[zone.index()] = true;
         }
         StruckZone {
-            off: plan.modes.probes_off || !struck.contains(&true),
+            off: plan.modes.probes_off || !affected.contains(&true),
             counted_from: SimTime::ZERO + plan.warm_up,
-            struck,
+            struck: affected,
             latency: Default::default(),
         }
     }
@@ -33,7 +33,7 @@ impl StruckZone {
         StruckZone { off: self.off || !has_latency, ..self }
     }
 
-    /// A request of a kubelet in a zone succeeds.
+    /// Records a successful request of a kubelet in `zone`.
     #[inline]
     pub fn succeeds(&mut self, now: SimTime, begun: SimTime, zone: ZoneId) {
         if !self.off && begun >= self.counted_from {
@@ -42,7 +42,7 @@ impl StruckZone {
         }
     }
 
-    /// The latency elsewhere, and in the struck zones.
+    /// Returns the p99 latency in the affected zones and in the others.
     pub fn measures(&self) -> [Measure; 2] {
         let p99 = |inside: usize| self.latency[inside].quantile(0.99);
         [time("api.latency.p99.kubelet.struck_zone", p99(1)), time("api.latency.p99.kubelet.other_zones", p99(0))]

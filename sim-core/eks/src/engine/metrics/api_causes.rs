@@ -1,4 +1,4 @@
-//! Which requests to the Kubernetes API failed and what they ran into, and who used the API servers' CPU.
+//! Failed Kubernetes API requests with their causes, and the API server CPU time of each client.
 
 use crate::api_op::{ClientClass, Level, Outcome};
 use crate::cause::{Cause, TimelineEventId};
@@ -17,11 +17,11 @@ pub(crate) struct ApiCauseProbe {
     failures: BTreeMap<FailureKind, Failures>,
     /// The CPU time of each class of components, and then of each of the plan's clients.
     cpu: Vec<(ClientClass, SimDuration)>,
-    /// The last address that did not answer a dial from each site.
+    /// By site: the last address that did not respond to a connection attempt.
     pub silent_addresses: BTreeMap<SiteId, Address>,
 }
 
-/// What makes failed requests alike.
+/// The key by which failed requests are grouped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FailureKind {
     /// An index in the plan's clients, followed by its workload clients.
@@ -44,9 +44,9 @@ struct Failures {
 
 impl ApiCauseProbe {
     pub fn new(plan: &Plan) -> Self {
-        let of_clients = plan.clients.iter().map(|client| client.class.into());
-        let of_workloads = plan.workloads.iter().map(|_| ClientClass::Workload);
-        let classes = ClientClass::ALL.into_iter().chain(of_clients).chain(of_workloads);
+        let client_classes = plan.clients.iter().map(|client| client.class.into());
+        let workload_classes = plan.workloads.iter().map(|_| ClientClass::Workload);
+        let classes = ClientClass::ALL.into_iter().chain(client_classes).chain(workload_classes);
         ApiCauseProbe {
             off: plan.modes.probes_off,
             counted_from: SimTime::ZERO + plan.warm_up,
@@ -56,21 +56,21 @@ impl ApiCauseProbe {
         }
     }
 
-    /// Whether a request that began at this time is counted.
+    /// Returns whether a request that began at `begun` is counted.
     pub fn counts(&self, begun: SimTime) -> bool {
         !self.off && begun >= self.counted_from
     }
 
-    /// Whether a failure of this kind has been counted.
+    /// Returns whether a failure of this kind has been counted.
     pub fn knows(&self, kind: &FailureKind) -> bool {
         self.failures.contains_key(kind)
     }
 
     /// Counts a failed request. `blocked_by` is read only for the first of its kind.
     pub fn add_failure(&mut self, now: SimTime, begun: SimTime, kind: FailureKind, blocked_by: Option<Blockage>) {
-        let known = self.failures.entry(kind).or_insert(Failures { blocked_by, count: 0, first: begun, last: now });
-        known.count += 1;
-        (known.first, known.last) = (known.first.min(begun), now);
+        let entry = self.failures.entry(kind).or_insert(Failures { blocked_by, count: 0, first: begun, last: now });
+        entry.count += 1;
+        (entry.first, entry.last) = (entry.first.min(begun), now);
     }
 
     /// Counts the CPU time of an admitted request.
@@ -81,7 +81,7 @@ impl ApiCauseProbe {
         }
     }
 
-    /// Completes the details of a run's requests.
+    /// Adds the API failures and CPU users to a run's request details.
     pub fn added_to(&self, details: RequestDetails, plan: &Plan) -> RequestDetails {
         RequestDetails { api_failures: self.failures(plan), api_users: self.users(plan), ..details }
     }
@@ -101,7 +101,7 @@ impl ApiCauseProbe {
         self.failures.iter().map(record).collect()
     }
 
-    /// The users of the CPU, the largest first.
+    /// Returns the clients that used CPU time, in descending order.
     fn users(&self, plan: &Plan) -> Vec<ApiUser> {
         let user = |(index, (class, cpu)): (usize, &(ClientClass, SimDuration))| ApiUser {
             client: index.checked_sub(ClientClass::ALL.len()).and_then(|client| client_name(plan, client)),

@@ -1,49 +1,48 @@
-//! The bill of the account: what it rents, from when to when. What that costs is for `probes/costs.rs`.
+//! The billable quantities of the account over time. `costs.rs` applies the prices.
 //!
-//! Everything is counted in whole things and nanoseconds, so that neither the order of changes at one instant nor their
-//! number moves a figure.
+//! Quantities and times are integers, so neither the order nor the number of simultaneous changes affects a total.
 
 use crate::ids::{NodeId, OfferingId};
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// Nanoseconds of an hour.
+/// Nanoseconds per hour.
 const HOUR: f64 = 3.6e12;
 
-/// A number of things over time, counted from some moment on.
+/// The integral of a quantity over time, from a start time on.
 #[derive(Clone, Copy, Debug)]
 pub struct Meter {
     level: u64,
     since: SimTime,
     counted_from: SimTime,
-    /// Things times nanoseconds up to `since`.
+    /// The integral up to `since`, in units times nanoseconds.
     amount: u128,
 }
 
 impl Meter {
-    /// A meter that stands at nothing.
+    /// Creates a meter at zero.
     pub fn new(counted_from: SimTime) -> Self {
         Meter { level: 0, since: SimTime::ZERO, counted_from, amount: 0 }
     }
 
-    /// So many things more.
+    /// Increases the quantity by `more`.
     pub fn add(&mut self, now: SimTime, more: u64) {
         self.settle(now);
         self.level += more;
     }
 
-    /// So many things less.
+    /// Decreases the quantity by `less`.
     pub fn take(&mut self, now: SimTime, less: u64) {
         self.settle(now);
         self.level -= less;
     }
 
-    /// The same number of things, counted anew.
+    /// Returns a meter with the same quantity that counts from `now`.
     fn counted_anew(self, now: SimTime) -> Self {
         Meter { level: self.level, since: now, counted_from: now, amount: 0 }
     }
 
-    /// Things times hours, up to `end`.
+    /// Returns the unit-hours up to `end`.
     pub fn hours(&self, end: SimTime) -> f64 {
         let mut settled = *self;
         settled.settle(end);
@@ -51,8 +50,8 @@ impl Meter {
     }
 
     fn settle(&mut self, now: SimTime) {
-        let lasted = now.saturating_since(self.since.max(self.counted_from));
-        self.amount += u128::from(self.level) * u128::from(lasted.as_nanos());
+        let elapsed = now.saturating_since(self.since.max(self.counted_from));
+        self.amount += u128::from(self.level) * u128::from(elapsed.as_nanos());
         self.since = now;
     }
 }
@@ -60,28 +59,28 @@ impl Meter {
 /// The control plane at one price.
 #[derive(Clone, Debug)]
 pub struct ControlPlane {
-    /// What it was: its tier and the support of its version.
+    /// A description of the tier and the version's support level.
     pub what: String,
     /// US dollars per hour.
     pub usd_per_hour: f64,
-    /// How long.
+    /// The time spent at this price.
     pub meter: Meter,
 }
 
-/// What the instances of an offering are, over time.
+/// The usage of an offering's instances over time.
 #[derive(Clone, Copy, Debug)]
 pub struct Instances {
-    /// Instances that are rented.
+    /// The running instances.
     pub rented: Meter,
-    /// Those of them with a public address.
+    /// The running instances with a public IP address.
     pub public: Meter,
-    /// CPU that the pods on them request, in thousandths of a core.
+    /// The CPU requests of the pods on the instances, in millicores.
     pub milli_cpu: Meter,
-    /// Memory that the pods on them request, MiB.
+    /// The memory requests of the pods on the instances, in MiB.
     pub memory_mib: Meter,
 }
 
-/// An instance that is rented.
+/// A billed instance.
 #[derive(Clone, Copy, Debug)]
 struct Rental {
     offering: OfferingId,
@@ -90,48 +89,48 @@ struct Rental {
     is_public: bool,
     milli_cpu: u64,
     memory_mib: u64,
-    /// Whether the NAT gateway by which it gets out of the VPC lies in another zone; `None` for by none.
+    /// Whether the instance's NAT gateway is in another zone, or `None` if it uses none.
     nat: Option<bool>,
 }
 
-/// What the account rents before anything happens to the cluster: what a month of it costs follows from that.
+/// The baseline bill before the first fault or change, from which the monthly cost is derived.
 #[derive(Clone, Debug)]
 pub struct Standing {
-    /// The bill of that time.
+    /// The bill of the baseline period.
     pub bill: Bill,
-    /// When that time ends.
+    /// The end of the baseline period.
     pub end: SimTime,
-    /// How much of it counts; never nothing.
+    /// The counted length of the baseline period, which is never zero.
     pub lasted: SimDuration,
 }
 
-/// What the account rents.
+/// The billable quantities of the account.
 #[derive(Clone, Debug)]
 pub struct Bill {
     /// The control plane, at each of its prices.
     pub control_plane: Vec<ControlPlane>,
-    /// By offering of the node groups, and then by Fargate profile: its instances.
+    /// The instances by node group offering, followed by the Fargate profiles.
     pub offerings: Vec<Instances>,
-    /// By zone: instances that are rented.
+    /// The running instances by zone.
     pub zones: Vec<Meter>,
     /// GiB of the volumes that pods claim.
     pub claimed_gib: Meter,
-    /// NAT gateways; a regional one counts in each zone in which it works.
+    /// The NAT gateways. A regional gateway counts once for each active zone.
     pub gateways: Meter,
-    /// Instances that get out of the VPC by a NAT gateway: one in their own zone, or one in another.
+    /// The instances that use a NAT gateway: in their own zone, and in another zone.
     pub behind_nat: [Meter; 2],
     /// MiB of images pulled through a NAT gateway: one in the node's own zone, or one in another.
     pub(crate) pulled_mib: [u64; 2],
     counted_from: SimTime,
-    /// What an instance is billed for at least.
+    /// The minimum billed time of an instance.
     minimum: SimDuration,
-    /// The first of these that is a Fargate profile, and what a pod there is billed for at least.
+    /// The index of the first Fargate profile in `offerings`, and the minimum billed time of a Fargate pod.
     fargate: (usize, SimDuration),
     rentals: Vec<Option<Rental>>,
 }
 
 impl Bill {
-    /// A bill for so many offerings over so many zones, which counts from some moment on.
+    /// Creates an empty bill for the given numbers of offerings and zones.
     pub fn new(offerings: usize, zones: usize, counted_from: SimTime, minimum: SimDuration) -> Self {
         let meter = Meter::new(counted_from);
         let instances = Instances { rented: meter, public: meter, milli_cpu: meter, memory_mib: meter };
@@ -150,8 +149,7 @@ impl Bill {
         }
     }
 
-    /// The same with so many Fargate profiles, counted after the offerings, whose pods are billed by the second for CPU and
-    /// memory.
+    /// Adds `profiles` Fargate profiles after the offerings. Their pods are billed per second for CPU and memory.
     pub fn with_fargate(mut self, profiles: usize, minimum: SimDuration) -> Self {
         self.fargate = (self.offerings.len(), minimum);
         let meter = Meter::new(self.counted_from);
@@ -160,7 +158,7 @@ impl Bill {
         self
     }
 
-    /// The bill as it stands: of the time that has counted so far or, where none has yet, of an hour in which nothing changes.
+    /// Returns the baseline: the time counted so far or, during the warm-up, one hour at the current quantities.
     pub fn standing(&self, now: SimTime) -> Standing {
         let lasted = now.saturating_since(self.counted_from);
         if lasted > SimDuration::ZERO {
@@ -183,7 +181,7 @@ impl Bill {
         }
     }
 
-    /// The control plane has this price from now on.
+    /// Sets the control plane's price from `now` on.
     pub fn price_control_plane(&mut self, now: SimTime, what: String, usd_per_hour: f64) {
         if let Some(last) = self.control_plane.last_mut() {
             if last.what == what && last.usd_per_hour.to_bits() == usd_per_hour.to_bits() {
@@ -196,7 +194,7 @@ impl Bill {
         self.control_plane.push(ControlPlane { what, usd_per_hour, meter });
     }
 
-    /// An instance runs from now on, and is billed for. One that runs already goes on.
+    /// Starts billing an instance, unless it is already billed.
     pub fn rents(&mut self, now: SimTime, node: NodeId, offering: OfferingId, zone: ZoneId, is_public: bool) {
         if self.rentals.len() <= node.index() {
             self.rentals.resize(node.index() + 1, None);
@@ -212,26 +210,26 @@ impl Bill {
         instances.public.add(now, u64::from(is_public));
     }
 
-    /// An instance gets out of the VPC by a NAT gateway from now on, in another zone or in its own; `None`: by none.
+    /// Sets whether an instance's NAT gateway is in another zone. `None` means that it uses no NAT gateway.
     pub fn gets_out(&mut self, now: SimTime, node: NodeId, nat: Option<bool>) {
         let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::as_mut) else { return };
         let before = std::mem::replace(&mut rental.nat, nat);
-        if let Some(is_elsewhere) = before {
-            self.behind_nat[usize::from(is_elsewhere)].take(now, 1);
+        if let Some(is_cross_zone) = before {
+            self.behind_nat[usize::from(is_cross_zone)].take(now, 1);
         }
-        if let Some(is_elsewhere) = nat {
-            self.behind_nat[usize::from(is_elsewhere)].add(now, 1);
+        if let Some(is_cross_zone) = nat {
+            self.behind_nat[usize::from(is_cross_zone)].add(now, 1);
         }
     }
 
-    /// An image is pulled through a NAT gateway.
+    /// Counts an image pull through a NAT gateway.
     pub(crate) fn add_pull(&mut self, now: SimTime, mib: u64, crosses_zones: bool) {
         if now >= self.counted_from {
             self.pulled_mib[usize::from(crosses_zones)] += mib;
         }
     }
 
-    /// An instance is terminated: its bill ends, unless it has been up for less than is billed at least.
+    /// Stops billing a terminated instance, and charges the rest of its minimum billed time.
     pub fn returns(&mut self, now: SimTime, node: NodeId) {
         self.gets_out(now, node, None);
         let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::take) else { return };
@@ -255,7 +253,7 @@ impl Bill {
         }
     }
 
-    /// A pod takes room on a node.
+    /// Adds a pod's resource requests to its node.
     pub fn takes(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
         let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::as_mut) else { return };
         rental.milli_cpu += milli_cpu;
@@ -265,7 +263,7 @@ impl Bill {
         instances.memory_mib.add(now, memory_mib);
     }
 
-    /// The room of a pod is free. That on an instance that is gone went with it.
+    /// Removes a pod's resource requests from its node. Does nothing if the instance is already terminated.
     pub fn frees(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
         let Some(rental) = self.rentals.get_mut(node.index()).and_then(Option::as_mut) else { return };
         rental.milli_cpu -= milli_cpu;
@@ -276,7 +274,7 @@ impl Bill {
     }
 }
 
-/// A time, rounded up to whole seconds.
+/// Rounds a duration up to whole seconds.
 fn whole_seconds(time: SimDuration) -> SimDuration {
     SimDuration::from_secs_f64(time.as_secs_f64().ceil())
 }
@@ -294,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_of_price_counts_from_its_moment() {
+    fn price_change_applies_from_its_time() {
         let mut bill = bill(SimTime::ZERO);
         bill.price_control_plane(SimTime::ZERO, "standard".to_owned(), 0.1);
         bill.price_control_plane(at(10), "standard".to_owned(), 0.1);
@@ -304,10 +302,10 @@ mod tests {
         assert_eq!(bill.control_plane.len(), 2, "the same price is no other one");
     }
 
-    /// A node is replaced in the middle: 40 min of the first, none for 2 min, 18 min of the second, and the other node
-    /// the whole hour; the first 10 min are not counted.
+    /// One node is replaced after 40 min, and its replacement runs for the last 18 min. The other node runs for the
+    /// whole hour. The first 10 min are warm-up.
     #[test]
-    fn instances_are_billed_from_their_launch_to_their_end_after_the_warm_up() {
+    fn instances_are_billed_from_launch_to_termination_after_warm_up() {
         let mut bill = bill(at(10));
         for node in 0..2 {
             bill.rents(SimTime::ZERO, NodeId(node), OfferingId(0), ZoneId(node as u8), node == 0);
@@ -327,9 +325,9 @@ mod tests {
         assert!((minutes(bill.zones[0]) - (30.0 + 18.0)).abs() < 1e-9);
     }
 
-    /// One pod of half a core lives for 90.2 s, another one for 12 s.
+    /// Two pods of half a core run for 90.2 s and 12 s.
     #[test]
-    fn a_pod_on_fargate_is_billed_by_the_second_and_for_a_minute_at_least() {
+    fn fargate_pod_is_billed_per_second_with_a_one_minute_minimum() {
         let mut bill = bill(SimTime::ZERO).with_fargate(1, SimDuration::from_mins(1));
         for node in 0..2 {
             bill.rents(at(1), NodeId(node), OfferingId(1), ZoneId(0), false);
@@ -342,9 +340,10 @@ mod tests {
         assert!((memory_mib.hours(at(60)) * 3600.0 - 1024.0 * (91.0 + 60.0)).abs() < 1e-6);
     }
 
-    /// Two instances, of which one was there for half of the time that counts; at the very start, an hour as it stands then.
+    /// The second instance runs for half of the counted time. During the warm-up, the baseline is one hour of the
+    /// first.
     #[test]
-    fn what_stands_is_the_time_that_has_counted_or_an_hour_as_it_is() {
+    fn baseline_is_the_counted_time_or_one_hour() {
         let mut bill = bill(at(10));
         bill.rents(SimTime::ZERO, NodeId(0), OfferingId(0), ZoneId(0), false);
         let early = bill.standing(at(4));
@@ -357,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn an_instance_is_billed_for_a_minute_at_least() {
+    fn instance_has_a_one_minute_minimum() {
         let mut bill = bill(SimTime::ZERO);
         bill.rents(at(5), NodeId(0), OfferingId(0), ZoneId(0), false);
         bill.returns(at(5) + SimDuration::from_secs(12), NodeId(0));

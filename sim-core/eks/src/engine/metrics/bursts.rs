@@ -1,35 +1,35 @@
-//! Bursts of failed requests, as the clients of one source see them.
+//! Bursts of failed requests from one traffic source.
 
 use crate::cause::Cause;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::{Failure, ServiceId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Why requests fail, and at which service.
+/// A failure cause and the service at which it occurs.
 pub(crate) type Kind = (sim_traffic::Cause, ServiceId);
 
-/// What has been seen of a source's failures.
+/// The failure history of a source.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Bursts {
-    /// Whether the timeline has the source's spike or ramp.
+    /// Whether the source's spike or ramp is in the timeline.
     pub surge_is_noted: bool,
     failed: u64,
     counts: BTreeMap<Kind, u64>,
-    /// The first fact about each kind.
+    /// The first timeline event of each kind.
     facts: BTreeMap<Kind, Cause>,
-    /// The kinds in the present burst, its first fact, and its latest failure.
+    /// The failure kinds of the current burst, its first timeline event, and the time of its latest failure.
     present: BTreeSet<Kind>,
     story: Cause,
     latest: SimTime,
 }
 
 impl Bursts {
-    /// Whether a burst is under way.
+    /// Returns whether a burst is in progress.
     pub fn lasts(&self) -> bool {
         !self.present.is_empty()
     }
 
-    /// The kinds of failure since the last call that are new to the present burst, given all failures so far.
+    /// Takes the cumulative failure counts, and returns the kinds that are new to the current burst.
     pub fn new_failures(&mut self, now: SimTime, all: impl Iterator<Item = (Failure, u64)> + Clone) -> Vec<Kind> {
         let failed = all.clone().map(|(_, count)| count).sum();
         if std::mem::replace(&mut self.failed, failed) == failed {
@@ -42,18 +42,18 @@ impl Bursts {
         grown.map(|(kind, _)| *kind).filter(|kind| self.present.insert(*kind)).collect()
     }
 
-    /// The timeline has a fact about a kind.
-    pub fn is_noted(&mut self, kind: Kind, fact: Cause) {
-        self.facts.entry(kind).or_insert(fact);
-        self.story = self.story.or(fact);
+    /// Stores the timeline event of a failure kind.
+    pub fn is_noted(&mut self, kind: Kind, event: Cause) {
+        self.facts.entry(kind).or_insert(event);
+        self.story = self.story.or(event);
     }
 
-    /// The first fact about a kind.
+    /// Returns the first timeline event of a failure kind.
     pub fn fact(&self, kind: Kind) -> Cause {
         self.facts.get(&kind).copied().flatten()
     }
 
-    /// Ends the present burst if nothing has failed for `quiet`, and returns its first fact.
+    /// Ends the current burst if nothing has failed for `quiet`, and returns its first timeline event.
     pub fn ends(&mut self, now: SimTime, quiet: SimDuration) -> Option<Cause> {
         (self.lasts() && self.latest + quiet <= now).then(|| {
             self.present.clear();

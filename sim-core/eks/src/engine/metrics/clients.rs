@@ -1,4 +1,5 @@
-//! What each kind of client of the plan saw, by its name, agents and operators on the nodes after those outside: the classes of [`super::RequestProbe`] mix places.
+//! API request metrics for each named client of the plan: external clients first, then in-cluster agents and operators.
+//! The classes of [`super::RequestProbe`] mix these locations.
 
 use crate::api_op::Outcome;
 use crate::measures::{measure, time};
@@ -7,7 +8,7 @@ use crate::record::CLIENT_MEASURES;
 use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
 use sim_study::Measure;
 
-/// Requests by kind of client, in the order of the plan; those begun after the warm-up count.
+/// Collects the requests begun after the warm-up, by client in plan order.
 #[derive(Clone, Debug)]
 pub struct ClientProbe {
     off: bool,
@@ -16,34 +17,34 @@ pub struct ClientProbe {
     kinds: Vec<ClientCount>,
 }
 
-/// What one kind of client saw.
+/// The request counts of one kind of client.
 #[derive(Clone, Debug, Default)]
 pub struct ClientCount {
-    /// Requests that ended with success, as the client counts its attempts.
+    /// The successful requests, counted as the client counts its attempts.
     pub succeeded: u64,
-    /// Requests that failed, and commands that a host without power could not begin.
+    /// The failed requests, and the commands that a host without power could not start.
     pub failed: u64,
-    /// Latency of those that succeeded.
+    /// The latency of successful requests.
     pub latency: Histogram,
-    /// Longest time in which one of these clients had nothing but failures.
+    /// The longest period in which all requests of one of these clients failed.
     pub outage: SimDuration,
 }
 
 impl ClientCount {
-    /// Share of the requests that succeeded; `None` where none ended.
+    /// Returns the success rate, or `None` if no request ended.
     pub fn availability(&self) -> Option<f64> {
         let ended = self.succeeded + self.failed;
         (ended > 0).then(|| self.succeeded as f64 / ended as f64)
     }
 
-    /// A quantile of the latency of what succeeded, seconds.
+    /// Returns a latency quantile of the successful requests, in seconds.
     pub fn latency_s(&self, share: f64) -> Option<f64> {
         self.latency.quantile(share).map(SimDuration::as_secs_f64)
     }
 }
 
 impl ClientProbe {
-    /// A probe of the plan's clients.
+    /// Creates a collector for the plan's clients.
     pub fn new(plan: &Plan) -> Self {
         ClientProbe {
             off: plan.modes.probes_off,
@@ -57,7 +58,7 @@ impl ClientProbe {
         ClientProbe { has_latency, ..self }
     }
 
-    /// A request of a kind of client ends for it.
+    /// Records the outcome and latency of a request.
     pub fn ends(&mut self, now: SimTime, begun: SimTime, kind: usize, outcome: Outcome) {
         if self.off || begun < self.counted_from {
             return;
@@ -75,27 +76,27 @@ impl ClientProbe {
         }
     }
 
-    /// A command of a kind of client is due on a host without power: it fails for its user, and no API server hears of it.
+    /// Counts a command that fails without reaching an API server, because its host has no power.
     pub fn cannot_begin(&mut self, now: SimTime, kind: usize) {
         if !self.off && now >= self.counted_from {
             self.kinds[kind].failed += 1;
         }
     }
 
-    /// A client of a kind has had nothing but failures for `lasted`.
-    pub fn outage(&mut self, kind: usize, lasted: SimDuration) {
+    /// Records a period in which all requests of a client failed.
+    pub fn outage(&mut self, kind: usize, duration: SimDuration) {
         let longest = &mut self.kinds[kind].outage;
-        *longest = lasted.max(*longest);
+        *longest = duration.max(*longest);
     }
 
-    /// What a kind of client saw.
+    /// Returns the counts of a kind of client.
     pub fn of(&self, kind: usize) -> &ClientCount {
         &self.kinds[kind]
     }
 
-    /// Availability, latency and outage of each kind of client.
+    /// Returns the availability, latency and longest outage of each kind of client.
     pub fn measures(&self, plan: &Plan) -> Vec<Measure> {
-        let of = |(name, count): (&String, &ClientCount)| {
+        let client_measures = |(name, count): (&String, &ClientCount)| {
             let [availability, latency, outage] = CLIENT_MEASURES.map(|measure| format!("client.{name}.{measure}"));
             let has_ended = count.availability().is_some();
             [
@@ -105,7 +106,11 @@ impl ClientProbe {
             ]
         };
         let names = plan.clients.iter().map(|client| &client.name);
-        names.chain(plan.workloads.iter().map(|workload| &workload.name)).zip(&self.kinds).flat_map(of).collect()
+        names
+            .chain(plan.workloads.iter().map(|workload| &workload.name))
+            .zip(&self.kinds)
+            .flat_map(client_measures)
+            .collect()
     }
 }
 
@@ -118,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_client_has_its_own_figures_after_the_warm_up() {
+    fn clients_are_counted_separately_after_warm_up() {
         let mut probe = ClientProbe {
             off: false,
             has_latency: true,

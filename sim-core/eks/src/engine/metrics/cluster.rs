@@ -1,4 +1,4 @@
-//! What happened to nodes, pods and services: counts, levels over time, and the last of each kind.
+//! Node, pod and workload metrics: counters, gauges, and the times of the last events.
 
 use super::recovery::{Faults, OwnProbes, Recovery, Wait};
 use super::service_connections::Reach;
@@ -15,26 +15,25 @@ use crate::plan::{Plan, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Measure, Series, Unit};
 
-/// What happened to nodes, pods and services.
+/// Collects the node, pod and workload metrics.
 #[derive(Clone, Debug)]
 pub struct ClusterProbe {
     off: bool,
     ready: Gauge,
     serving: Gauge,
     pending: Gauge,
-    /// Share of the wanted pods that serve.
+    /// The fraction of desired replicas that serve.
     available: Gauge,
-    /// The chance that a new connection to a service fails.
+    /// The probability that a new connection to a Service fails.
     failing: Gauge,
     reach: Reach,
     listed: u64,
     answering: u64,
     waiting: u64,
-    /// By Deployment: how many of the pods that it wants serve, and how many it wants; and the sums of both.
+    /// The replica counts by Deployment, and their sum.
     serve: Vec<Serve>,
     all: Serve,
-    /// Of the nodes that there were at the start: has neither stopped nor been terminated, has been given up while it
-    /// lived.
+    /// By initial node: whether it never stopped or was terminated, and whether it was marked NotReady while running.
     kept_alive: Vec<bool>,
     given_up_falsely: Vec<bool>,
     counts: Counts,
@@ -43,28 +42,28 @@ pub struct ClusterProbe {
     last_evicted: Option<SimTime>,
     faults: Faults,
     recovery: Recovery,
-    /// The same of each Deployment by itself.
+    /// The recovery and availability of each workload.
     own: OwnProbes,
-    /// Since when more pods are wanted than serve, by somebody's will; and the longest such time that is over.
+    /// The start of the current scale-up, and the duration of the longest completed one.
     grows_since: Option<SimTime>,
     grown_in: Option<SimDuration>,
-    /// When that longest time began.
+    /// The start of the longest completed scale-up.
     grew_since: Option<SimTime>,
-    /// The measures whose wait was not over at the end.
+    /// The names of the metrics whose wait was unfinished at the end.
     unfinished: Vec<String>,
     rollout: Option<SimDuration>,
-    /// When the updates of node groups began that are not complete, by their numbers.
+    /// The number and start time of each node group update in progress.
     group_updates: Vec<(u16, SimTime)>,
     group_update: Option<SimDuration>,
     control_plane_update: Option<SimDuration>,
 }
 
-/// Pods of a Deployment, or of all: those that are wanted and serve, and those that are wanted.
+/// The replica counts of a Deployment or of all. `met` counts the serving pods up to the desired number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Serve {
     met: u64,
     wanted: u64,
-    /// Wanted pods whose Service has no endpoint at all.
+    /// The desired replicas whose Service has no endpoints.
     unlisted: u64,
 }
 
@@ -104,7 +103,7 @@ struct Counts {
     pods: PodCounts,
 }
 
-/// What pods came and went, for the books.
+/// Pod counts for the conservation checks.
 #[derive(Clone, Copy, Debug, Default)]
 struct PodCounts {
     pending_at_start: u64,
@@ -115,7 +114,7 @@ struct PodCounts {
 }
 
 impl ClusterProbe {
-    /// A probe that has seen nothing.
+    /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
         let gauge = || Gauge::new(0.0, plan.window(), SimTime::ZERO + plan.warm_up);
         ClusterProbe {
@@ -151,7 +150,7 @@ impl ClusterProbe {
         }
     }
 
-    /// The run begins with these nodes and pods.
+    /// Initializes the counters and gauges from the nodes and pods at time zero.
     pub fn starts(&mut self, nodes: &[Node], pods: &Pods, deployments: &mut [Deployment]) {
         for pod in pods.iter() {
             let standing = pod.standing();
@@ -183,20 +182,19 @@ impl ClusterProbe {
         self.set_levels(SimTime::ZERO);
     }
 
-    /// A Deployment wants another number of pods. Whether every Deployment serves in full by it, after a disturbance.
-    /// `before` is the number that it wanted until now.
+    /// Records a change of a Deployment's desired replicas from `before`. Returns whether this completes a recovery.
     pub fn wants(&mut self, now: SimTime, deployment: WorkloadId, before: u32, deployments: &[Deployment]) -> bool {
         self.serve_changes(now, deployment, deployments, None);
         self.set_levels(now);
-        let of = &deployments[deployment.index()];
-        if of.wanted() > before.max(of.serving) {
+        let scaled = &deployments[deployment.index()];
+        if scaled.wanted() > before.max(scaled.serving) {
             self.grows_since.get_or_insert(now);
         }
         self.is_whole_again(now)
     }
 
-    /// What a pod counts for changes, by the user's own will if `is_planned`. Whether every Deployment serves in full
-    /// by it, after a disturbance: the loss of a serving pod that its Deployment wanted, since the first fault.
+    /// Records a change of a pod's endpoint status. Returns whether this completes a recovery. A recovery starts when a
+    /// desired replica stops serving after the first fault, unless the change `is_planned`.
     pub fn standing_changes(
         &mut self,
         now: SimTime,
@@ -212,44 +210,44 @@ impl ClusterProbe {
         change(&mut self.answering, before.serving, after.serving);
         change(&mut self.waiting, before.pending, after.pending);
         let is_lost = before.serving && !after.serving && !is_planned;
-        let turn = if is_lost { self.faults.last_turn(now) } else { None };
-        let is_missed = self.serve_changes(now, deployment, deployments, turn);
+        let fault_time = if is_lost { self.faults.last_turn(now) } else { None };
+        let is_missed = self.serve_changes(now, deployment, deployments, fault_time);
         self.set_levels(now);
         if is_missed {
-            self.recovery.is_disturbed(turn);
+            self.recovery.is_disturbed(fault_time);
         }
         self.is_whole_again(now)
     }
 
-    /// What a pod in a zone counts for changes: who lists it, and whether it answers.
+    /// Updates the connection metrics after a change of a pod's endpoint status.
     pub fn endpoint_changes(&mut self, zone: ZoneId, before: Standing, after: Standing) {
         self.reach.endpoint_changes(zone, before, after);
     }
 
-    /// Packet loss fails this share of the new connections to a pod.
+    /// Sets the fraction of new connections to a pod that fail because of packet loss.
     pub(crate) fn link_changes(&mut self, now: SimTime, pod: PodId, endpoint: (ZoneId, Standing), failing: f64) {
         if self.reach.link_changes(pod, endpoint, failing) {
             self.set_levels(now);
         }
     }
 
-    /// The share of the wanted pods that serve now, if any are wanted.
+    /// Returns the fraction of desired replicas that serve, or `None` if none are desired.
     pub(crate) fn share_serving(&self) -> Option<f64> {
         (self.all.wanted > 0).then(|| self.all.met as f64 / self.all.wanted as f64)
     }
 
-    /// The faults of the run have other times than were planned.
+    /// Reloads the fault times from the plan.
     pub(crate) fn faults_change(&mut self, plan: &Plan, objects: &Objects) {
         self.faults = Faults::of(plan, objects);
     }
 
-    /// Zones reach each other as this says.
+    /// Updates which zones reach each other.
     pub fn ways_change(&mut self, now: SimTime, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
         self.reach.ways_change(reaches);
         self.set_levels(now);
     }
 
-    /// When a wait began, if it ends now, or with the run, and is the longest of its kind.
+    /// Returns the start of the longest wait of a kind, if that wait ends at `now`.
     pub(crate) fn longest_since(&self, wait: Wait, now: SimTime) -> Option<SimTime> {
         match wait {
             Wait::Recovery => self.recovery.longest_since(now),
@@ -266,10 +264,10 @@ impl ClusterProbe {
         self.recovery.is_whole(now)
     }
 
-    /// The run is over, and with it the waits that were not.
+    /// Closes the open waits at the end of the run.
     fn ends(&mut self, end: SimTime, pods: &Pods) {
-        let no_room = self.no_room_since(pods);
-        let longest = no_room.iter().copied().flatten().min();
+        let unschedulable = self.no_room_since(pods);
+        let longest = unschedulable.iter().copied().flatten().min();
         if self.all.wanted > 0 && self.recovery.ends(end, &self.faults, longest) {
             self.unfinished.push("workload.recovery".to_owned());
         }
@@ -279,27 +277,27 @@ impl ClusterProbe {
         self.has_grown(end);
     }
 
-    /// By Deployment: since when a pod of it waits for room, if one does.
+    /// Returns, by Deployment, the creation time of its oldest unschedulable pod.
     fn no_room_since(&self, pods: &Pods) -> Vec<Option<SimTime>> {
         let mut since: Vec<Option<SimTime>> = vec![None; self.serve.len()];
         let waits = |pod: &&Pod| pod.object() == Object::Pending && pod.is_unschedulable && pod.is_served();
         for pod in pods.iter().filter(waits) {
             if let Some(since) = since.get_mut(pod.deployment.index()) {
-                *since = Some(since.map_or(pod.created, |known| known.min(pod.created)));
+                *since = Some(since.map_or(pod.created, |earliest| earliest.min(pod.created)));
             }
         }
         since
     }
 
-    /// The measures whose wait was not over at the end.
+    /// Returns the names of the metrics whose wait was unfinished at the end.
     pub fn unfinished(&self) -> &[String] {
         &self.unfinished
     }
 
-    /// What happened to each Deployment by itself.
+    /// Returns the metrics of the individual workloads.
     pub fn own_measures(&mut self, end: SimTime, pods: &Pods) -> Vec<Measure> {
-        let no_room = self.no_room_since(pods);
-        let (measures, unfinished) = self.own.measures(end, &self.faults, &no_room);
+        let unschedulable = self.no_room_since(pods);
+        let (measures, unfinished) = self.own.measures(end, &self.faults, &unschedulable);
         self.unfinished.extend(unfinished);
         measures
     }
@@ -312,25 +310,26 @@ impl ClusterProbe {
         }
     }
 
-    /// Endpoints that are listed and dead.
+    /// Returns the number of endpoints whose pod does not serve.
     pub fn dead_endpoints(&self) -> u64 {
         self.listed - self.answering
     }
 
-    /// An instance stopped, or was terminated.
+    /// Records that an instance has stopped or was terminated.
     pub fn node_stops(&mut self, node: NodeId) {
         if let Some(alive) = self.kept_alive.get_mut(node.index()) {
             *alive = false;
         }
     }
 
-    /// An instance was terminated.
+    /// Counts a terminated instance.
     pub fn instance_is_terminated(&mut self, node: NodeId) {
         self.counts.terminated += 1;
         self.node_stops(node);
     }
 
-    /// A node's Ready condition became Unknown. That of one too many, drained and terminated, is none of the figures.
+    /// Records that a node's Ready condition became Unknown. A node that was drained and retired on purpose is not
+    /// counted.
     pub fn node_is_given_up(&mut self, now: SimTime, id: NodeId, node: &Node, was: Option<Ready>) {
         if was == Some(Ready::True) {
             self.add_ready(now, -1.0);
@@ -348,23 +347,23 @@ impl ClusterProbe {
         }
     }
 
-    /// A node's report changed its Ready condition.
+    /// Records a change of the Ready condition in a node's status report.
     pub fn node_reports(&mut self, now: SimTime, was: Ready, is: Ready) {
         self.add_ready(now, f64::from(u8::from(is == Ready::True)) - f64::from(u8::from(was == Ready::True)));
     }
 
-    /// A Node object was created.
+    /// Counts a node registration.
     pub fn node_registers(&mut self) {
         self.counts.registered += 1;
     }
 
-    /// A node was tainted NoExecute.
+    /// Counts a NoExecute taint on a node.
     pub fn node_is_tainted(&mut self, now: SimTime) {
         self.counts.tainted += 1;
         self.last_tainted = Some(now);
     }
 
-    /// A Node was deleted.
+    /// Counts a deleted Node object.
     pub fn node_is_deleted(&mut self, now: SimTime, was: Option<Ready>) {
         self.counts.deleted += 1;
         if was == Some(Ready::True) {
@@ -372,63 +371,63 @@ impl ClusterProbe {
         }
     }
 
-    /// An instance was launched.
+    /// Counts a launched instance.
     pub fn instance_is_launched(&mut self, replaces: bool) {
         self.counts.launched += 1;
         self.counts.replaced += u64::from(replaces);
     }
 
-    /// The taint eviction's order to delete a pod was carried out.
+    /// Counts a pod that the taint eviction controller has deleted.
     pub fn pod_is_evicted(&mut self, now: SimTime) {
         self.counts.evicted += 1;
         self.last_evicted = Some(now);
     }
 
-    /// A disruption budget refused an eviction.
+    /// Counts an eviction that a PodDisruptionBudget has refused.
     pub fn eviction_is_refused(&mut self) {
         self.counts.refused += 1;
     }
 
-    /// EKS replaced a node that did not become Ready.
+    /// Counts a node that EKS replaced because it did not become Ready.
     pub fn node_is_repaired(&mut self) {
         self.counts.repaired += 1;
     }
 
-    /// An Auto Scaling group moves so many instances to other zones.
+    /// Counts instances that an Auto Scaling group moves to other zones.
     pub fn instances_are_moved(&mut self, instances: u32) {
         self.counts.moved += u64::from(instances);
     }
 
-    /// An Auto Scaling group terminated an instance on which so many pods served.
+    /// Counts the serving pods on an instance that an Auto Scaling group has terminated.
     pub fn pods_are_killed(&mut self, pods: u64) {
         self.counts.killed += pods;
     }
 
-    /// A node was drained.
+    /// Counts a drained node.
     pub fn node_is_drained(&mut self) {
         self.counts.drained += 1;
     }
 
-    /// A rolling update came to its end.
+    /// Records the duration of a completed rolling update.
     pub fn rollout_ends(&mut self, took: SimDuration) {
         self.rollout = self.rollout.max(Some(took));
     }
 
-    /// The update of a managed node group begins.
+    /// Records the start of a managed node group update.
     pub fn group_update_begins(&mut self, now: SimTime, update: u16) {
         self.group_updates.push((update, now));
     }
 
-    /// It is complete.
+    /// Records the completion of a managed node group update.
     pub fn group_update_ends(&mut self, now: SimTime, update: u16) {
-        if let Some(place) = self.group_updates.iter().position(|(known, _)| *known == update) {
+        if let Some(place) = self.group_updates.iter().position(|(earliest, _)| *earliest == update) {
             let (_, began) = self.group_updates.swap_remove(place);
             self.group_update = self.group_update.max(Some(now.saturating_since(began)));
         }
     }
 
-    /// Updates that have begun and are not complete when the run ends count up to its end: of Deployments since the first
-    /// of these moments, of the control plane since the second.
+    /// Counts unfinished updates up to `end`. `rollout` and `control_plane` are the start times of unfinished
+    /// Deployment and control plane updates.
     pub fn updates_stay(&mut self, end: SimTime, rollout: Option<SimTime>, control_plane: Option<SimTime>) {
         let group = self.group_updates.iter().map(|(_, began)| *began).min();
         for (name, since, took) in [
@@ -443,41 +442,41 @@ impl ClusterProbe {
         }
     }
 
-    /// An update of the control plane is complete.
+    /// Records the duration of a completed control plane update.
     pub fn control_plane_is_updated(&mut self, took: SimDuration) {
         self.control_plane_update = self.control_plane_update.max(Some(took));
     }
 
-    /// A pod was created.
+    /// Counts a created pod.
     pub fn pod_is_created(&mut self, now: SimTime) {
         self.counts.created += 1;
         self.waiting += 1;
         self.set_levels(now);
     }
 
-    /// A pod was created by a DaemonSet.
+    /// Counts a pod that a DaemonSet has created.
     pub fn daemon_is_created(&mut self, now: SimTime) {
         self.pod_is_created(now);
         self.counts.daemons += 1;
     }
 
-    /// A pod behind which no Deployment stands changed.
+    /// Updates the pending count for a pod that belongs to no Deployment.
     pub fn waiting_changes(&mut self, now: SimTime, before: Standing, after: Standing) {
         self.waiting = self.waiting + u64::from(after.pending) - u64::from(before.pending);
         self.set_levels(now);
     }
 
-    /// The scheduler ordered the deletion of a pod to make room for another.
+    /// Counts a pod that the scheduler has preempted.
     pub fn pod_is_preempted(&mut self) {
         self.counts.preempted += 1;
     }
 
-    /// A pod was bound to a node.
+    /// Counts a pod binding.
     pub fn pod_is_bound(&mut self) {
         self.counts.pods.bound += 1;
     }
 
-    /// A pod's object went, which had a node or none.
+    /// Counts a removed pod object.
     pub fn pod_is_gone(&mut self, was_pending: bool) {
         match was_pending {
             true => self.counts.pods.gone_pending += 1,
@@ -485,7 +484,7 @@ impl ClusterProbe {
         }
     }
 
-    /// The results of a run that ends at `end`.
+    /// Returns the metrics of a run that ends at `end`.
     pub fn measures(&mut self, end: SimTime, pods: &Pods) -> Vec<Measure> {
         self.ends(end, pods);
         [self.node_measures(end), self.pod_measures(pods), self.workload_measures(end)].concat()
@@ -544,7 +543,7 @@ impl ClusterProbe {
         ]
     }
 
-    /// The results over time of a run that ends at `end`.
+    /// Returns the time series of a run that ends at `end`.
     pub fn series(&mut self, plan: &Plan, end: SimTime) -> Vec<Series> {
         let window_s = plan.window().as_secs_f64();
         let series = |name: &str, unit, values, definition: &str| Series {
@@ -577,7 +576,7 @@ impl ClusterProbe {
         ]
     }
 
-    /// What came, went and stayed. What came and went was counted when it did, what stayed is counted now.
+    /// Returns the conservation checks, which compare the counted arrivals and departures with the objects that remain.
     pub fn balances(&self, nodes: &[Node], pods: &Pods) -> Vec<Balance> {
         let balance = |station: &str, arrived: u64, left: u64, lost: u64, inside: usize| {
             let (station, refused, inside) = (station.to_owned(), 0, inside as u64);
@@ -591,18 +590,18 @@ impl ClusterProbe {
         let all = pods.iter().filter(|pod| pod.object() != Object::Gone).count();
         let pending = pods.iter().filter(|pod| pod.object() == Object::Pending).count();
         let on_nodes = nodes.iter().map(|node| node.pods().len()).sum();
-        let came = pending_at_start + created;
+        let arrived_pending = pending_at_start + created;
         vec![
             balance("instances", instances_at_start + launched, terminated, 0, instances),
             balance("Nodes", nodes_at_start + registered, deleted, 0, objects),
-            balance("pods", came + bound_at_start, gone_pending + gone_from_nodes, 0, all),
-            balance("pods without a node", came, bound, gone_pending, pending),
+            balance("pods", arrived_pending + bound_at_start, gone_pending + gone_from_nodes, 0, all),
+            balance("pods without a node", arrived_pending, bound, gone_pending, pending),
             balance("pods on nodes", bound_at_start + bound, gone_from_nodes, 0, on_nodes),
         ]
     }
 
-    /// A Deployment may serve with another number of pods, or want one. Whether fewer of the wanted serve than before.
-    /// `lost_by` is the turn that cost one, if one did.
+    /// Updates a Deployment's replica counts. Returns whether fewer desired replicas serve than before. `lost_by` is
+    /// the time of the fault start or end that caused the loss, if any.
     fn serve_changes(
         &mut self,
         now: SimTime,
@@ -630,7 +629,8 @@ impl ClusterProbe {
         self.pending.set(now, self.waiting as f64);
         self.available.set(now, self.all.met as f64 / self.all.wanted.max(1) as f64);
         let is_served = self.listed > 0 || self.all.wanted > 0;
-        // Services get connections in proportion to their wanted pods, and one without endpoints refuses them all.
+        // Services get connections in proportion to their desired replicas. A Service without endpoints refuses all of
+        // them.
         let refused = self.all.unlisted as f64 / self.all.wanted.max(1) as f64;
         let failing = refused + (1.0 - refused) * self.reach.failing().unwrap_or(1.0);
         self.failing.set(now, if is_served { failing } else { 0.0 });

@@ -1,11 +1,11 @@
-//! Latencies inside the control plane: of etcd alone, and of watches.
+//! Latencies inside the control plane: etcd requests and watch delivery.
 
 use crate::measures::time;
 use sim_kernel::statistics::Histogram;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
-/// What is seen of them.
+/// Collects etcd request latency and watch lag.
 #[derive(Clone, Debug, Default)]
 pub struct InnerProbe {
     off: bool,
@@ -16,34 +16,34 @@ pub struct InnerProbe {
 }
 
 impl InnerProbe {
-    /// A probe that has seen nothing.
+    /// Creates an empty collector.
     pub fn new(counted_from: SimTime, off: bool) -> Self {
         InnerProbe { off, counted_from, ..InnerProbe::default() }
     }
 
-    /// An API server has etcd's answer to a request that reached its member at `asked`.
+    /// Records etcd's response to a request that reached its member at `sent`.
     #[inline]
-    pub fn etcd_answers(&mut self, now: SimTime, asked: SimTime, is_write: bool) {
-        self.etcd_answers_many(now, asked, is_write, 1);
+    pub fn etcd_answers(&mut self, now: SimTime, sent: SimTime, is_write: bool) {
+        self.etcd_answers_many(now, sent, is_write, 1);
     }
 
-    /// The same for `count` equal requests.
+    /// Records `count` equal etcd responses.
     #[inline(always)]
-    pub(crate) fn etcd_answers_many(&mut self, now: SimTime, asked: SimTime, is_write: bool, count: u64) {
-        if !self.off && asked >= self.counted_from {
+    pub(crate) fn etcd_answers_many(&mut self, now: SimTime, sent: SimTime, is_write: bool, count: u64) {
+        if !self.off && sent >= self.counted_from {
             let latencies = if is_write { &mut self.writes } else { &mut self.reads };
-            latencies.record_many(now.saturating_since(asked), count);
+            latencies.record_many(now.saturating_since(sent), count);
         }
     }
 
-    /// A change takes so long to reach a watcher.
+    /// Records the time that a change took to reach a watcher.
     pub fn watcher_hears(&mut self, lag: SimDuration) {
         if !self.off {
             self.watches.record(lag);
         }
     }
 
-    /// What it tells.
+    /// Returns the etcd and watch latency metrics.
     pub fn measures(&self) -> [Measure; 4] {
         [
             time("etcd.write.p50", self.writes.quantile(0.5)),

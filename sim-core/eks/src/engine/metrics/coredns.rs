@@ -1,4 +1,4 @@
-//! CoreDNS over time: how busy it is, and what its lost answers cost those who ask.
+//! CoreDNS metrics: utilization, and the failures and delays that lost responses cause.
 
 use crate::engine::network::coredns::Served;
 use crate::measures::measure;
@@ -6,38 +6,38 @@ use crate::parameters::CorednsParameters;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
-/// How clients repeat a query that was not answered.
+/// The retry settings of DNS clients.
 #[derive(Clone, Copy, Debug)]
 pub struct Repeats {
-    /// How long a client waits for an answer.
+    /// The time that a client waits for a response.
     pub timeout: SimDuration,
-    /// How often it asks in all.
+    /// The total number of attempts.
     pub attempts: u32,
 }
 
 impl Repeats {
-    /// As the parameters say it.
+    /// Reads the settings from the parameters.
     pub fn of(parameters: &CorednsParameters) -> Self {
         Repeats { timeout: parameters.client_timeout, attempts: parameters.client_attempts as u32 }
     }
 }
 
-/// The names that pods ask for in a second, by who can answer.
+/// The lookups per second, by where they are resolved.
 #[derive(Clone, Copy, Debug)]
 pub struct Names {
-    /// Names that CoreDNS answers by itself: the cluster's, and those that it remembers.
+    /// Lookups that CoreDNS answers itself: cluster names and cached names.
     pub answered_here: f64,
-    /// Names that it must ask the VPC's resolver for: when that drops queries, it is always these that fail.
+    /// Lookups that are forwarded to the VPC resolver. Only these fail when the resolver drops queries.
     pub handed_on: f64,
 }
 
-/// What is seen of CoreDNS.
+/// Collects the CoreDNS metrics.
 #[derive(Clone, Debug)]
 pub struct CoreDnsProbe {
     counted_from: SimTime,
     looked: SimTime,
     repeats: Repeats,
-    /// Whether queries were lost at the last look.
+    /// Whether queries were being lost at the last sample.
     loses: bool,
     busiest: f64,
     failed: f64,
@@ -46,31 +46,40 @@ pub struct CoreDnsProbe {
 }
 
 impl CoreDnsProbe {
-    /// A probe that has seen nothing.
+    /// Creates an empty collector.
     pub fn new(counted_from: SimTime, repeats: Repeats) -> Self {
-        let (looked, loses) = (SimTime::ZERO, false);
-        CoreDnsProbe { counted_from, looked, repeats, loses, busiest: 0.0, failed: 0.0, dropped: 0.0, slowest: 0.0 }
+        let (sampled_at, is_losing) = (SimTime::ZERO, false);
+        CoreDnsProbe {
+            counted_from,
+            looked: sampled_at,
+            repeats,
+            loses: is_losing,
+            busiest: 0.0,
+            failed: 0.0,
+            dropped: 0.0,
+            slowest: 0.0,
+        }
     }
 
-    /// So it has been since the last look, with so many names asked for in a second; answers come so `late`, and a share
-    /// of them are `errors`. Whether queries are lost now, if that has changed.
+    /// Records the period since the last sample, with lookup rates `names`, added response delay `late` and error
+    /// fraction `errors`. Returns whether queries are being lost, if that has changed.
     pub fn look(&mut self, now: SimTime, names: Names, served: Served, late: SimDuration, errors: f64) -> Option<bool> {
         let counted = now.saturating_since(self.looked.max(self.counted_from)).as_secs_f64();
         self.looked = now;
         if counted > 0.0 {
-            let in_vain = |lost: f64| (0..self.repeats.attempts).map(|_| lost).product::<f64>();
-            let failed = names.answered_here * in_vain(served.lost_by_replicas)
-                + names.handed_on * in_vain(served.lost_upstream());
+            let all_lost = |lost: f64| (0..self.repeats.attempts).map(|_| lost).product::<f64>();
+            let failed = names.answered_here * all_lost(served.lost_by_replicas)
+                + names.handed_on * all_lost(served.lost_upstream());
             self.busiest = self.busiest.max(served.utilization);
             self.failed += (failed + (names.answered_here + names.handed_on - failed) * errors) * counted;
             self.dropped += served.dropped * counted;
             self.slowest = self.slowest.max(self.delay(names, served) + late.as_secs_f64());
         }
-        let loses = served.lost > 0.0;
-        (std::mem::replace(&mut self.loses, loses) != loses).then_some(loses)
+        let is_losing = served.lost > 0.0;
+        (std::mem::replace(&mut self.loses, is_losing) != is_losing).then_some(is_losing)
     }
 
-    /// What lost answers add to a look-up on average: each attempt that is lost costs its time-out.
+    /// Returns the mean delay that lost responses add to a lookup. Each lost attempt costs one timeout.
     fn delay(&self, names: Names, served: Served) -> f64 {
         let timeout = self.repeats.timeout.as_secs_f64();
         let waits = |lost: f64| {
@@ -83,7 +92,7 @@ impl CoreDnsProbe {
         if all > 0.0 { sum / all } else { 0.0 }
     }
 
-    /// What it tells.
+    /// Returns the DNS metrics.
     pub fn measures(&self) -> Vec<Measure> {
         vec![
             measure("dns.utilization.peak", Some(self.busiest)),

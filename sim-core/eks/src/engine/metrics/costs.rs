@@ -1,6 +1,6 @@
-//! What a run costs: the bill's quantities at the plan's prices, line by line, and the measures that add them up.
+//! The cost of a run: the bill's quantities at the plan's prices, as line items and as metrics.
 //!
-//! A sum is not known where one of its lines has no price. Idle cost is a part of the instances' cost, not beside it.
+//! A sum is unknown if one of its lines has no price. Idle cost is included in the instance cost.
 
 mod traffic;
 
@@ -14,7 +14,7 @@ use crate::record::BillLine;
 use sim_kernel::SimTime;
 use sim_study::Measure;
 
-/// The parts of the cost: what follows `cost.` in the names of their measures.
+/// The cost categories, as they follow `cost.` in metric names.
 const PARTS: [&str; 9] = [
     "control_plane",
     "instances.on_demand",
@@ -26,29 +26,29 @@ const PARTS: [&str; 9] = [
     "load_balancers",
     "cross_zone",
 ];
-/// All parts together.
+/// The sum of all categories.
 const TOTAL: &str = "total";
 /// The part of the instances' cost that no pod requests.
 const IDLE: &str = "idle";
 
-/// What a run costs, and what the cluster costs as it stands.
+/// The cost of a run, and the baseline cost of its cluster.
 pub struct RunCost {
     /// The bill of the run after its warm-up, line by line.
     pub lines: Vec<BillLine>,
     hours: f64,
-    /// The same of the cluster before anything happens to it; `None` where nothing does.
+    /// The lines and hours before the first fault or change, or `None` if the run has neither.
     standing: Option<(Vec<BillLine>, f64)>,
 }
 
 impl RunCost {
-    /// The cost of a run that ends at `end`.
-    pub fn of(bill: &Bill, standing: Option<&Standing>, plan: &Plan, end: SimTime) -> Self {
+    /// Prices a run that ends at `end`.
+    pub fn of(bill: &Bill, baseline: Option<&Standing>, plan: &Plan, end: SimTime) -> Self {
         let hours = end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0;
-        let standing = standing.map(|standing| {
-            let hours = standing.lasted.as_secs_f64() / 3600.0;
-            (lines_of(&standing.bill, plan, standing.end, hours), hours)
+        let baseline = baseline.map(|baseline| {
+            let hours = baseline.lasted.as_secs_f64() / 3600.0;
+            (lines_of(&baseline.bill, plan, baseline.end, hours), hours)
         });
-        RunCost { lines: lines_of(bill, plan, end, hours), hours, standing }
+        RunCost { lines: lines_of(bill, plan, end, hours), hours, standing: baseline }
     }
 
     fn of_lines(lines: &[BillLine], plan: &Plan, end: SimTime) -> Self {
@@ -56,18 +56,17 @@ impl RunCost {
         RunCost { lines: lines.to_vec(), hours, standing: None }
     }
 
-    /// Each part for the run, what its incident cost, then each part for a month.
+    /// Returns the cost of each category for the run, then the incident cost, then the monthly cost of each category.
     pub fn measures(&self, plan: &Plan) -> Vec<Measure> {
         let parts = || [TOTAL].into_iter().chain(PARTS).chain([IDLE]);
         let run = parts().map(|part| self.of_run(part));
         run.chain(self.incident(plan)).chain(parts().map(|part| self.of_month(part, plan))).collect()
     }
 
-    /// What the pods on Fargate cost, for the run and a month, in a cluster with Fargate profiles; then the same of EKS Auto
-    /// Mode's fee where that is on.
+    /// Returns the run and monthly costs of Fargate and of the EKS Auto Mode fee, for clusters that use them.
     pub fn further_measures(&self, plan: &Plan) -> Vec<Measure> {
         let parts = [("fargate", !plan.cluster.fargate_profiles.is_empty()), ("auto_mode", plan.has_auto_mode())];
-        let parts = parts.into_iter().filter(|(_, is_there)| *is_there);
+        let parts = parts.into_iter().filter(|(_, is_used)| *is_used);
         parts.flat_map(|(part, _)| [self.of_run(part), self.of_month(part, plan)]).collect()
     }
 
@@ -82,9 +81,9 @@ impl RunCost {
     }
 
     fn incident(&self, plan: &Plan) -> [Measure; 2] {
-        let (run, standing) = (cost_of(TOTAL, &self.lines), self.hourly(TOTAL));
+        let (run, baseline) = (cost_of(TOTAL, &self.lines), self.hourly(TOTAL));
         let added = match self.standing {
-            Some(_) => run.zip(standing).map(|(run, hourly)| (run - hourly * self.hours, run)),
+            Some(_) => run.zip(baseline).map(|(run, hourly)| (run - hourly * self.hours, run)),
             None => run.map(|run| (0.0, run)),
         };
         let added = added.filter(|_| self.hours > 0.0 && plan.creation.is_none());
@@ -94,49 +93,49 @@ impl RunCost {
         [part("cost.incident", 1.0), part("cost.incident.saved", -1.0)]
     }
 
-    /// What a part costs in an hour of the cluster as it stands; `None` where no time tells it, or no price is known.
+    /// Returns a category's baseline cost per hour, or `None` if no time was counted or a price is unknown.
     fn hourly(&self, part: &str) -> Option<f64> {
         let (lines, hours) = self.standing.as_ref().map_or((&self.lines, self.hours), |(lines, hours)| (lines, *hours));
         cost_of(part, lines).filter(|_| hours > 0.0).map(|usd| usd / hours)
     }
 }
 
-/// The measures of a bill alone: each part for the run, then each for a month, as if nothing had happened to the cluster.
+/// Returns the run and monthly cost of each category, treating `lines` as the baseline.
 pub fn cost_measures(lines: &[BillLine], plan: &Plan, end: SimTime) -> Vec<Measure> {
     let measures = RunCost::of_lines(lines, plan, end).measures(plan);
     measures.into_iter().filter(|measure| !measure.name.starts_with("cost.incident")).collect()
 }
 
-/// The same of what only some clusters have: Fargate, and EKS Auto Mode.
+/// Returns the run and monthly costs of Fargate and EKS Auto Mode, treating `lines` as the baseline.
 pub fn further_cost_measures(lines: &[BillLine], plan: &Plan, end: SimTime) -> Vec<Measure> {
     RunCost::of_lines(lines, plan, end).further_measures(plan)
 }
 
-/// Share of a bill below which a difference of two is that of rounded numbers alone.
+/// The relative difference between two bills that is treated as rounding error.
 const ROUNDING: f64 = 1e-9;
 
-/// What a part costs by these lines. The total leaves out the idle part, which the instances include.
+/// Returns the cost of a category. The total excludes the idle cost, which the instance cost includes.
 fn cost_of(part: &str, lines: &[BillLine]) -> Option<f64> {
     let is_in = |line: &&BillLine| if part == TOTAL { line.part != IDLE } else { line.part == part };
     usd(lines.iter().filter(is_in))
 }
 
-/// What one thing costs: amount, price, and where it comes from.
+/// A builder of bill lines, each with its quantity, price and price source.
 struct Costs<'a> {
     plan: &'a Plan,
     region: &'a str,
     end: SimTime,
-    /// Hours that count.
+    /// The counted hours.
     hours: f64,
     lines: Vec<BillLine>,
 }
 
-/// The bill of a run that ends at `end`, line by line.
+/// Returns the bill lines of a run that ends at `end`.
 pub fn bill_lines(bill: &Bill, plan: &Plan, end: SimTime) -> Vec<BillLine> {
     lines_of(bill, plan, end, end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0)
 }
 
-/// The lines of a bill up to `end`, of which so many hours count.
+/// Returns the bill lines up to `end`, for `hours` counted hours.
 fn lines_of(bill: &Bill, plan: &Plan, end: SimTime, hours: f64) -> Vec<BillLine> {
     let mut costs = Costs { plan, region: &plan.cluster.region, end, hours, lines: Vec::new() };
     costs.control_plane(bill);
@@ -154,19 +153,19 @@ fn lines_of(bill: &Bill, plan: &Plan, end: SimTime, hours: f64) -> Vec<BillLine>
     costs.lines
 }
 
-/// What lines cost together; `None` if one of them has no price.
+/// Returns the total cost of `lines`, or `None` if one has no price.
 fn usd<'a>(lines: impl Iterator<Item = &'a BillLine>) -> Option<f64> {
     lines.map(BillLine::usd).try_fold(0.0, |sum, usd| Some(sum + usd?)) // no lines: 0, where a sum would be -0
 }
 
-/// The share of the traffic between pods that crosses zones, where they are spread as these weights are and nothing keeps
-/// their calls in their own zone.
+/// Returns the fraction of pod-to-pod traffic that crosses zones, for pods spread by `weights` and no zone-aware
+/// routing.
 pub fn cross_zone_share(weights: &[f64]) -> f64 {
     let sum: f64 = weights.iter().sum();
     if sum > 0.0 { 1.0 - weights.iter().map(|weight| (weight / sum) * (weight / sum)).sum::<f64>() } else { 0.0 }
 }
 
-/// What so many GB between pods cost where this share of them crosses zones, of which each side pays the price.
+/// Returns the billed GB if the fraction `share` of `gb` crosses zones. Sender and receiver both pay.
 pub fn cross_zone_gb(gb: f64, share: f64) -> f64 {
     2.0 * gb * share
 }
@@ -184,7 +183,7 @@ impl Costs<'_> {
         self.lines.push(BillLine { part, what, quantity, unit, usd_per_unit: price, source });
     }
 
-    /// A quantity at the price that a service has in the plan's region.
+    /// Adds a line at the price that a service has in the plan's region.
     fn at_price(&mut self, part: &str, what: String, amount: (f64, &str), (price, service, path): Priced<'_>) {
         let quote = match service {
             Some(service) => self.cost().quote_service(price, service, self.region),
@@ -193,7 +192,7 @@ impl Costs<'_> {
         self.line(part, what, amount, quote.usd(), self.source(quote, path));
     }
 
-    /// Where a price comes from.
+    /// Describes the source of a price.
     fn source(&self, quote: Quote, path: &str) -> String {
         match quote {
             Quote::Set(_) => path.to_owned(),
@@ -205,7 +204,7 @@ impl Costs<'_> {
         }
     }
 
-    /// The list price of an On-Demand instance in the plan's region, and where it comes from.
+    /// Returns the On-Demand list price of an instance in the plan's region, and its source.
     fn on_demand(&self, offering: &Offering) -> (Option<f64>, String) {
         let quote = self.cost().quote_instance(offering, self.region);
         let path = if matches!(quote, Quote::Set(_)) { "cost.instance_prices" } else { "On-Demand price" };
@@ -221,7 +220,7 @@ impl Costs<'_> {
         }
     }
 
-    /// The lines of a node group, whose instances come by its offerings.
+    /// Adds the lines of a node group. `instances` is in the order of its offerings.
     fn node_group<'a>(&mut self, instances: impl Iterator<Item = &'a Instances>, group: &NodeGroup) {
         let cost = &self.plan.parameters.cost;
         let name = |what: &str| format!("{what} in node group {}", group.name);
@@ -260,7 +259,7 @@ impl Costs<'_> {
         );
     }
 
-    /// Spot instances, and what one costs in an hour.
+    /// Adds the line for Spot Instances, and returns their hourly price and its source.
     fn spot(&mut self, offering: &Offering, hours: f64, what: String) -> (Option<f64>, String) {
         let share = self.cost().spot_share_of(offering);
         let (price, source) = self.on_demand(offering);
@@ -269,7 +268,7 @@ impl Costs<'_> {
         (price, source)
     }
 
-    /// On-Demand instances, those under a Savings Plan apart, and what one costs in an hour on average.
+    /// Adds the On-Demand lines, split by Savings Plan, and returns the average hourly price and its source.
     fn on_demand_parts(&mut self, offering: &Offering, hours: f64, what: String) -> (Option<f64>, String) {
         let (price, mut source) = self.on_demand(offering);
         let discount = self.cost().discount;
@@ -293,7 +292,7 @@ impl Costs<'_> {
         (price.map(|usd| usd * paid), source)
     }
 
-    /// EKS Auto Mode's fee goes by the On-Demand price, however an instance is bought.
+    /// Adds the EKS Auto Mode fee, which is based on the On-Demand price for every purchase option.
     fn auto_mode_fee(&mut self, hours: f64, offering: &Offering) {
         let share = self.cost().auto_mode_share;
         let (price, source) = self.on_demand(offering);
@@ -384,7 +383,7 @@ impl Costs<'_> {
         }
     }
 
-    /// Nodes whose NAT gateway lies in another zone: all that they send and get through it crosses zones.
+    /// Adds the cross-zone charge for nodes whose NAT gateway is in another zone.
     fn cross_zone_to_nat(&mut self, bill: &Bill) {
         let cost = self.plan.parameters.cost.clone();
         let [near, far] = bill.behind_nat.map(|meter| meter.hours(self.end));
@@ -408,14 +407,13 @@ impl Costs<'_> {
     }
 }
 
-/// The hours of an offering's instances that no pod requests: of their price, CPU and memory have the parts that they would have
-/// by Fargate's prices.
+/// Returns the instance-hours of an offering that no pod requests. CPU and memory are weighted by Fargate's prices.
 fn idle_hours(instances: &Instances, offering: &Offering, cost: &CostParameters, end: SimTime) -> f64 {
     let (milli_cpu, memory_mib) = (offering.allocatable.milli_cpu as f64, offering.allocatable.memory_mib as f64);
     let price = |price: &Price| price.known(Price::REFERENCE).unwrap_or(0.0);
-    let of_cpu = milli_cpu / 1000.0 * price(&cost.fargate_vcpu_hour);
-    let of_memory = memory_mib / 1024.0 * price(&cost.fargate_gb_hour);
-    let share = if of_cpu + of_memory > 0.0 { of_cpu / (of_cpu + of_memory) } else { 0.5 };
+    let cpu_price = milli_cpu / 1000.0 * price(&cost.fargate_vcpu_hour);
+    let memory_price = memory_mib / 1024.0 * price(&cost.fargate_gb_hour);
+    let share = if cpu_price + memory_price > 0.0 { cpu_price / (cpu_price + memory_price) } else { 0.5 };
     let used = |meter: Meter, whole: f64| if whole > 0.0 { meter.hours(end) / whole } else { 0.0 };
     let requested =
         share * used(instances.milli_cpu, milli_cpu) + (1.0 - share) * used(instances.memory_mib, memory_mib);

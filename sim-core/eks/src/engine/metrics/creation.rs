@@ -1,14 +1,14 @@
-//! What is kept of the creation of a cluster while it goes on.
+//! The data that is collected during cluster creation.
 
 use crate::ids::NodeId;
 use crate::record::Listing;
 use sim_kernel::SimTime;
 
-/// What is kept of a creation while it goes on.
+/// Collects the progress of a cluster creation.
 #[derive(Clone, Debug, Default)]
 pub struct CreationProbe {
-    /// When each Node was registered.
+    /// The registration time of each Node.
     pub joined: Vec<(NodeId, SimTime)>,
-    /// When eksctl ended, and what stood then.
+    /// The time at which eksctl exited, and the state of the cluster then.
     pub at_end: Option<(SimTime, Listing)>,
 }

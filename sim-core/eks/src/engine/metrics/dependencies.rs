@@ -5,7 +5,7 @@ use crate::record::{DEPENDENCY_DOWNTIME, DependencyRecord};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
-/// What a record tells of dependencies.
+/// The dependency metrics and records of a run.
 #[derive(Default)]
 pub(crate) struct DependencyResults {
     pub measures: Vec<Measure>,

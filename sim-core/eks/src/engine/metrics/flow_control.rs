@@ -1,4 +1,4 @@
-//! What API Priority and Fairness did, over all API servers: who was rejected, and how long requests queued for seats.
+//! API Priority and Fairness metrics over all API servers: rejections and queue waits.
 
 use crate::api_op::Level;
 use crate::measures::{count, time};
@@ -16,26 +16,26 @@ pub struct FlowProbe {
 #[derive(Clone, Debug, Default)]
 struct LevelCount {
     rejected: u64,
-    /// Requests that found their seats free.
+    /// The number of requests that did not queue.
     at_once: u64,
-    /// The waits of the others.
+    /// The waits of the requests that queued.
     waits: Histogram,
 }
 
 impl FlowProbe {
-    /// A probe that counts from `counted_from` on, or one that is off.
+    /// Creates a collector that counts from `counted_from` on, unless it is `off`.
     pub fn new(counted_from: SimTime, off: bool) -> Self {
         FlowProbe { off, counted_from, levels: vec![LevelCount::default(); Level::COUNT] }
     }
 
-    /// A request is answered with 429.
+    /// Counts a request that was rejected with 429.
     pub fn rejected(&mut self, now: SimTime, level: Level) {
         if !self.off && now >= self.counted_from {
             self.levels[level.index()].rejected += 1;
         }
     }
 
-    /// A request gets its seats after `waited`.
+    /// Records a request that got its seats after `waited`.
     #[inline]
     pub fn seated(&mut self, now: SimTime, level: Level, waited: SimDuration) {
         if self.off || now < self.counted_from {
@@ -49,7 +49,7 @@ impl FlowProbe {
         }
     }
 
-    /// Requests find their seats free.
+    /// Counts requests that got their seats without queueing.
     #[inline]
     pub(crate) fn seated_at_once(&mut self, now: SimTime, level: Level, count: u64) {
         if !self.off && now >= self.counted_from {
@@ -57,13 +57,13 @@ impl FlowProbe {
         }
     }
 
-    /// Rejections and the 99th percentile of waits, in all and by level.
+    /// Returns the rejections in total and by level, and the p99 wait by level.
     pub fn measures(&self) -> Vec<Measure> {
         let mut measures = vec![count("api.rejected", self.levels.iter().map(|level| level.rejected).sum())];
         for level in Level::ALL.into_iter().filter(|level| !matches!(level, Level::Exempt | Level::CatchAll)) {
-            let (name, seen) = (level.name(), &self.levels[level.index()]);
-            measures.push(count(format!("api.rejected.{name}"), seen.rejected));
-            measures.push(time(format!("api.queue_wait.p99.{name}"), seen.wait_p99()));
+            let (name, counts) = (level.name(), &self.levels[level.index()]);
+            measures.push(count(format!("api.rejected.{name}"), counts.rejected));
+            measures.push(time(format!("api.queue_wait.p99.{name}"), counts.wait_p99()));
         }
         measures
     }
@@ -75,7 +75,7 @@ impl LevelCount {
         if all == 0 {
             return None;
         }
-        let beyond = 0.01 * all as f64; // so many waited longer
+        let beyond = 0.01 * all as f64; // the number of requests above the 99th percentile
         if beyond >= waited as f64 {
             return Some(SimDuration::ZERO);
         }

@@ -1,24 +1,24 @@
-//! Gauges: levels that change at instants, averaged over time, in the whole and by window.
+//! Gauges: piecewise constant values with time-weighted averages, overall and by window.
 
 use sim_kernel::{SimDuration, SimTime};
 
-/// A level over time.
+/// A value over time.
 #[derive(Clone, Debug)]
 pub struct Gauge {
     value: f64,
     since: SimTime,
     counted_from: SimTime,
-    /// Level times nanoseconds since the end of the warm-up.
+    /// The integral since the end of the warm-up, in value times nanoseconds.
     area: f64,
     window: SimDuration,
-    /// Level times nanoseconds, by window.
+    /// The integral by window, in value times nanoseconds.
     areas: Vec<f64>,
     least: f64,
     most: f64,
 }
 
 impl Gauge {
-    /// A gauge at `value`, with windows of length `window` from the start; its average counts from `counted_from`.
+    /// Creates a gauge at `value`. Its windows start at time zero, and its average counts from `counted_from`.
     pub fn new(value: f64, window: SimDuration, counted_from: SimTime) -> Self {
         Gauge {
             value,
@@ -32,42 +32,42 @@ impl Gauge {
         }
     }
 
-    /// The level now.
+    /// Returns the current value.
     pub fn value(&self) -> f64 {
         self.value
     }
 
-    /// The level changes.
+    /// Sets the value.
     pub fn set(&mut self, now: SimTime, value: f64) {
         self.settle(now);
         self.value = value;
     }
 
-    /// The level changes by `by`.
+    /// Adds `by` to the value.
     pub fn add(&mut self, now: SimTime, by: f64) {
         self.set(now, self.value + by);
     }
 
-    /// Average level from the end of the warm-up to `end`; the level itself if no time has passed.
+    /// Returns the average from the end of the warm-up to `end`, or the current value if no time has passed.
     pub fn average(&mut self, end: SimTime) -> f64 {
         self.settle(end);
         let counted = nanos(end.saturating_since(self.counted_from));
         if counted > 0.0 { self.area / counted } else { self.value }
     }
 
-    /// Lowest level that lasted for any time since the end of the warm-up.
+    /// Returns the lowest value that lasted for any time after the warm-up.
     pub fn least(&mut self, end: SimTime) -> f64 {
         self.settle(end);
         self.least.min(self.value)
     }
 
-    /// Highest level that lasted for any time since the end of the warm-up; levels are never negative.
+    /// Returns the highest value that lasted for any time after the warm-up. Values are never negative.
     pub fn most(&mut self, end: SimTime) -> f64 {
         self.settle(end);
         self.most.max(self.value)
     }
 
-    /// Average level by window, up to `end`; the last window may be short.
+    /// Returns the average of each window up to `end`. The last window may be short.
     pub fn windows(&mut self, end: SimTime) -> Vec<Option<f64>> {
         self.settle(end);
         let length = self.window.as_nanos();
@@ -80,7 +80,7 @@ impl Gauge {
         averages
     }
 
-    /// Spreads the level since the last change over the windows that it touched.
+    /// Adds the time since the last change to the integrals.
     fn settle(&mut self, now: SimTime) {
         if now <= self.since {
             return;
@@ -106,7 +106,7 @@ impl Gauge {
     }
 }
 
-/// Nanoseconds as a number: products with whole levels stay exact, so that a level that never changed is its average.
+/// Converts to nanoseconds. Products with integer values stay exact, so a constant value equals its average.
 fn nanos(duration: SimDuration) -> f64 {
     duration.as_nanos() as f64
 }
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gauge_averages_over_time_by_window_and_after_the_warm_up() {
+    fn gauge_averages_by_window_and_after_warm_up() {
         let mut gauge = Gauge::new(2.0, SimDuration::from_secs(10), at(10));
         gauge.set(at(15), 4.0);
         assert_eq!(gauge.windows(at(25)), [Some(2.0), Some(3.0), Some(4.0)]);

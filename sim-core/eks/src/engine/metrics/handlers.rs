@@ -1,4 +1,4 @@
-//! Event handlers.
+//! The collectors that read the state of several components, during a run and at its end.
 
 pub(crate) mod api_failures;
 pub(crate) mod bill;

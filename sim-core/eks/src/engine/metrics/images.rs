@@ -1,11 +1,11 @@
-//! Images: how long pods wait for theirs, and what refuses them.
+//! Image pull metrics: waits, backoffs and throttling.
 
 use crate::measures::{count, time};
 use sim_kernel::statistics::Histogram;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
-/// What is seen of the images of pods.
+/// Collects the image pull metrics.
 #[derive(Clone, Debug)]
 pub struct ImageProbe {
     off: bool,
@@ -18,46 +18,46 @@ pub struct ImageProbe {
 }
 
 impl ImageProbe {
-    /// A probe that has seen nothing.
+    /// Creates an empty collector.
     pub fn new(counted_from: SimTime, off: bool) -> Self {
         let waits = Histogram::default();
         ImageProbe { off, counted_from, waits, waiting: 0, most_waiting: 0, backed_off: 0, kubelet_refused: 0 }
     }
 
-    /// A pod begins to wait for an image.
+    /// Counts a pod that starts waiting for an image.
     pub fn pod_waits(&mut self) {
         self.waiting += 1;
         self.most_waiting = self.most_waiting.max(self.waiting);
     }
 
-    /// A pod that waited has its image, or is no more.
+    /// Ends a pod's wait, because it has its image or was deleted.
     pub fn pod_waits_no_more(&mut self) {
         self.waiting -= 1;
     }
 
-    /// A pod has its image after so long.
+    /// Records the time that a pod waited for its image.
     pub fn pod_has_waited(&mut self, now: SimTime, waited: SimDuration) {
         if !self.off && now >= self.counted_from {
             self.waits.record(waited);
         }
     }
 
-    /// The waits that have ended and count.
+    /// Returns the number of completed waits after the warm-up.
     pub(crate) fn waits_ended(&self) -> u64 {
         self.waits.count()
     }
 
-    /// A pod's pull has failed for the first time.
+    /// Counts a pod's first failed pull.
     pub fn pod_backs_off(&mut self) {
         self.backed_off += 1;
     }
 
-    /// A kubelet has begun too many pulls.
+    /// Counts a pull that the kubelet's rate limit rejected.
     pub fn kubelet_refuses(&mut self) {
         self.kubelet_refused += 1;
     }
 
-    /// What it tells, with the pulls that registries have answered with 429.
+    /// Returns the metrics. `throttled` is the number of pulls that got a 429 response.
     pub fn measures(&self, throttled: u64) -> Vec<Measure> {
         let wait = |name: &str, share| time(name, self.waits.quantile(share));
         vec![

@@ -1,8 +1,7 @@
-//! Which resource limits the control plane: for each of them the share of its capacity that was wanted, by window.
+//! Control plane bottlenecks: the demand on each resource as a fraction of its capacity, by window.
 //!
-//! A station tells how much was wanted of it so far, and how much it can do in a second; of memory, how much of it was in
-//! use at most. What is wanted can be more than there is: the share of a window is then above one, and the rest waits or is
-//! turned away.
+//! A component reports its cumulative demand and its capacity per second or, for memory, its peak usage. Demand can
+//! exceed capacity. The fraction is then above one, and the excess is queued or rejected.
 
 use crate::engine::metrics::timeline::Timeline;
 use crate::measures::measure;
@@ -10,14 +9,14 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
-/// A resource of the control plane that can be the limit.
+/// A control plane resource that can be the bottleneck.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Resource {
     /// CPU of an API server.
     ApiServerCpu,
     /// Seats of a priority level of an API server.
     ApiServerSeats,
-    /// Memory of an API server beside what it needs in any case.
+    /// Memory of an API server above its base usage.
     ApiServerMemory,
     /// CPU of an etcd member.
     EtcdCpu,
@@ -30,7 +29,7 @@ pub enum Resource {
 }
 
 impl Resource {
-    /// All of them, in the order of reports.
+    /// All resources, in the order of reports.
     pub const ALL: [Resource; 7] = [
         Resource::ApiServerCpu,
         Resource::ApiServerSeats,
@@ -41,7 +40,7 @@ impl Resource {
         Resource::ControllerClients,
     ];
 
-    /// Its name in measures.
+    /// Returns the resource's name in metrics.
     pub fn name(self) -> &'static str {
         match self {
             Resource::ApiServerCpu => "api_server.cpu",
@@ -54,7 +53,7 @@ impl Resource {
         }
     }
 
-    /// What people call it.
+    /// Returns a human-readable description.
     pub fn words(self) -> &'static str {
         match self {
             Resource::ApiServerCpu => "API server CPU",
@@ -68,56 +67,62 @@ impl Resource {
     }
 }
 
-/// What was wanted of one instance of a resource.
+/// The demand on one instance of a resource.
 #[derive(Clone, Copy, Debug)]
 pub struct Wanted {
     /// The resource.
     pub resource: Resource,
-    /// What was wanted of it since the run began: seconds of work, or requests.
+    /// The cumulative demand, in seconds of work or in requests.
     pub total: f64,
-    /// What it can do in a second, in the same unit.
+    /// The capacity per second, in the same unit.
     pub per_second: f64,
 }
 
-/// Looks at the resources once in a window.
+/// Samples the demand on each resource once per window.
 #[derive(Clone, Debug)]
 pub struct LimitProbe {
     off: bool,
     window: SimDuration,
     counted_from: SimTime,
     looked: SimTime,
-    /// By resource: what was wanted of each of its instances up to the last look.
+    /// By resource: the cumulative demand on each instance at the last sample.
     wanted: [Vec<f64>; Resource::ALL.len()],
     peak: [f64; Resource::ALL.len()],
 }
 
 impl LimitProbe {
-    /// The share of its capacity from which on a resource is said to be the limit.
+    /// The utilization from which a resource counts as a bottleneck.
     const FULL: f64 = 0.95;
 
-    /// A probe that looks once in `window`, and whose peaks count from `counted_from` on; or one that is off.
+    /// Creates a collector that samples once per `window` and counts peaks from `counted_from` on, unless it is `off`.
     pub fn new(window: SimDuration, counted_from: SimTime, off: bool) -> Self {
-        let wanted = std::array::from_fn(|_| Vec::new());
-        LimitProbe { off, window, counted_from, looked: SimTime::ZERO, wanted, peak: [0.0; Resource::ALL.len()] }
+        let demands = std::array::from_fn(|_| Vec::new());
+        LimitProbe {
+            off,
+            window,
+            counted_from,
+            looked: SimTime::ZERO,
+            wanted: demands,
+            peak: [0.0; Resource::ALL.len()],
+        }
     }
 
-    /// Whether a window has passed since the last look.
+    /// Returns whether a window has passed since the last sample.
     #[inline]
     pub fn is_due(&self, now: SimTime) -> bool {
         now >= self.looked + self.window && !self.off
     }
 
-    /// A look at all resources: `wanted` gives what was wanted of each instance since the run began, and what it can do
-    /// in a second, in the same order each time; the instances of one resource may grow in number. `used` gives the largest
-    /// share of each instance that was in use since the last look.
-    pub fn look(&mut self, now: SimTime, wanted: &[Wanted], used: &[(Resource, f64)], timeline: &mut Timeline) {
-        // Windows end on their grid, whichever event comes first after that.
+    /// Samples all resources. `demands` must list the instances in the same order each time, though their number may
+    /// grow. `used` gives each instance's peak utilization since the last sample.
+    pub fn look(&mut self, now: SimTime, demands: &[Wanted], used: &[(Resource, f64)], timeline: &mut Timeline) {
+        // Windows end at multiples of their length, regardless of when the next event occurs.
         let ends = SimTime::ZERO + self.window * (now.as_nanos() / self.window.as_nanos());
-        let passed = ends.saturating_since(self.looked).as_secs_f64();
+        let elapsed = ends.saturating_since(self.looked).as_secs_f64();
         let counts = self.looked >= self.counted_from;
         self.looked = ends;
         let mut seen = [0; Resource::ALL.len()];
-        for &Wanted { resource, total, per_second } in wanted {
+        for &Wanted { resource, total, per_second } in demands {
             let index = resource as usize;
             let before = &mut self.wanted[index];
             if before.len() == seen[index] {
@@ -125,7 +130,7 @@ impl LimitProbe {
             }
             // Rounded to nanoseconds, so that earlier windows do not move the last bits of this one.
             let added = ((total - std::mem::replace(&mut before[seen[index]], total)) * 1e9).round() / 1e9;
-            let share = added / (per_second.max(f64::MIN_POSITIVE) * passed);
+            let share = added / (per_second.max(f64::MIN_POSITIVE) * elapsed);
             seen[index] += 1;
             self.sees(ends, resource, share, counts, timeline);
         }
@@ -141,12 +146,12 @@ impl LimitProbe {
             self.peak[index] = self.peak[index].max(share);
         }
         if share >= Self::FULL {
-            let note = || format!("demand reaches 100 % of the {}", resource.words());
-            timeline.record(at, Weight::Step, None, EventKind::LimitReached, index as u64, note);
+            let text = || format!("demand reaches 100 % of the {}", resource.words());
+            timeline.record(at, Weight::Step, None, EventKind::LimitReached, index as u64, text);
         }
     }
 
-    /// The measures: of each resource the largest share that was wanted in a window after the warm-up.
+    /// Returns the peak utilization of each resource in any window after the warm-up.
     pub fn measures(&self) -> Vec<Measure> {
         let peak = |resource: Resource| {
             let is_known = !self.wanted[resource as usize].is_empty();
@@ -161,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_busiest_window_of_the_busiest_instance_counts() {
+    fn peak_is_the_busiest_window_of_the_busiest_instance() {
         let ten = SimDuration::from_secs(10);
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut timeline = Timeline::new(false);

@@ -1,4 +1,4 @@
-//! How fast capacity comes: from the pod that finds no room to the order of nodes, and to a pod that is Ready.
+//! Node scaling latency: from an unschedulable pod to the scale-up request, and to the pod being Ready.
 
 use crate::engine::cluster::node::Arrival;
 use crate::engine::ec2::auto_scaling_group::Limit;
@@ -8,7 +8,7 @@ use sim_kernel::statistics::Histogram;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
-/// For how long something was so.
+/// The total time for which a condition was true.
 #[derive(Clone, Copy, Debug, Default)]
 struct Spells {
     since: Option<SimTime>,
@@ -16,8 +16,8 @@ struct Spells {
 }
 
 impl Spells {
-    fn set(&mut self, now: SimTime, is_so: bool, counted_from: SimTime) {
-        if is_so {
+    fn set(&mut self, now: SimTime, is_true: bool, counted_from: SimTime) {
+        if is_true {
             self.since.get_or_insert(now);
         } else if let Some(since) = self.since.take() {
             self.over += now.saturating_since(since.max(counted_from));
@@ -25,29 +25,30 @@ impl Spells {
     }
 }
 
-/// How fast capacity comes.
+/// Collects the node scaling metrics.
 #[derive(Clone, Debug)]
 pub struct ScalingProbe {
     counted_from: SimTime,
-    /// From the moment when the scheduler finds no room for a pod to the call for nodes that take it.
+    /// The time from a pod's scheduling failure to the request for nodes.
     ordered: Histogram,
-    /// From the creation of a pod that found no room at first to its readiness.
+    /// The time from creation to readiness of pods that were at first unschedulable.
     ready: Histogram,
-    /// Since when pods wait for room and nobody acts for them, and the longest such time that is over.
+    /// The start of the current period with unschedulable pods and no working autoscaler, and the longest completed
+    /// one.
     idle_since: Option<SimTime>,
     idle: SimDuration,
     launched: u64,
     removed: u64,
-    /// From the launch of an instance to each step of its node's arrival.
+    /// The time from an instance's launch to each stage of its node's startup.
     arrivals: [Histogram; 3],
-    /// By limit: for how long it kept node groups from having more nodes.
+    /// By limit: the time for which it prevented node groups from growing.
     limited: [Spells; 3],
-    /// Pods that found no room and are neither Ready nor gone.
+    /// The number of pods that were unschedulable and are neither Ready nor deleted.
     pub waiting: u64,
 }
 
 impl ScalingProbe {
-    /// A probe that has seen nothing.
+    /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
         let counted_from = SimTime::ZERO + plan.warm_up;
         let (ordered, ready) = (Histogram::default(), Histogram::default());
@@ -66,29 +67,29 @@ impl ScalingProbe {
         }
     }
 
-    /// A node that was launched at some time has come so far.
-    pub fn node_comes(&mut self, now: SimTime, launched: SimTime, so_far: Arrival) {
+    /// Records that a node launched at `launched` has reached `stage`.
+    pub fn node_comes(&mut self, now: SimTime, launched: SimTime, stage: Arrival) {
         if launched >= self.counted_from {
-            self.arrivals[so_far as usize].record(now.saturating_since(launched));
+            self.arrivals[stage as usize].record(now.saturating_since(launched));
         }
     }
 
-    /// Something keeps node groups from having more nodes, or does so no more.
-    pub fn limits(&mut self, now: SimTime, limit: Limit, does: bool) {
-        self.limited[limit as usize].set(now, does, self.counted_from);
+    /// Sets whether `limit` currently prevents node groups from growing.
+    pub fn limits(&mut self, now: SimTime, limit: Limit, is_limiting: bool) {
+        self.limited[limit as usize].set(now, is_limiting, self.counted_from);
     }
 
-    /// An instance was launched.
+    /// Counts a launched instance.
     pub fn instance_is_launched(&mut self) {
         self.launched += 1;
     }
 
-    /// The Cluster Autoscaler has removed a node.
+    /// Counts a node that the Cluster Autoscaler has removed.
     pub fn node_is_removed(&mut self) {
         self.removed += 1;
     }
 
-    /// The autoscaler of the nodes was to act for pods that wait for room, if any do. Whether it could.
+    /// Records an autoscaler iteration: whether pods were unschedulable, and whether the autoscaler could act.
     pub fn autoscaler_acts(&mut self, now: SimTime, are_waiting: bool, acts: bool) {
         if are_waiting && !acts {
             self.idle_since.get_or_insert(now);
@@ -97,49 +98,50 @@ impl ScalingProbe {
         }
     }
 
-    /// Nodes are ordered for a pod that has waited since.
+    /// Records a scale-up request for a pod that has been unschedulable from `since`.
     pub fn nodes_are_ordered(&mut self, now: SimTime, since: SimTime) {
         if since >= self.counted_from {
             self.ordered.record(now.saturating_since(since));
         }
     }
 
-    /// A pod that was created at some time and found no room at first is Ready.
+    /// Records that a pod that was at first unschedulable has become Ready.
     pub fn pod_is_ready(&mut self, now: SimTime, created: SimTime) {
         if created >= self.counted_from {
             self.ready.record(now.saturating_since(created));
         }
     }
 
-    /// Pods that found no room at first and have become Ready.
+    /// Returns the number of pods that were at first unschedulable and have become Ready.
     pub(crate) fn pods_ready(&self) -> u64 {
         self.ready.count()
     }
 
-    /// Nodes that were launched in the run and have come so far.
-    pub(crate) fn nodes_arrived(&self, so_far: Arrival) -> u64 {
-        self.arrivals[so_far as usize].count()
+    /// Returns the number of launched nodes that have reached `stage`.
+    pub(crate) fn nodes_arrived(&self, stage: Arrival) -> u64 {
+        self.arrivals[stage as usize].count()
     }
 
-    /// The mean wait for an order of nodes, if these open waits ended now; `None` if none is open or none has ended.
+    /// Returns the mean wait for a scale-up request, including the `open` waits, or `None` if none is open or none has
+    /// ended.
     pub(crate) fn mean_order_with(&self, open: &[SimDuration]) -> Option<SimDuration> {
         let ended = self.ordered.mean().filter(|_| !open.is_empty())?.as_secs_f64() * self.ordered.count() as f64;
         let total = ended + open.iter().map(|wait| wait.as_secs_f64()).sum::<f64>();
         Some(SimDuration::from_secs_f64(total / (self.ordered.count() as f64 + open.len() as f64)))
     }
 
-    /// Whether nodes were ordered for any pod.
+    /// Returns whether any scale-up was requested.
     pub(crate) fn has_ordered(&self) -> bool {
         self.ordered.count() > 0
     }
 
-    /// The results.
+    /// Returns the metrics of a run that ends at `end`.
     pub fn measures(&mut self, end: SimTime) -> Vec<Measure> {
         self.autoscaler_acts(end, false, true);
         let [registered, initialised, arrived] = [0, 1, 2].map(|step| self.arrivals[step].quantile(0.5));
-        let limited = self.limited.map(|mut spells| {
-            spells.set(end, false, self.counted_from);
-            Some(spells.over)
+        let limited = self.limited.map(|mut timer| {
+            timer.set(end, false, self.counted_from);
+            Some(timer.over)
         });
         vec![
             count("nodes.launched", self.launched),

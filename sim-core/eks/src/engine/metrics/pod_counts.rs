@@ -1,4 +1,4 @@
-//! Counts of what happens to pods: evictions by drains, container restarts, and the replicas that workloads want.
+//! Counts of drain evictions, container restarts and desired replicas.
 
 use crate::engine::controllers::deployment::Deployment;
 use crate::ids::WorkloadId;
@@ -16,7 +16,7 @@ pub(crate) struct PodCounts {
     drained: u64,
     /// By the entity of a pod.
     restarts: BTreeMap<u64, u64>,
-    /// By the index of a workload that was scaled: the most replicas that it wanted before its latest change.
+    /// By index of a scaled workload: its highest desired replicas before its latest change.
     peak_replicas: BTreeMap<usize, u32>,
 }
 
@@ -31,19 +31,19 @@ impl PodCounts {
         *self.restarts.entry(pod_entity).or_default() += 1;
     }
 
-    /// Notes the replicas that a workload wanted until now.
+    /// Records a workload's desired replicas before it is scaled.
     pub fn on_scale(&mut self, workload: WorkloadId, before: u32) {
         let peak = self.peak_replicas.entry(workload.index()).or_default();
         *peak = before.max(*peak);
     }
 
-    /// The metrics that every run has.
+    /// Returns the metrics that every run has.
     pub fn totals(&self) -> [Measure; 2] {
         let restarts = self.restarts.values().copied().max().unwrap_or(0);
         [count("pods.drained", self.drained), count("pods.restarts.max", restarts)]
     }
 
-    /// The replicas at the peak and at the end, of the workloads that have an autoscaler or an objective on them.
+    /// Returns the peak and final replicas of the workloads that have an autoscaler or a replica objective.
     pub fn replicas(&self, plan: &Model, deployments: &[Deployment]) -> Vec<Measure> {
         let mut measures = Vec::new();
         for (index, name) in served_workloads(plan) {

@@ -1,7 +1,7 @@
-//! How long pods take from their creation to a node and to running containers, and how many the scheduler places.
+//! Pod scheduling latency, startup latency and scheduler throughput.
 //!
-//! Start latency is that of the Kubernetes service level: from the creation to the moment when a watcher has seen that
-//! all containers have started, without the pull of images; pods for which there was no room do not count.
+//! Startup latency follows the Kubernetes SLO: the time from creation until a watcher observes that all containers have
+//! started, excluding image pulls. Pods that were unschedulable do not count.
 
 use crate::measures::{count, measure, time};
 use crate::plan::Plan;
@@ -9,19 +9,19 @@ use sim_kernel::statistics::Histogram;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
-/// How long pods take.
+/// Collects pod scheduling and startup latency.
 #[derive(Clone, Debug)]
 pub struct PodLatency {
     off: bool,
     counted_from: SimTime,
     start: Histogram,
     scheduling: Histogram,
-    /// The present window of five minutes, the starts in it, and the largest 99th percentile of a window before.
+    /// The current five-minute window, its startup latencies, and the highest p99 of any earlier window.
     window: SimDuration,
     window_ends: SimTime,
     in_window: Histogram,
     worst: Option<SimDuration>,
-    /// The present second, the bindings in it, and the most in a second before.
+    /// The current second, its bindings, and the most bindings in any earlier second.
     second: SimTime,
     in_second: u64,
     most_in_second: u64,
@@ -31,7 +31,7 @@ pub struct PodLatency {
 }
 
 impl PodLatency {
-    /// A probe that has seen nothing.
+    /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
         PodLatency::of(plan.modes.probes_off, SimTime::ZERO + plan.warm_up, Plan::SLO_WINDOW)
     }
@@ -55,7 +55,7 @@ impl PodLatency {
         }
     }
 
-    /// A pod that was created at `created` is bound; there was room for it at once if `at_once`.
+    /// Records a pod binding. `at_once` is false if the pod was at first unschedulable.
     pub fn pod_is_bound(&mut self, now: SimTime, created: SimTime, at_once: bool) {
         if self.off || now < self.counted_from {
             return;
@@ -71,7 +71,7 @@ impl PodLatency {
         self.in_second += 1;
     }
 
-    /// A watcher sees at `seen` that the containers of a pod have started.
+    /// Records a pod's startup latency, observed by a watcher at `seen`.
     pub fn pod_starts(&mut self, seen: SimTime, took: SimDuration) {
         if self.off || seen < self.counted_from {
             return;
@@ -85,12 +85,12 @@ impl PodLatency {
         self.in_window.record(took);
     }
 
-    /// A pod of a trace has done its work.
+    /// Counts a pod of a trace that has completed.
     pub fn pod_finishes(&mut self, now: SimTime) {
         self.finished += u64::from(!self.off && now >= self.counted_from);
     }
 
-    /// The bindings and the starts whose latencies count.
+    /// Returns the numbers of scheduling and startup latency samples.
     pub(crate) fn samples(&self) -> (u64, u64) {
         (self.scheduling.count(), self.start.count())
     }
@@ -107,7 +107,7 @@ impl PodLatency {
         self.in_second = 0;
     }
 
-    /// The results.
+    /// Returns the metrics.
     pub fn measures(&mut self) -> Vec<Measure> {
         self.close_window();
         self.close_second();
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_worst_window_counts_and_so_does_the_fullest_second() {
+    fn metrics_report_the_worst_window_and_the_busiest_second() {
         let mut latency = PodLatency::of(false, SimTime::ZERO, SimDuration::from_secs(300));
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         for second in 0..1_000 {
@@ -147,7 +147,7 @@ mod tests {
         latency.pod_is_bound(at(999), at(990), false);
         let measures = latency.measures();
         let value = |name: &str| measures.iter().find(|measure| measure.name == name).and_then(|found| found.value);
-        let near = |found: Option<f64>, wanted: f64| found.is_some_and(|found| (found / wanted - 1.0).abs() < 0.02);
+        let near = |found: Option<f64>, expected: f64| found.is_some_and(|found| (found / expected - 1.0).abs() < 0.02);
         assert!(near(value("pods.start.p50"), 2.0) && near(value("pods.start.p99.worst"), 7.0), "{measures:?}");
         assert_eq!(value("scheduler.throughput.most"), Some(2.0));
         assert_eq!(value("scheduler.latency.p99"), Some(0.0));

@@ -1,4 +1,4 @@
-//! Follows every replica that does not serve through the phases of its wait.
+//! Tracks every replica that does not serve through the phases of its wait.
 //!
 //! A wait passes from a deleted pod to the next pod that its workload creates. In between it is a vacancy.
 
@@ -9,24 +9,24 @@ use crate::record::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, W
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::{BTreeMap, VecDeque};
 
-/// The waits and the shortages that are kept of each workload: the longest.
+/// The number of waits and shortages kept per workload. The longest are kept.
 const KEPT: usize = 24;
-/// A wait with this many phases, such as one whose pods are evicted over and over, stays in the last.
+/// The maximum number of phases in a wait. Further changes, as from repeated evictions, extend the last phase.
 const STEPS_MAX: usize = 32;
 
-/// A pod that does not serve, as it is now.
+/// The current state of a pod that does not serve.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WaitingPod {
     pub(crate) id: PodId,
     pub(crate) workload: WorkloadId,
     pub(crate) phase: WaitPhase,
     pub(crate) node: Option<(NodeId, ZoneId)>,
-    /// When the instance of its node was launched, if that was during the run.
+    /// The launch time of the node's instance, if it was launched during the run.
     pub(crate) node_launched: Option<SimTime>,
     pub(crate) volume_zone: Option<ZoneId>,
-    /// The latest event about the pod or its node.
+    /// The latest timeline event about the pod or its node.
     pub(crate) event: Option<u32>,
-    /// The latest event that held up its start.
+    /// The latest timeline event that delayed the pod's start.
     pub(crate) held_up_by: Option<u32>,
 }
 
@@ -37,9 +37,9 @@ pub(crate) struct PodWaitProbe {
     /// By pod: whether it serves.
     serves: Vec<bool>,
     open: BTreeMap<PodId, PodWait>,
-    /// Empty if probes are off.
+    /// Empty if metrics collection is off.
     workloads: Vec<Replicas>,
-    /// When each node that was launched during the run first took pods.
+    /// The time at which each node launched during the run first accepted pods.
     opened: BTreeMap<NodeId, SimTime>,
 }
 
@@ -48,16 +48,16 @@ pub(crate) struct PodWaitProbe {
 struct Replicas {
     wanted: u32,
     serving: u32,
-    /// Its pods that have an open wait.
+    /// The number of pods with an open wait.
     waiting: u32,
     /// The waits without a pod, each with the deleted pod that it followed.
     vacancies: VecDeque<(Option<PodId>, PodWait)>,
     shortage: Option<Shortage>,
-    /// Since when how many replicas are missing.
+    /// The time of the last update, and the replicas missing since then.
     missing: (SimTime, u32),
-    /// When the scheduler's filters were last run for the record, and what they found.
+    /// The time, volume zone and result of the last run of the scheduler's filters for the record.
     last_rejection: Option<(SimTime, Option<ZoneId>, SchedulingFailure)>,
-    /// The node groups whose new nodes fit its pods, with their zones, once that was asked.
+    /// The cached node groups and zones whose new nodes fit the workload's pods.
     fitting: Option<Vec<(usize, ZoneId)>>,
     record: WorkloadWaits,
 }
@@ -74,19 +74,19 @@ impl PodWaitProbe {
         }
     }
 
-    /// Whether it follows the pods of a workload.
+    /// Returns whether a workload's pods are tracked.
     pub(crate) fn follows(&self, workload: WorkloadId) -> bool {
         workload.index() < self.workloads.len()
     }
 
-    /// The phase of a pod that waits.
+    /// Returns the phase of a waiting pod.
     pub(crate) fn phase_of(&self, pod: PodId) -> Option<WaitPhase> {
         Some(self.open.get(&pod)?.steps.last()?.phase)
     }
 
-    pub(crate) fn on_wanted(&mut self, now: SimTime, workload: WorkloadId, wanted: u32, event: Option<u32>) {
+    pub(crate) fn on_wanted(&mut self, now: SimTime, workload: WorkloadId, desired: u32, event: Option<u32>) {
         if let Some(replicas) = self.workloads.get_mut(workload.index()) {
-            replicas.wanted = wanted;
+            replicas.wanted = desired;
             replicas.balance(now, self.counted_from, event);
         }
     }
@@ -95,7 +95,7 @@ impl PodWaitProbe {
         self.opened.entry(node).or_insert(now);
     }
 
-    /// A pod serves, or runs if no Service stands in front of it.
+    /// Ends the wait of a pod that serves, or that runs and has no Service.
     pub(crate) fn on_serving(&mut self, now: SimTime, pod: PodId, workload: WorkloadId, held_up_by: Option<u32>) {
         if self.set_serves(pod, true) {
             return;
@@ -110,7 +110,7 @@ impl PodWaitProbe {
         replicas.balance(now, self.counted_from, None);
     }
 
-    /// A pod that its controller counts does not serve.
+    /// Starts or advances the wait of an active pod that does not serve.
     pub(crate) fn on_waiting(&mut self, now: SimTime, pod: &WaitingPod) {
         let served = self.set_serves(pod.id, false);
         let replicas = &mut self.workloads[pod.workload.index()];
@@ -131,14 +131,14 @@ impl PodWaitProbe {
         replicas.balance(now, self.counted_from, None);
     }
 
-    /// A pod that waits takes the next step of its start at a time, which may be a moment ahead.
+    /// Advances a waiting pod to its next start phase at `at`, which may be slightly in the future.
     pub(crate) fn on_start(&mut self, at: SimTime, pod: &WaitingPod) {
         if let Some(wait) = self.open.get_mut(&pod.id) {
             advance(wait, at, pod);
         }
     }
 
-    /// A pod is deleted, has finished or is gone. Its phase is that of the vacancy that it leaves.
+    /// Turns a deleted or finished pod into a vacancy. `pod.phase` is the vacancy's phase.
     pub(crate) fn on_leaving(&mut self, now: SimTime, pod: &WaitingPod) {
         let served = self.set_serves(pod.id, false);
         let replicas = &mut self.workloads[pod.workload.index()];
@@ -155,7 +155,7 @@ impl PodWaitProbe {
         replicas.balance(now, self.counted_from, None);
     }
 
-    /// What the filters found for a workload's pods, if they were run no longer ago than `age`.
+    /// Returns the last filter result for a workload's pods, if it is newer than `age`.
     pub(crate) fn recent_rejection(
         &self,
         now: SimTime,
@@ -175,17 +175,17 @@ impl PodWaitProbe {
         &mut self.workloads[workload.index()].fitting
     }
 
-    /// The scheduler has found no node for a pod.
+    /// Records that the scheduler found no node for a pod.
     pub(crate) fn on_rejected(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
         self.on_waiting(now, pod);
-        let known = &mut self.workloads[pod.workload.index()].record.rejections;
+        let rejections = &mut self.workloads[pod.workload.index()].record.rejections;
         let is_alike = |other: &SchedulingFailure| {
             (other.filter, other.rejects_empty_nodes, other.limited_group, &other.groups)
                 == (failure.filter, failure.rejects_empty_nodes, failure.limited_group, &failure.groups)
         };
-        let index = known.iter().position(is_alike).unwrap_or(known.len());
-        if index == known.len() {
-            known.push(failure);
+        let index = rejections.iter().position(is_alike).unwrap_or(rejections.len());
+        if index == rejections.len() {
+            rejections.push(failure);
         }
         let (Some(wait), Ok(index)) = (self.open.get_mut(&pod.id), u16::try_from(index)) else { return };
         let has_other = wait.steps.last().is_some_and(|step| step.rejection.is_some_and(|other| other != index));
@@ -197,12 +197,13 @@ impl PodWaitProbe {
         }
     }
 
-    /// The pods that still wait.
+    /// Returns the pods with an open wait.
     pub(crate) fn waiting_pods(&self) -> Vec<PodId> {
         self.open.keys().copied().collect()
     }
 
-    /// The records of the workloads that had any wait. `workload_of` names the workload of a pod that still waits.
+    /// Closes all waits and returns the records of the workloads that had any. `workload_of` maps waiting pods to
+    /// workloads.
     pub(crate) fn finish(&mut self, end: SimTime, workload_of: impl Fn(PodId) -> WorkloadId) -> Vec<WorkloadWaits> {
         for (pod, wait) in std::mem::take(&mut self.open) {
             self.workloads[workload_of(pod).index()].close(end, PodWait { is_unfinished: true, ..wait });
@@ -232,7 +233,7 @@ impl PodWaitProbe {
 }
 
 impl Replicas {
-    /// Keeps one vacancy for each wanted replica that has no pod. `event` is what asked for more replicas.
+    /// Keeps one vacancy for each desired replica that has no pod. `event` is the cause of added replicas.
     fn balance(&mut self, now: SimTime, counted_from: SimTime, event: Option<u32>) {
         let needed = self.wanted.saturating_sub(self.serving + self.waiting) as usize;
         while self.vacancies.len() > needed {
@@ -272,7 +273,7 @@ impl Replicas {
     }
 }
 
-/// Adds an item to a list of at most [`KEPT`], in the place of the shortest if need be. Returns whether one was dropped.
+/// Adds an item to a list of at most [`KEPT`], dropping the shortest if it is full. Returns whether one was dropped.
 fn keep_if_long<T>(kept: &mut Vec<T>, item: T, length: impl Fn(&T) -> SimDuration) -> bool {
     if kept.len() < KEPT {
         kept.push(item);
@@ -290,7 +291,7 @@ fn after_loss(pod: &WaitingPod) -> PodWait {
     PodWait { origin: pod.event, lost_on: pod.node.map(|(node, zone)| (node.0, zone)), ..PodWait::default() }
 }
 
-/// Notes what has held up the start of a pod in its current phase.
+/// Records the event that has delayed a pod's start in its current phase.
 fn note_obstacle(wait: &mut PodWait, held_up_by: Option<u32>) {
     if let Some(step) = wait.steps.last_mut().filter(|step| step.phase >= WaitPhase::Attachment) {
         step.event = held_up_by.or(step.event);
@@ -306,13 +307,13 @@ fn advance(wait: &mut PodWait, now: SimTime, pod: &WaitingPod) {
     let count = wait.steps.len();
     match wait.steps.last_mut() {
         Some(last) if last.phase == pod.phase || count >= STEPS_MAX => {}
-        // The first phase stays however short it is, since it says how the pod was lost.
+        // The first phase is kept however short it is, because it shows how the pod was lost.
         Some(last) if count > 1 && now < last.at + SHORTEST_STEP => *last = WaitStep { at: last.at, ..step },
         _ => wait.steps.push(step),
     }
 }
 
-/// If an unschedulable pod has just been bound to a node that opened while it waited, it has waited for that launch.
+/// Inserts a node launch phase if an unschedulable pod was bound to a node that became ready during its wait.
 fn insert_node_launch(wait: &mut PodWait, launched: SimTime, opened: SimTime) {
     let unschedulable = wait.steps.iter().rev().take_while(|step| step.phase == WaitPhase::Unschedulable).count();
     let first = wait.steps.len() - unschedulable;

@@ -1,4 +1,4 @@
-//! What proxies did on each call: retries and ejections.
+//! Proxy metrics of each call: retries and ejections.
 
 use super::traffic::windows_of;
 use crate::measures::measure;

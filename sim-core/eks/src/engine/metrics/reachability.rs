@@ -1,34 +1,34 @@
-//! What is kept of the ways to the API endpoint while a run goes on.
+//! The reachability of the API endpoint from each site during a run.
 
 use crate::plan::{Plan, ZoneId};
 use crate::record::{NetworkMoment, WayRecord};
 use sim_kernel::SimTime;
 
-/// The ways of all sites over time.
+/// Collects the reachability of the API endpoint from all sites.
 #[derive(Clone, Debug)]
 pub struct WayProbe {
     pub(crate) off: bool,
-    /// Whether whole moments are kept: of one replication only.
+    /// Whether full network snapshots are kept, which is done for one replication only.
     pub(crate) full: bool,
     pub(crate) sites: Vec<SiteWay>,
-    /// Sites whose way was closed when that were most.
+    /// The highest number of sites that were cut off at the same time.
     pub(crate) worst: usize,
     pub(crate) moments: Vec<NetworkMoment>,
-    /// The way of each kind of client when the run begins.
+    /// The network path of each kind of client at time zero.
     pub(crate) first: Vec<WayRecord>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SiteWay {
-    /// When it was closed, and when it was open again.
+    /// The start and end of each period in which the endpoint was unreachable.
     pub(crate) closed: Vec<(SimTime, Option<SimTime>)>,
     pub(crate) why: String,
-    /// The zone of the failed NAT gateway that closed it the last time, if one did.
+    /// The zone of the failed NAT gateway that caused the last outage, if one did.
     pub(crate) nat_gateway: Option<ZoneId>,
 }
 
 impl SiteWay {
-    /// Most closures of one site that are kept.
+    /// The maximum number of outages kept per site.
     pub(crate) const MOST: usize = 20;
 
     pub(crate) fn is_closed(&self) -> bool {
@@ -37,7 +37,7 @@ impl SiteWay {
 }
 
 impl WayProbe {
-    /// A probe that has not looked yet.
+    /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
         WayProbe {
             off: plan.modes.probes_off,

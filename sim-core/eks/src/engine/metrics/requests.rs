@@ -1,4 +1,4 @@
-//! What each class of clients saw: requests by verb and outcome, latency, availability over time.
+//! API request metrics by client class: counts by verb and outcome, latency, and availability over time.
 
 use crate::api_op::{ApiOp, ClientClass, Outcome};
 use crate::collection::Collection;
@@ -8,8 +8,8 @@ use crate::record::{ClientRecord, VerbRecord};
 use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
 use sim_study::{Measure, Series, Unit};
 
-/// Requests of all classes. A request counts towards the totals if it begins after the warm-up, and in the window of a
-/// series in which it ends.
+/// Collects the API requests of all client classes. A request counts towards the totals if it begins after the warm-up,
+/// and towards the series window in which it ends.
 #[derive(Clone, Debug)]
 pub struct RequestProbe {
     off: bool,
@@ -27,11 +27,11 @@ struct VerbCount {
     sent: u64,
     ended: [u64; Outcome::COUNT],
     latency: Histogram,
-    /// The longest latency, also where there is no histogram.
+    /// The longest latency, which is kept even without a histogram.
     slowest: SimDuration,
 }
 
-/// One class: the window that is open, the values of those that are closed, the longest outage of a client.
+/// The counts of one client class: its current window, its closed windows and its longest outage.
 #[derive(Clone, Debug, Default)]
 struct ClassCount {
     open: u64,
@@ -62,7 +62,7 @@ impl WindowLatency {
         }
     }
 
-    /// Returns the median and the 99th percentile in seconds, and forgets the values.
+    /// Returns the median and the 99th percentile in seconds, and clears the values.
     fn take_quantiles(&mut self) -> [Option<f64>; 2] {
         let quantiles = if self.many.count() == 0 {
             self.few.sort_unstable();
@@ -78,7 +78,7 @@ impl WindowLatency {
 }
 
 impl ClassCount {
-    /// Counts requests that end now, in windows of a length.
+    /// Counts `count` requests that end at `now`.
     #[inline(always)]
     fn count(&mut self, (now, window): (SimTime, SimDuration), latency: SimDuration, outcome: Outcome, count: u64) {
         if now.as_nanos() >= (self.open + 1) * window.as_nanos() {
@@ -109,8 +109,8 @@ impl ClassCount {
 }
 
 impl RequestProbe {
-    /// A probe whose totals count requests begun from `counted_from` on, and whose series have windows of `window`; or
-    /// one that is off.
+    /// Creates a collector that counts requests begun from `counted_from` on, with series windows of `window`, unless
+    /// it is `off`.
     pub fn new(window: SimDuration, counted_from: SimTime, off: bool) -> Self {
         RequestProbe {
             off,
@@ -126,7 +126,7 @@ impl RequestProbe {
         RequestProbe { collection, ..self }
     }
 
-    /// A client begins a request.
+    /// Counts a request that a client begins.
     #[inline]
     pub fn begins(&mut self, now: SimTime, op: ApiOp) {
         self.count_begins(now, op, 1);
@@ -144,7 +144,7 @@ impl RequestProbe {
         verb.sent += if now >= self.counted_from { count } else { 0 };
     }
 
-    /// A request ends for its client.
+    /// Records the outcome and latency of a request.
     pub fn ends(&mut self, now: SimTime, begun: SimTime, op: ApiOp, outcome: Outcome) {
         self.count_ends(now, (begun, now.saturating_since(begun)), op, outcome, 1);
     }
@@ -184,18 +184,18 @@ impl RequestProbe {
         }
     }
 
-    /// A client of a class has had nothing but failures for `outage`.
+    /// Records a period in which all requests of a client failed.
     pub fn outage(&mut self, class: ClientClass, outage: SimDuration) {
         let longest = &mut self.classes[class as usize].longest_outage;
         *longest = outage.max(*longest);
     }
 
-    /// The longest latency of a successful request of a class; zero if there was none.
+    /// Returns the longest latency of a class's successful requests, or zero if there were none.
     pub(crate) fn slowest_success(&self, class: ClientClass) -> SimDuration {
         self.verbs_of(class).map(|verb| verb.slowest).max().unwrap_or(SimDuration::ZERO)
     }
 
-    /// The requests of a class that have succeeded and that have failed, after the warm-up.
+    /// Returns the numbers of a class's successful and failed requests after the warm-up.
     pub(crate) fn outcomes(&self, class: ClientClass) -> [u64; 2] {
         self.verbs_of(class).fold([0, 0], |[good, bad], verb| [good + verb.succeeded(), bad + verb.failed()])
     }
@@ -204,12 +204,12 @@ impl RequestProbe {
         self.verbs.iter().filter(move |verb| verb.class == Some(class))
     }
 
-    /// Requests of a verb that ended so, after the warm-up.
+    /// Returns the number of requests with this verb and outcome after the warm-up.
     pub fn count(&self, verb: usize, outcome: Outcome) -> u64 {
         self.verbs[verb].ended[outcome as usize]
     }
 
-    /// The requests by class and verb, in the order of the verbs.
+    /// Returns the requests by class and verb, in verb order.
     pub fn records(&self) -> Vec<ClientRecord> {
         let of_class = |class: ClientClass| ClientRecord {
             class: class.name().to_owned(),
@@ -218,10 +218,10 @@ impl RequestProbe {
         ClientClass::ALL.map(of_class).into_iter().filter(|record| !record.verbs.is_empty()).collect()
     }
 
-    /// Availability and latency in the whole and by class.
+    /// Returns the overall availability, and the availability, latency and longest outage by class.
     pub fn measures(&self) -> Vec<Measure> {
         let ended = |class: Option<ClientClass>| {
-            let counts = move |of: ClientClass| class.map_or(of.is_a_users(), |class| of == class);
+            let counts = move |other: ClientClass| class.map_or(other.is_a_users(), |class| other == class);
             let verbs = self.verbs.iter().filter(move |verb| verb.class.is_some_and(counts));
             verbs.fold((0, 0), |(good, bad), verb| (good + verb.succeeded(), bad + verb.failed()))
         };
@@ -243,7 +243,7 @@ impl RequestProbe {
         measures
     }
 
-    /// Availability and latency of each class over time, up to `end`.
+    /// Returns the availability and latency series of each class up to `end`.
     pub fn series(&mut self, end: SimTime) -> Vec<Series> {
         if self.collection != Collection::Everything {
             return Vec::new();
@@ -284,11 +284,11 @@ impl VerbCount {
     }
 
     fn record(&self) -> VerbRecord {
-        let is_told = |outcome: &Outcome| outcome.is_error() || *outcome == Outcome::Withheld;
-        let errors = Outcome::ALL.iter().filter(|outcome| is_told(outcome) && self.ended[**outcome as usize] > 0);
+        let is_reported = |outcome: &Outcome| outcome.is_error() || *outcome == Outcome::Withheld;
+        let errors = Outcome::ALL.iter().filter(|outcome| is_reported(outcome) && self.ended[**outcome as usize] > 0);
         let seconds = |value: Option<SimDuration>| value.map_or(0.0, SimDuration::as_secs_f64);
         let latency = &self.latency;
-        let figures = [latency.mean(), latency.quantile(0.5), latency.quantile(0.99), latency.max()];
+        let latencies = [latency.mean(), latency.quantile(0.5), latency.quantile(0.99), latency.max()];
         // Budgets withhold evictions. Any other request with this outcome is a pod that a quota has refused.
         let is_eviction = self.name == ApiOp::EvictPod(PodId(0)).verb().1;
         let name_of = |outcome: &Outcome| match outcome {
@@ -302,7 +302,7 @@ impl VerbCount {
             failed: errors.map(|outcome| (name_of(outcome).to_owned(), self.ended[*outcome as usize])).collect(),
             abandoned: self.ended[Outcome::Abandoned as usize],
             inside: self.sent - self.ended.iter().sum::<u64>(),
-            latency_s: (latency.count() > 0).then(|| figures.map(seconds)),
+            latency_s: (latency.count() > 0).then(|| latencies.map(seconds)),
         }
     }
 }
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn the_warm_up_counts_in_the_series_but_not_in_the_totals() {
+    fn warm_up_counts_in_the_series_but_not_in_the_totals() {
         let mut probe = RequestProbe::new(SimDuration::from_secs(10), at(60), false);
         let op = ApiOp::RenewLease(NodeId(0));
         for (begun, ended, outcome) in

@@ -1,4 +1,4 @@
-//! The state of each Service's pods over time, and the circumstances of its failed and delayed requests.
+//! The state of each Service's pods over time, and the context of its failed and delayed requests.
 
 use crate::cause::{Cause, TimelineEventId};
 use crate::record::{BusyWindow, FailureEpisode, FlowRecord, PodExit, RunPhase, ServerLoad, ServerState};
@@ -9,13 +9,13 @@ use std::ops::Range;
 /// The history of the plan's servers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServerProbe {
-    /// By server: each state and since when it holds.
+    /// By server: each state with its start time.
     states: Vec<Vec<(SimTime, ServerState)>>,
-    /// By server: how and why its last pod stopped, and when.
+    /// By server: the time, kind and cause of its last pod exit.
     exits: Vec<Option<(SimTime, PodExit, Cause)>>,
 }
 
-/// The requests of a finished run, with what is needed to put them in context.
+/// The requests of a finished run, with the data that puts them in context.
 pub(super) struct Circumstances<'r> {
     pub servers: &'r ServerProbe,
     pub flows: &'r [Flow],
@@ -24,9 +24,9 @@ pub(super) struct Circumstances<'r> {
     pub counted: Range<usize>,
     /// The windows of each phase, if the run has faults or changes.
     pub phases: Vec<(RunPhase, Range<usize>)>,
-    /// A change of state shows in the history at most this much later.
+    /// The maximum delay before a change of state appears in the history.
     pub sync_period: SimDuration,
-    /// The pause that ends a burst of failures.
+    /// The time without failures that ends a burst.
     pub quiet_time: SimDuration,
 }
 
@@ -35,12 +35,12 @@ impl ServerProbe {
         ServerProbe { states: vec![Vec::new(); servers], exits: vec![None; servers] }
     }
 
-    /// A pod of a server has stopped serving.
+    /// Records that a server's pod has stopped serving.
     pub fn add_exit(&mut self, now: SimTime, server: usize, exit: PodExit, cause: Cause) {
         self.exits[server] = Some((now, exit, cause));
     }
 
-    /// Notes the state of a server, whose pods are those of `backends`.
+    /// Records the state of a server whose pods are those of `backends`.
     pub fn observe(&mut self, now: SimTime, server: usize, backends: &[usize], mut state: ServerState) {
         let exit = backends.iter().filter_map(|backend| self.exits[*backend]).max_by_key(|(at, ..)| *at);
         state.last_exit = exit.map(|(_, exit, _)| exit);
@@ -51,7 +51,7 @@ impl ServerProbe {
         }
     }
 
-    /// The state with the fewest usable pods between two times; of equal ones the last.
+    /// Returns the state with the fewest usable pods between two times. Ties go to the latest.
     fn worst(&self, server: usize, from: SimTime, until: SimTime) -> Option<ServerState> {
         let states = self.states.get(server)?;
         let first = states.partition_point(|(since, _)| *since <= from).saturating_sub(1);
@@ -62,7 +62,7 @@ impl ServerProbe {
 }
 
 impl Circumstances<'_> {
-    /// Splits the requests of a flow that failed in one way. `index` is that of their entry in the record.
+    /// Splits a flow's failures of one kind into episodes. `index` is the index of their entry in the record.
     pub fn episodes(&self, flow: &Flow, failure: Failure, index: usize) -> Vec<FailureEpisode> {
         let mut episodes: Vec<FailureEpisode> = Vec::new();
         for window in self.counted.clone() {
@@ -91,8 +91,8 @@ impl Circumstances<'_> {
 
     /// Sums a flow over the whole run or over one phase.
     pub fn flow(&self, sender: usize, phase: Option<RunPhase>) -> FlowRecord {
-        let of_phase = self.phases.iter().find(|(known, _)| Some(*known) == phase);
-        let windows = of_phase.map_or(&self.counted, |(_, windows)| windows);
+        let phase_windows = self.phases.iter().find(|(other, _)| Some(*other) == phase);
+        let windows = phase_windows.map_or(&self.counted, |(_, windows)| windows);
         let flow = &self.flows[sender];
         let counts = || flow.windows.iter().enumerate().take(windows.end).skip(windows.start);
         let sum = |value: fn(&Counts) -> u64| counts().map(|(_, counts)| value(counts)).fold(0, u64::saturating_add);
@@ -119,11 +119,11 @@ impl Circumstances<'_> {
         let mut totals = vec![(0.0, 0.0); server + 1];
         for flow in self.flows.iter().filter(|flow| flow.service.index() <= server) {
             let Some(counts) = flow.windows.get(window) else { continue };
-            let of_caller = match flow.caller {
+            let caller_totals = match flow.caller {
                 Caller::Source(_) => None,
                 Caller::Service(caller) => totals.get(caller.index()).filter(|(attempts, _)| *attempts > 0.0),
             };
-            let original = of_caller.map_or(1.0, |(attempts, original)| original / attempts);
+            let original = caller_totals.map_or(1.0, |(attempts, original)| original / attempts);
             let total = &mut totals[flow.service.index()];
             total.0 += (counts.sent + counts.retries) as f64;
             total.1 += counts.sent as f64 * original;
@@ -143,7 +143,7 @@ fn extend(episode: &mut FailureEpisode, later: &FailureEpisode) {
     episode.last = later.last;
 }
 
-/// Joins episodes into one, with the circumstances of the largest.
+/// Joins episodes into one, with the context of the largest.
 pub(super) fn joined(episodes: &[FailureEpisode]) -> Option<FailureEpisode> {
     let largest = episodes.iter().max_by_key(|episode| episode.count)?;
     let count = episodes.iter().map(|episode| episode.count).sum();

@@ -1,15 +1,15 @@
-//! The connections that pods open to Services: who lists which endpoints, and who reaches them.
+//! The probability that a pod's new connection to a Service fails, from endpoint lists and zone reachability.
 //!
-//! Every pod that answers is a client too, so clients are spread over the zones like the pods. Those in a zone that is cut off
-//! serve no user, and do not count. A client takes any endpoint that the kube-proxies of its zone list; one that is dead, lies
-//! beyond a cut or loses every SYN fails it.
+//! Every responsive pod is also a client, so clients are spread over the zones like the pods. Clients in an isolated
+//! zone serve no user and do not count. A client picks any endpoint that its zone's kube-proxies list. The connection
+//! fails if that endpoint is dead, is across a partition or loses every SYN.
 
 use crate::engine::cluster::pod::Standing;
 use crate::ids::PodId;
 use crate::plan::ZoneId;
 use std::collections::BTreeMap;
 
-/// Shares are summed as whole parts of this many, so that taking one back leaves no rounding error.
+/// The fixed-point scale of fractions, so that subtracting one leaves no rounding error.
 const PARTS: f64 = 1e9;
 
 /// The endpoints that one zone's kube-proxies list in another zone.
@@ -17,29 +17,30 @@ const PARTS: f64 = 1e9;
 struct Listed {
     all: u64,
     answering: u64,
-    /// The sum over the answering ones of the share of connections that packet loss fails, in [`PARTS`].
+    /// The fraction of connections that packet loss fails, summed over the responsive endpoints and scaled by
+    /// [`PARTS`].
     lossy: u64,
     is_out_of_reach: bool,
 }
 
-/// Who lists and reaches whom, by zone.
+/// The listed and reachable endpoints, by zone.
 #[derive(Clone, Debug)]
 pub(crate) struct Reach {
-    /// By the zone of the client, and by that of the endpoint.
+    /// Indexed by the client's zone, then by the endpoint's zone.
     listed: Vec<Vec<Listed>>,
-    /// Pods that answer, by zone.
+    /// The responsive pods, by zone.
     clients: Vec<u64>,
     /// The pods that count in [`Listed::lossy`], as they were counted.
     lossy: BTreeMap<PodId, (ZoneId, Standing, u64)>,
 }
 
 impl Reach {
-    /// No pods in so many zones, which all reach each other.
+    /// Creates the state for `zones` connected zones without pods.
     pub fn new(zones: usize) -> Self {
         Reach { listed: vec![vec![Listed::default(); zones]; zones], clients: vec![0; zones], lossy: BTreeMap::new() }
     }
 
-    /// What a pod in a zone counts for changes.
+    /// Updates the counts after a change of a pod's endpoint status.
     pub fn endpoint_changes(&mut self, zone: ZoneId, before: Standing, after: Standing) {
         let change = |level: &mut u64, before: bool, after: bool| {
             *level = *level + u64::from(after) - u64::from(before);
@@ -53,7 +54,7 @@ impl Reach {
         }
     }
 
-    /// Packet loss fails this share of the new connections to a pod. Returns whether that is news.
+    /// Sets the fraction of new connections to a pod that packet loss fails. Returns whether anything changed.
     pub fn link_changes(&mut self, pod: PodId, (zone, standing): (ZoneId, Standing), failing: f64) -> bool {
         let after = (failing > 0.0 && standing.answers).then_some((zone, standing, (failing * PARTS) as u64));
         let before = match after {
@@ -74,7 +75,7 @@ impl Reach {
         true
     }
 
-    /// Zones reach each other as this says.
+    /// Updates which zones reach each other.
     pub fn ways_change(&mut self, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
         for (client, row) in (0..).map(ZoneId).zip(&mut self.listed) {
             for (zone, listed) in (0..).map(ZoneId).zip(row) {
@@ -83,7 +84,7 @@ impl Reach {
         }
     }
 
-    /// The chance that a new connection fails; `None` where nobody is there to open one.
+    /// Returns the probability that a new connection fails, or `None` if there are no clients.
     pub fn failing(&self) -> Option<f64> {
         let clients: u64 = self.clients.iter().sum();
         let failing = |(clients, listed): (&u64, &Vec<Listed>)| *clients as f64 * failing_of(listed);
@@ -92,7 +93,7 @@ impl Reach {
     }
 }
 
-/// The chance that a connection of a client fails which has these endpoints; it does if there are none.
+/// Returns the failure probability for a client with these endpoints, which is 1 if there are none.
 fn failing_of(listed: &[Listed]) -> f64 {
     let all: u64 = listed.iter().map(|listed| listed.all).sum();
     let reached = listed.iter().filter(|listed| !listed.is_out_of_reach);
@@ -123,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_cut_what_fails_is_the_share_of_dead_endpoints() {
+    fn failure_probability_is_the_fraction_of_dead_endpoints() {
         let mut reach = two_pods_in_each_of_three_zones();
         assert_eq!(reach.failing(), Some(0.0));
         let dead = Standing { answers: false, serving: false, is_client: false, ..SERVES };
@@ -133,21 +134,21 @@ mod tests {
     }
 
     #[test]
-    fn endpoints_beyond_a_cut_fail_connections_until_they_are_removed() {
+    fn partitioned_endpoints_fail_connections_until_removed() {
         let mut reach = two_pods_in_each_of_three_zones();
         let is_a = |zone: ZoneId| zone == ZoneId(0);
         reach.ways_change(|from, to| is_a(from) == is_a(to));
         let cut_off = Standing { serving: false, is_client: false, ..SERVES };
         (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), SERVES, cut_off));
         assert!((reach.failing().expect("clients") - 1.0 / 3.0).abs() < 1e-12);
-        // The kube-proxies of zone a do not hear of the removal, but have no clients that count.
+        // The kube-proxies of zone a miss the removal, but have no clients that count.
         let removed = Standing { listed: false, outdated: ZoneSet::NONE.with(ZoneId(0)), ..cut_off };
         (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), cut_off, removed));
         assert_eq!(reach.failing(), Some(0.0));
     }
 
     #[test]
-    fn a_lossy_endpoint_fails_its_share_of_connections() {
+    fn lossy_endpoint_fails_its_share_of_connections() {
         let mut reach = two_pods_in_each_of_three_zones();
         reach.link_changes(PodId(0), (ZoneId(0), SERVES), 0.75);
         assert_eq!(reach.failing(), Some(0.125));

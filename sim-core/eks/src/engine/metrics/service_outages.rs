@@ -1,7 +1,7 @@
-//! How long each service is down or degraded. A change of a pod costs a few additions, and no series is kept.
+//! The time for which each service is down or degraded. A pod change costs a few additions, and no series is kept.
 //!
-//! A service is *down* while it wants replicas and none serves. It is *degraded* from the loss of a replica until as many
-//! serve as before. Scaling up and rolling updates lose no replica in this sense, unless they take the service down.
+//! A service is *down* while it has desired replicas and none serves. It is *degraded* from the loss of a replica until
+//! as many serve as before. Scale-ups and rolling updates do not count as losses, unless they take the service down.
 
 use crate::engine::controllers::deployment::Deployment;
 use crate::ids::{NodeId, WorkloadId};
@@ -17,9 +17,9 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 use std::sync::Arc;
 
-/// Outages that are kept of one service, and lost replicas that are kept of one outage.
+/// The number of outages kept per service, and of lost replicas kept per outage.
 const KEPT: usize = 8;
-/// Degraded periods that are kept of one service. A node group update causes one for each node.
+/// The number of degraded periods kept per service. A node group update causes one for each node.
 const PERIODS_KEPT: usize = 16;
 
 /// A pod that stops serving.
@@ -31,7 +31,7 @@ pub(crate) struct Loss {
     pub at: SimTime,
     pub how: ReplicaLoss,
     pub event: Option<u32>,
-    /// Whether its replacement is Ready, and only has to reach the endpoints.
+    /// Whether the pod's replacement is Ready and only has to become an endpoint.
     pub has_successor: bool,
 }
 
@@ -45,11 +45,11 @@ pub(crate) struct Outages {
     window: Window,
 }
 
-/// What the metrics of a run say of its services.
+/// The service downtime metrics of a run.
 pub(crate) struct OutageResults {
     /// The metrics of all services together.
     pub totals: Vec<Measure>,
-    /// Those of single services.
+    /// The metrics of individual services.
     pub named: Vec<Measure>,
     pub unfinished: Vec<String>,
     pub impacts: Vec<ServiceImpact>,
@@ -59,7 +59,7 @@ pub(crate) struct OutageResults {
 struct Window {
     /// The end of the warm-up, or an earlier first step.
     counted_from: SimTime,
-    /// From when a service that has not started counts as down; `None` while the cluster is being created.
+    /// The time from which a service that has not started counts as down, or `None` while the cluster is being created.
     expected_by: Option<SimTime>,
 }
 
@@ -67,18 +67,18 @@ struct Window {
 struct Replicas {
     wanted: u32,
     serving: u32,
-    /// Serving pods, without those beyond what their workload wants.
+    /// The serving pods, capped at each workload's desired replicas.
     met: u32,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 enum Phase {
-    /// It serves, or wants no replica.
+    /// The service serves, or has no desired replicas.
     #[default]
     Up,
-    /// It waits for its first pod.
+    /// The service is waiting for its first pod.
     Starting(SimTime),
-    /// It has lost its last pod.
+    /// The service has lost its last pod.
     Down(SimTime),
 }
 
@@ -95,13 +95,13 @@ struct Outage {
 struct Tracker {
     now: Replicas,
     phase: Phase,
-    /// The replicas that it wanted when its phase began.
+    /// The desired replicas when the phase began.
     wanted_then: u32,
-    /// Since when it is degraded, and how many replicas served before.
+    /// The start of the current degradation, and the replicas that served before it.
     degraded_since: Option<(SimTime, u32)>,
-    /// The replicas that it wanted when it was first degraded.
+    /// The desired replicas at the first degradation.
     first_wanted: Option<u32>,
-    /// Its latest losses since it was last whole.
+    /// The latest losses since all desired replicas last served.
     lost: Vec<Loss>,
     down: SimDuration,
     degraded: SimDuration,
@@ -129,14 +129,14 @@ impl Outages {
         Outages { services: services.into(), services_of: services_of.into(), trackers, window }
     }
 
-    /// A workload wants or serves with another number of pods.
+    /// Updates a workload's services after its desired or serving replicas have changed.
     pub fn update(&mut self, now: SimTime, workload: WorkloadId, deployments: &[Deployment], loss: Option<Loss>) {
         for &index in self.services_of.get(workload.index()).into_iter().flatten() {
             self.trackers[index].update(now, Replicas::of(&self.services[index], deployments), loss, self.window);
         }
     }
 
-    /// The results of a run that ends at `end`.
+    /// Returns the results of a run that ends at `end`.
     pub fn results(&self, model: &Model, end: SimTime) -> OutageResults {
         let mut results =
             OutageResults { totals: Vec::new(), named: Vec::new(), unfinished: Vec::new(), impacts: Vec::new() };
@@ -237,7 +237,7 @@ impl Tracker {
         }
     }
 
-    /// A start is no outage, unless the service had not started by the first fault, or has not at the end of the run.
+    /// Closes the current outage. A start counts as one only if it outlasts the first fault or the run.
     fn end_outage(&mut self, at: SimTime, is_end_of_run: bool, window: Window) {
         let (from, never_served) = match std::mem::take(&mut self.phase) {
             Phase::Up => return,

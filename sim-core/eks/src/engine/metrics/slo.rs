@@ -1,6 +1,6 @@
-//! The latency of API calls as the Kubernetes service levels define it: at the API server, from the arrival of a
-//! request to its answer, for every pair of verb and resource the 99th percentile over five minutes, and of these the
-//! 99th percentile over the run.
+//! API call latency as the Kubernetes SLOs define it. It is measured at the API server, from a request's arrival to its
+//! response. For each verb and resource, the result is the 99th percentile over the run of the five-minute 99th
+//! percentiles.
 //!
 //! Source: kubernetes/community, sig-scalability/slos/api_call_latency.md.
 
@@ -10,7 +10,7 @@ use crate::plan::Plan;
 use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
 use sim_study::Measure;
 
-/// The kinds of calls that have a level each.
+/// The kinds of calls that have separate SLOs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scope {
     /// Calls that change one object: at most 1 s.
@@ -34,23 +34,23 @@ pub struct SloProbe {
 struct Calls {
     scope: Option<Scope>,
     latency: Histogram,
-    /// The 99th percentile of each window that is closed and had calls.
+    /// The 99th percentile of each closed window that had calls.
     p99: Vec<SimDuration>,
 }
 
 impl SloProbe {
-    /// A probe that counts calls that arrive from `counted_from` on; or one that is off.
+    /// Creates a collector that counts calls arriving from `counted_from` on, unless it is `off`.
     pub fn new(counted_from: SimTime, off: bool) -> Self {
         SloProbe { off, counted_from, open: 0, verbs: vec![Calls::default(); ApiOp::VERBS] }
     }
 
-    /// An API server answers a call that arrived at `arrived`. Watches and streams do not count.
+    /// Records the response to a call that arrived at `arrived`. Watches and streams do not count.
     #[inline]
     pub fn answered(&mut self, now: SimTime, arrived: SimTime, op: ApiOp) {
         self.answered_many(now, arrived, op, 1);
     }
 
-    /// The same for `count` equal calls.
+    /// Records `count` equal responses.
     #[inline(always)]
     pub(crate) fn answered_many(&mut self, now: SimTime, arrived: SimTime, op: ApiOp, count: u64) {
         if self.off || arrived < self.counted_from || op.verb_kind() == Verb::Watch || op.work() == Work::Stream {
@@ -81,7 +81,7 @@ impl SloProbe {
         }
     }
 
-    /// The measures, each the worst pair of verb and resource of its kind.
+    /// Returns the metrics. Each is the latency of the worst verb and resource in its scope.
     pub fn measures(&mut self) -> Vec<Measure> {
         self.close_until(u64::MAX);
         vec![
@@ -97,7 +97,7 @@ impl SloProbe {
     }
 }
 
-/// The least value that at least 99 % of the values do not exceed.
+/// Returns the smallest value that at least 99 % of the values do not exceed.
 fn percentile_99(values: &[SimDuration]) -> Option<SimDuration> {
     let mut sorted = values.to_vec();
     sorted.sort_unstable();
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn the_worst_window_of_a_short_run_decides_and_the_warm_up_does_not_count() {
+    fn slo_of_a_short_run_is_its_worst_window_after_warm_up() {
         let mut probe = SloProbe::new(at(60.0), false);
         probe.answered(at(50.0), at(10.0), ApiOp::RenewLease(NodeId(0)));
         for call in 0..1000 {

@@ -1,4 +1,4 @@
-//! The timeline: what happened, to which objects, and because of what. Equal events under one cause are counted, not listed.
+//! The timeline of events, with their objects and causes. Repeats of an event under one cause are counted, not listed.
 
 use crate::api_op::ClientClass;
 pub use crate::cause::{Cause, TimelineEventId};
@@ -29,7 +29,7 @@ impl Involved {
         Involved { zone: zone.into(), ..self }
     }
 
-    /// Says whether the object is scaled in rather than out.
+    /// Sets whether the object is scaled in rather than out.
     pub(crate) fn scaling_in(self, is_scale_in: bool) -> Involved {
         Involved { is_scale_in, ..self }
     }
@@ -97,7 +97,7 @@ impl From<String> for Message {
     }
 }
 
-/// What makes events equal. The name of the kind comes last because it is the slowest to compare.
+/// The key by which repeats are recognized. The name of the kind comes last because it is the slowest to compare.
 type Identity = (Cause, Involved, &'static str);
 
 /// The events of a run.
@@ -112,7 +112,7 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// A timeline that keeps facts, or none at all.
+    /// Creates an empty timeline, which records nothing if it is `off`.
     pub fn new(off: bool) -> Self {
         Timeline { off, ..Timeline::default() }
     }
@@ -133,7 +133,8 @@ impl Timeline {
 
     /// Records an event of any kind, without objects. One of the same kind, subject and cause is counted with the first.
     ///
-    /// `kind` is a short constant such as `node/not-ready`; `subject` tells those of a kind apart (a zone, a member).
+    /// `kind` is a short constant such as `node/not-ready`. `subject` distinguishes events of one kind, such as by
+    /// zone.
     pub fn note(
         &mut self,
         now: SimTime,
@@ -155,7 +156,7 @@ impl Timeline {
     ) -> Cause {
         match self.count_repeat(now, weight, identity) {
             ControlFlow::Break(counted) => counted,
-            ControlFlow::Continue(known) => Some(self.push(now, weight, identity, known, message().into())),
+            ControlFlow::Continue(previous) => Some(self.push(now, weight, identity, previous, message().into())),
         }
     }
 
@@ -171,12 +172,12 @@ impl Timeline {
         }
         let is_full = self.facts.len() >= Record::FACTS_MAX;
         match self.last_of.get(&identity).copied() {
-            Some(known) if weight < Weight::Turn || is_full => ControlFlow::Break(Some(self.count(now, known))),
+            Some(previous) if weight < Weight::Turn || is_full => ControlFlow::Break(Some(self.count(now, previous))),
             None if is_full => {
                 self.dropped += 1;
                 ControlFlow::Break(identity.0)
             }
-            known => ControlFlow::Continue(known),
+            previous => ControlFlow::Continue(previous),
         }
     }
 
@@ -185,12 +186,12 @@ impl Timeline {
         now: SimTime,
         weight: Weight,
         identity: Identity,
-        known: Option<TimelineEventId>,
+        previous: Option<TimelineEventId>,
         message: Message,
     ) -> TimelineEventId {
         let Message { text, values } = message;
-        if let Some(known) = known.filter(|known| self.facts[known.index() as usize].text == text) {
-            return self.count(now, known);
+        if let Some(previous) = previous.filter(|previous| self.facts[previous.index() as usize].text == text) {
+            return self.count(now, previous);
         }
         let (cause, involved, kind) = identity;
         let (id, cause) = (self.facts.len() as u32, cause.map(TimelineEventId::index));
@@ -209,51 +210,51 @@ impl Timeline {
         TimelineEventId::at(id)
     }
 
-    fn count(&mut self, now: SimTime, known: TimelineEventId) -> TimelineEventId {
-        let fact = &mut self.facts[known.index() as usize];
-        fact.count += 1;
-        fact.last = now;
-        known
+    fn count(&mut self, now: SimTime, previous: TimelineEventId) -> TimelineEventId {
+        let event = &mut self.facts[previous.index() as usize];
+        event.count += 1;
+        event.last = now;
+        previous
     }
 
-    /// When the newest fact first happened.
+    /// Returns the first occurrence of the newest event.
     pub(crate) fn newest(&self) -> SimTime {
-        self.facts.last().map_or(SimTime::ZERO, |fact| fact.first)
+        self.facts.last().map_or(SimTime::ZERO, |event| event.first)
     }
 
-    /// The number of facts so far.
+    /// Returns the number of events so far.
     pub(crate) fn count_of_facts(&self) -> usize {
         self.facts.len()
     }
 
-    /// The events so far, in the order of their first occurrence.
+    /// Returns the events so far, in the order of their first occurrence.
     pub(crate) fn events(&self) -> &[TimelineEvent] {
         &self.facts
     }
 
-    /// The fact at an index, if there is one yet.
+    /// Returns the ID of the event at `index`, if it exists.
     pub(crate) fn fact_at(&self, index: usize) -> Cause {
-        self.facts.get(index).map(|fact| TimelineEventId::at(fact.id))
+        self.facts.get(index).map(|event| TimelineEventId::at(event.id))
     }
 
-    /// The weight of the latest event of one of these kinds about an object.
+    /// Returns the weight of the latest event of one of these kinds about an object.
     pub(crate) fn latest_weight(&self, involved: impl Into<Involved>, kinds: &[EventKind]) -> Option<Weight> {
         let names: Vec<&str> = kinds.iter().map(|kind| kind.name()).collect();
         self.latest_weight_by_name(involved.into(), &names)
     }
 
-    /// The weight of the latest event of one of these kinds that [`Timeline::note`] recorded about a subject.
+    /// Returns the weight of the latest event of one of these kinds that [`Timeline::note`] recorded about a subject.
     pub fn weight_of_latest(&self, subject: u64, kinds: &[&str]) -> Option<Weight> {
         self.latest_weight_by_name(subject.into(), kinds)
     }
 
     fn latest_weight_by_name(&self, involved: Involved, kinds: &[&str]) -> Option<Weight> {
-        let all = self.last_of.iter().filter(|((_, of, kind), _)| *of == involved && kinds.contains(kind));
+        let all = self.last_of.iter().filter(|((_, objects, kind), _)| *objects == involved && kinds.contains(kind));
         let latest = all.map(|(_, id)| *id).max_by_key(|id| (self.facts[id.index() as usize].last, *id))?;
         Some(self.facts[latest.index() as usize].weight)
     }
 
-    /// The objects and reasons of the events that have any, with the names that the plan gives them.
+    /// Returns the objects and reasons of the events that have any, with their names from the plan.
     pub(crate) fn details(&self, plan: &Plan) -> Vec<EventDetails> {
         let zone_name = |zone: ZoneId| plan.cluster.zones[zone.index()].name.clone();
         let named = (0..).zip(&self.details).map(|(id, (involved, values))| EventDetails {
@@ -273,7 +274,7 @@ impl Timeline {
         named.filter(|details| *details != EventDetails { id: details.id, ..EventDetails::default() }).collect()
     }
 
-    /// The facts in the order of their first occurrence, and how many did not fit.
+    /// Returns the events in the order of their first occurrence, and the number that were dropped.
     pub fn into_facts(self) -> (Vec<TimelineEvent>, u64) {
         (self.facts, self.dropped)
     }
@@ -285,7 +286,7 @@ mod tests {
     use sim_kernel::SimDuration;
 
     #[test]
-    fn equal_facts_under_one_cause_are_counted() {
+    fn equal_events_under_one_cause_are_counted() {
         let mut timeline = Timeline::new(false);
         let power = timeline.note(SimTime::ZERO, Weight::Turn, None, "zone/dark", 0, || "zone a lost power".to_owned());
         for second in 1..=3 {
@@ -293,16 +294,16 @@ mod tests {
             timeline.note(now, Weight::Step, power, "node/not-ready", 0, || "node NotReady".to_owned());
         }
         timeline.note(SimTime::ZERO, Weight::Step, None, "node/not-ready", 0, || "node NotReady".to_owned());
-        let (facts, dropped) = timeline.into_facts();
+        let (events, dropped) = timeline.into_facts();
         assert_eq!(
-            facts.iter().map(|fact| (fact.count, fact.cause)).collect::<Vec<_>>(),
+            events.iter().map(|event| (event.count, event.cause)).collect::<Vec<_>>(),
             [(1, None), (3, Some(0)), (1, None)]
         );
-        assert_eq!((facts[1].last.as_nanos(), dropped), (3_000_000_000, 0));
+        assert_eq!((events[1].last.as_nanos(), dropped), (3_000_000_000, 0));
     }
 
     #[test]
-    fn the_latest_fact_of_a_subject_has_its_weight() {
+    fn weight_of_latest_uses_the_subjects_latest_event() {
         let mut timeline = Timeline::new(false);
         let kinds = ["zone/full", "zone/partial"];
         for (second, weight, subject, kind) in
@@ -318,13 +319,13 @@ mod tests {
     }
 
     #[test]
-    fn a_turn_with_other_numbers_is_another_fact() {
+    fn milestone_with_different_text_is_a_new_event() {
         let mut timeline = Timeline::new(false);
         for nodes in [6, 6, 9] {
             timeline.note(SimTime::ZERO, Weight::Turn, None, "group/scaled", 0, || format!("{nodes} nodes are wanted"));
         }
-        let (facts, _) = timeline.into_facts();
-        let told: Vec<_> = facts.iter().map(|fact| (fact.text.as_str(), fact.count)).collect();
-        assert_eq!(told, [("6 nodes are wanted", 2), ("9 nodes are wanted", 1)]);
+        let (events, _) = timeline.into_facts();
+        let recorded: Vec<_> = events.iter().map(|event| (event.text.as_str(), event.count)).collect();
+        assert_eq!(recorded, [("6 nodes are wanted", 2), ("9 nodes are wanted", 1)]);
     }
 }

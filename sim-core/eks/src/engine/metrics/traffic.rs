@@ -1,4 +1,4 @@
-//! What became of the requests of applications: measures, series and failures from the stream's counts.
+//! The metrics, series and failures of application requests, computed from the stream's counts.
 
 use super::Metrics;
 use super::servers::{Circumstances, joined};
@@ -14,23 +14,22 @@ use sim_study::{Measure, Series, Unit};
 use sim_traffic::{Counts, Flow, Traffic};
 use std::ops::Range;
 
-/// What a record tells of traffic.
+/// The traffic results of a run.
 #[derive(Default)]
 pub(crate) struct TrafficResults {
     pub measures: Vec<Measure>,
-    /// The measures of bursts that were not over at the end.
+    /// The names of the metrics whose error burst was unfinished at the end.
     pub unfinished: Vec<String>,
     pub series: Vec<Series>,
     pub failed: Vec<FailedRequests>,
-    /// Without the parts about the Kubernetes API.
+    /// The request details, without the parts about the Kubernetes API.
     pub details: RequestDetails,
 }
 
 impl TrafficResults {
-    /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of the calls of
-    /// [`Model::full_traffic`].
-    /// No server or target has changed since `settled`.
-    pub fn of(plan: &Model, stream: &mut Traffic, probes: &Metrics, settled: SimTime, end: SimTime) -> Self {
+    /// Computes the results of a run that ends at `end`. The flows are the plan's sources, then the calls of
+    /// [`Model::full_traffic`]. No server or target has changed since `settled`.
+    pub fn of(plan: &Model, stream: &mut Traffic, metrics: &Metrics, settled: SimTime, end: SimTime) -> Self {
         let drained = stream.drained_flows(end);
         let open = |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
         let flows: Vec<(&Flow, u64)> = drained.iter().zip(stream.at(end).flows().iter().map(open)).collect();
@@ -38,8 +37,8 @@ impl TrafficResults {
         let all = Requests::of(plan, flows[..plan.traffic.sources.len()].iter().copied(), settled, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.measure("traffic", &all);
-        let circumstances = Circumstances {
-            servers: &probes.servers,
+        let context = Circumstances {
+            servers: &metrics.servers,
             flows: &drained,
             window: plan.window(),
             counted: all.counted.clone(),
@@ -50,7 +49,7 @@ impl TrafficResults {
         for (index, (sender, &(flow, open))) in senders(&traffic).zip(&flows).enumerate() {
             let requests = Requests::of(plan, [(flow, open)], settled, end);
             results.measure(&sender, &requests);
-            results.add_details(&circumstances, index, &requests);
+            results.add_details(&context, index, &requests);
             results.failed.extend(requests.total.losses.iter().map(|loss| {
                 FailedRequests {
                     sender: sender.clone(),
@@ -61,42 +60,43 @@ impl TrafficResults {
                     count: loss.count,
                     first: loss.first,
                     last: loss.last,
-                    fact: probes
+                    fact: metrics
                         .bursts
                         .get(index)
-                        .and_then(|seen| seen.fact((loss.failure.cause, loss.failure.at)))
+                        .and_then(|bursts| bursts.fact((loss.failure.cause, loss.failure.at)))
                         .map(TimelineEventId::index),
                 }
             }));
         }
         for (index, server) in traffic.addressed_servers() {
-            let own = flows.iter().copied().filter(|(flow, _)| flow.service.index() == index);
-            results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, settled, end));
+            let matching = flows.iter().copied().filter(|(flow, _)| flow.service.index() == index);
+            results.measure(&format!("service.{}", server.name), &Requests::of(plan, matching, settled, end));
         }
         results
     }
 
-    /// Adds the circumstances of a flow's requests, before its failures are added.
-    fn add_details(&mut self, circumstances: &Circumstances<'_>, sender: usize, requests: &Requests<'_>) {
+    /// Adds the context of a flow's requests. Must be called before its failures are added.
+    fn add_details(&mut self, context: &Circumstances<'_>, sender: usize, requests: &Requests<'_>) {
         let metrics = || requests.plan.objectives.iter().map(|objective| objective.measure.as_str());
-        // Calls may be hundreds, and their failures reach the sources too.
+        // There may be hundreds of calls, and their failures also appear at the sources.
         let is_split = sender < requests.plan.traffic.sources.len()
             || metrics().any(|metric| metric.starts_with("call.") || metric.starts_with("service."));
         for (index, loss) in (self.failed.len()..).zip(&requests.total.losses) {
-            let episodes = circumstances.episodes(&circumstances.flows[sender], loss.failure, index);
+            let episodes = context.episodes(&context.flows[sender], loss.failure, index);
             self.details.episodes.extend(if is_split { episodes } else { Vec::from_iter(joined(&episodes)) });
         }
         let is_named = |phase: &RunPhase| metrics().any(|metric| RunPhase::of_metric(metric) == Some(*phase));
         let phases = std::iter::once(None).chain(RunPhase::ALL.into_iter().filter(is_named).map(Some));
-        self.details.flows.extend(phases.map(|phase| circumstances.flow(sender, phase)));
+        self.details.flows.extend(phases.map(|phase| context.flow(sender, phase)));
     }
 
-    /// Adds all measures of sources. Of services and calls, which may be hundreds: the main ones, and those with an objective.
-    fn measure(&mut self, whose: &str, requests: &Requests<'_>) {
-        for (place, what) in request_measures().enumerate() {
-            let name = format!("{whose}.{what}");
+    /// Adds all metrics of a source. Services and calls, which may number hundreds, get only the main metrics and those
+    /// with an objective.
+    fn measure(&mut self, prefix: &str, requests: &Requests<'_>) {
+        for (position, what) in request_measures().enumerate() {
+            let name = format!("{prefix}.{what}");
             let is_bound = || requests.plan.objectives.iter().any(|objective| objective.measure == name);
-            if whose.starts_with("traffic") || place < TOTAL[0].len() || is_bound() {
+            if prefix.starts_with("traffic") || position < TOTAL[0].len() || is_bound() {
                 self.unfinished.extend((what == "error_burst" && requests.longest_burst_lasts()).then(|| name.clone()));
                 self.measures.push(measure(name, requests.value(what)));
             }
@@ -104,14 +104,14 @@ impl TrafficResults {
     }
 }
 
-/// Conservation of requests and calls; the stream counts those in flight apart.
+/// Returns the conservation check of requests and calls. The stream counts those in flight separately.
 pub(crate) fn balance(flows: &[Flow], inside: u64) -> Balance {
     let all: Counts = flows.iter().flat_map(|flow| &flow.windows).sum();
     let station = "requests of applications".to_owned();
     Balance { station, arrived: all.sent, left: all.answered(), refused: 0, lost: all.failed(), inside }
 }
 
-/// The windows that overlap a time.
+/// Returns the windows that overlap a period.
 pub(crate) fn windows_of(plan: &Plan, from: SimTime, to: SimTime) -> Range<usize> {
     let window = plan.window().as_nanos();
     (from.min(to).as_nanos() / window) as usize..to.as_nanos().div_ceil(window) as usize
@@ -126,7 +126,7 @@ struct Requests<'p> {
     /// The windows after the warm-up, and their sum.
     counted: Range<usize>,
     total: Counts,
-    /// How many were open at the end. They are in the windows with the outcome that they had later.
+    /// The number of requests in flight at the end. The windows include them with their eventual outcome.
     open: u64,
 }
 
@@ -148,7 +148,7 @@ impl<'p> Requests<'p> {
         Requests { plan, settled, end, total: windows[counted.clone()].iter().sum(), windows, counted, open }
     }
 
-    /// The value of a measure, by the end of its name.
+    /// Returns the value of a metric, given the suffix of its name.
     fn value(&self, what: &str) -> Option<f64> {
         match (what, what.rsplit_once('.')) {
             ("open_at_end", _) => Some(self.open as f64),
@@ -162,7 +162,8 @@ impl<'p> Requests<'p> {
         }
     }
 
-    /// A fault strikes requests that were sent just before it, so their window counts as "during".
+    /// Returns the windows of a phase. A fault affects requests sent just before it, so their window counts as
+    /// "during".
     fn phase(&self, phase: &str) -> Option<Range<usize>> {
         let (from, to) = self.plan.disturbance_with_updates_until(self.settled)?;
         let during = windows_of(self.plan, SimTime::from_nanos(from.as_nanos().saturating_sub(1)), to);
@@ -185,7 +186,7 @@ impl<'p> Requests<'p> {
         counted.windows(length.min(counted.len()).max(1)).filter_map(answered).reduce(f64::min)
     }
 
-    /// When the first and the last failed request of the longest burst were sent.
+    /// Returns the send times of the first and last failed request of the longest burst.
     fn longest_burst(&self) -> Option<(SimTime, SimTime)> {
         let losses = self.windows[self.counted.clone()].iter().flat_map(|window| &window.losses);
         let mut bursts: Vec<(SimTime, SimTime)> = losses.map(|loss| (loss.first, loss.last)).collect();
@@ -200,7 +201,7 @@ impl<'p> Requests<'p> {
         bursts.into_iter().max_by_key(|(from, to)| *to - *from)
     }
 
-    /// Whether that burst reaches the end of the run.
+    /// Returns whether the longest burst reaches the end of the run.
     fn longest_burst_lasts(&self) -> bool {
         self.longest_burst().is_some_and(|(_, to)| to + self.plan.parameters.app_client.quiet_time >= self.end)
     }
@@ -245,9 +246,9 @@ fn value_of(counts: &Counts, what: &str) -> Option<f64> {
         "latency.p99" => latency(0.99),
         _ => {
             let kind = what.strip_prefix("failed.").expect("every other row counts a kind of failure");
-            let own =
+            let matching =
                 counts.losses.iter().filter(|loss| crate::record::symptom_in_metrics(loss.failure.symptom) == kind);
-            Some(own.map(|loss| loss.count).sum::<u64>() as f64)
+            Some(matching.map(|loss| loss.count).sum::<u64>() as f64)
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What simulated traffic costs: load balancers, their capacity units, and bytes between zones.
+//! The cost of simulated traffic: load balancers, their capacity units, and cross-zone bytes.
 
 use super::{Costs, RunCost, cross_zone_gb};
 use crate::engine::metrics::traffic::windows_of;
@@ -13,43 +13,43 @@ use sim_traffic::{BalancerId, Counts, Flow};
 const GB: f64 = (1u64 << 30) as f64;
 
 impl RunCost {
-    /// Adds the traffic of a run that ends at `end`. The cluster as it stands has the traffic up to `undisturbed`.
-    pub(crate) fn add_traffic(&mut self, plan: &Plan, flows: &[Flow], undisturbed: Option<SimTime>, end: SimTime) {
+    /// Adds the traffic of a run that ends at `end`. The baseline includes the traffic up to `baseline_end`.
+    pub(crate) fn add_traffic(&mut self, plan: &Plan, flows: &[Flow], baseline_end: Option<SimTime>, end: SimTime) {
         self.lines.extend(lines(plan, flows, end, self.hours));
-        if let (Some((standing, hours)), Some(until)) = (&mut self.standing, undisturbed) {
+        if let (Some((standing, hours)), Some(until)) = (&mut self.standing, baseline_end) {
             let first = plan.disturbance().map(|(from, _)| from).filter(|from| *from > SimTime::ZERO + plan.warm_up);
             standing.extend(lines(plan, flows, first.unwrap_or(until).min(end), *hours));
         }
     }
 }
 
-/// The lines of so many hours at the mean rates from the warm-up to `end`.
+/// Returns the lines for `hours` at the mean rates between the warm-up and `end`.
 fn lines(plan: &Plan, flows: &[Flow], end: SimTime, hours: f64) -> Vec<BillLine> {
     let windows = windows_of(plan, SimTime::ZERO + plan.warm_up, end);
     let [from, to] = [windows.start, windows.end].map(|window| (plan.window() * window as u64).min(plan.duration));
     if from == to {
         return Vec::new();
     }
-    let stretch = hours * 3600.0 / (to - from).as_secs_f64();
-    let sum = |is_meant: &dyn Fn(&Flow) -> bool| -> Counts {
-        let meant = flows.iter().filter(|flow| is_meant(flow));
-        meant.flat_map(|flow| flow.windows.iter().take(windows.end).skip(windows.start)).sum()
+    let scale = hours * 3600.0 / (to - from).as_secs_f64();
+    let sum = |is_selected: &dyn Fn(&Flow) -> bool| -> Counts {
+        let selected = flows.iter().filter(|flow| is_selected(flow));
+        selected.flat_map(|flow| flow.windows.iter().take(windows.end).skip(windows.start)).sum()
     };
     let mut costs = Costs { plan, region: &plan.cluster.region, end, hours, lines: Vec::new() };
     for (id, planned) in (0..).map(BalancerId).zip(plan.traffic.distinct_load_balancers()) {
-        costs.load_balancer(planned, &sum(&|flow| flow.balancer == Some(id)), stretch);
+        costs.load_balancer(planned, &sum(&|flow| flow.balancer == Some(id)), scale);
     }
-    costs.across_zones("requests within the cluster", sum(&|_| true).bytes_across_zones_cluster as f64 * stretch);
+    costs.across_zones("requests within the cluster", sum(&|_| true).bytes_across_zones_cluster as f64 * scale);
     costs.lines.retain(|line| line.quantity > 0.0);
     costs.lines
 }
 
 impl Costs<'_> {
-    fn load_balancer(&mut self, planned: &LoadBalancer, counts: &Counts, stretch: f64) {
+    fn load_balancer(&mut self, planned: &LoadBalancer, counts: &Counts, scale: f64) {
         let (cost, title) = (&self.plan.parameters.cost, planned.title());
-        let gb = counts.bytes as f64 * stretch / GB;
+        let gb = counts.bytes as f64 * scale / GB;
         // A capacity unit is billed by its busiest dimension.
-        let units = |per_second: f64| (gb.max(counts.connections as f64 * stretch / per_second / 3600.0), "LCU-hours");
+        let units = |per_second: f64| (gb.max(counts.connections as f64 * scale / per_second / 3600.0), "LCU-hours");
         let hourly = (&cost.load_balancer_hour, Some(Service::LoadBalancer), "cost.load_balancer_hour");
         let (hourly, used, price) = match planned.kind {
             LoadBalancerKind::Alb => {
@@ -58,7 +58,7 @@ impl Costs<'_> {
             LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree => {
                 self.across_zones(
                     &format!("requests through {title}"),
-                    counts.bytes_across_zones_balancer as f64 * stretch,
+                    counts.bytes_across_zones_balancer as f64 * scale,
                 );
                 (hourly, units(cost.nlb_unit_connections), (&cost.nlb_unit_hour, None, "cost.nlb_unit_hour"))
             }

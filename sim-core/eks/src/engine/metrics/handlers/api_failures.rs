@@ -1,4 +1,4 @@
-//! What a failed request to the Kubernetes API ran into on its network path.
+//! Attributes failed Kubernetes API requests to blockages on their network path.
 
 use crate::api_op::{Caller, Outcome};
 use crate::cause::Cause;
@@ -13,7 +13,7 @@ use crate::record::Blockage;
 use sim_kernel::SimTime;
 
 impl World {
-    /// Counts a request that fails for its client, while it is still on its connection.
+    /// Counts a failed request. Must be called while the request is still attached to its connection.
     #[cold]
     pub(crate) fn count_api_failure(&mut self, now: SimTime, slot: u32, outcome: Outcome, event: Cause) {
         let request = self.requests.at(slot);
@@ -46,7 +46,7 @@ impl World {
         self.metrics.api_causes.add_failure(now, begun, kind, blocked_by);
     }
 
-    /// The address that a connection uses, or has just given up.
+    /// Returns the address that a connection uses, or that its failed attempt used.
     fn address_in_use(&self, connection: u32, outcome: Outcome) -> Option<Address> {
         let connection = self.connections.at(connection);
         let site = connection.origin.site;
@@ -61,7 +61,7 @@ impl World {
         if let Some(zone) = self.network_view().failed_nat_to(origin, address) {
             return Some(Blockage::NatGateway(self.zone_name(zone)));
         }
-        // A client that a fresh lookup would not help either is blocked by what closes the published address.
+        // If a fresh lookup would not help either, report what blocks the published address.
         let published = self.network.dns.published(self.vpc.view(origin.site));
         if published.iter().any(|other| self.vpc.admits(origin.site, other)) {
             return Some(Blockage::CachedAddress);

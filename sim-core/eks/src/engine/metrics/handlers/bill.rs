@@ -1,5 +1,4 @@
-//! What the account rents goes on its bill: the control plane by tier and support, instances from their launch to their
-//! end, and the room on them that pods take.
+//! Updates the bill for the control plane, instances, NAT traffic and the resource requests of pods.
 
 use crate::engine::cluster::pod::Object;
 use crate::engine::scheduler::framework::PodKey;
@@ -9,7 +8,7 @@ use crate::plan::{AwsService, KubernetesVersion, Registry, Support};
 use sim_kernel::SimTime;
 
 impl World {
-    /// The bill begins with what there is.
+    /// Starts billing the resources that exist at time zero.
     pub(crate) fn bill_begins(&mut self) {
         let now = SimTime::ZERO;
         self.price_control_plane(now);
@@ -31,14 +30,14 @@ impl World {
         }
     }
 
-    /// Something is about to happen to the cluster: what it costs as it stands is what it has cost until now.
+    /// Freezes the baseline bill before the first fault, change or traffic surge.
     pub(crate) fn bill_stands(&mut self, now: SimTime) {
         if self.standing.is_none() {
             self.standing = Some(Box::new(self.bill.standing(now)));
         }
     }
 
-    /// The control plane's price follows from its tier and from the support of its version.
+    /// Updates the control plane's price from its tier and its version's support level.
     pub(crate) fn price_control_plane(&mut self, now: SimTime) {
         let kind = self.api.fleet.kind();
         let parameters = self.parameters_of(kind);
@@ -51,18 +50,19 @@ impl World {
         self.bill.price_control_plane(now, what, control_plane.usd_per_hour + surcharge);
     }
 
-    /// An instance runs: it is billed until it is terminated, whether it has power or not.
+    /// Starts billing an instance. It is billed until termination, even without power.
     pub(crate) fn instance_is_billed(&mut self, now: SimTime, node: NodeId) {
         let state = &self.cluster.nodes[node.index()];
         let (group, offering, zone) = (state.group, state.offering, state.zone);
         let planned = &self.model.cluster.node_groups[group.index()];
-        let place = planned.zones.iter().position(|own| *own == zone).and_then(|at| planned.subnets.get(at));
+        let place =
+            planned.zones.iter().position(|group_zone| *group_zone == zone).and_then(|at| planned.subnets.get(at));
         let is_public = place.is_some_and(|subnet| self.model.cluster.network.subnets[*subnet].public);
         self.bill.rents(now, node, offering, zone, is_public);
         self.bill_way_out(now, node);
     }
 
-    /// A NAT gateway processes the layers of an image, unless they come from ECR through an S3 gateway endpoint.
+    /// Bills an image pull through a NAT gateway, unless it comes from ECR through an S3 gateway endpoint.
     /// Source: <https://docs.aws.amazon.com/AmazonECR/latest/userguide/vpc-endpoints.html>
     pub(crate) fn bill_pull(&mut self, now: SimTime, node: NodeId, image: ImageId) {
         let image = self.cluster.images.image(image);
@@ -73,13 +73,13 @@ impl World {
         }
     }
 
-    /// By which NAT gateway an instance gets out of the VPC: traffic to another zone has its price.
+    /// Updates whether an instance's NAT gateway is in another zone, which incurs cross-zone charges.
     pub(crate) fn bill_way_out(&mut self, now: SimTime, node: NodeId) {
         let (zone, nat) = (self.cluster.zone_of(node), self.vpc.ways(self.origin_of(node).site).nat);
         self.bill.gets_out(now, node, nat.map(|nat| self.vpc.zone_of_nat(nat) != zone));
     }
 
-    /// A pod takes room on a node.
+    /// Reserves a pod's requested resources on a node, for the scheduler and the bill.
     pub(crate) fn take_room(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let pod = PodKey::of(&self.cluster.pods[pod.index()]);
         self.cluster.placement.bind(pod, node);
@@ -89,7 +89,7 @@ impl World {
         }
     }
 
-    /// The room of a pod that no longer counts is free.
+    /// Releases a pod's requested resources on a node.
     pub(crate) fn free_room(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let pod = PodKey::of(&self.cluster.pods[pod.index()]);
         self.cluster.placement.remove(pod, node);

@@ -1,4 +1,4 @@
-//! What nodes and pods have used of the CPU, as metrics and as details of the record.
+//! The CPU usage of nodes and pods, as metrics and as details of the record.
 
 use crate::engine::kubelet::cpu::Cpu;
 use crate::engine::kubelet::cpu::node::NodeCpu;
@@ -11,13 +11,13 @@ use sim_kernel::SimDuration;
 use sim_study::Measure;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most nodes, users of a node and pods of a workload that the record lists for being busy.
+/// The maximum numbers of nodes, CPU users per node and pods per workload that the record lists.
 const NODES: usize = 20;
 const USERS: usize = 5;
 const PODS: usize = 10;
 
 impl World {
-    /// `None` and no metrics in a run in which nothing uses CPU.
+    /// Returns the CPU record and metrics, which are empty if nothing in the run uses CPU.
     pub(crate) fn cpu_results(&self) -> (Option<CpuRecord>, Vec<Measure>) {
         let Some(cpu) = self.cpu.as_deref() else { return (None, Vec::new()) };
         let busy = cpu.nodes.iter().filter(|(_, node)| node.usage.all.work > 0.0 || node.usage.all.bytes > 0.0);
@@ -34,8 +34,8 @@ impl World {
         let members = self.serving.as_ref().map_or(&[][..], |serving| &serving.backends);
         for (index, server) in self.model.traffic.addressed_servers() {
             let workloads = members[index].iter().map(|member| self.model.traffic.servers[*member].deployment);
-            let own = workloads.filter_map(|workload| pods.get(&WorkloadId(workload as u32))).flatten();
-            measures.push(measure(format!("service.{}.busiest_pod", server.name), busiest_share(own)));
+            let backends = workloads.filter_map(|workload| pods.get(&WorkloadId(workload as u32))).flatten();
+            measures.push(measure(format!("service.{}.busiest_pod", server.name), busiest_share(backends)));
         }
         let busy_nodes = nodes.len() as u32;
         let saturated_nodes = nodes.iter().filter(|node| node.was_saturated()).count() as u32;
@@ -84,16 +84,16 @@ impl World {
 
     fn workload_load(&self, cpu: &Cpu, workload: WorkloadId, pods: &[PodUsage]) -> WorkloadLoad {
         let mut sum = PodUsage::new(workload, 0, NodeId(0));
-        let mut held_back: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
+        let mut delays: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
         for pod in pods {
             sum.add(pod);
             let on_fargate = cpu.nodes.get(&pod.node).is_some_and(|node| node.machine.is_fargate);
             // The size of a Fargate pod is enforced as a limit.
-            let (waited, starved) = held_back.entry(pod.node).or_default();
+            let (waited, starved) = delays.entry(pod.node).or_default();
             *waited += pod.node_wait + if on_fargate { pod.limit_wait } else { 0.0 };
             *starved += pod.starved;
         }
-        let worst = held_back.into_iter().filter(|(_, held)| *held > (0.0, 0.0));
+        let worst = delays.into_iter().filter(|(_, delay)| *delay > (0.0, 0.0));
         let worst = worst.max_by(|(_, one), (_, other)| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
         let mut busiest: Vec<&PodUsage> = pods.iter().collect();
         busiest.sort_by(|one, other| other.requests.cmp(&one.requests).then(other.work.total_cmp(&one.work)));
@@ -128,7 +128,7 @@ impl World {
     }
 }
 
-/// The totals of each pod that ran after the warm-up.
+/// Returns the totals of each pod that ran after the warm-up, by workload.
 pub(crate) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<WorkloadId, Vec<PodUsage>> {
     let mut pods = cpu.ended.clone();
     for tenant in cpu.tenants().filter(|tenant| tenant.usage.seconds > 0.0) {
@@ -140,25 +140,25 @@ pub(crate) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<WorkloadId, Vec<PodUsage>>
 }
 
 fn busiest_share<'p>(pods: impl Iterator<Item = &'p PodUsage>) -> Option<f64> {
-    let (most, all) = pods.fold((0, 0), |(most, all), pod| (pod.requests.max(most), all + pod.requests));
-    (all > 0).then(|| most as f64 / all as f64)
+    let (max, all) = pods.fold((0, 0), |(max, all), pod| (pod.requests.max(max), all + pod.requests));
+    (all > 0).then(|| max as f64 / all as f64)
 }
 
 fn cluster_measures(nodes: &[NodeLoad], workloads: &[WorkloadLoad]) -> Vec<Measure> {
-    let of_nodes = |value: fn(&NodeLoad) -> f64| Some(nodes.iter().map(value).fold(0.0, f64::max));
-    let of_workloads = |value: fn(&WorkloadLoad) -> f64| Some(workloads.iter().map(value).fold(0.0, f64::max));
+    let node_max = |value: fn(&NodeLoad) -> f64| Some(nodes.iter().map(value).fold(0.0, f64::max));
+    let workload_max = |value: fn(&WorkloadLoad) -> f64| Some(workloads.iter().map(value).fold(0.0, f64::max));
     vec![
-        measure("cpu.node.mean", of_nodes(|node| node.utilization)),
-        measure("cpu.node.peak", of_nodes(|node| node.peak_utilization)),
-        measure("cpu.saturated", of_nodes(|node| node.saturated.as_secs_f64())),
-        measure("cpu.throttled", of_workloads(|workload| workload.throttled)),
-        measure("cpu.starved", of_workloads(|workload| workload.starved)),
+        measure("cpu.node.mean", node_max(|node| node.utilization)),
+        measure("cpu.node.peak", node_max(|node| node.peak_utilization)),
+        measure("cpu.saturated", node_max(|node| node.saturated.as_secs_f64())),
+        measure("cpu.throttled", workload_max(|workload| workload.throttled)),
+        measure("cpu.starved", workload_max(|workload| workload.starved)),
         measure("cpu.surplus_cost", Some(nodes.iter().fold(0.0, |sum, node| sum + node.surplus_usd))),
-        measure("network.node.peak", of_nodes(NodeLoad::network_utilization)),
+        measure("network.node.peak", node_max(NodeLoad::network_utilization)),
     ]
 }
 
-/// Keeps the busiest nodes, and those that a reason or a warning may name.
+/// Keeps the busiest nodes, and those that a diagnosis or warning may name.
 fn keep_notable(nodes: &mut Vec<NodeLoad>, workloads: &[WorkloadLoad]) {
     let highest = |value: fn(&NodeLoad) -> f64| {
         nodes.iter().max_by(|one, other| value(one).total_cmp(&value(other))).map(|node| node.number)

@@ -1,4 +1,4 @@
-//! Which pod a recovery waits for, and how far it has come.
+//! The last pod that a recovery waited for, and its progress.
 
 use crate::engine::cluster::pod::Pod;
 use crate::engine::metrics::recovery::Wait;
@@ -8,11 +8,11 @@ use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
 impl World {
-    /// The pod that the longest wait of each kind ended with, by the name of its measure. If the wait is not over when the run
-    /// ends, the pod that has waited longest.
+    /// Returns, by metric name, the pod that ended the longest wait. For an unfinished wait, it is the oldest waiting
+    /// pod.
     pub(crate) fn last_pods(&self, end: SimTime) -> BTreeMap<String, LastPod> {
-        let of_all = [("workload.recovery".to_owned(), Wait::Recovery), ("workload.growth".to_owned(), Wait::Growth)];
-        let own = told_workloads(&self.model).into_iter().map(|(index, name)| {
+        let overall = [("workload.recovery".to_owned(), Wait::Recovery), ("workload.growth".to_owned(), Wait::Growth)];
+        let per_workload = told_workloads(&self.model).into_iter().map(|(index, name)| {
             let [_, recovery, ..] = workload_measures_of(&name);
             (recovery, Wait::RecoveryOf(index))
         });
@@ -21,31 +21,32 @@ impl World {
             let waiting = if is_unfinished { self.still_waiting(wait, end) } else { None };
             Some((measure, waiting.or_else(|| self.cluster.last_pods.get(&wait).cloned())?))
         };
-        of_all.into_iter().chain(own).filter_map(last).collect()
+        overall.into_iter().chain(per_workload).filter_map(last).collect()
     }
 
-    /// The oldest pod that a wait lacks when the run ends.
+    /// Returns the oldest pod that an unfinished wait still lacks.
     fn still_waiting(&self, wait: Wait, end: SimTime) -> Option<LastPod> {
         let since = self.cluster.probe.longest_since(wait, end)?;
-        let is_meant = |index: usize| !matches!(wait, Wait::RecoveryOf(workload) if workload != index);
-        let misses = |pod: &&Pod| {
-            is_meant(pod.deployment.index()) && pod.is_served() && pod.is_active() && !pod.standing().serving
+        let is_included = |index: usize| !matches!(wait, Wait::RecoveryOf(workload) if workload != index);
+        let is_missing = |pod: &&Pod| {
+            is_included(pod.deployment.index()) && pod.is_served() && pod.is_active() && !pod.standing().serving
         };
-        let missing = self.cluster.pods.iter().filter(misses).count() as u32;
-        let first = self.cluster.pods.iter().filter(misses).min_by_key(|pod| (pod.created, pod.entity()));
+        let missing = self.cluster.pods.iter().filter(is_missing).count() as u32;
+        let first = self.cluster.pods.iter().filter(is_missing).min_by_key(|pod| (pod.created, pod.entity()));
         let none = || {
-            // No controller has created a pod in the place of a lost one.
+            // No controller has created a replacement pod.
             let mut workloads = self.cluster.deployments.iter().enumerate();
-            let (index, of) = workloads.find(|(index, of)| is_meant(*index) && of.serving < of.wanted())?;
+            let (index, deployment) = workloads
+                .find(|(index, deployment)| is_included(*index) && deployment.serving < deployment.wanted())?;
             Some(LastPod {
-                missing: of.wanted() - of.serving,
+                missing: deployment.wanted() - deployment.serving,
                 ..LastPod::of(self.model.workload_full_name(index), since)
             })
         };
         first.map(|pod| LastPod { missing, ..self.way_of(pod, since) }).or_else(none)
     }
 
-    /// How far a pod has come that is missed since a time.
+    /// Returns the progress of a pod that has been awaited from `since`.
     pub(crate) fn way_of(&self, pod: &Pod, since: SimTime) -> LastPod {
         let reached = |at: SimTime| (at > SimTime::ZERO).then_some(at);
         LastPod {
@@ -54,8 +55,8 @@ impl World {
             starts: reached(pod.way.starts),
             runs: reached(pod.way.runs),
             images: pod.pulled,
-            story: pod.story.map(|fact| fact.index()),
-            kept_by: pod.way.kept_by.map(|fact| fact.index()),
+            story: pod.story.map(|event| event.index()),
+            kept_by: pod.way.kept_by.map(|event| event.index()),
             ..LastPod::of(self.model.workload_full_name(pod.deployment.index()), since)
         }
     }

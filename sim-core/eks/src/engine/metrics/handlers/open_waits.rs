@@ -1,4 +1,5 @@
-//! Waits for a leader, a node, an image or a start that are not over when the run ends: their measures are "never", not the time of those that ended.
+//! Waits for a leader, node, image or pod start that are unfinished at the end of the run. Their metrics report "never"
+//! instead of the durations of the finished waits.
 
 use crate::engine::cluster::node::{Arrival, Instance, Node};
 use crate::engine::cluster::pod::Object;
@@ -8,28 +9,29 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
 impl World {
-    /// Counts each such wait up to the end where it is the longest of its measure, and names those measures.
+    /// Sets each metric whose longest wait is unfinished to that wait's length at `end`, and returns their names.
     pub(crate) fn count_open_waits(&self, end: SimTime, measures: &mut [Measure]) -> Vec<String> {
         let leaderless = self.etcd.raft.vacant_since().filter(|_| !self.etcd.has_journal());
         let vacant = self.api.leases[Component::ControllerManager.index()].vacant_since();
-        let (for_fargate, for_room) = (self.unbound_since(true), self.unbound_since(false));
+        let (for_fargate, for_nodes) = (self.unbound_since(true), self.unbound_since(false));
         let beyond_p99 = |waiting: &[SimTime], ended: u64| beyond_percentile(99, waiting, ended);
         let waits = [
             ("etcd.election", leaderless.map(|(since, _)| since)),
             ("controllers.failover", vacant.map(|(since, _)| since)),
-            ("pods.ready.p99_without_room", beyond_p99(&for_room, self.cluster.scaling.pods_ready())),
+            ("pods.ready.p99_without_room", beyond_p99(&for_nodes, self.cluster.scaling.pods_ready())),
             ("fargate.placed.max", for_fargate.first().copied()),
             ("fargate.ready.p99", beyond_p99(&for_fargate, self.cluster.fargate.pods_ready())),
         ];
         let count = |(name, since): (&str, Option<SimTime>)| {
-            let lasted = Some(end.saturating_since(since?).as_secs_f64());
-            measures.iter_mut().find(|measure| measure.name == name && measure.value <= lasted)?.value = lasted;
+            let elapsed = Some(end.saturating_since(since?).as_secs_f64());
+            measures.iter_mut().find(|measure| measure.name == name && measure.value <= elapsed)?.value = elapsed;
             Some(name.to_owned())
         };
         waits.into_iter().chain(self.open_pod_waits()).chain(self.open_node_waits(end)).filter_map(count).collect()
     }
 
-    /// For each percentile of scheduling, image and startup latency: the start of the open wait that decides it, if any.
+    /// Returns, for each percentile of scheduling, image and startup latency, the start of the open wait that
+    /// determines it.
     fn open_pod_waits(&self) -> Vec<(&'static str, Option<SimTime>)> {
         let (mut unbound, mut without_image, mut unstarted) = (Vec::new(), Vec::new(), Vec::new());
         for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
@@ -60,21 +62,21 @@ impl World {
         waits
     }
 
-    /// The same for the launch of nodes and the wait for an autoscaler. A metric without a finished sample stays empty.
+    /// Returns the open waits for node launches and for the autoscaler. A metric without a finished sample stays empty.
     fn open_node_waits(&self, end: SimTime) -> [(&'static str, Option<SimTime>); 6] {
         let is_counted = |since: &SimTime| *since >= SimTime::ZERO + self.model.warm_up;
-        let start = |so_far: Arrival, rank| {
-            let is_short_of = |node: &&Node| match so_far {
+        let start = |stage: Arrival, rank| {
+            let is_before_stage = |node: &&Node| match stage {
                 Arrival::Registered => node.ready().is_none(),
                 Arrival::Initialised => !node.has_network(),
                 Arrival::Ready => true,
             };
             let nodes = self.cluster.nodes.iter();
-            let coming = nodes.filter(|node| !node.has_been_ready() && node.instance() != Instance::Terminated);
-            let launched = coming.filter(is_short_of).filter_map(|node| node.launched);
+            let launching = nodes.filter(|node| !node.has_been_ready() && node.instance() != Instance::Terminated);
+            let launched = launching.filter(is_before_stage).filter_map(|node| node.launched);
             let mut launched: Vec<SimTime> = launched.filter(is_counted).collect();
             launched.sort_unstable();
-            let arrived = self.cluster.scaling.nodes_arrived(so_far);
+            let arrived = self.cluster.scaling.nodes_arrived(stage);
             beyond_percentile(rank, &launched, arrived).filter(|_| arrived > 0)
         };
         let unordered = self.cluster.autoscaler.unschedulable.iter().filter(|(_, pod, is_ordered)| {
@@ -96,13 +98,13 @@ impl World {
         ]
     }
 
-    /// When the pods were created that wait for Fargate, or for a node of the autoscaler; the oldest first.
-    fn unbound_since(&self, of_fargate: bool) -> Vec<SimTime> {
+    /// Returns the creation times of the pods that wait for Fargate or for the node autoscaler, oldest first.
+    fn unbound_since(&self, is_fargate: bool) -> Vec<SimTime> {
         let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
         let unbound = pods.filter(|(_, pod)| pod.object() == Object::Pending && !pod.is_daemon());
         let waiting = unbound.filter(|(id, pod)| match self.is_for_fargate(*id) {
-            true => of_fargate,
-            false => !of_fargate && pod.is_unschedulable && self.model.autoscaler.is_some(),
+            true => is_fargate,
+            false => !is_fargate && pod.is_unschedulable && self.model.autoscaler.is_some(),
         });
         let mut since: Vec<SimTime> = waiting.map(|(_, pod)| pod.created).collect();
         since.sort_unstable();
@@ -110,7 +112,7 @@ impl World {
     }
 }
 
-/// When the open wait began that a percentile reaches, if so many are open. `waiting` has the oldest first.
+/// Returns the start of the open wait at a percentile, if enough waits are open. `waiting` has the oldest first.
 fn beyond_percentile(percentile: usize, waiting: &[SimTime], ended: u64) -> Option<SimTime> {
     waiting.get((waiting.len() + ended as usize) * (100 - percentile) / 100).copied()
 }

@@ -1,4 +1,4 @@
-//! Tells the probe of pods' waits what each pod is waiting for. Nothing here changes the course of a run.
+//! Reports each pod's wait phase to the collector. Nothing here affects the simulation.
 
 use crate::cause::{Cause, TimelineEventId};
 use crate::engine::cluster::node::Ready;
@@ -15,7 +15,7 @@ use crate::record::{SchedulingFailure, WaitPhase, WorkloadWaits};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Reports the pods and the wanted replicas with which the run begins.
+    /// Reports the pods and desired replicas at time zero.
     pub(crate) fn begin_pod_waits(&mut self) {
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.observe_pod(SimTime::ZERO, pod);
@@ -26,8 +26,8 @@ impl World {
     }
 
     pub(crate) fn observe_wanted(&mut self, now: SimTime, workload: WorkloadId, cause: Cause) {
-        let wanted = self.cluster.deployments[workload.index()].wanted();
-        self.cluster.pod_waits.on_wanted(now, workload, wanted, cause.map(TimelineEventId::index));
+        let desired = self.cluster.deployments[workload.index()].wanted();
+        self.cluster.pod_waits.on_wanted(now, workload, desired, cause.map(TimelineEventId::index));
     }
 
     /// Reports the pods of a node whose condition or taints have changed.
@@ -37,7 +37,7 @@ impl World {
         }
     }
 
-    /// Reports how a pod stands after a change.
+    /// Reports a pod's phase after a change.
     pub(crate) fn observe_pod(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
         if !self.cluster.pod_waits.follows(state.deployment) {
@@ -55,7 +55,7 @@ impl World {
         }
     }
 
-    /// Reports that a pod begins to pull its images or to start its own container, which its state does not tell apart.
+    /// Reports that a pod starts pulling images or starting its main container. Its state does not distinguish the two.
     pub(crate) fn observe_start(&mut self, now: SimTime, pod: PodId, phase: WaitPhase) {
         let state = &self.cluster.pods[pod.index()];
         let is_starting = state.is_active() && state.containers() == Containers::Starting;
@@ -88,7 +88,7 @@ impl World {
         self.cluster.pod_waits.on_rejected(now, &waiting, failure);
     }
 
-    /// The waits of all workloads, once the run is over; `None` if probes are off.
+    /// Returns the waits of all workloads at the end of the run, or `None` if metrics collection is off.
     pub(crate) fn finish_pod_waits(&mut self, end: SimTime) -> Option<Vec<WorkloadWaits>> {
         if self.model.modes.probes_off {
             return None;
@@ -110,17 +110,17 @@ impl World {
         Some(records)
     }
 
-    /// What an active pod waits for; `None` if it serves, or runs and has no Service.
+    /// Returns the wait phase of an active pod, or `None` if it serves, or runs and has no Service.
     #[inline]
     pub(crate) fn wait_of(&self, id: PodId, pod: &Pod) -> Option<WaitPhase> {
         (!does_its_work(pod)).then(|| self.phase_of(id))
     }
 
-    /// The scheduler's latest message about the pods of an unschedulable pod's workload and volume zone.
+    /// Returns the scheduler's latest message for an unschedulable pod's workload and volume zone.
     pub(crate) fn latest_rejection(&self, now: SimTime, id: PodId) -> Option<&str> {
         let pod = self.waiting_pod(id, WaitPhase::Unschedulable);
-        let probe = Some(&self.cluster.pod_waits).filter(|probe| probe.follows(pod.workload))?;
-        Some(&probe.recent_rejection(now, &pod, self.model.end().since_start())?.message)
+        let collector = Some(&self.cluster.pod_waits).filter(|collector| collector.follows(pod.workload))?;
+        Some(&collector.recent_rejection(now, &pod, self.model.end().since_start())?.message)
     }
 
     fn waiting_pod(&self, id: PodId, phase: WaitPhase) -> WaitingPod {
@@ -157,12 +157,12 @@ impl World {
             };
         };
         let node = &self.cluster.nodes[node.index()];
-        let is_given_up = node.ready() == Some(Ready::Unknown);
+        let is_unknown = node.ready() == Some(Ready::Unknown);
         if node.is_deleted() {
             return WaitPhase::Orphaned;
         }
-        if is_given_up || !node.lives() || pod.is_cut_off {
-            return match (node.is_tainted_no_execute(), is_given_up) {
+        if is_unknown || !node.lives() || pod.is_cut_off {
+            return match (node.is_tainted_no_execute(), is_unknown) {
                 (true, _) => WaitPhase::Toleration,
                 (false, true) => WaitPhase::TaintQueue,
                 (false, false) => WaitPhase::Detection,
@@ -182,13 +182,13 @@ impl World {
         }
     }
 
-    /// The node groups that could launch a node for a pod in a zone that is up.
+    /// Returns the node groups that could launch a node for a pod in a healthy zone.
     fn usable_groups(&mut self, pod: &WaitingPod) -> Vec<usize> {
-        let known = self.cluster.pod_waits.fitting_groups(pod.workload).take();
-        let fitting = known.unwrap_or_else(|| self.fitting_groups(pod.workload));
+        let cached = self.cluster.pod_waits.fitting_groups(pod.workload).take();
+        let fitting = cached.unwrap_or_else(|| self.fitting_groups(pod.workload));
         let is_usable = |zone: ZoneId| {
             let is_up = self.zones.has_power(zone) && !self.cluster.cut_off.contains(zone);
-            is_up && pod.volume_zone.is_none_or(|own| own == zone)
+            is_up && pod.volume_zone.is_none_or(|volume_zone| volume_zone == zone)
         };
         let mut groups: Vec<usize> =
             fitting.iter().filter(|(_, zone)| is_usable(*zone)).map(|(group, _)| *group).collect();
@@ -230,7 +230,7 @@ impl World {
     }
 }
 
-/// Whether a pod serves. One that no Service lists has only to have started.
+/// Returns whether a pod serves. A pod without a Service only needs to have started.
 fn does_its_work(pod: &Pod) -> bool {
     match pod.is_served() {
         true => pod.standing().serving,

@@ -1,4 +1,4 @@
-//! How many pods of each Service can take requests.
+//! Counts the pods of each Service that can take requests.
 
 use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::world::World;
@@ -9,21 +9,22 @@ use sim_kernel::SimTime;
 use sim_traffic::{Endpoint, GroupId, Process};
 
 impl World {
-    /// Records the state of every server. `controller_works` is about the AWS Load Balancer Controller.
+    /// Records the state of every server. `controller_works` refers to the AWS Load Balancer Controller.
     pub(crate) fn observe_servers(&mut self, now: SimTime, controller_works: bool) {
         let Some(serving) = self.serving.as_deref().filter(|_| !self.model.modes.probes_off) else { return };
         let traffic = &self.model.traffic;
-        let mut own = vec![(0, 0); traffic.servers.len()];
-        for (pod, known) in serving.pods.iter().filter(|(_, known)| known.endpoint == Endpoint::Ready) {
-            own[known.server].0 += 1;
-            own[known.server].1 += u32::from(known.process == Process::Serving && self.is_reachable(*pod, known.node));
+        let mut counts = vec![(0, 0); traffic.servers.len()];
+        for (pod, entry) in serving.pods.iter().filter(|(_, entry)| entry.endpoint == Endpoint::Ready) {
+            counts[entry.server].0 += 1;
+            counts[entry.server].1 +=
+                u32::from(entry.process == Process::Serving && self.is_reachable(*pod, entry.node));
         }
         let state_of = |backends: &Vec<usize>| {
             let desired = |backend: &usize| self.cluster.deployments[traffic.servers[*backend].deployment].wanted();
             ServerState {
                 desired: backends.iter().map(desired).sum(),
-                ready: backends.iter().map(|backend| own[*backend].0).sum(),
-                answering: backends.iter().map(|backend| own[*backend].1).sum(),
+                ready: backends.iter().map(|backend| counts[*backend].0).sum(),
+                answering: backends.iter().map(|backend| counts[*backend].1).sum(),
                 ..ServerState::default()
             }
         };
@@ -34,7 +35,7 @@ impl World {
             state.has_frozen_targets |= !controller_works && !balancer.kind.is_in_tree();
             if balancer.targets() == TargetType::Ip {
                 let healthy = serving.stream.at(now).healthy_targets(group);
-                state.targets = Some(state.targets.map_or(healthy, |known| known.min(healthy)));
+                state.targets = Some(state.targets.map_or(healthy, |entry| entry.min(healthy)));
             }
         }
         for (server, state) in states.into_iter().enumerate() {
@@ -48,7 +49,7 @@ impl World {
         host.has_network() && !self.zones.is_isolated(host.zone) && !is_partitioned
     }
 
-    /// How a pod that no longer runs has stopped.
+    /// Classifies the exit of a pod that no longer runs.
     pub(crate) fn exit_of(&self, pod: PodId, node: NodeId) -> PodExit {
         let state = &self.cluster.pods[pod.index()];
         match (state.object(), state.containers()) {

@@ -1,4 +1,4 @@
-//! Reports to the downtime of services when a pod begins or stops to serve, and why it stops.
+//! Reports to the downtime metrics when a pod starts or stops serving, and why it stopped.
 
 use crate::engine::cluster::pod::Pod;
 use crate::engine::metrics::service_outages::Loss;
@@ -8,7 +8,7 @@ use crate::record::ReplicaLoss;
 use sim_kernel::SimTime;
 
 impl World {
-    /// Call it once the pod's Deployment has counted the change.
+    /// Updates the outages of a pod's services. Must be called after its Deployment has counted the change.
     pub(crate) fn on_serving_change(&mut self, now: SimTime, pod: PodId, serves: bool) {
         let state = &self.cluster.pods[pod.index()];
         let (workload, loss) = (state.deployment, if serves { None } else { self.loss_of(state, now) });

@@ -1,4 +1,4 @@
-//! What telemetry would report of each workload in a run: its pods, requests, CPU usage and latency.
+//! The values that telemetry would report for each workload: pods, requests, CPU usage and latency.
 
 use super::cpu::pods_by_workload;
 use crate::engine::metrics::traffic::windows_of;
@@ -9,32 +9,32 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::Counts;
 use std::collections::BTreeMap;
 
-/// One workload since the end of the warm-up. Rates and usage are those of all its pods together.
+/// The usage of one workload after the warm-up. Rates and CPU usage are summed over its pods.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct WorkloadUsage {
     /// The mean number of running pods.
     pub pods: f64,
-    /// The requests a second that they accepted.
+    /// The accepted requests per second.
     pub requests_per_s: f64,
-    /// The millicores that they used.
+    /// The CPU usage in millicores.
     pub milli_cpu: f64,
-    /// The share of their time in which a CPU limit delayed work.
+    /// The fraction of pod time in which a CPU limit delayed work.
     pub throttled: f64,
-    /// The share in which a saturated node did.
+    /// The fraction of pod time in which a saturated node delayed work.
     pub starved: f64,
-    /// The share of the requests to its Services that failed.
+    /// The fraction of requests to the workload's Services that failed.
     pub failed: f64,
-    /// The latency of the others, as their callers see it.
+    /// The latency of successful requests, as callers see it.
     pub latency: LatencySummary,
     /// The mean part of that latency that is spent on the network inside the cluster, in seconds.
     pub network_s: f64,
-    /// The mean part that is spent waiting for a worker, in seconds.
+    /// The mean time spent waiting for a worker, in seconds.
     pub queued_s: f64,
 }
 
 impl World {
-    /// By the full name of the workload. One whose pods use no CPU and get no requests has no entry.
+    /// Returns the usage by full workload name. Workloads without CPU usage or requests have no entry.
     pub(crate) fn workload_usage(&mut self, now: SimTime) -> BTreeMap<String, WorkloadUsage> {
         let mut usage: BTreeMap<usize, WorkloadUsage> = BTreeMap::new();
         for (workload, counts) in self.requests_by_workload(now) {
@@ -43,20 +43,21 @@ impl World {
         let seconds = now.saturating_since(SimTime::ZERO + self.model.warm_up).as_secs_f64();
         self.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
         for (workload, pods) in self.cpu.as_deref().map(pods_by_workload).unwrap_or_default() {
-            let own = usage.entry(workload.index()).or_default();
+            let entry = usage.entry(workload.index()).or_default();
             let pod_seconds: f64 = pods.iter().map(|pod| pod.seconds).sum();
             for pod in pods.iter().filter(|_| seconds > 0.0 && pod_seconds > 0.0) {
-                own.pods += pod.seconds / seconds;
-                own.requests_per_s += pod.requests as f64 / seconds;
-                own.milli_cpu += pod.work / seconds;
-                own.throttled += pod.throttled / pod_seconds;
-                own.starved += pod.starved / pod_seconds;
+                entry.pods += pod.seconds / seconds;
+                entry.requests_per_s += pod.requests as f64 / seconds;
+                entry.milli_cpu += pod.work / seconds;
+                entry.throttled += pod.throttled / pod_seconds;
+                entry.starved += pod.starved / pod_seconds;
             }
         }
         usage.into_iter().map(|(workload, usage)| (self.model.workload_full_name(workload), usage)).collect()
     }
 
-    /// The requests to the Services that select each workload. The workloads of a shared Service each get all of them.
+    /// Returns the requests to the Services that select each workload. Each workload of a shared Service gets all of
+    /// them.
     fn requests_by_workload(&mut self, now: SimTime) -> BTreeMap<usize, Counts> {
         let mut by_workload: BTreeMap<usize, Counts> = BTreeMap::new();
         let Some(serving) = self.serving.as_deref_mut() else { return by_workload };
