@@ -21,7 +21,8 @@ fn loss(zone: u8, minutes: u64) -> Change {
 
 /// Returns the seconds from minute 10 to a timeline event.
 fn after(record: &Record, text: &str) -> f64 {
-    let found = fact(record, text).unwrap_or_else(|| panic!("no timeline event matches {text}: {:#?}", record.timeline));
+    let found =
+        fact(record, text).unwrap_or_else(|| panic!("no timeline event matches {text}: {:#?}", record.timeline));
     found.first.saturating_since(at_minute(10)).as_secs_f64()
 }
 

@@ -193,7 +193,10 @@ fn oversized_object_is_rejected_and_uses_no_space() {
     assert!((250..350).contains(&refused.count), "each of some 300: {refused:?}");
     assert!(refused.cause.is_some(), "the client that fills it");
     let [with_objects, none] = [&fits, &exceeds].map(|record| measure(record, "etcd.database_gb"));
-    assert!((0.4..0.6).contains(&(with_objects - none)), "300 objects of 1.5 MB are 0.47 GB: {with_objects} and {none} GB");
+    assert!(
+        (0.4..0.6).contains(&(with_objects - none)),
+        "300 objects of 1.5 MB are 0.47 GB: {with_objects} and {none} GB"
+    );
     assert_eq!(measure(&exceeds, "api.availability.kubelet"), 1.0);
 }
 
@@ -248,7 +251,8 @@ fn large_objects_cost_the_api_servers_their_bytes() {
 #[test]
 fn only_frequent_lists_wait_for_the_watch_cache() {
     let lists = |interval: &str, progress_interval: &str| {
-        let baseline = story(100).with_externals().minutes(12).set("admin.list_share", "1").set("admin.interval", interval);
+        let baseline =
+            story(100).with_externals().minutes(12).set("admin.list_share", "1").set("admin.interval", interval);
         let record = baseline.set("api_server.list_progress", progress_interval).record();
         verb(&record, "admin", "list").latency_s.expect("lists")[0]
     };

@@ -41,7 +41,13 @@ fn in_mode(mut scenario: Story, mode: (bool, bool)) -> Story {
 }
 
 fn with_client(mut scenario: Story, name: &str, place: ClientPlace) -> Story {
-    scenario.plan.clients.push(Client { name: name.to_owned(), class: ExternalClient::Admin, place, count: 1, oidc: false });
+    scenario.plan.clients.push(Client {
+        name: name.to_owned(),
+        class: ExternalClient::Admin,
+        place,
+        count: 1,
+        oidc: false,
+    });
     scenario
 }
 
@@ -302,7 +308,8 @@ fn with_every_place(mode: (bool, bool), with_rules: bool) -> Story {
     PLACES.iter().zip(places).fold(scenario, |scenario, (name, place)| with_client(scenario, name, place))
 }
 
-/// awsdocs/amazon-eks-user-guide latest/ug/clusters/cluster-endpoint.adoc: 3 modes, 8 places, with and without the needed rules.
+/// Covers 3 access modes and 8 locations, with and without the needed rules
+/// (awsdocs/amazon-eks-user-guide, latest/ug/clusters/cluster-endpoint.adoc).
 #[test]
 fn access_by_location_and_mode_matches_the_user_guide() {
     // Public access admits the listed public addresses. Private access admits hosts in the VPC or a connected network
@@ -332,7 +339,8 @@ fn request_latency_is_three_round_trips_of_its_path() {
     for mode in [PUBLIC, PRIVATE] {
         let baseline = with_every_place(mode, true).still().minutes(20);
         let baseline = baseline.set("dns.stuck_share", "0").set("admin.interval", "1s").set("admin.list_share", "0");
-        let baseline = baseline.set("network.rtt_between_zones", "constant(0s)").set("network.rtt_in_zone", "constant(0s)");
+        let baseline =
+            baseline.set("network.rtt_between_zones", "constant(0s)").set("network.rtt_in_zone", "constant(0s)");
         let alone = |name: &str| {
             let mut scenario = baseline.clone();
             let paths = run_to(&scenario, 1).paths();
@@ -387,7 +395,8 @@ fn random_network(case: u32) -> Story {
     if below(4) == 0 {
         scenario = scenario.set("endpoint.behind_balancer", "true");
     }
-    scenario = scenario.set("dns.stuck_share", "0").set("admin.interval", "1s").set("node_group.replace_instances", "false");
+    scenario =
+        scenario.set("dns.stuck_share", "0").set("admin.interval", "1s").set("node_group.replace_instances", "false");
     scenario.at(5, change).minutes(40)
 }
 

@@ -30,7 +30,8 @@ fn impaired_zone_slows_clients_without_tripping_failure_detection() {
         assert!(fact(&record, verdict).is_none(), "{verdict}");
     }
     assert!(measure(&record, "api.availability") > 0.9999);
-    let [impaired_zone, elsewhere] = ["struck_zone", "other_zones"].map(|zone| format!("api.latency.p99.kubelet.{zone}"));
+    let [impaired_zone, elsewhere] =
+        ["struck_zone", "other_zones"].map(|zone| format!("api.latency.p99.kubelet.{zone}"));
     let baseline = grey(60, 0.0, 0.0).record();
     assert!(measure(&baseline, &impaired_zone) < 0.1, "{}", measure(&baseline, &impaired_zone));
     assert!((0.2..1.5).contains(&measure(&record, &impaired_zone)), "{}", measure(&record, &impaired_zone));
@@ -45,7 +46,8 @@ fn packet_loss_raises_the_tail_and_latency_raises_the_mean() {
         let [mean, _, p99, _] = verb(&record, "kubelet", "renew node lease").latency_s.expect("renewals");
         (mean, p99)
     };
-    let (baseline, slow, lossy) = (latencies(grey(60, 0.0, 0.0)), latencies(grey(60, 0.04, 0.0)), latencies(grey(60, 0.0, 0.03)));
+    let (baseline, slow, lossy) =
+        (latencies(grey(60, 0.0, 0.0)), latencies(grey(60, 0.04, 0.0)), latencies(grey(60, 0.0, 0.03)));
     assert!(slow.0 > baseline.0 + 0.02 && slow.1 < 0.4, "{slow:?}: crossings of 40 ms each");
     // A commit also crosses the boundary up to twice, so latency raises every percentile, while loss raises the tail.
     assert!(lossy.0 < slow.0 && lossy.1 > 2.0 * baseline.1, "{lossy:?} against {slow:?}, calm {baseline:?}");
@@ -63,7 +65,10 @@ fn a_lost_syn_costs_a_second() {
     };
     let baseline = slow(grey(3, 0.0, 0.0));
     let lossy = slow(grey(3, 0.0, 0.03));
-    assert!(lossy > baseline + 0.8, "every command dials, and one in twenty loses a SYN or its answer: {baseline} and {lossy}");
+    assert!(
+        lossy > baseline + 0.8,
+        "every command dials, and one in twenty loses a SYN or its answer: {baseline} and {lossy}"
+    );
     assert!(slow(grey(3, 0.0, 0.03).set("connection.syn_retry", "100ms")) < lossy - 0.4);
 }
 
@@ -163,7 +168,11 @@ fn fault_ends_before_another_starts_at_the_same_instant() {
     for shuffled in 0..8 {
         let record = scenario.clone().seed(shuffled).mode(|modes| modes.shuffle_ties = true).record();
         let failure = fact(&record, "zone/dark eu-west-1a").expect("twice");
-        assert_eq!((failure.first, failure.last), (at_minute(10), at_minute(10)), "each step has its own timeline event: {failure:?}");
+        assert_eq!(
+            (failure.first, failure.last),
+            (at_minute(10), at_minute(10)),
+            "each step has its own timeline event: {failure:?}"
+        );
         let restored: Vec<_> = record.timeline.iter().filter(|fact| fact.text.contains("power is restored")).collect();
         assert_eq!(restored.iter().map(|fact| fact.count).sum::<u64>(), 2, "{restored:?}");
         assert_eq!(restored.iter().map(|fact| fact.last).max(), Some(at_minute(20)));

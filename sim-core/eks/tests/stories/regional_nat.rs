@@ -60,8 +60,10 @@ fn zone_served_from_a_failed_zone_loses_egress_until_rerouted() {
 
 #[test]
 fn zone_failure_blocks_other_zones_egress_only_with_a_single_gateway() {
-    let falsely_not_ready = |nat| measure(&behind(story(6), nat).zone_a_goes_dark().record(), "nodes.not_ready_falsely");
-    let [single, each, regional] = [NatMode::Single, NatMode::HighlyAvailable, NatMode::Regional].map(falsely_not_ready);
+    let falsely_not_ready =
+        |nat| measure(&behind(story(6), nat).zone_a_goes_dark().record(), "nodes.not_ready_falsely");
+    let [single, each, regional] =
+        [NatMode::Single, NatMode::HighlyAvailable, NatMode::Regional].map(falsely_not_ready);
     assert!(single >= 4.0, "the four nodes of the other zones lose their path to the API: {single}");
     assert_eq!((each, regional), (0.0, 0.0));
 }

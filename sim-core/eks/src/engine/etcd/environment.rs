@@ -59,12 +59,12 @@ impl Ground for Surroundings<'_> {
 
     fn way(&self, from: MemberId, to: MemberId, number: u64) -> SimDuration {
         let delay = self.delay(from, to) + self.overhead;
-        let (here, there) = (self.places[from.index()], self.places[to.index()]);
-        if !self.zones.is_impaired() || here == there {
+        let (from_zone, to_zone) = (self.places[from.index()], self.places[to.index()]);
+        if !self.zones.is_impaired() || from_zone == to_zone {
             return delay;
         }
         let mut draw = self.key.draw(REPEATED, u64::from(from.0) << 8 | u64::from(to.0), number);
-        delay + self.zones.repeated(here, there, delay, &mut draw)
+        delay + self.zones.repeated(from_zone, to_zone, delay, &mut draw)
     }
 
     fn fsync(&self, member: MemberId, ordinal: u64, at: SimTime) -> SimDuration {

@@ -449,7 +449,7 @@ impl Raft {
 
     /// Returns the time at which a member became leader, or [`SimTime::MAX`] if it is not a leader.
     pub fn leads_since(&self, member: MemberId) -> SimTime {
-        self.at(member).lead.as_ref().map_or(SimTime::MAX, |lead| lead.since)
+        self.at(member).lead.as_ref().map_or(SimTime::MAX, |leader_state| leader_state.since)
     }
 
     fn leads(&self, member: MemberId) -> bool {
@@ -466,8 +466,8 @@ impl Raft {
 
     /// Returns whether a follower is in contact with a leader in that leader's current term.
     fn hears(&self, follower: MemberId, leader: MemberId) -> bool {
-        let Some(lead) = &self.at(leader).lead else { return false };
-        self.at(follower).hears.is_some_and(|hearing| hearing.leader == leader && hearing.term == lead.term)
+        let Some(leader_state) = &self.at(leader).lead else { return false };
+        self.at(follower).hears.is_some_and(|hearing| hearing.leader == leader && hearing.term == leader_state.term)
     }
 
     fn is_heard_by_a_quorum(&self, leader: MemberId) -> bool {
@@ -485,7 +485,7 @@ impl Raft {
         }
         let holds = |member: &&Member| member.log.term_at(index) == Some(term);
         let leads = self.members.iter().filter(holds).filter_map(|member| member.lead.as_deref());
-        let due = leads.map(|lead| lead.commit_time(index)).min().filter(|at| *at < SimTime::MAX);
+        let due = leads.map(|leader_state| leader_state.commit_time(index)).min().filter(|at| *at < SimTime::MAX);
         due.map_or(Fate::Open, Fate::Due)
     }
 
@@ -498,14 +498,14 @@ impl Raft {
         if state.commit >= index && state.lead.is_none() {
             return Some(now);
         }
-        let at = if let Some(lead) = &state.lead {
-            lead.commit_time(index)
+        let at = if let Some(leader_state) = &state.lead {
+            leader_state.commit_time(index)
         } else {
             let leader = state.hears.filter(|hearing| self.hears(member, hearing.leader))?.leader;
-            let lead = self.at(leader).lead.as_deref()?;
-            let commit = lead.commit_time(index);
-            let there = lead.progress[member.index()].durable(index)?;
-            if commit == SimTime::MAX { commit } else { there.max(commit + delay) }
+            let leader_state = self.at(leader).lead.as_deref()?;
+            let commit = leader_state.commit_time(index);
+            let durable = leader_state.progress[member.index()].durable(index)?;
+            if commit == SimTime::MAX { commit } else { durable.max(commit + delay) }
         };
         (at < SimTime::MAX).then_some(at.max(now))
     }
@@ -513,8 +513,8 @@ impl Raft {
     /// Adds the entries that leaders have committed by `now` to the global log.
     fn note_commits(&mut self, now: SimTime) {
         for member in &self.members {
-            let Some(lead) = &member.lead else { continue };
-            let upto = lead.committed_by(now);
+            let Some(leader_state) = &member.lead else { continue };
+            let upto = leader_state.committed_by(now);
             if upto > self.committed.last() {
                 self.committed.adopt(&member.log, upto);
             }
@@ -554,14 +554,14 @@ impl Member {
 impl Lead {
     /// Returns the state of a leader at the start of the run, with nothing in flight.
     fn in_calm(members: usize, leader: MemberId, length: Index) -> Self {
-        let mut lead = Lead::new(members, 1, SimTime::ZERO, length, length);
-        lead.first_commit = SimTime::ZERO;
-        for progress in &mut lead.progress {
+        let mut leader_state = Lead::new(members, 1, SimTime::ZERO, length, length);
+        leader_state.first_commit = SimTime::ZERO;
+        for progress in &mut leader_state.progress {
             progress.state = Contact::Streaming;
             progress.matched = length;
         }
-        lead.progress[leader.index()].state = Contact::None; // the leader's own disk is counted separately
-        lead
+        leader_state.progress[leader.index()].state = Contact::None; // the leader's own disk is counted separately
+        leader_state
     }
 
     fn new(members: usize, term: Term, since: SimTime, first: Index, settled: Index) -> Self {

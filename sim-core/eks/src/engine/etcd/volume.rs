@@ -23,12 +23,12 @@ struct LogVolume {
 
 impl LogVolume {
     fn sound(member: MemberId, parameters: &EtcdParameters) -> Self {
-        let law = match parameters.volumes.of(member.index()) {
+        let distribution = match parameters.volumes.of(member.index()) {
             Volume::GeneralPurpose => &parameters.fsync,
             Volume::Io2 => &parameters.fsync_io2,
             Volume::Gp2 => &parameters.fsync_gp2,
         };
-        LogVolume { law: law.clone(), times: 1, stalled_until: SimTime::ZERO, trouble: None }
+        LogVolume { law: distribution.clone(), times: 1, stalled_until: SimTime::ZERO, trouble: None }
     }
 
     fn median(&self) -> SimDuration {
@@ -61,8 +61,8 @@ impl LogVolumes {
     /// Applies the slowest of several slowdowns. Each is an optional replacement distribution and a multiplier.
     pub fn slow_down(&mut self, member: MemberId, slowdowns: &[(Option<Law>, u32)]) {
         let volume = &mut self.volumes[member.index()];
-        let slowed = |(law, times): &(Option<Law>, u32)| LogVolume {
-            law: law.clone().unwrap_or_else(|| volume.law.clone()),
+        let slowed = |(distribution, times): &(Option<Law>, u32)| LogVolume {
+            law: distribution.clone().unwrap_or_else(|| volume.law.clone()),
             times: *times,
             ..volume.clone()
         };
@@ -127,7 +127,7 @@ mod tests {
     #[test]
     fn fsync_distributions_match_measured_means() {
         let etcd = Parameters::default().etcd;
-        let mean_ms = |law: &Law| law.mean() * 1e3;
+        let mean_ms = |distribution: &Law| distribution.mean() * 1e3;
         assert!((0.5..1.3).contains(&mean_ms(&etcd.fsync_gp2)), "{}", mean_ms(&etcd.fsync_gp2));
         assert!((0.2..0.5).contains(&mean_ms(&etcd.fsync_io2)), "{}", mean_ms(&etcd.fsync_io2));
         assert!((0.5..0.7).contains(&mean_ms(&etcd.fsync)), "{}", mean_ms(&etcd.fsync));

@@ -46,7 +46,8 @@ impl NetworkView<'_> {
         let stale_path = |answer: Addresses| {
             let hosts = answers.iter().filter(|kept| **kept == Some(answer)).count();
             let path = self.path_to_addresses(Flow::Endpoint, site, "API endpoint", answer);
-            let host_count = if hosts == answers.len() { String::new() } else { format!(", {hosts} of {}", answers.len()) };
+            let host_count =
+                if hosts == answers.len() { String::new() } else { format!(", {hosts} of {}", answers.len()) };
             let decided_by = format!("{} (using a stale cached DNS record)", path.decided_by);
             let opened_by = if path.open {
                 String::new()
@@ -119,8 +120,8 @@ impl NetworkView<'_> {
         if trace.closed.is_none() && !open.contains(&address) {
             trace.closed = Some(self.failed_hop(origin, address));
         }
-        let answer = if self.zone_outage_at(site).is_some() { 0 } else { open.len() as u32 };
-        let counted = (addresses.len() > 1).then_some((addresses.len() as u32, answer));
+        let responding = if self.zone_outage_at(site).is_some() { 0 } else { open.len() as u32 };
+        let counted = (addresses.len() > 1).then_some((addresses.len() as u32, responding));
         let time = open.first().and_then(|address| self.round_trip(origin, *address));
         let path = self.path(flow, site, to, trace, None);
         Path { addresses: counted, round_trip_s: time.filter(|_| path.open), ..path }
@@ -162,7 +163,7 @@ impl NetworkView<'_> {
         let what = match (failure, targets.first()) {
             (Some(Breach::Host), _) => "the node's network".to_owned(),
             (Some(Breach::Nat(nat)), _) => format!("the NAT gateway in {}", zone(self.vpc.zone_of_nat(nat))),
-            (Some(Breach::Zone(dark)), _) => format!("zone {}", zone(dark)),
+            (Some(Breach::Zone(failed_zone)), _) => format!("zone {}", zone(failed_zone)),
             (Some(Breach::Interface(slot)), _) => {
                 format!("the EKS network interface in {}", zone(self.network.interfaces.at(slot).zone))
             }
@@ -265,8 +266,8 @@ impl NetworkView<'_> {
             |to: &&SiteId| self.zone_outage_at(**to).is_none() && self.partition_between(from, **to).is_none();
         let path = path_to(*others.iter().find(is_reachable).or(others.first())?);
         let other = Hop { name: "other nodes".to_owned(), address: String::new(), zone: None };
-        let way = path.way.into_iter().take(1).chain([other]).collect();
-        Some(vec![Path { to: format!("pods on other nodes: DNS, port {DNS_PORT}"), way, ..path }])
+        let hops = path.way.into_iter().take(1).chain([other]).collect();
+        Some(vec![Path { to: format!("pods on other nodes: DNS, port {DNS_PORT}"), way: hops, ..path }])
     }
 
     pub(crate) fn paths_from_bastions(&self) -> Vec<Path> {
@@ -298,8 +299,8 @@ impl NetworkView<'_> {
     }
 
     pub(crate) fn zone_outage_at(&self, site: SiteId) -> Option<Closure> {
-        let dark = self.vpc.zone_of(site).filter(|zone| !self.zones.has_power(*zone))?;
-        Some(Closure::Dead { what: format!("zone {}", self.model.zone_name(dark)) })
+        let failed_zone = self.vpc.zone_of(site).filter(|zone| !self.zones.has_power(*zone))?;
+        Some(Closure::Dead { what: format!("zone {}", self.model.zone_name(failed_zone)) })
     }
 
     pub(crate) fn no_interface_to(&self, site: SiteId) -> Closure {
@@ -390,12 +391,12 @@ impl NetworkView<'_> {
     pub(crate) fn distinct_paths(&self) -> Vec<Path> {
         let mut distinct: Vec<(SiteId, Ways)> = Vec::new();
         for site in self.node_sites() {
-            let ways = self.vpc.ways(site);
+            let access = self.vpc.ways(site);
             let is_known = |(other, known): &(SiteId, Ways)| {
-                self.vpc.subnet_of(*other) == self.vpc.subnet_of(site) && *known == ways
+                self.vpc.subnet_of(*other) == self.vpc.subnet_of(site) && *known == access
             };
             if !distinct.iter().any(is_known) && distinct.len() < MAX_NODE_SITES {
-                distinct.push((site, ways));
+                distinct.push((site, access));
             }
         }
         let clients = (0..self.model.clients.len()).flat_map(|kind| self.client_paths(self.vpc.client(kind)));

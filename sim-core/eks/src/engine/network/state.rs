@@ -76,7 +76,8 @@ impl Network {
 
     /// Returns the event that last reported a site as blocked, or else the last VPC change.
     pub(crate) fn blocked_cause(&self, site: SiteId) -> Cause {
-        let reported = self.site_stories.iter().rev().find(|(blocked, _)| *blocked == site).and_then(|(_, cause)| *cause);
+        let reported =
+            self.site_stories.iter().rev().find(|(blocked, _)| *blocked == site).and_then(|(_, cause)| *cause);
         reported.or(self.vpc_story)
     }
 

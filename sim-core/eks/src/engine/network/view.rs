@@ -47,12 +47,12 @@ impl<'a> NetworkView<'a> {
             }
             Addressed::Interface(slot) => (!self.is_interface_up(slot)).then_some(Breach::Interface(slot)),
         };
-        let dead = || self.api.servers[server.index()].is_silent().then_some(Breach::Server(server));
-        let cut = || {
+        let server_down = || self.api.servers[server.index()].is_silent().then_some(Breach::Server(server));
+        let partition = || {
             let legs = self.legs(origin, through, server);
             legs.iter().find(|leg| !self.zones.passes(**leg)).copied().map(Breach::Cut)
         };
-        origin.is_isolated.then_some(Breach::Host).or(at_address).or_else(dead).or_else(cut)
+        origin.is_isolated.then_some(Breach::Host).or(at_address).or_else(server_down).or_else(partition)
     }
 
     /// Returns whether packets pass between a client and an endpoint address.
@@ -126,7 +126,8 @@ impl<'a> NetworkView<'a> {
     /// Returns whether an API server's network interface can reach the hosts of a site.
     pub(crate) fn can_interface_reach(&self, slot: usize, site: SiteId) -> bool {
         let zone = self.network.interfaces.at(slot).zone;
-        self.is_interface_up(slot) && self.vpc.zone_of(site).is_some_and(|site_zone| self.zones.reaches(zone, site_zone))
+        self.is_interface_up(slot)
+            && self.vpc.zone_of(site).is_some_and(|site_zone| self.zones.reaches(zone, site_zone))
     }
 
     /// Returns whether a NAT gateway passes traffic.
@@ -153,7 +154,8 @@ impl<'a> NetworkView<'a> {
     pub(crate) fn is_nat_unreachable(&self, site: SiteId, nat: u8) -> bool {
         let zone = self.vpc.zone_of_nat(nat);
         // If only two zones exist, a partition isolates both, and only the fault says which one failed.
-        let is_faulted = |site_zone: ZoneId| !self.zones.is_isolated(site_zone) || self.faults.stories[zone.index()].is_some();
+        let is_faulted =
+            |site_zone: ZoneId| !self.zones.is_isolated(site_zone) || self.faults.stories[zone.index()].is_some();
         let is_cut_off = |site_zone: ZoneId| site_zone != zone && self.zones.is_isolated(zone) && is_faulted(site_zone);
         !self.is_nat_up(nat) || self.vpc.zone_of(site).is_some_and(is_cut_off)
     }
@@ -178,9 +180,12 @@ impl<'a> NetworkView<'a> {
 
     /// Returns the first of `services` that the hosts of a site cannot reach.
     pub(crate) fn first_unreachable(&self, site: SiteId, services: &[AwsService]) -> Option<AwsService> {
-        let ways = self.vpc.ways(site);
-        let has_egress = self.vpc.zone_of(site).is_none_or(|zone| self.has_egress(zone, ways.nat));
-        services.iter().copied().find(|service| !ways.reaches(*service, has_egress) || self.outage_of(*service).is_some())
+        let access = self.vpc.ways(site);
+        let has_egress = self.vpc.zone_of(site).is_none_or(|zone| self.has_egress(zone, access.nat));
+        services
+            .iter()
+            .copied()
+            .find(|service| !access.reaches(*service, has_egress) || self.outage_of(*service).is_some())
     }
 
     /// Describes an address for the timeline.

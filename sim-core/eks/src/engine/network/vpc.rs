@@ -202,7 +202,11 @@ impl Vpc {
             named,
             update: None,
             updates: 0,
-            webhooks: plan.webhooks.iter().map(|webhook| WebhookWays { port: webhook.port, admitted: Vec::new() }).collect(),
+            webhooks: plan
+                .webhooks
+                .iter()
+                .map(|webhook| WebhookWays { port: webhook.port, admitted: Vec::new() })
+                .collect(),
             ranges: Vec::new(),
         };
         let both = |site| [Family::IPv4, Family::IPv6].map(|family| Vpc::ranges_of(&vpc.network, site, family));

@@ -154,8 +154,9 @@ impl Zones {
                 one_way[b * zones + a] = delay;
             }
         }
-        let to_region =
-            |(client, distribution): (u64, &&Law)| Delay::around(distribution.duration(&mut key.draw(INTERNET, client, 0)) / 2, jitter);
+        let to_region = |(client, distribution): (u64, &&Law)| {
+            Delay::around(distribution.duration(&mut key.draw(INTERNET, client, 0)) / 2, jitter)
+        };
         Zones {
             one_way,
             internet: (0..).zip(external).map(to_region).collect(),
@@ -180,7 +181,9 @@ impl Zones {
             return self.mean(a, b);
         }
         let crossed = self.impairments.iter().filter(|impairment| crosses((Place::Zone(a), b), impairment.zone));
-        crossed.fold(self.mean(a, b), |one_way, impairment| one_way + SimDuration::from_secs_f64(impairment.latency.mean()))
+        crossed.fold(self.mean(a, b), |one_way, impairment| {
+            one_way + SimDuration::from_secs_f64(impairment.latency.mean())
+        })
     }
 
     /// Returns the mean latency that impairments add to a leg.

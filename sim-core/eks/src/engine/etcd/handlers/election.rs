@@ -153,16 +153,19 @@ impl World {
 
     /// Recomputes the connectivity between members from the zones and the active partitions.
     pub(crate) fn etcd_ways_change(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
-        let cut_off =
-            |member: &MemberId| self.faults.etcd_partitions().any(|fault| fault.members().any(|cut| cut == *member));
+        let cut_off = |member: &MemberId| {
+            self.faults.etcd_partitions().any(|fault| fault.members().any(|partitioned| partitioned == *member))
+        };
         let isolated: Vec<MemberId> = self.etcd.raft.ids().filter(cut_off).collect();
         let is_partitioned = |a: &MemberId, b: &MemberId| {
-            isolated.contains(a) || isolated.contains(b) || !self.zones.reaches(self.etcd.zone_of(*a), self.etcd.zone_of(*b))
+            isolated.contains(a)
+                || isolated.contains(b)
+                || !self.zones.reaches(self.etcd.zone_of(*a), self.etcd.zone_of(*b))
         };
         let pairs = self.etcd.raft.ids().flat_map(|a| self.etcd.raft.ids().map(move |b| (a, b)));
-        let cut: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| is_partitioned(a, b)).collect();
+        let partitioned: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| is_partitioned(a, b)).collect();
         self.etcd.story = cause;
-        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.ways(turn, |a, b| !cut.contains(&(a, b))));
+        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.ways(turn, |a, b| !partitioned.contains(&(a, b))));
         self.servers_may_hear(now, calendar);
     }
 }

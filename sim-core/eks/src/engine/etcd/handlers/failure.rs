@@ -130,9 +130,9 @@ impl EtcdFailures<'_> {
         let request = self.requests.at(slot);
         let (server, member) = (request.server, request.member);
         let (from, to) = (self.servers[server.index()].zone, self.etcd.zone_of(member));
-        let cut = if self.zones.reaches(from, to) { None } else { self.faults.stories[from.index()] };
-        let here = self.faults.stories[to.index()].or(cut);
-        let failure = self.etcd.raft.down_since(member).map_or(here, |(_, cause)| cause);
+        let partition_cause = if self.zones.reaches(from, to) { None } else { self.faults.stories[from.index()] };
+        let zone_cause = self.faults.stories[to.index()].or(partition_cause);
+        let failure = self.etcd.raft.down_since(member).map_or(zone_cause, |(_, cause)| cause);
         self.requests.at_mut(slot).call = MemberCall::Stalled(now);
         let given_up = self.call_on_silent_link(now, server, member, calendar);
         self.fail_at(now, slot, given_up, failure, calendar);
@@ -146,8 +146,8 @@ impl EtcdFailures<'_> {
         let open = self.servers[server.index()].links[member.index()].state == LinkState::Ready;
         let renewed = open && self.etcd.raft.is_up(member);
         let given_up = if renewed { now } else { self.call_on_silent_link(now, server, member, calendar) };
-        let dead = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
-        self.fail_at(now, slot, given_up, failure.or(dead), calendar);
+        let crash_cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        self.fail_at(now, slot, given_up, failure.or(crash_cause), calendar);
     }
 
     /// Fails the current attempt at `at`, or at the API server's request timeout if that is earlier.
@@ -227,12 +227,12 @@ impl EtcdFailures<'_> {
     /// Handles a forwarded request that reached no leader. A read is retried, and a write is lost and times out.
     pub(crate) fn on_forward_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        let dead = self.etcd.raft.down_since(request.leader).and_then(|(_, cause)| cause);
-        let failure = dead.or_else(|| self.etcd.failure_cause());
+        let crash_cause = self.etcd.raft.down_since(request.leader).and_then(|(_, cause)| cause);
+        let failure = crash_cause.or_else(|| self.etcd.failure_cause());
         if request.asks != Work::Write {
             return self.retry_read_index(now, slot, calendar);
         }
-        self.record_lost_write(now, failure, if dead.is_some() { Lost::Forwarded } else { Lost::OnTheWay });
+        self.record_lost_write(now, failure, if crash_cause.is_some() { Lost::Forwarded } else { Lost::OnTheWay });
         self.start_request_timeout(now, slot, failure, calendar);
     }
 

@@ -46,7 +46,8 @@ impl World {
     pub(crate) fn links_return(&mut self, now: SimTime, calendar: &mut Calendar) {
         for (server, member) in self.etcd_links().all() {
             let from = &self.api.servers[server.index()];
-            let is_reachable = self.zones.reaches(from.zone, self.etcd.zone_of(member)) && self.etcd.raft.serves(member);
+            let is_reachable =
+                self.zones.reaches(from.zone, self.etcd.zone_of(member)) && self.etcd.raft.serves(member);
             if !from.is_up() || !is_reachable {
                 continue;
             }

@@ -32,7 +32,7 @@ impl Raft {
         if !state.up || state.clock != clock || state.hears.is_some() || state.lead.is_some() {
             return;
         }
-        // Ticks share a goroutine with the fsync (etcd, server/etcdserver/raft.go), so a blocked member's clock stands still.
+        // Ticks share a goroutine with the fsync (etcd, server/etcdserver/raft.go), so a blocked member does not tick.
         let resumes = self.sends(member, context.now);
         if resumes - context.now >= self.rules.tick {
             return self.set_clock(context, member, resumes);
@@ -110,7 +110,12 @@ impl Raft {
         }
         if term < current_term {
             if pre {
-                self.send_after_fsync(context, voter, candidate, Content::Vote { term: current_term, granted: false, pre });
+                self.send_after_fsync(
+                    context,
+                    voter,
+                    candidate,
+                    Content::Vote { term: current_term, granted: false, pre },
+                );
             }
             return;
         }
@@ -135,9 +140,17 @@ impl Raft {
     }
 
     /// Sends a message once the member's current fsync, if any, has ended.
-    fn send_after_fsync<G: Ground>(&mut self, context: &mut Turn<'_, G>, from: MemberId, to: MemberId, content: Content) {
+    fn send_after_fsync<G: Ground>(
+        &mut self,
+        context: &mut Turn<'_, G>,
+        from: MemberId,
+        to: MemberId,
+        content: Content,
+    ) {
         match self.sends(from, context.now) {
-            at if at > context.now => self.set_itself(context, from, at, Content::Send { to, content: Box::new(content) }),
+            at if at > context.now => {
+                self.set_itself(context, from, at, Content::Send { to, content: Box::new(content) })
+            }
             _ => self.send(context, from, to, content),
         }
     }
@@ -155,9 +168,9 @@ impl Raft {
             self.hears_of_term(context, member, term);
         }
         let state = self.at_mut(member);
-        let asked = if pre { Role::PreCandidate } else { Role::Candidate };
+        let expected_role = if pre { Role::PreCandidate } else { Role::Candidate };
         let due = if pre && granted { state.term + 1 } else { state.term };
-        if state.role != asked || (granted && term != due) {
+        if state.role != expected_role || (granted && term != due) {
             return;
         }
         if granted {

@@ -90,10 +90,17 @@ impl Messages {
 
 impl Raft {
     /// Sends a message. It is dropped if the members are disconnected.
-    pub(super) fn send<G: Ground>(&mut self, context: &mut Turn<'_, G>, from: MemberId, to: MemberId, content: Content) {
+    pub(super) fn send<G: Ground>(
+        &mut self,
+        context: &mut Turn<'_, G>,
+        from: MemberId,
+        to: MemberId,
+        content: Content,
+    ) {
         let is_beat = matches!(content, Content::Heartbeat { .. } | Content::HeartbeatHeard { .. });
         let environment = context.ground;
-        let delay = if is_beat { environment.delay(from, to) } else { environment.way(from, to, context.now.as_nanos()) };
+        let delay =
+            if is_beat { environment.delay(from, to) } else { environment.way(from, to, context.now.as_nanos()) };
         let at = context.now + delay;
         self.send_to_arrive(context, from, to, at, content);
     }

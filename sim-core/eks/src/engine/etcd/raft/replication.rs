@@ -197,7 +197,13 @@ impl Raft {
 
     /// Records the leader of a member's current or higher term. Returns whether the term is higher and must be
     /// persisted.
-    fn recognise<G: Ground>(&mut self, context: &mut Turn<'_, G>, member: MemberId, leader: MemberId, term: Term) -> bool {
+    fn recognise<G: Ground>(
+        &mut self,
+        context: &mut Turn<'_, G>,
+        member: MemberId,
+        leader: MemberId,
+        term: Term,
+    ) -> bool {
         let newer = self.at(member).term < term && self.turns_to(context, member, term);
         // A blocked leader sent this message before its fsync, so it does not establish contact.
         let leads = self.at(leader).lead.as_ref().is_some_and(|lead| lead.term == term && lead.hangs_until.is_none());

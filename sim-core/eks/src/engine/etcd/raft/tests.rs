@@ -221,9 +221,9 @@ fn election_takes_two_round_trips_and_two_fsyncs_before_the_noop_entry() {
     cluster.run(at_ms(13_000));
     let leader = cluster.raft.leader().expect("someone leads");
     let led = cluster.when(Effect::Leads(leader)).expect("since then");
-    let patience = led.saturating_since(at_ms(0)).as_nanos() - (MS * 6).as_nanos();
+    let timeout_at = led.saturating_since(at_ms(0)).as_nanos() - (MS * 6).as_nanos();
     let phase = cluster.raft.at(leader).tick_phase.as_nanos();
-    assert_eq!((patience - phase) % (MS * 100).as_nanos(), 0, "the election timeout expires on a tick");
+    assert_eq!((timeout_at - phase) % (MS * 100).as_nanos(), 0, "the election timeout expires on a tick");
     let lead = cluster.raft.at(leader).lead.as_deref().expect("it leads");
     assert_eq!(lead.first_commit, led + MS * 3, "1 there, 1 on disk, 1 back");
     assert_eq!(cluster.raft.confirm(led, leader, &cluster.ground), Some(led + MS * 5), "no read before that");

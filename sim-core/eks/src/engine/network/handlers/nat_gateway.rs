@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! first instance in a zone -> its traffic uses another zone -> Arrives: it uses its own zone
-//! the gateway serving a zone fails -> traffic is dropped -> Reroutes: another zone serves it, and connections are reset
+//! the gateway serving a zone fails -> traffic is dropped -> Reroutes: another zone serves it; connections are reset
 //! ```
 //!
 //! The failover to another zone is an assumption. AWS does not document it.
@@ -43,11 +43,12 @@ impl World {
         let time = self.model.parameters.nat.expansion_time.duration(&mut self.key.draw(EXPANSION, u64::from(nat), 0));
         self.steady_state.expect_change(now + time);
         calendar.schedule(now + time, Event::Nat(nat, NatStep::Arrives));
-        let (here, there) = (self.zone_name(zone), self.zone_name(self.vpc.zone_of_nat(self.vpc.serving_nat(nat))));
+        let (new_zone, serving_zone) =
+            (self.zone_name(zone), self.zone_name(self.vpc.zone_of_nat(self.vpc.serving_nat(nat))));
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NatSetsOut, u64::from(nat), || {
             format!(
-                "the regional NAT gateway starts expanding to {here} for its first instance, and routes \
-                through {there} until then"
+                "the regional NAT gateway starts expanding to {new_zone} for its first instance, and routes \
+                through {serving_zone} until then"
             )
         });
     }
@@ -81,8 +82,10 @@ impl World {
         let was_lost = !self.network_view().is_nat_up(before);
         self.vpc.reroute_nat(nat, after);
         self.ways_out_change(now, zone);
-        let there = if after == nat { "the same zone".to_owned() } else { self.zone_name(self.vpc.zone_of_nat(after)) };
-        let text = format!("the regional NAT gateway routes traffic from {} through {there}", self.zone_name(zone));
+        let serving_zone =
+            if after == nat { "the same zone".to_owned() } else { self.zone_name(self.vpc.zone_of_nat(after)) };
+        let text =
+            format!("the regional NAT gateway routes traffic from {} through {serving_zone}", self.zone_name(zone));
         let cause = self.vpc_turns(now, None, EventKind::NatReroutes, u64::from(nat), text);
         if was_lost {
             self.reset_behind_nat(now, zone, calendar);

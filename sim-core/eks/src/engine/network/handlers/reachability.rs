@@ -114,12 +114,13 @@ impl World {
     pub(crate) fn closed_ways(&self) -> Vec<ClosedWay> {
         let sites = self.vpc.sites().skip(1).zip(&self.metrics.ways.sites);
         let closed = sites.filter(|(_, history)| !history.closed.is_empty());
-        let to_record = |((site, named), history): ((SiteId, &crate::engine::network::vpc::Site), &SiteWay)| ClosedWay {
-            from: named.name.clone(),
-            nodes: self.network_view().nodes_at(site),
-            closed: history.closed.clone(),
-            why: history.why.clone(),
-        };
+        let to_record =
+            |((site, named), history): ((SiteId, &crate::engine::network::vpc::Site), &SiteWay)| ClosedWay {
+                from: named.name.clone(),
+                nodes: self.network_view().nodes_at(site),
+                closed: history.closed.clone(),
+                why: history.why.clone(),
+            };
         closed.map(to_record).collect()
     }
 

@@ -316,8 +316,8 @@ impl Ipam<'_> {
         state.lacks_address = true;
         state.way.kept_by = kept_by;
         let (entity, ordinal) = (state.entity(), state.next_draw());
-        let pause = self.model.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
-        self.cluster.pools[node.index()].waits(now, pod, pause);
+        let delay = self.model.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
+        self.cluster.pools[node.index()].waits(now, pod, delay);
     }
 
     pub(crate) fn stop_waiting(&mut self, pod: PodId) {
@@ -407,18 +407,18 @@ impl Ipam<'_> {
         pool.draws += 1;
         let doublings = f64::from(1u32 << (pool.fails() - 1).min(20));
         let mut draw = self.key.draw(RETRY, u64::from(node.0), u64::from(pool.draws));
-        let pause = parameters.retry_base.duration(&mut draw).scaled(doublings).min(parameters.retry_max);
-        pool.waits_until(now + pause);
+        let delay = parameters.retry_base.duration(&mut draw).scaled(doublings).min(parameters.retry_max);
+        pool.waits_until(now + delay);
     }
 
     /// Pauses a node's allocations because its subnet has too few free addresses.
     pub(crate) fn on_subnet_exhausted(&mut self, now: SimTime, node: NodeId, subnet: usize) {
-        let pause = self.model.parameters.vpc_cni.subnet_pause;
-        self.cluster.pools[node.index()].waits_until(now + pause);
+        let delay = self.model.parameters.vpc_cni.subnet_pause;
+        self.cluster.pools[node.index()].waits_until(now + delay);
         let (name, free) = (&self.model.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
         let what = if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
         let cause = self.cluster.nodes[node.index()].story;
-        let note = || format!("subnet {name} has {what}, and the VPC CNI retries after {pause}");
+        let note = || format!("subnet {name} has {what}, and the VPC CNI retries after {delay}");
         let recorded = self.timeline.record(
             now,
             Weight::Turn,

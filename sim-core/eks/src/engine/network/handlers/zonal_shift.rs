@@ -117,7 +117,8 @@ impl World {
     /// Cordons a node in the shifted zone, unless it is already unschedulable.
     pub(crate) fn node_may_be_shifted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
-        let is_schedulable = state.ready().is_some() && state.instance() != Instance::Terminated && !state.takes_no_pods();
+        let is_schedulable =
+            state.ready().is_some() && state.instance() != Instance::Terminated && !state.takes_no_pods();
         if is_schedulable && self.cluster.shift.away() == Some(state.zone) && !self.is_micro_vm(node) {
             self.cluster.shift.cordons(node);
             self.order(now, ApiOp::CordonNode(node), self.cluster.shift.story, calendar);

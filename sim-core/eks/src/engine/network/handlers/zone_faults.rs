@@ -119,14 +119,14 @@ impl World {
         }
         let (owner, origin) = (connection.owner, connection.origin);
         let answers = connection.unheard.map(|since| self.zones.next_repeat(since, self.mean_way(slot), now));
-        let life = self.connections.turn(slot, ConnectionState::Open { through, server, silent: None });
+        let handle = self.connections.turn(slot, ConnectionState::Open { through, server, silent: None });
         let connection = self.connections.at_mut(slot);
         (connection.cause, connection.unanswered, connection.unheard) = (None, None, None);
         if is_answered {
             connection.last_read = now;
         }
         let last_read = connection.last_read;
-        self.watch_for_silence(last_read, life, calendar);
+        self.watch_for_silence(last_read, handle, calendar);
         for request in self.requests_on(slot) {
             match self.requests.at(request).passage {
                 Passage::Waits => self.send(now, request, calendar),
