@@ -1,7 +1,30 @@
-//! ec2
+//! EC2 instances, Auto Scaling groups and managed node groups.
+//!
+//! An instance is launched, boots, registers its Node and becomes Ready once its network is up. It can stop, restart,
+//! or be reclaimed as a Spot Instance. An Auto Scaling group keeps its desired size, replaces instances that fail their
+//! health check, and rebalances its zones. For a managed node group, EKS also drains nodes before their termination,
+//! rolls out updates, and optionally repairs nodes. Karpenter's instances share the lifecycle but have no Auto Scaling
+//! group.
+//!
+//! Left out: launch templates, warm pools, custom AMIs, and surges in demand that exhaust the surviving zones.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `auto_scaling_group` | a group's sizes, zone balance and pending retries |
+//! | `capacity` | whether a launch would succeed, and why not |
+//! | `membership` | which instances are in service, and which to remove |
+//! | `boot` | boot times by AMI and instance family |
+//! | `group_update` | the state of a managed node group update |
+//! | `api` | throttling of the VPC CNI's calls to EC2 |
+//!
+//! Entry points: `handle_instance_event`, `reconcile_node_group`, `set_desired_size`, `request_instance`,
+//! `terminate_instance`, `stop_instance`, `on_node_registered`, `on_node_status_updated`, `start_node_group_update` and
+//! `start_spot_reclaim`.
 
 pub(crate) mod api;
 pub(crate) mod auto_scaling_group;
 pub(crate) mod boot;
+pub(crate) mod capacity;
 pub(crate) mod group_update;
 pub(crate) mod handlers;
+pub(crate) mod membership;

@@ -1,4 +1,21 @@
-//! fargate
+//! EKS on AWS Fargate, where each pod runs in its own micro-VM, and each micro-VM is a Node.
+//!
+//! Models the selection of pods by profiles, pod sizes and their prices, the launch rate limits, the vCPU quota, and OS
+//! patching, as the EKS user guide describes them. The Fargate scheduler launches a micro-VM for a pod and binds the
+//! pod once the Node is Ready. The group ids of profiles follow those of the node groups.
+//!
+//! Left out: capacity shortages in a zone that has power, profiles that change during a run (except in cluster
+//! creation), several subnets in one zone, ephemeral storage, and the Fargate scheduler's own Lease.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `launcher` | profiles, the launch queue, the quota and the running micro-VMs |
+//! | `size` | pod sizes and billing |
+//! | `patching` | the state of OS patching |
+//! | `micro_vm` | adding a micro-VM to the cluster state |
+//!
+//! Entry points: `start_fargate_scheduler`, `handle_fargate_event`, `on_fargate_pod_created`, `on_micro_vm_ready`,
+//! `on_micro_vm_terminated` and `start_fargate_patching`.
 
 pub(crate) mod handlers;
 pub(crate) mod initial;

@@ -1,315 +1,142 @@
-//! A cluster comes into being, as `eksctl create cluster` has it made:
+//! Event handlers for the tasks of `eksctl create cluster`:
 //!
 //! ```text
-//! a task begins -> the provider prepares -> makes it ->  (eksctl asks, asks again, and learns of it late) -> it ends
-//!     -> the tasks that waited for it begin -> ... -> ready
-//! node group: its Auto Scaling group launches -> `instance.rs`: boots, joins, is Ready -> EKS looks -> ACTIVE
-//!     nobody joins -> EKS gives up -> its stack rolls back -> eksctl hears of it, and fails
+//! task starts -> prerequisites are created -> its resource is created -> eksctl's next poll sees that -> task ends
+//!     -> the dependent tasks start -> ... -> cluster ready
+//! node group: instances launch, boot, join and become Ready -> EKS checks them -> ACTIVE
+//!     nodes do not join -> EKS times out -> the stack rolls back -> eksctl's next poll fails
 //! ```
-//!
-//! The control plane's machines stand from the start of the run: until its API answers nobody asks it.
 
-pub(crate) mod summary;
+mod task_runner;
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Object, Pod};
-use crate::engine::creation::tasks::{Asking, Remote};
+use crate::engine::creation::handlers::task_runner::{TaskRunner, tasks_of, work_of};
+use crate::engine::creation::listing::Kubectl;
+use crate::engine::creation::tasks::{Creation, Remote};
+use crate::engine::event::Calendar;
 use crate::engine::event::steps::CreationStep;
-use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId, WorkloadId};
-use crate::plan::creation::{mean_creation_s, regional_creation_s};
+use crate::model::Model;
 use crate::plan::{EndpointAccess, Work};
 use crate::quantity::{counted, show_elapsed};
-use crate::record::{EventKind, Weight};
-use sim_kernel::{Law, Purpose, SimDuration, SimTime};
+use crate::record::{CreationRecord, EventKind, Weight};
+use sim_kernel::SimTime;
 
-const PREPARES: Purpose = Purpose::new("creation/prepares");
-const VPC: Purpose = Purpose::new("creation/vpc");
-const MAKES: Purpose = Purpose::new("creation/makes");
-const SETTLES: Purpose = Purpose::new("creation/settles");
-const LOOKS: Purpose = Purpose::new("creation/looks");
-const ASKS: Purpose = Purpose::new("creation/asks");
-const CALL: Purpose = Purpose::new("creation/call");
-const ROLLBACK: Purpose = Purpose::new("creation/rollback");
-
-/// The namespace of what EKS brings itself.
-const SYSTEM: &str = "kube-system";
+/// The namespace of the default add-ons.
+const SYSTEM_NAMESPACE: &str = "kube-system";
 
 impl World {
-    /// eksctl begins, where the cluster is created in the run.
+    /// Starts eksctl, if the cluster is created in the run.
     pub(crate) fn creation_begins(&mut self, calendar: &mut Calendar) {
-        self.creation_goes_on(SimTime::ZERO, calendar);
+        self.start_ready_tasks(SimTime::ZERO, calendar);
     }
 
-    /// All tasks that may begin do; without one, and when nothing runs, eksctl ends.
-    fn creation_goes_on(&mut self, now: SimTime, calendar: &mut Calendar) {
+    /// Starts all tasks whose dependencies have succeeded, or ends the creation if nothing is left to do.
+    fn start_ready_tasks(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(creation) = &self.creation else { return };
         let tasks = creation.may_begin();
         if tasks.is_empty() {
-            return self.creation_may_end(now);
+            return self.finish_creation_if_done(now);
         }
         for task in tasks {
             self.creation_mut().begins(task, now);
-            let work = self.creation_work(task);
+            let work = work_of(&self.model, task).clone();
             let text = work.describe(&self.model.cluster);
             let note = || format!("eksctl: {text}");
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationBegins, task as u64, note);
-            self.task_begins(now, task, &work, calendar);
+            self.task_runner(now, task, calendar).start(&work);
+            if matches!(work, Work::DisablePublicAccess) {
+                let before = self.vpc.network().access.clone();
+                self.access_changes(now, &EndpointAccess { public: false, private: true, ..before }, calendar);
+            }
+            self.task_runner(now, task, calendar).start_waiting(&work);
         }
     }
 
-    fn creation_may_end(&mut self, now: SimTime) {
+    /// Records eksctl's result and lists the cluster, if no task is running.
+    fn finish_creation_if_done(&mut self, now: SimTime) {
         if !self.creation_mut().is_over() {
             return;
         }
         let name = self.model.cluster.name.clone();
-        let failed = (0..self.tasks()).find(|task| !self.creation_mut().why(*task).is_empty());
+        let failed = (0..tasks_of(&self.model).len()).find(|task| !self.creation_mut().why(*task).is_empty());
         let text = match failed {
             None => format!("eksctl: EKS cluster {name} is ready"),
             Some(task) => {
-                let what = self.creation_work(task).describe(&self.model.cluster);
+                let what = work_of(&self.model, task).describe(&self.model.cluster);
                 format!("eksctl: failed to create cluster {name}: {what}: {}", self.creation_mut().why(task))
             }
         };
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationEnds, (), || text);
         if !self.model.modes.probes_off {
-            self.metrics.creation.at_end = Some((now, self.listing(now)));
+            let kubectl = Kubectl {
+                model: &self.model,
+                key: self.key,
+                cluster: &self.cluster,
+                joined: &self.metrics.creation.joined,
+                should_run_daemon: &|daemon_set, node| self.daemon_may_run(daemon_set, node),
+            };
+            let listing = kubectl.listing(now);
+            self.metrics.creation.at_end = Some((now, listing));
         }
     }
 
-    fn creation_mut(&mut self) -> &mut crate::engine::creation::tasks::Creation {
+    fn creation_mut(&mut self) -> &mut Creation {
         self.creation.as_mut().expect("a cluster that is created has tasks")
     }
 
-    fn tasks(&self) -> usize {
-        self.model.creation.as_ref().map_or(0, |creation| creation.tasks.len())
-    }
-
-    fn creation_work(&self, task: usize) -> Work {
-        self.model.creation.as_ref().expect("a task belongs to a creation").tasks[task].work.clone()
-    }
-
-    fn task_begins(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
-        let law = &self.model.parameters.creation;
-        match work {
-            Work::ClusterStack { makes_vpc } => {
-                let mut time = self.draw_creation(PREPARES, task, &law.stack_resources);
-                if *makes_vpc {
-                    time += self.draw_creation(VPC, task, &law.vpc);
-                }
-                let what = if *makes_vpc { "VPC, security groups, IAM role" } else { "security groups, IAM role" };
-                self.creation_mut().phase(task, now, what.to_owned());
-                self.then(now, task, time, CreationStep::Prepared, calendar);
-            }
-            Work::NodeGroupStack { group } => {
-                let mut time = self.draw_creation(PREPARES, task, &law.stack_resources);
-                let managed = self.model.cluster.node_groups[*group].managed;
-                if !managed {
-                    time += self.draw_creation(VPC, task, &law.instance_profile);
-                }
-                let what = if managed { "" } else { "instance profile, " };
-                self.creation_mut().phase(task, now, format!("IAM role, {what}launch template"));
-                self.then(now, task, time, CreationStep::Prepared, calendar);
-            }
-            Work::Addon { .. } => self.addon_begins(now, task, work, calendar),
-            Work::RoleStack { .. } => self.makes(now, task, &law.role.clone(), calendar),
-            Work::OidcProvider => self.makes(now, task, &law.oidc.clone(), calendar),
-            Work::FargateProfile { .. } => self.makes(now, task, &law.fargate_profile.clone(), calendar),
-            Work::Ends => self.makes(now, task, &law.checks.clone(), calendar),
-            Work::AfterProfiles { .. } => {
-                let pause = law.fargate_pause + self.call_time(task, 0);
-                self.then(now, task, pause, CreationStep::Prepared, calendar);
-            }
-            Work::DisablePublicAccess => self.public_access_goes(now, calendar),
-            Work::ControlPlaneReady | Work::NodesReady { .. } => {}
-        }
-        let patience = self.patience(now, work) + self.call_time(task, 0);
-        self.then(now, task, patience, CreationStep::GivesUp, calendar);
-        if !matches!(work, Work::AfterProfiles { .. }) {
-            self.asks_later(now, task, work, calendar);
-        }
-    }
-
-    /// How long eksctl waits for a task; for the nodes of all groups together.
-    fn patience(&self, now: SimTime, work: &Work) -> SimDuration {
-        let patience = self.model.parameters.creation.patience;
-        let waits = |task: &usize| matches!(self.creation_work(*task), Work::NodesReady { .. });
-        let first = (0..self.tasks()).find(waits).and_then(|task| self.creation.as_ref()?.times(task).0);
-        let waited = first.filter(|_| matches!(work, Work::NodesReady { .. })).map(|first| now.saturating_since(first));
-        SimDuration::from_nanos(patience.as_nanos().saturating_sub(waited.map_or(0, SimDuration::as_nanos)))
-    }
-
-    fn makes(&mut self, now: SimTime, task: usize, law: &Law, calendar: &mut Calendar) {
-        let time = self.draw_creation(MAKES, task, law);
-        self.then(now, task, time, CreationStep::Made, calendar);
-    }
-
-    fn draw_creation(&self, purpose: Purpose, task: usize, law: &Law) -> SimDuration {
-        law.duration(&mut self.key.draw(purpose, task as u64, 0))
-    }
-
-    fn call_time(&self, task: usize, ordinal: u32) -> SimDuration {
-        self.model.parameters.creation.call.duration(&mut self.key.draw(CALL, task as u64, u64::from(ordinal)))
-    }
-
-    fn then(&mut self, now: SimTime, task: usize, after: SimDuration, step: CreationStep, calendar: &mut Calendar) {
-        calendar.schedule(now + after, Event::Creation(task as u16, step));
-    }
-
-    /// eksctl asks once more, after its pause; who waits for nodes watches them instead.
-    fn asks_later(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
-        let law = &self.model.parameters.creation;
-        let (asking, shortest, longest) = match work {
-            Work::ClusterStack { .. } => (Asking::TwiceThenSlower, law.stack_question, law.cluster_question),
-            Work::NodeGroupStack { .. } | Work::RoleStack { .. } | Work::DisablePublicAccess => {
-                (Asking::Jittered, law.stack_question, law.stack_question_max)
-            }
-            Work::Addon { is_awaited: true, .. } => (Asking::Jittered, law.addon_question, law.stack_question_max),
-            Work::FargateProfile { .. } | Work::AfterProfiles { .. } => {
-                (Asking::Doubling, law.profile_question, law.profile_question)
-            }
-            Work::ControlPlaneReady if !self.eksctl_reaches_the_api() => return self.cannot_reach(now, task, calendar),
-            Work::NodesReady { .. } if !self.eksctl_reaches_the_api() => return self.cannot_reach(now, task, calendar),
-            Work::ControlPlaneReady => (Asking::Steady, law.api_question, law.api_question),
-            Work::NodesReady { .. } => return self.creation_hears(now, calendar),
-            _ => return,
-        };
-        let bound = longest.as_secs_f64() / shortest.as_secs_f64();
-        let question = self.creation_mut().asks(task);
-        let uniform = self.key.draw(ASKS, task as u64, u64::from(question)).uniform();
-        let pause = shortest.scaled(asking.pause(question, bound, uniform));
-        let pause = pause + self.call_time(task, question);
-        self.then(now, task, pause, CreationStep::Asks, calendar);
-    }
-
-    /// eksctl runs somewhere on the internet, in a range that the endpoint lets in.
-    fn eksctl_reaches_the_api(&self) -> bool {
-        self.vpc.network().access.public
-    }
-
-    /// What eksctl dials stays silent.
-    fn cannot_reach(&mut self, now: SimTime, task: usize, calendar: &mut Calendar) {
-        let silent = self.model.parameters.connection.dial_timeout + self.call_time(task, 1);
-        self.then(now, task, silent, CreationStep::Unreachable, calendar);
-    }
-
-    /// Handles a step of a task; one of a task that is over does nothing to it.
+    /// Handles a step of a creation task. Polls and timeouts of a finished task are ignored.
     #[inline(never)]
     pub(crate) fn creation(&mut self, now: SimTime, task: u16, step: CreationStep, calendar: &mut Calendar) {
-        let (task, work) = (usize::from(task), self.creation_work(usize::from(task)));
-        let runs = self.creation_mut().is_running(task);
+        let (task, work) = (usize::from(task), work_of(&self.model, usize::from(task)).clone());
+        let is_running = self.creation_mut().is_running(task);
         match step {
-            CreationStep::Prepared => self.task_is_prepared(now, task, &work, calendar),
-            CreationStep::Applied => self.is_applied(now, task, &work, calendar),
-            CreationStep::Made => self.task_is_made(now, task, &work, calendar),
-            CreationStep::Looks => self.provider_looks(now, task, &work, calendar),
+            CreationStep::Prepared => self.on_task_prepared(now, task, &work, calendar),
+            CreationStep::Applied => self.on_task_applied(now, task, &work, calendar),
+            CreationStep::Made => self.on_task_resource_created(now, task, &work, calendar),
+            CreationStep::Looks => self.check_new_node_group(now, task, &work, calendar),
             CreationStep::RolledBack => self.creation_mut().phase_ends(task, now),
-            CreationStep::Asks if runs => self.task_asks(now, task, &work, calendar),
-            CreationStep::GivesUp if runs => {
+            CreationStep::Asks if is_running => self.poll_task(now, task, &work, calendar),
+            CreationStep::GivesUp if is_running => {
                 let after = show_elapsed(self.model.parameters.creation.patience);
-                self.task_ends(now, task, Err(format!("timed out after {after}")), calendar);
+                self.finish_task(now, task, Err(format!("timed out after {after}")), calendar);
             }
-            CreationStep::Unreachable if runs => self.task_is_unreachable(now, task, &work, calendar),
+            CreationStep::Unreachable if is_running => self.on_task_api_unreachable(now, task, &work, calendar),
             CreationStep::Asks | CreationStep::GivesUp | CreationStep::Unreachable => {}
         }
     }
 
-    fn task_ends(&mut self, now: SimTime, task: usize, result: Result<(), String>, calendar: &mut Calendar) {
+    fn finish_task(&mut self, now: SimTime, task: usize, result: Result<(), String>, calendar: &mut Calendar) {
         if self.creation_mut().remote(task) == Remote::Complete || result.is_ok() {
             self.creation_mut().phase_ends(task, now);
         }
         self.creation_mut().ends(task, now, result);
-        self.creation_goes_on(now, calendar);
+        self.start_ready_tasks(now, calendar);
     }
 
-    /// What a stack needs first is there.
-    fn task_is_prepared(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
-        let law = &self.model.parameters.creation;
+    /// Continues a task once its prerequisites, such as IAM roles, exist.
+    fn on_task_prepared(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
         match work {
-            Work::ClusterStack { .. } => self.control_plane_begins(now, task, calendar),
-            Work::NodeGroupStack { group } => {
-                let managed = self.model.cluster.node_groups[*group].managed;
-                let law = if managed { &law.managed_group } else { &law.auto_scaling_group };
-                let time = self.draw_creation(MAKES, task, law);
-                let what = if managed { "EKS creates the node group" } else { "Auto Scaling group" };
-                self.creation_mut().phase(task, now, what.to_owned());
-                self.then(now, task, time, CreationStep::Applied, calendar);
-            }
-            Work::AfterProfiles { moves_coredns: true } => self.coredns_moves(now, task, work, calendar),
-            _ => self.task_ends(now, task, Ok(()), calendar),
+            Work::ClusterStack { .. } => self.task_runner(now, task, calendar).create_control_plane(),
+            Work::NodeGroupStack { group } => self.task_runner(now, task, calendar).create_node_group(*group),
+            Work::AfterProfiles { moves_coredns: true } => self.move_coredns_to_fargate(now, task, work, calendar),
+            _ => self.finish_task(now, task, Ok(()), calendar),
         }
     }
 
-    /// eksctl patches CoreDNS: its new pods are for Fargate, where a profile selects them.
-    fn coredns_moves(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
-        let Some(coredns) = self.coredns() else { return self.task_ends(now, task, Ok(()), calendar) };
+    /// Patches CoreDNS as eksctl does, so that its new pods run on Fargate if a profile selects them.
+    fn move_coredns_to_fargate(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
+        let Some(coredns) = find_coredns(&self.model) else { return self.finish_task(now, task, Ok(()), calendar) };
         self.update_deployment(now, task as u32, coredns, calendar);
         self.creation_mut().phase(task, now, "CoreDNS pods restart, each in its own micro-VM".to_owned());
-        self.asks_later(now, task, work, calendar);
+        self.task_runner(now, task, calendar).schedule_poll(work);
     }
 
-    fn coredns(&self) -> Option<WorkloadId> {
-        let is_it = |planned: &crate::plan::Deployment| planned.namespace == SYSTEM && planned.name == "coredns";
-        self.model.deployments.iter().position(is_it).map(|index| WorkloadId(index as u32))
-    }
-
-    /// Whether all pods of CoreDNS are on Fargate, as many as are wanted, and Ready.
-    fn coredns_is_on_fargate(&self) -> bool {
-        let Some(id) = self.coredns() else { return true };
-        let is_its = |pod: &&Pod| pod.deployment == id && pod.object() != Object::Gone;
-        let pods: Vec<&Pod> = self.cluster.pods.iter().filter(is_its).collect();
-        let wanted = self.cluster.deployments[id.index()].wanted() as usize;
-        let is_there = |pod: &Pod| pod.is_ready() && pod.node.is_some_and(|node| self.is_micro_vm(node));
-        pods.len() == wanted && pods.into_iter().all(is_there)
-    }
-
-    /// EKS is asked for a control plane, and refuses where it would find no place.
-    fn control_plane_begins(&mut self, now: SimTime, task: usize, calendar: &mut Calendar) {
-        let law = &self.model.parameters.creation;
-        let network = &self.model.cluster.network;
-        if network.control_plane_zones().len() < 2 {
-            let why = "InvalidParameterException: subnets must be in at least two availability zones";
-            return self.stack_fails(now, task, why.to_owned(), calendar);
-        }
-        if let Some(subnet) = network.too_small_for_control_plane(law.subnet_addresses) {
-            let why = format!("InvalidParameterException: subnet {subnet} has too few free IP addresses");
-            return self.stack_fails(now, task, why, calendar);
-        }
-        let mut time = self.draw_creation(MAKES, task, &law.control_plane);
-        if law.regional {
-            time = time.scaled(regional_creation_s(&self.model.cluster.region) / mean_creation_s());
-        }
-        let answers = time.scaled(law.api_share);
-        self.creation_mut().phase(task, now, "EKS creates the control plane".to_owned());
-        self.then(now, task, time, CreationStep::Made, calendar);
-        self.then(now, task, answers, CreationStep::Applied, calendar);
-    }
-
-    /// A resource of a stack cannot be made: CloudFormation deletes the others.
-    fn stack_fails(&mut self, now: SimTime, task: usize, why: String, calendar: &mut Calendar) {
-        let what = self.creation_work(task).describe(&self.model.cluster);
-        let note = || format!("{what}: failed and is rolling back: {why}");
-        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationRollback, task as u64, note);
-        self.creation_mut().turns_out(task, Err(why));
-        self.creation_mut().phase(task, now, "rollback".to_owned());
-        let time = self.draw_creation(ROLLBACK, task, &self.model.parameters.creation.rollback);
-        self.then(now, task, time, CreationStep::RolledBack, calendar);
-    }
-
-    fn addon_begins(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
-        let law = &self.model.parameters.creation;
-        let applied = self.draw_creation(SETTLES, task, &law.addon_applied);
-        let made = match work {
-            Work::Addon { is_awaited: true, .. } => self.draw_creation(MAKES, task, &law.addon_active),
-            _ => self.call_time(task, 1),
-        };
-        self.then(now, task, applied, CreationStep::Applied, calendar);
-        self.then(now, task, made, CreationStep::Made, calendar);
-    }
-
-    /// What a task brings is in the API, or a node group launches.
-    fn is_applied(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
+    /// Creates the Kubernetes objects of a task, or launches the instances of its node group.
+    fn on_task_applied(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
         match work {
             Work::ClusterStack { .. } if self.model.parameters.creation.provider_addons => {
                 let note = || {
@@ -317,146 +144,131 @@ impl World {
                 };
                 self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationApi, (), note);
                 for name in ["aws-node", "kube-proxy", "coredns"] {
-                    self.object_is_applied(now, name, calendar);
+                    self.apply_addon_workload(now, name, calendar);
                 }
             }
             Work::Addon { name, .. } => {
                 let name = if name.eq_ignore_ascii_case("vpc-cni") { "aws-node" } else { name };
-                self.object_is_applied(now, name, calendar);
+                self.apply_addon_workload(now, name, calendar);
             }
-            Work::NodeGroupStack { group } => self.group_launches(now, task, *group, calendar),
+            Work::NodeGroupStack { group } => self.launch_new_node_group(now, task, *group, calendar),
             _ => {}
         }
     }
 
-    /// A DaemonSet or a Deployment of EKS's own is created, unless it is there.
-    fn object_is_applied(&mut self, now: SimTime, name: &str, calendar: &mut Calendar) {
+    /// Creates the DaemonSet or Deployment of an add-on, unless it exists.
+    fn apply_addon_workload(&mut self, now: SimTime, name: &str, calendar: &mut Calendar) {
         let sets = &self.model.cluster.daemon_sets;
         let set = sets.iter().position(|set| set.name == name && set.created.is_none());
         if let Some(index) = set.filter(|index| !self.cluster.daemon_sets[*index].exists) {
             self.daemon_set_is_created(now, self.cluster.daemon_set_id(index), calendar);
         }
-        let plan = self.model.clone();
-        let is_meant = |planned: &crate::plan::Deployment| planned.namespace == SYSTEM && planned.name == name;
-        let found = (0..).map(WorkloadId).zip(&plan.deployments).find(|(_, planned)| is_meant(planned));
-        if let Some((id, planned)) = found.filter(|(id, _)| self.cluster.deployments[id.index()].wanted() == 0) {
-            self.scale_deployment(now, id, planned.replicas, calendar);
+        let model = self.model.clone();
+        let is_match = |config: &crate::plan::Deployment| config.namespace == SYSTEM_NAMESPACE && config.name == name;
+        let found = (0..).map(WorkloadId).zip(&model.deployments).find(|(_, config)| is_match(config));
+        if let Some((id, config)) = found.filter(|(id, _)| self.cluster.deployments[id.index()].wanted() == 0) {
+            self.scale_deployment(now, id, config.replicas, calendar);
         }
     }
 
-    fn group_launches(&mut self, now: SimTime, task: usize, group: usize, calendar: &mut Calendar) {
-        let (planned, id) = (&self.model.cluster.node_groups[group], GroupId(group as u16));
-        let (managed, desired, name) = (planned.managed, planned.desired, planned.name.clone());
+    fn launch_new_node_group(&mut self, now: SimTime, task: usize, group: usize, calendar: &mut Calendar) {
+        let (config, id) = (&self.model.cluster.node_groups[group], GroupId(group as u16));
+        let (managed, desired, name) = (config.managed, config.desired, config.name.clone());
         let note = || format!("the Auto Scaling group for {name} launches {}", counted(desired as usize, "instance"));
-        let story = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationLaunches, id, note);
-        self.cluster.groups[group].is_made(desired, story);
+        let event = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationLaunches, id, note);
+        self.cluster.groups[group].is_made(desired, event);
         self.node_group(now, id, calendar);
         if managed {
             self.creation_mut().phase(task, now, "instances boot, join the cluster and become Ready".to_owned());
-            self.looks_later(now, task, 0, calendar);
+            self.task_runner(now, task, calendar).schedule_node_check(0);
         } else {
-            self.settles(now, task, calendar);
+            self.task_runner(now, task, calendar).complete_stack();
         }
     }
 
-    /// The last resource of a stack is there: the stack will be complete when CloudFormation looks.
-    fn settles(&mut self, now: SimTime, task: usize, calendar: &mut Calendar) {
-        let time = self.draw_creation(SETTLES, task, &self.model.parameters.creation.stack_look);
-        self.then(now, task, time, CreationStep::Made, calendar);
-    }
-
-    fn looks_later(&mut self, now: SimTime, task: usize, looked: u32, calendar: &mut Calendar) {
-        let law = &self.model.parameters.creation.group_look;
-        let pause = law.duration(&mut self.key.draw(LOOKS, task as u64, u64::from(looked)));
-        self.then(now, task, pause, CreationStep::Looks, calendar);
-    }
-
-    /// EKS looks at the nodes of a managed group that is being created.
-    fn provider_looks(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
+    /// Checks the nodes of a new managed group, and fails its stack if they do not join in time.
+    fn check_new_node_group(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
         let Work::NodeGroupStack { group } = *work else { return };
         let launched = self.creation_mut().phases(task).last().map_or(now, |phase| phase.begun);
         let desired = self.model.cluster.node_groups[group].desired;
-        if self.ready_nodes(group) >= desired {
-            return self.settles(now, task, calendar);
+        if count_ready_nodes(&self.cluster, group) >= desired {
+            return self.task_runner(now, task, calendar).complete_stack();
         }
         if now.saturating_since(launched) < self.model.parameters.creation.group_join_limit {
-            let looked = self.creation_mut().is_answered(task);
-            return self.looks_later(now, task, looked, calendar);
+            let check = self.creation_mut().is_answered(task);
+            return self.task_runner(now, task, calendar).schedule_node_check(check);
         }
-        let why = match self.cluster.groups[group].has() < desired {
+        let reason = match self.cluster.groups[group].has() < desired {
             true => {
                 let zones = &self.model.cluster.node_groups[group].zones;
-                let (_, what) = self.why_no_launch(GroupId(group as u16), zones);
+                let (_, what) = self.ec2_capacity().explain_launch_failure(GroupId(group as u16), zones);
                 format!("AsgInstanceLaunchFailures: no {what} in any of its zones")
             }
             false => "NodeCreationFailure: instances failed to join the kubernetes cluster".to_owned(),
         };
-        self.stack_fails(now, task, why, calendar);
+        self.task_runner(now, task, calendar).roll_back(reason);
         self.cluster.groups[group].is_unmade();
         self.node_group(now, GroupId(group as u16), calendar);
     }
 
-    fn ready_nodes(&self, group: usize) -> u32 {
-        let of_group = self.cluster.nodes.iter().filter(|node| node.group.index() == group);
-        of_group.filter(|node| node.ready() == Some(Ready::True)).count() as u32
-    }
-
-    /// What a task asked for is made.
-    fn task_is_made(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
+    /// Handles the successful creation of a task's resource.
+    fn on_task_resource_created(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
         self.creation_mut().turns_out(task, Ok(()));
         match work {
             Work::ClusterStack { .. } | Work::NodeGroupStack { .. } => {
                 self.creation_mut().phase(task, now, "complete, waiting for eksctl's next poll".to_owned());
             }
-            Work::FargateProfile { name } => self.fargate_profile_is_active(name),
-            Work::Addon { is_awaited: false, .. } | Work::OidcProvider => self.task_ends(now, task, Ok(()), calendar),
+            Work::FargateProfile { name } => self.cluster.fargate.activate_profile(&self.model, name),
+            Work::Addon { is_awaited: false, .. } | Work::OidcProvider => self.finish_task(now, task, Ok(()), calendar),
             Work::Ends => {
-                self.user_applies(now, calendar);
-                self.task_ends(now, task, Ok(()), calendar);
+                self.apply_user_workloads(now, calendar);
+                self.finish_task(now, task, Ok(()), calendar);
             }
             _ => {}
         }
     }
 
-    /// The cluster is ready: what else the plan has on it is applied.
-    fn user_applies(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let plan = self.model.clone();
-        for (id, planned) in (0..).map(WorkloadId).zip(&plan.deployments) {
+    /// Applies the user's workloads once the cluster is ready.
+    fn apply_user_workloads(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let model = self.model.clone();
+        for (id, config) in (0..).map(WorkloadId).zip(&model.deployments) {
             let absent = self.cluster.deployments[id.index()].wanted() == 0;
-            if absent && planned.namespace != SYSTEM {
-                self.scale_deployment(now, id, planned.replicas, calendar);
+            if absent && config.namespace != SYSTEM_NAMESPACE {
+                self.scale_deployment(now, id, config.replicas, calendar);
             }
         }
     }
 
-    /// eksctl asks how far a task is.
-    fn task_asks(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
+    /// Polls the status of a task.
+    fn poll_task(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
         let done = match work {
             Work::ControlPlaneReady => {
-                let answers = self.api.servers.iter().any(|server| server.is_ready());
-                answers && self.creation_mut().is_answered(task) >= self.model.parameters.creation.api_answers as u32
+                let is_serving = self.api.servers.iter().any(|server| server.is_ready());
+                is_serving && self.creation_mut().is_answered(task) >= self.model.parameters.creation.api_answers as u32
             }
-            Work::NodesReady { group } => self.ready_nodes(*group) >= self.model.cluster.node_groups[*group].min,
+            Work::NodesReady { group } => {
+                count_ready_nodes(&self.cluster, *group) >= self.model.cluster.node_groups[*group].min
+            }
             Work::DisablePublicAccess => self.vpc.update().is_none(),
-            Work::AfterProfiles { .. } => self.coredns_is_on_fargate(),
+            Work::AfterProfiles { .. } => is_coredns_on_fargate(&self.model, &self.cluster),
             _ => match self.creation_mut().remote(task) {
                 Remote::InProgress => false,
                 Remote::Complete => true,
                 Remote::Failed => {
-                    let why = self.creation_mut().why(task).to_owned();
-                    return self.task_ends(now, task, Err(format!("ROLLBACK_IN_PROGRESS: {why}")), calendar);
+                    let reason = self.creation_mut().why(task).to_owned();
+                    return self.finish_task(now, task, Err(format!("ROLLBACK_IN_PROGRESS: {reason}")), calendar);
                 }
             },
         };
         match (done, work) {
-            (true, _) => self.task_ends(now, task, Ok(()), calendar),
+            (true, _) => self.finish_task(now, task, Ok(()), calendar),
             (false, Work::NodesReady { .. }) => {}
-            (false, _) => self.asks_later(now, task, work, calendar),
+            (false, _) => self.task_runner(now, task, calendar).schedule_poll(work),
         }
     }
 
-    /// The API does not answer eksctl: it goes on without the check, but cannot wait for nodes.
-    fn task_is_unreachable(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
+    /// Handles a connection timeout to the API server. eksctl skips its readiness check, but fails a wait for nodes.
+    fn on_task_api_unreachable(&mut self, now: SimTime, task: usize, work: &Work, calendar: &mut Calendar) {
         let result = match work {
             Work::NodesReady { .. } => {
                 Err("eksctl cannot reach the API server: the cluster endpoint is private only".to_owned())
@@ -466,31 +278,60 @@ impl World {
                 Ok(())
             }
         };
-        self.task_ends(now, task, result, calendar);
+        self.finish_task(now, task, result, calendar);
     }
 
-    /// A Node is registered.
+    /// Records when a node registered, for its age in the listing.
     pub(crate) fn creation_sees_join(&mut self, now: SimTime, node: NodeId) {
         if self.creation.is_some() && !self.model.modes.probes_off {
             self.metrics.creation.joined.push((node, now));
         }
     }
 
-    /// A node is Ready: whoever waits for nodes hears of it.
+    /// Notifies eksctl that a node is Ready, in case it is waiting for nodes.
     pub(crate) fn creation_hears(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some(creation) = &self.creation else { return };
-        let waiting =
-            |task: &usize| creation.is_running(*task) && matches!(self.creation_work(*task), Work::NodesReady { .. });
-        if let Some(task) = (0..self.tasks()).find(waiting) {
-            let heard = self.creation_mut().asks(task);
-            let call = self.call_time(task, heard);
-            self.then(now, task, call, CreationStep::Asks, calendar);
+        if self.creation.is_some() {
+            self.task_runner(now, 0, calendar).deliver_node_event();
         }
     }
 
-    /// The public endpoint of a fully private cluster goes.
-    fn public_access_goes(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let before = self.vpc.network().access.clone();
-        self.access_changes(now, &EndpointAccess { public: false, private: true, ..before }, calendar);
+    /// Returns the record of the cluster's creation, if it was created in the run.
+    pub(crate) fn creation_record(&self) -> Option<CreationRecord> {
+        self.creation.as_ref()?.record(&self.model, self.metrics.creation.at_end.clone())
     }
+
+    fn task_runner<'a>(&'a mut self, now: SimTime, task: usize, calendar: &'a mut Calendar) -> TaskRunner<'a> {
+        TaskRunner {
+            model: &self.model,
+            key: self.key,
+            creation: self.creation.as_mut().expect("a cluster that is created has tasks"),
+            timeline: &mut self.metrics.timeline,
+            calendar,
+            is_api_reachable: self.vpc.network().access.public,
+            now,
+            task,
+        }
+    }
+}
+
+/// Returns the CoreDNS Deployment, if the cluster has one.
+fn find_coredns(model: &Model) -> Option<WorkloadId> {
+    let is_coredns =
+        |config: &crate::plan::Deployment| config.namespace == SYSTEM_NAMESPACE && config.name == "coredns";
+    model.deployments.iter().position(is_coredns).map(|index| WorkloadId(index as u32))
+}
+
+/// Returns whether CoreDNS has exactly its desired pods, all Ready on Fargate.
+fn is_coredns_on_fargate(model: &Model, cluster: &ClusterState) -> bool {
+    let Some(id) = find_coredns(model) else { return true };
+    let is_coredns = |pod: &&Pod| pod.deployment == id && pod.object() != Object::Gone;
+    let pods: Vec<&Pod> = cluster.pods.iter().filter(is_coredns).collect();
+    let desired = cluster.deployments[id.index()].wanted() as usize;
+    let is_ready_on_fargate = |pod: &Pod| pod.is_ready() && pod.node.is_some_and(|node| cluster.is_micro_vm(node));
+    pods.len() == desired && pods.into_iter().all(is_ready_on_fargate)
+}
+
+fn count_ready_nodes(cluster: &ClusterState, group: usize) -> u32 {
+    let members = cluster.nodes.iter().filter(|node| node.group.index() == group);
+    members.filter(|node| node.ready() == Some(Ready::True)).count() as u32
 }

@@ -126,6 +126,11 @@ impl NodeGroup {
         self.story = cause;
     }
 
+    /// Takes back the extra instance for a rebalance recommendation, which replaces the at-risk one.
+    pub(crate) fn end_spot_surge(&mut self) {
+        self.gives_one_back(0, self.story);
+    }
+
     /// Sets the minimum and the maximum size. `None` keeps the current value.
     pub fn bound(&mut self, min: Option<u32>, max: Option<u32>) {
         (self.min, self.max) = (min.unwrap_or(self.min), max.unwrap_or(self.max));

@@ -2,6 +2,7 @@
 
 use crate::cause::Cause;
 use crate::ids::{GroupId, NodeId};
+use sim_kernel::{Law, Purpose, RunKey, SimDuration};
 
 /// The phase of an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,6 +133,18 @@ impl GroupUpdate {
     /// Returns whether all old nodes are terminated.
     pub fn has_replaced_all(&self) -> bool {
         self.old.is_empty() && self.draining.is_empty() && self.leaving.is_empty()
+    }
+
+    /// Draws the delay until the next poll of the update with this `index`.
+    pub(crate) fn draw_poll_delay(
+        &mut self,
+        key: RunKey,
+        index: u16,
+        distribution: &Law,
+        purpose: Purpose,
+    ) -> SimDuration {
+        let poll = self.looks();
+        distribution.duration(&mut key.draw(purpose, u64::from(index), u64::from(poll)))
     }
 }
 

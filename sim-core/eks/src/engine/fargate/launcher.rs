@@ -3,6 +3,7 @@
 //!
 //! Left out: several subnets of a profile in one zone, and capacity shortages in zones that have power.
 
+use crate::engine::cluster::pod::Pod;
 use crate::engine::conservation::Balance;
 use crate::engine::fargate::size::fargate_size;
 use crate::ids::{NodeId, PodId, WorkloadId};
@@ -112,7 +113,11 @@ impl Fargate {
         let profiles = plan.cluster.fargate_profiles.iter();
         let zones =
             profiles.map(|profile| profile.zones.iter().map(|&zone| InZone { zone, running: 0 }).collect()).collect();
-        Self::of(plan.deployments.iter().zip(spec.workloads()).map(selection).collect(), zones, &plan.parameters.fargate)
+        Self::of(
+            plan.deployments.iter().zip(spec.workloads()).map(selection).collect(),
+            zones,
+            &plan.parameters.fargate,
+        )
     }
 
     fn of(selections: Vec<Option<Wish>>, profiles: Vec<Vec<InZone>>, parameters: &FargateParameters) -> Self {
@@ -154,6 +159,18 @@ impl Fargate {
     /// Marks a profile as created, so that it applies to new pods.
     pub fn gets_profile(&mut self, profile: usize) {
         self.active[profile] = true;
+    }
+
+    /// Marks the profile with this name as created.
+    pub(crate) fn activate_profile(&mut self, plan: &Plan, name: &str) {
+        if let Some(profile) = plan.cluster.fargate_profiles.iter().position(|profile| profile.name == name) {
+            self.gets_profile(profile);
+        }
+    }
+
+    /// Assigns a new pod to the first existing profile that selects it, if any.
+    pub(crate) fn assign_profile(&self, pod: &mut Pod) {
+        pod.fargate_profile = self.profile_of(pod.deployment).map(|index| index as u16);
     }
 
     /// Returns the size of the micro-VMs for a workload's pods.
@@ -319,6 +336,17 @@ impl Fargate {
         let inside = self.profiles.iter().flatten().map(|entry| u64::from(entry.running)).sum();
         let (station, arrived, left) = ("micro-VMs of Fargate".to_owned(), self.launched, self.ended);
         Balance { station, arrived, left, refused: 0, lost: 0, inside }
+    }
+}
+
+/// Returns why Fargate cannot run a workload's pods.
+pub(crate) fn unsupported_reason(workload: WorkloadSpec<'_>) -> &'static str {
+    if workload.gpus() > 0 {
+        "it requests a GPU"
+    } else if workload.has_volume() {
+        "it claims an EBS volume"
+    } else {
+        "it exceeds the largest Fargate pod size"
     }
 }
 

@@ -11,7 +11,7 @@
 
 use crate::ids::PodId;
 use crate::parameters::VpcCniParameters;
-use crate::plan::{Offering, PREFIX};
+use crate::plan::{Cluster, Offering, PREFIX, ZoneId};
 pub use crate::plan::{max_pods, pods_recommended};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
@@ -496,6 +496,13 @@ impl AddressPool {
 
 fn detach(eni: usize) -> Want {
     Want::Detach { eni: eni as u8 }
+}
+
+/// Returns the index of the subnet that a node group or Fargate profile uses in a zone.
+pub(crate) fn subnet_in(cluster: &Cluster, class: usize, zone: ZoneId) -> usize {
+    let (zones, subnets) = cluster.places_of(class);
+    let nth = zones.iter().position(|known| *known == zone).expect("a node is in a zone of its group");
+    subnets[nth]
 }
 
 #[cfg(test)]

@@ -96,17 +96,6 @@ impl World {
         }
     }
 
-    /// Records a startup step of an instance on the timeline, if the cluster has a node autoscaler.
-    pub(crate) fn note_on_the_way(&mut self, now: SimTime, node: NodeId, kind: EventKind, what: &str) {
-        if self.model.autoscaler.is_some() {
-            let state = &self.cluster.nodes[node.index()];
-            let (zone, cause) = (state.zone, state.story);
-            let name = self.zone_name(zone);
-            let note = || format!("{what} in {name}");
-            self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
-        }
-    }
-
     /// Returns whether an autoscaler pod is serving and reaches the API server through the `kubernetes` Service.
     fn autoscaler_pod_works(&self, pod: PodId) -> bool {
         let state = &self.cluster.pods[pod.index()];

@@ -7,18 +7,20 @@
 //! ```
 
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
 use crate::engine::ec2::auto_scaling_group::Limit;
+use crate::engine::ec2::capacity::Ec2Capacity;
+use crate::engine::ec2::membership::choose_instance_to_remove;
 use crate::engine::event::steps::InstanceStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
-use crate::engine::metrics::timeline::{Involved, Message};
+use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::fault::{Effect, Launches, Target};
-use crate::ids::{GroupId, NodeId, OfferingId};
-use crate::plan::{AwsService, ZoneId};
+use crate::ids::{GroupId, NodeId};
+use crate::plan::ZoneId;
 use crate::quantity::counted;
-use crate::record::{EventKind, SUBNET_IS_FULL, Weight};
+use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const LAUNCH: Purpose = Purpose::new("instance/launch");
@@ -44,11 +46,13 @@ impl World {
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::GroupBounds, involved, text);
             return;
         }
-        self.scale_node_group(now, group, desired, calendar);
+        self.scale_node_group_by(now, group, desired, None, calendar);
     }
 
-    pub(crate) fn scale_node_group(&mut self, now: SimTime, group: GroupId, desired: u32, calendar: &mut Calendar) {
-        self.scale_node_group_by(now, group, desired, None, calendar);
+    /// Returns the view that decides whether launches succeed.
+    pub(crate) fn ec2_capacity(&self) -> Ec2Capacity<'_> {
+        let World { model, cluster, zones, network, faults, .. } = self;
+        Ec2Capacity { model, cluster, zones, network, faults }
     }
 
     /// Sets a group's desired size and reconciles the group.
@@ -64,9 +68,9 @@ impl World {
         let state = &mut self.cluster.groups[group.index()];
         let before = state.wanted();
         state.want(desired);
-        let wanted = state.wanted();
-        let subject = Involved::from(group).with_key(u64::from(wanted)).scaling_in(wanted < before);
-        let note = || format!("node group {name} is scaled from {before} to {}", counted(wanted as usize, "instance"));
+        let after = state.wanted();
+        let subject = Involved::from(group).with_key(u64::from(after)).scaling_in(after < before);
+        let note = || format!("node group {name} is scaled from {before} to {}", counted(after as usize, "instance"));
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupScaled, subject, note);
         self.cluster.groups[group.index()].story = event;
         self.node_group(now, group, calendar);
@@ -80,7 +84,8 @@ impl World {
         }
         self.cluster.groups[group.index()].looks();
         while self.cluster.groups[group.index()].has() < self.cluster.groups[group.index()].size() {
-            let Some(zone) = self.cluster.groups[group.index()].zone_to_grow(|zone| self.lacks_capacity(group, zone))
+            let Some(zone) =
+                self.cluster.groups[group.index()].zone_to_grow(|zone| self.ec2_capacity().lacks_capacity(group, zone))
             else {
                 return self.retry_launch(now, group, calendar);
             };
@@ -93,115 +98,42 @@ impl World {
             }
             self.launch(now, group, zone, calendar);
         }
-        self.group_is_limited(now, group, None);
+        set_launch_limit(&mut self.cluster, now, group, None);
         while self.cluster.groups[group.index()].has() > self.cluster.groups[group.index()].size() {
             self.retire_one(now, group, calendar);
         }
         self.zones_may_be_uneven(now, group, calendar);
     }
 
-    /// Sets the reason why a group is below its desired size, and updates the metrics of limited capacity.
-    fn group_is_limited(&mut self, now: SimTime, group: GroupId, limit: Option<Limit>) {
-        self.cluster.groups[group.index()].limit = limit;
-        for limit in [Limit::Capacity, Limit::Throttling] {
-            let is_limited = self.cluster.groups.iter().any(|group| group.limit == Some(limit));
-            self.cluster.scaling.limits(now, limit, is_limited);
-        }
-    }
-
-    /// Returns whether a group can launch none of its offerings in a zone.
-    pub(crate) fn lacks_capacity(&self, group: GroupId, zone: ZoneId) -> bool {
-        self.next_offering(group, zone).is_none()
-    }
-
-    /// Returns whether launching an offering in a zone would fail, because of a zonal shift, a power loss, an EC2
-    /// outage, insufficient capacity, the vCPU quota or a full subnet.
-    pub(crate) fn lacks_offering(&self, group: GroupId, zone: ZoneId, offering: OfferingId) -> bool {
-        self.keeps_out_of(group) == Some(zone)
-            || !self.zones.has_power(zone)
-            || self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE).is_some()
-            || self
-                .shortages()
-                .any(|(shortage, _)| shortage.include(group, zone, self.model.cluster.offering(offering)))
-            || self.quota_in_the_way(self.model.cluster.offering(offering)).is_some()
-            || !self.has_address_for_node(group.index(), zone)
-    }
-
-    /// Returns the first of a group's offerings that is available in a zone. With a mixed instances policy, considers
-    /// only the capacity type that is below its target.
-    fn next_offering(&self, group: GroupId, zone: ZoneId) -> Option<OfferingId> {
-        let (cluster, config) = (&self.model.cluster, &self.model.cluster.node_groups[group.index()]);
-        let needs_spot = config.mix.map(|mix| {
-            let is_in_service =
-                |node: &&Node| node.group == group && !node.is_cordoned() && node.instance() != Instance::Terminated;
-            let instances = self.cluster.nodes.iter().filter(is_in_service);
-            let on_demand = instances.filter(|node| !cluster.offering(node.offering).spot).count() as u32;
-            on_demand >= mix.on_demand_of(self.cluster.groups[group.index()].has() + 1)
-        });
-        let offerings = (cluster.first_offering(group.index()).0..).map(OfferingId).zip(&config.offerings);
-        let mut fitting = offerings.filter(|(_, offering)| needs_spot.is_none_or(|spot| spot == offering.spot));
-        fitting.find(|(id, _)| !self.lacks_offering(group, zone, *id)).map(|(id, _)| id)
-    }
-
     fn retry_launch(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         self.cluster.groups[group.index()].launch_fails(now);
-        self.group_is_limited(now, group, Some(Limit::Capacity));
+        set_launch_limit(&mut self.cluster, now, group, Some(Limit::Capacity));
         if self.cluster.groups[group.index()].must_retry() {
             let name = &self.model.cluster.node_groups[group.index()].name;
-            let (cause, missing) = self.why_no_launch(group, &self.model.cluster.node_groups[group.index()].zones);
+            let (cause, missing) =
+                self.ec2_capacity().explain_launch_failure(group, &self.model.cluster.node_groups[group.index()].zones);
             let text =
                 format!("node group {name} cannot launch an instance and will retry: no {missing} in any of its zones");
-            let note = self.launch_refusal(group, &self.model.cluster.node_groups[group.index()].zones, text);
+            let note = self.ec2_capacity().launch_failure_message(
+                group,
+                &self.model.cluster.node_groups[group.index()].zones,
+                text,
+            );
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupNoCapacity, group, || note);
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
         }
     }
 
     fn retry_failed_call(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        self.group_is_limited(now, group, Some(Limit::Throttling));
+        set_launch_limit(&mut self.cluster, now, group, Some(Limit::Throttling));
         if self.cluster.groups[group.index()].must_retry() {
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
         }
     }
 
-    /// Explains a group's failed launch in `zones`: returns the causing timeline event and the missing resource.
-    pub(crate) fn why_no_launch(&self, group: GroupId, zones: &[ZoneId]) -> (Cause, &'static str) {
-        if let Some(outage) = self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE) {
-            return (outage.cause, "response from the EC2 API");
-        }
-        let mut offerings = self.model.cluster.node_groups[group.index()].offerings.iter();
-        if let Some(quota) = offerings.find_map(|offering| self.quota_in_the_way(offering)) {
-            return (quota.cause, "vCPU quota left");
-        }
-        let shortage = self.shortages().find(|(shortage, _)| zones.iter().any(|zone| shortage.concern(group, *zone)));
-        let power_loss = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
-        let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
-        match shortage.filter(|_| !self.lacks_only_addresses(group, zones)) {
-            Some((_, cause)) => (cause.or(power_loss), "capacity"),
-            None if has_power => (power_loss, "free IP address"),
-            None => (power_loss, "capacity"),
-        }
-    }
-
-    /// Returns whether one of the zones has EC2 capacity for a group but no free IP address.
-    fn lacks_only_addresses(&self, group: GroupId, zones: &[ZoneId]) -> bool {
-        let offerings = &self.model.cluster.node_groups[group.index()].offerings;
-        zones.iter().copied().filter(|zone| self.zones.has_power(*zone)).any(|zone| {
-            let is_available =
-                |offering| !self.shortages().any(|(shortage, _)| shortage.include(group, zone, offering));
-            !self.has_address_for_node(group.index(), zone) && offerings.iter().any(is_available)
-        })
-    }
-
-    /// Builds the message of a failed launch, with EC2's error code if a subnet is full.
-    pub(crate) fn launch_refusal(&self, group: GroupId, zones: &[ZoneId], text: String) -> Message {
-        let message = Message::from(text);
-        if self.lacks_only_addresses(group, zones) { message.with_reason(SUBNET_IS_FULL) } else { message }
-    }
-
     /// Retries a throttled launch at `at`. Groups are staggered so that they do not all retry at once.
     fn wait_for_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
-        self.group_is_limited(now, group, Some(Limit::Throttling));
+        set_launch_limit(&mut self.cluster, now, group, Some(Limit::Throttling));
         if self.cluster.groups[group.index()].must_retry() {
             let name = &self.model.cluster.node_groups[group.index()].name;
             let cause = self.cluster.groups[group.index()].story;
@@ -212,16 +144,9 @@ impl World {
         }
     }
 
-    /// Returns the launches for which EC2 has no capacity, each with the event of its fault.
-    fn shortages(&self) -> impl Iterator<Item = (&Launches, Cause)> {
-        self.faults.active().filter_map(|fault| match (&fault.target, &fault.effect) {
-            (Target::Launches(launches), Effect::Stop) => Some((launches, fault.cause)),
-            _ => None,
-        })
-    }
-
     fn launch(&mut self, now: SimTime, group: GroupId, zone: ZoneId, calendar: &mut Calendar) {
-        let offering = self.next_offering(group, zone).expect("a group grows where it can launch something");
+        let offering =
+            self.ec2_capacity().next_offering(group, zone).expect("a group grows where it can launch something");
         let replaced = self.cluster.groups[group.index()].replaces_one();
         let config = &self.model.cluster.node_groups[group.index()];
         let instance_type = &self.model.cluster.offering(offering).instance_type;
@@ -295,15 +220,8 @@ impl World {
     /// Removes one surplus instance. EKS first drains a managed group's node, up to a time limit. Other instances are
     /// terminated with their pods.
     fn retire_one(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        let is_in_service =
-            |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
-        let (zone, spot) = self.instance_to_shrink(group, is_in_service);
-        let is_match = |node: &Node| {
-            let is_of_kind = || spot.is_none_or(|spot| self.model.cluster.offering(node.offering).spot == spot);
-            node.zone == zone && is_in_service(node) && is_of_kind()
-        };
-        let index = self.cluster.nodes.iter().position(is_match).expect("the zone with the most instances has one");
-        let (node, managed) = (NodeId(index as u32), self.model.cluster.node_groups[group.index()].managed);
+        let node = choose_instance_to_remove(&self.model, &self.cluster, group);
+        let (zone, managed) = (self.cluster.zone_of(node), self.model.cluster.node_groups[group.index()].managed);
         let (cause, name) = (self.cluster.groups[group.index()].story, self.zone_name(zone));
         let (kind, what) = match managed {
             true => (EventKind::NodeDrained, "cordons and drains a node"),
@@ -311,25 +229,9 @@ impl World {
         };
         let note = || format!("scale-in {what} in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
-        self.cluster.nodes[index].story = event.or(cause);
+        self.cluster.nodes[node.index()].story = event.or(cause);
         let timeout = if managed { self.model.parameters.node_group.drain_limit } else { SimDuration::ZERO };
         self.retire(now, node, timeout, managed, calendar);
-    }
-
-    /// Chooses the zone to scale in and, for a mixed instances group, whether to remove a Spot Instance. The target
-    /// On-Demand fraction takes precedence over the zone balance.
-    fn instance_to_shrink(&self, group: GroupId, is_in_service: impl Fn(&Node) -> bool) -> (ZoneId, Option<bool>) {
-        let balanced = || (self.cluster.groups[group.index()].zone_to_shrink(), None);
-        let config = &self.model.cluster.node_groups[group.index()];
-        let Some(mix) = config.mix else { return balanced() };
-        let is_spot = |node: &Node| self.model.cluster.offering(node.offering).spot;
-        let instances: Vec<&Node> = self.cluster.nodes.iter().filter(|node| is_in_service(node)).collect();
-        let on_demand = instances.iter().filter(|node| !is_spot(node)).count();
-        let removes_spot = on_demand <= mix.on_demand_of(instances.len().saturating_sub(1) as u32) as usize;
-        let count =
-            |zone: &ZoneId| instances.iter().filter(|node| node.zone == *zone && is_spot(node) == removes_spot).count();
-        let fullest = config.zones.iter().copied().rev().max_by_key(count).filter(|zone| count(zone) > 0);
-        fullest.map_or_else(balanced, |zone| (zone, Some(removes_spot)))
     }
 
     /// Takes an instance out of its group and terminates it within `timeout`, optionally draining it first.
@@ -383,17 +285,22 @@ impl World {
                 return;
             }
             if killed > 0 {
-                self.note_killed_pods(now, node);
+                let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
+                let name = self.zone_name(zone);
+                let note = || format!("an instance in {name} is terminated while its pods still serve traffic");
+                let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsKilled, zone, note);
+                self.cluster.nodes[node.index()].story = event.or(cause);
             }
         }
         self.terminate(now, node, calendar);
     }
+}
 
-    fn note_killed_pods(&mut self, now: SimTime, node: NodeId) {
-        let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
-        let name = self.zone_name(zone);
-        let note = || format!("an instance in {name} is terminated while its pods still serve traffic");
-        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsKilled, zone, note);
-        self.cluster.nodes[node.index()].story = event.or(cause);
+/// Sets the reason why a group is below its desired size, and updates the metrics of limited capacity.
+fn set_launch_limit(cluster: &mut ClusterState, now: SimTime, group: GroupId, limit: Option<Limit>) {
+    cluster.groups[group.index()].limit = limit;
+    for limit in [Limit::Capacity, Limit::Throttling] {
+        let is_limited = cluster.groups.iter().any(|group| group.limit == Some(limit));
+        cluster.scaling.limits(now, limit, is_limited);
     }
 }

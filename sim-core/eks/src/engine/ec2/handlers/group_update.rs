@@ -13,6 +13,7 @@
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::ec2::group_update::{GroupUpdate, Phase};
+use crate::engine::ec2::membership::is_in_service;
 use crate::engine::event::steps::UpdateStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
@@ -20,11 +21,11 @@ use crate::engine::world::World;
 use crate::ids::{Controller, GroupId, NodeId};
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Law, Purpose, SimTime};
+use sim_kernel::{Purpose, SimTime};
 
 const SETUP: Purpose = Purpose::new("update/set-up");
-const LOOK: Purpose = Purpose::new("update/look");
-const LOT: Purpose = Purpose::new("update/lot");
+const POLL: Purpose = Purpose::new("update/look");
+const ORDER: Purpose = Purpose::new("update/lot");
 const TERMINATES: Purpose = Purpose::new("update/terminates");
 
 impl World {
@@ -42,11 +43,10 @@ impl World {
         if self.cluster.updates.iter().any(is_in_progress) {
             return self.no_target(now, index, "node group update is rejected: another update is in progress");
         }
-        let is_in_service =
-            |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
+        let is_member = |node: &Node| node.group == group && is_in_service(node);
         let nodes = (0..).map(NodeId).zip(&self.cluster.nodes);
-        let mut old: Vec<NodeId> = nodes.filter(|(_, node)| is_in_service(node)).map(|(id, _)| id).collect();
-        old.sort_by_key(|node| self.key.draw(LOT, u64::from(node.0), u64::from(index)).next_u64());
+        let mut old: Vec<NodeId> = nodes.filter(|(_, node)| is_member(node)).map(|(id, _)| id).collect();
+        old.sort_by_key(|node| self.key.draw(ORDER, u64::from(node.0), u64::from(index)).next_u64());
         let name = &self.model.cluster.node_groups[group.index()].name;
         let note = || format!("update of node group {name} begins: {} to replace", counted(old.len(), "node"));
         let involved = Involved::from(group).with_key(u64::from(index));
@@ -55,27 +55,15 @@ impl World {
         self.cluster.updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, cause));
         let update = self.cluster.updates.len() as u16 - 1;
         self.cluster.probe.group_update_begins(now, update);
-        let distribution = self.model.parameters.node_group.update_setup.clone();
-        self.update_later(now, update, &distribution, SETUP, UpdateStep::Looks, calendar);
-    }
-
-    fn update_later(
-        &mut self,
-        now: SimTime,
-        update: u16,
-        distribution: &Law,
-        purpose: Purpose,
-        step: UpdateStep,
-        calendar: &mut Calendar,
-    ) {
-        let poll = self.cluster.updates[usize::from(update)].looks();
-        let time = distribution.duration(&mut self.key.draw(purpose, u64::from(update), u64::from(poll)));
-        calendar.schedule(now + time, Event::GroupUpdate(update, step));
+        let setup = &self.model.parameters.node_group.update_setup;
+        let delay = self.cluster.updates[usize::from(update)].draw_poll_delay(self.key, update, setup, SETUP);
+        calendar.schedule(now + delay, Event::GroupUpdate(update, UpdateStep::Looks));
     }
 
     fn update_looks_later(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
-        let distribution = self.model.parameters.node_group.update_look.clone();
-        self.update_later(now, update, &distribution, LOOK, UpdateStep::Looks, calendar);
+        let interval = &self.model.parameters.node_group.update_look;
+        let delay = self.cluster.updates[usize::from(update)].draw_poll_delay(self.key, update, interval, POLL);
+        calendar.schedule(now + delay, Event::GroupUpdate(update, UpdateStep::Looks));
     }
 
     /// Handles a step of an update. Does nothing if the update has ended.
@@ -89,7 +77,7 @@ impl World {
             (UpdateStep::Looks, Phase::Upgrade) => self.update_goes_on(now, update, calendar),
             (UpdateStep::Looks, Phase::ScaleDown) => self.update_scales_down(now, update, calendar),
             (UpdateStep::GivesUp, Phase::ScaleUp) => {
-                self.update_fails(now, update, "NodeCreationFailure: new nodes did not join the cluster in every zone");
+                self.fail_update(now, update, "NodeCreationFailure: new nodes did not join the cluster in every zone");
             }
             (UpdateStep::DrainLimit(node), _) if state.drains(node) => {
                 self.drain_takes_too_long(now, update, node, calendar)
@@ -110,16 +98,6 @@ impl World {
         }
     }
 
-    fn note_update_of_group(&mut self, now: SimTime, update: u16, kind: EventKind, what: &str) -> Cause {
-        let state = &self.cluster.updates[usize::from(update)];
-        let (cause, name) = (state.story, &self.model.cluster.node_groups[state.group.index()].name);
-        let note = || format!("update of node group {name} {what}");
-        let involved = Involved::from(state.group).with_key(u64::from(update));
-        let event = self.metrics.timeline.record(now, Weight::Turn, cause, kind, involved, note).or(cause);
-        self.cluster.updates[usize::from(update)].story = event;
-        event
-    }
-
     fn update_scales_up(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &mut self.cluster.updates[usize::from(update)];
         let group = state.group;
@@ -127,7 +105,7 @@ impl World {
         state.surplus = surge;
         state.turns(Phase::ScaleUp);
         let what = format!("scales up by {}", counted(surge as usize, "instance"));
-        let cause = self.note_update_of_group(now, update, EventKind::UpdateScaleUp, &what);
+        let cause = self.record_update_progress(now, update, EventKind::UpdateScaleUp, &what);
         self.cluster.groups[group.index()].surges(surge, cause);
         self.node_group(now, group, calendar);
         let limit = now + self.model.parameters.creation.group_join_limit;
@@ -138,21 +116,18 @@ impl World {
     /// Cordons the old nodes once all new nodes are Ready and every zone with an old node has a new one.
     fn update_looks_for_new_nodes(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
-        let is_new = |(id, node): &(NodeId, &Node)| {
-            let is_in_service = !node.is_cordoned() && node.instance() != Instance::Terminated;
-            node.group == state.group && is_in_service && !state.replaces(*id)
-        };
+        let is_new =
+            |(id, node): &(NodeId, &Node)| node.group == state.group && is_in_service(node) && !state.replaces(*id);
         let new = || (0..).map(NodeId).zip(&self.cluster.nodes).filter(is_new).map(|(_, node)| node);
         let has_new_node = |zone| new().any(|node| node.zone == zone);
         let all_ready = new().all(|node| node.ready() == Some(Ready::True));
-        let is_in_service = |node: &&NodeId| self.cluster.nodes[node.index()].instance() != Instance::Terminated;
-        if !all_ready || !state.old().iter().filter(is_in_service).all(|node| has_new_node(self.cluster.zone_of(*node)))
-        {
+        let exists = |node: &&NodeId| self.cluster.nodes[node.index()].instance() != Instance::Terminated;
+        if !all_ready || !state.old().iter().filter(exists).all(|node| has_new_node(self.cluster.zone_of(*node))) {
             return self.update_looks_later(now, update, calendar);
         }
         let old = state.old().to_vec();
         self.cluster.updates[usize::from(update)].turns(Phase::Upgrade);
-        let cause = self.note_update_of_group(
+        let cause = self.record_update_progress(
             now,
             update,
             EventKind::UpdateUpgrade,
@@ -184,7 +159,7 @@ impl World {
             self.cluster.updates[usize::from(update)].turns(Phase::ScaleDown);
             let group = self.cluster.updates[usize::from(update)].group;
             self.cluster.groups[group.index()].kubelet = self.api.fleet.kind().minor;
-            self.note_update_of_group(
+            self.record_update_progress(
                 now,
                 update,
                 EventKind::UpdateScaleDown,
@@ -220,9 +195,9 @@ impl World {
     fn drain_takes_too_long(&mut self, now: SimTime, update: u16, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.updates[usize::from(update)].force {
             let reason = "PodEvictionFailure: a PodDisruptionBudget kept pods on a node past the drain timeout";
-            return self.update_fails(now, update, reason);
+            return self.fail_update(now, update, reason);
         }
-        let cause = self.note_update_of_group(
+        let cause = self.record_update_progress(
             now,
             update,
             EventKind::UpdateForce,
@@ -234,11 +209,6 @@ impl World {
                 self.order_deletion(now, pod, Controller::Drain, cause, calendar);
             }
         }
-    }
-
-    fn update_fails(&mut self, now: SimTime, update: u16, reason: &str) {
-        self.note_update_of_group(now, update, EventKind::UpdateFails, &format!("fails with {reason}"));
-        self.cluster.updates[usize::from(update)].turns(Phase::Ended);
     }
 
     /// Removes the surge instances one at a time, waiting for each drain but not for the termination. Like EKS, stops
@@ -258,7 +228,7 @@ impl World {
             } else {
                 "completes"
             };
-            self.note_update_of_group(now, update, EventKind::UpdateEnds, what);
+            self.record_update_progress(now, update, EventKind::UpdateEnds, what);
             self.cluster.probe.group_update_ends(now, update);
             return self.cluster.updates[usize::from(update)].turns(Phase::Ended);
         }
@@ -268,5 +238,21 @@ impl World {
         (state.surplus, state.left) = (surplus - 1, Some(self.cluster.groups[group.index()].wanted()));
         self.node_group(now, group, calendar);
         self.update_looks_later(now, update, calendar);
+    }
+
+    /// Records an update's progress on the timeline, and returns the cause for what follows from it.
+    fn record_update_progress(&mut self, now: SimTime, update: u16, kind: EventKind, what: &str) -> Cause {
+        let state = &mut self.cluster.updates[usize::from(update)];
+        let name = &self.model.cluster.node_groups[state.group.index()].name;
+        let note = || format!("update of node group {name} {what}");
+        let involved = Involved::from(state.group).with_key(u64::from(update));
+        state.story =
+            self.metrics.timeline.record(now, Weight::Turn, state.story, kind, involved, note).or(state.story);
+        state.story
+    }
+
+    fn fail_update(&mut self, now: SimTime, update: u16, reason: &str) {
+        self.record_update_progress(now, update, EventKind::UpdateFails, &format!("fails with {reason}"));
+        self.cluster.updates[usize::from(update)].turns(Phase::Ended);
     }
 }

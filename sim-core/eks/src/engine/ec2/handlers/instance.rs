@@ -7,6 +7,7 @@
 //! ```
 
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Arrival, Instance, Ready};
 use crate::engine::cluster::pod::Pod;
 use crate::engine::ec2::boot::boot_time;
@@ -44,7 +45,15 @@ impl World {
                 self.boot(now, node, calendar);
             }
             InstanceStep::KubeletStarts if self.bootstrap_fails(now, node, Arrival::Registered) => {}
-            InstanceStep::KubeletStarts => self.kubelet_begins(now, node, calendar),
+            InstanceStep::KubeletStarts => {
+                let state = &mut self.cluster.nodes[node.index()];
+                state.kubelet_runs();
+                let (is_registered, cause) = (state.ready().is_some(), state.story);
+                self.kubelet_starts(now, node, cause, calendar);
+                if is_registered {
+                    self.network_may_follow(now, node, calendar);
+                }
+            }
             InstanceStep::NetworkReady => self.network_is_ready(now, node, calendar),
             InstanceStep::FoundImpaired => self.instance_is_found_impaired(now, node, calendar),
             InstanceStep::PowerReturns if self.is_retiring(node) => self.retired_instance_ends(now, node, calendar),
@@ -64,7 +73,7 @@ impl World {
         self.instance_is_billed(now, node);
         self.nat_follows(now, self.cluster.zone_of(node), calendar);
         self.cluster.nodes[node.index()].boots();
-        self.note_on_the_way(now, node, EventKind::InstanceBoots, "instance boots");
+        self.record_startup_step(now, node, EventKind::InstanceBoots, "instance boots");
         let state = &self.cluster.nodes[node.index()];
         let (generation, group) = (state.life(), self.model.cluster.node_groups.get(state.group.index()));
         let has_windows =
@@ -91,16 +100,6 @@ impl World {
         let generation = self.cluster.nodes[node.index()].life();
         let time = distribution.duration(&mut self.key.draw(purpose, u64::from(node.0), u64::from(generation)));
         calendar.schedule(now + time, Event::Instance(node, generation, step));
-    }
-
-    fn kubelet_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let state = &mut self.cluster.nodes[node.index()];
-        state.kubelet_runs();
-        let (is_registered, cause) = (state.ready().is_some(), state.story);
-        self.kubelet_starts(now, node, cause, calendar);
-        if is_registered {
-            self.network_may_follow(now, node, calendar);
-        }
     }
 
     /// Brings up a node's network, unless a DaemonSet pod provides it. A micro-VM has its network immediately.
@@ -147,8 +146,8 @@ impl World {
         self.creation_sees_join(now, node);
         self.cluster.lifecycle.condition(node, Some(Ready::False));
         self.cluster.placement.exists(node, true);
-        self.note_on_the_way(now, node, EventKind::NodeJoined, "node joins the cluster");
-        self.node_comes(now, node, Arrival::Registered);
+        self.record_startup_step(now, node, EventKind::NodeJoined, "node joins the cluster");
+        record_startup_latency(&mut self.cluster, now, node, Arrival::Registered);
         self.node_falls_ill(now, node, calendar);
         self.node_may_be_shifted(now, node, calendar);
         if is_running {
@@ -161,8 +160,8 @@ impl World {
         if self.bootstrap_fails(now, node, Arrival::Initialised) {
             return;
         }
-        self.note_on_the_way(now, node, EventKind::NodeInitialised, "node network becomes ready");
-        self.node_comes(now, node, Arrival::Initialised);
+        self.record_startup_step(now, node, EventKind::NodeInitialised, "node network becomes ready");
+        record_startup_latency(&mut self.cluster, now, node, Arrival::Initialised);
         let state = &mut self.cluster.nodes[node.index()];
         state.network_comes_up();
         let cause = state.story;
@@ -196,16 +195,8 @@ impl World {
         self.node_may_open(now, node, calendar);
     }
 
-    /// Records the time from a new node's launch to a startup milestone.
-    fn node_comes(&mut self, now: SimTime, node: NodeId, milestone: Arrival) {
-        let state = &self.cluster.nodes[node.index()];
-        if let Some(launched) = state.launched.filter(|_| !state.has_been_ready()) {
-            self.cluster.scaling.node_comes(now, launched, milestone);
-        }
-    }
-
     fn note_ready(&mut self, now: SimTime, node: NodeId) {
-        self.node_comes(now, node, Arrival::Ready);
+        record_startup_latency(&mut self.cluster, now, node, Arrival::Ready);
         let state = &mut self.cluster.nodes[node.index()];
         let (zone, cause) = (state.zone, state.story);
         let (kind, what, status) = match (state.is_ready_again(), state.replaces) {
@@ -241,7 +232,16 @@ impl World {
                 self.instance_stops(now, node, cause, calendar);
             }
         }
-        self.note_dead_endpoints(now, zone, dead_before, cause);
+        let dead = self.cluster.probe.dead_endpoints() - dead_before;
+        if dead > 0 {
+            let name = self.zone_name(zone);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsDead, zone, || {
+                format!(
+                    "Services keep routing to {} in {name} until the nodes are NotReady",
+                    counted(dead as usize, "failed pod")
+                )
+            });
+        }
     }
 
     /// Restarts the instances in a zone whose power is restored, unless they were terminated in the meantime.
@@ -305,16 +305,22 @@ impl World {
         self.cluster.image_stores.stops(node);
     }
 
-    fn note_dead_endpoints(&mut self, now: SimTime, zone: ZoneId, dead_before: u64, cause: Cause) {
-        let dead = self.cluster.probe.dead_endpoints() - dead_before;
-        if dead > 0 {
+    /// Records a startup step of an instance on the timeline, if the cluster has a node autoscaler.
+    fn record_startup_step(&mut self, now: SimTime, node: NodeId, kind: EventKind, what: &str) {
+        if self.model.autoscaler.is_some() {
+            let state = &self.cluster.nodes[node.index()];
+            let (zone, cause) = (state.zone, state.story);
             let name = self.zone_name(zone);
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsDead, zone, || {
-                format!(
-                    "Services keep routing to {} in {name} until the nodes are NotReady",
-                    counted(dead as usize, "failed pod")
-                )
-            });
+            let note = || format!("{what} in {name}");
+            self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
         }
+    }
+}
+
+/// Records the time from a new node's launch to a startup milestone.
+fn record_startup_latency(cluster: &mut ClusterState, now: SimTime, node: NodeId, milestone: Arrival) {
+    let state = &cluster.nodes[node.index()];
+    if let Some(launched) = state.launched.filter(|_| !state.has_been_ready()) {
+        cluster.scaling.node_comes(now, launched, milestone);
     }
 }

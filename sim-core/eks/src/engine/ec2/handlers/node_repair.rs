@@ -7,14 +7,14 @@
 //!
 //! Left out: the node monitoring agent's conditions other than Ready, and custom repair thresholds and actions.
 
-use crate::engine::cluster::node::{Node, Ready};
+use crate::engine::ec2::membership::has_too_many_unhealthy_nodes;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{GroupId, NodeId};
+use crate::ids::NodeId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
-const LOOK: Purpose = Purpose::new("repair/look");
+const CHECK: Purpose = Purpose::new("repair/look");
 
 impl World {
     /// Starts the repair timer of a node that became NotReady, if its group has auto repair.
@@ -29,7 +29,7 @@ impl World {
     fn look_at_ill_node(&mut self, from: SimTime, node: NodeId, calendar: &mut Calendar) {
         let check = self.cluster.nodes[node.index()].awaits_repair();
         let distribution = &self.model.parameters.node_group.repair_look;
-        let time = distribution.duration(&mut self.key.draw(LOOK, u64::from(node.0), u64::from(check)));
+        let time = distribution.duration(&mut self.key.draw(CHECK, u64::from(node.0), u64::from(check)));
         calendar.schedule(from + time, Event::NodeRepair(node, check));
     }
 
@@ -42,7 +42,7 @@ impl World {
         }
         let (group, zone, cause) = (state.group, state.zone, state.story);
         let is_shifted = self.cluster.shift.away().is_some();
-        if is_shifted || self.too_many_are_ill(group) {
+        if is_shifted || has_too_many_unhealthy_nodes(&self.model, &self.cluster, group) {
             let name = &self.model.cluster.node_groups[group.index()].name;
             let reason = if is_shifted { "a zonal shift is active" } else { "too many nodes are NotReady" };
             let note = || format!("node auto repair is suspended for node group {name}: {reason}");
@@ -56,14 +56,5 @@ impl World {
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.cluster.groups[group.index()].lost_one(event.or(cause));
         self.terminate(now, node, calendar);
-    }
-
-    /// Returns whether so many of a group's nodes are NotReady that the cause is probably not the nodes themselves.
-    fn too_many_are_ill(&self, group: GroupId) -> bool {
-        let parameters = &self.model.parameters.node_group;
-        let is_member = |node: &&Node| node.group == group && node.ready().is_some() && !node.is_cordoned();
-        let nodes = || self.cluster.nodes.iter().filter(is_member);
-        let (all, unhealthy) = (nodes().count(), nodes().filter(|node| node.ready() != Some(Ready::True)).count());
-        all as u64 > parameters.repair_small_group && unhealthy as f64 > all as f64 * parameters.repair_unhealthy_max
     }
 }

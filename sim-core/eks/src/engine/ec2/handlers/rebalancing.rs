@@ -14,10 +14,19 @@ use crate::engine::world::World;
 use crate::ids::GroupId;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Law, Purpose, SimTime};
+use sim_kernel::{Purpose, SimTime};
 
-const LOOK: Purpose = Purpose::new("rebalance/look");
+const CHECK: Purpose = Purpose::new("rebalance/look");
 const IN_SERVICE: Purpose = Purpose::new("rebalance/in-service");
+
+/// The delay before a rebalance check.
+#[derive(Clone, Copy)]
+enum Wait {
+    /// Until the group next checks its zones.
+    NextCheck,
+    /// Until the new instances are in service.
+    InService,
+}
 
 impl World {
     /// Schedules a rebalance check if a group's zones are unbalanced.
@@ -25,22 +34,7 @@ impl World {
         let is_enabled =
             self.model.parameters.node_group.rebalance && !self.model.cluster.node_groups[group.index()].stays_uneven;
         if is_enabled && self.cluster.groups[group.index()].is_uneven() {
-            let distribution = self.model.parameters.node_group.rebalance_look.clone();
-            self.look_at_zones_later(now, group, &distribution, LOOK, calendar);
-        }
-    }
-
-    fn look_at_zones_later(
-        &mut self,
-        now: SimTime,
-        group: GroupId,
-        distribution: &Law,
-        purpose: Purpose,
-        calendar: &mut Calendar,
-    ) {
-        if let Some(check) = self.cluster.groups[group.index()].must_look() {
-            let time = distribution.duration(&mut self.key.draw(purpose, u64::from(group.0), u64::from(check)));
-            calendar.schedule(now + time, Event::Rebalance(group));
+            self.schedule_rebalance_check(now, group, Wait::NextCheck, calendar);
         }
     }
 
@@ -52,14 +46,14 @@ impl World {
         let is_updated = |phase| !matches!(phase, Phase::SetUp | Phase::Ended);
         let is_suspended =
             self.cluster.updates.iter().any(|update| update.group == group && is_updated(update.phase()))
-                || self.keeps_out_of(group).is_some();
+                || self.ec2_capacity().avoided_zone(group).is_some();
         match state.moving() {
             0 if is_suspended => self.zones_may_be_uneven(now, group, calendar),
-            0 => match state.moves(|zone| self.lacks_capacity(group, zone)) {
+            0 => match state.moves(|zone| self.ec2_capacity().lacks_capacity(group, zone)) {
                 0 => self.zones_may_be_uneven(now, group, calendar),
                 moves => self.move_instances(now, group, moves, calendar),
             },
-            _ if state.has() < state.size() => self.wait_for_service(now, group, calendar),
+            _ if state.has() < state.size() => self.schedule_rebalance_check(now, group, Wait::InService, calendar),
             _ => {
                 self.cluster.groups[group.index()].has_moved();
                 self.node_group(now, group, calendar);
@@ -74,18 +68,25 @@ impl World {
             format!("node group {name} rebalances its zones (AZRebalance): it launches {new}, then terminates {moves}")
         };
         let state = &self.cluster.groups[group.index()];
-        let to = state.zone_to_grow(|zone| self.lacks_capacity(group, zone));
+        let to = state.zone_to_grow(|zone| self.ec2_capacity().lacks_capacity(group, zone));
         let cause = to.and_then(|zone| self.faults.stories[zone.index()]).or(state.story);
         let subject = Involved::from(group).with_key(u64::from(moves));
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupRebalances, subject, note);
         self.cluster.groups[group.index()].begins_to_move(moves, event.or(cause));
         self.cluster.probe.instances_are_moved(moves);
-        self.wait_for_service(now, group, calendar);
+        self.schedule_rebalance_check(now, group, Wait::InService, calendar);
         self.node_group(now, group, calendar);
     }
 
-    fn wait_for_service(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        let distribution = self.model.parameters.node_group.in_service.clone();
-        self.look_at_zones_later(now, group, &distribution, IN_SERVICE, calendar);
+    /// Schedules a rebalance check, unless one is pending.
+    fn schedule_rebalance_check(&mut self, now: SimTime, group: GroupId, wait: Wait, calendar: &mut Calendar) {
+        let Some(check) = self.cluster.groups[group.index()].must_look() else { return };
+        let parameters = &self.model.parameters.node_group;
+        let (distribution, purpose) = match wait {
+            Wait::NextCheck => (&parameters.rebalance_look, CHECK),
+            Wait::InService => (&parameters.in_service, IN_SERVICE),
+        };
+        let time = distribution.duration(&mut self.key.draw(purpose, u64::from(group.0), u64::from(check)));
+        calendar.schedule(now + time, Event::Rebalance(group));
     }
 }

@@ -10,8 +10,8 @@
 //! Karpenter ignores rebalance recommendations, as it does by default.
 
 use crate::cause::Cause;
-use crate::engine::cluster::node::{Instance, Node};
 use crate::engine::ec2::auto_scaling_group::AtRisk;
+use crate::engine::ec2::membership::is_in_service;
 use crate::engine::event::steps::InstanceStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
@@ -44,10 +44,6 @@ impl World {
         }
     }
 
-    fn may_get_notice(&self, node: &Node) -> bool {
-        node.instance() != Instance::Terminated && !node.is_cordoned()
-    }
-
     /// Drains one at-risk node of a managed group, now that a `new` node of that group is Ready.
     pub(crate) fn node_at_risk_may_go(&mut self, now: SimTime, new: NodeId, calendar: &mut Calendar) {
         let group = self.cluster.nodes[new.index()].group;
@@ -56,16 +52,11 @@ impl World {
         };
         let Some(position) = self.cluster.spot_at_risk.iter().position(is_next) else { return };
         let AtRisk { node, .. } = self.cluster.spot_at_risk.remove(position);
-        self.replacement_counts(group);
-        if self.may_get_notice(&self.cluster.nodes[node.index()]) {
+        self.cluster.groups[group.index()].end_spot_surge();
+        if is_in_service(&self.cluster.nodes[node.index()]) {
             self.retire(now, node, self.model.parameters.node_group.drain_limit, true, calendar);
         }
         self.node_group(now, group, calendar);
-    }
-
-    fn replacement_counts(&mut self, group: GroupId) {
-        let story = self.cluster.groups[group.index()].story;
-        self.cluster.groups[group.index()].gives_one_back(0, story);
     }
 
     /// Sends the interruption notice to the at-risk instances that have not been replaced.
@@ -74,10 +65,11 @@ impl World {
         let (mut affected, others): (Vec<AtRisk>, _) = all.into_iter().partition(|at_risk| at_risk.step == step);
         self.cluster.spot_at_risk = others;
         for at_risk in affected.iter().filter(|at_risk| at_risk.is_replaced) {
-            self.replacement_counts(self.cluster.nodes[at_risk.node.index()].group);
+            let group = self.cluster.nodes[at_risk.node.index()].group;
+            self.cluster.groups[group.index()].end_spot_surge();
         }
         let count = affected.len();
-        affected.retain(|at_risk| self.may_get_notice(&self.cluster.nodes[at_risk.node.index()]));
+        affected.retain(|at_risk| is_in_service(&self.cluster.nodes[at_risk.node.index()]));
         let nodes: Vec<NodeId> = affected.into_iter().map(|at_risk| at_risk.node).collect();
         if nodes.is_empty() {
             let note = || "all at-risk Spot Instances were replaced before the interruption".to_owned();

@@ -8,14 +8,16 @@
 //!
 //! Source: awsdocs/amazon-eks-user-guide, nodes/fargate-pod-patching.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Instance;
 use crate::engine::event::steps::PatchStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId};
+use crate::model::Model;
 use crate::quantity::{counted, show_duration};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimTime};
+use sim_kernel::{Purpose, RunKey, SimTime};
 use std::collections::BTreeMap;
 
 const PAUSE: Purpose = Purpose::new("fargate/patch-pause");
@@ -28,7 +30,8 @@ impl World {
             return self.no_target(now, index, "Fargate OS patching is already in progress");
         }
         let mut zones: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
-        for node in (0..self.cluster.node_count()).map(NodeId).filter(|node| self.micro_vm_runs(*node)) {
+        for node in (0..self.cluster.node_count()).map(NodeId).filter(|node| is_running_micro_vm(&self.cluster, *node))
+        {
             zones.entry(self.cluster.zone_of(node)).or_default().push(node);
         }
         let pods: usize = zones.values().map(Vec::len).sum();
@@ -37,10 +40,6 @@ impl World {
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FargatePatch, u64::from(index), note);
         self.cluster.patch.begins(zones.into_values().collect(), cause);
         self.patch_next_zone(now, calendar);
-    }
-
-    fn micro_vm_runs(&self, node: NodeId) -> bool {
-        self.is_micro_vm(node) && self.cluster.nodes[node.index()].instance() != Instance::Terminated
     }
 
     /// Handles a step of the patching.
@@ -70,18 +69,6 @@ impl World {
         calendar.schedule(limit, Event::FargatePatch(PatchStep::GivesUp(round)));
     }
 
-    pub(crate) fn patch_may_go_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.cluster.patch.is_gone(node) {
-            self.patch_pauses(now, node, calendar);
-        }
-    }
-
-    fn patch_pauses(&mut self, now: SimTime, last: NodeId, calendar: &mut Calendar) {
-        let distribution = &self.model.parameters.fargate.patch_pause;
-        let pause = distribution.duration(&mut self.key.draw(PAUSE, u64::from(last.0), 0));
-        calendar.schedule(now + pause, Event::FargatePatch(PatchStep::NextZone));
-    }
-
     /// Schedules the deletion of the pods that were not evicted in time, and moves on to the next zone.
     fn patch_gives_up(&mut self, now: SimTime, round: u32, calendar: &mut Calendar) {
         let remaining = self.cluster.patch.gives_up(round);
@@ -94,12 +81,14 @@ impl World {
         for node in remaining {
             calendar.schedule(now + notice, Event::FargatePatch(PatchStep::Deletes(node)));
         }
-        self.patch_pauses(now, last, calendar);
+        schedule_next_zone(&self.model, self.key, now, last, calendar);
     }
 
     /// Deletes a pod on its announced date, regardless of its PodDisruptionBudget.
     fn patch_deletes(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some(pod) = self.cluster.fargate.pod_of(node).filter(|_| self.micro_vm_runs(node)) else { return };
+        let Some(pod) = self.cluster.fargate.pod_of(node).filter(|_| is_running_micro_vm(&self.cluster, node)) else {
+            return;
+        };
         let state = &self.cluster.pods[pod.index()];
         if state.is_active() && !state.is_being_deleted {
             let cause = self.cluster.nodes[node.index()].story;
@@ -109,4 +98,15 @@ impl World {
             self.order_deletion(now, pod, Controller::Drain, cause, calendar);
         }
     }
+}
+
+fn is_running_micro_vm(cluster: &ClusterState, node: NodeId) -> bool {
+    cluster.is_micro_vm(node) && cluster.nodes[node.index()].instance() != Instance::Terminated
+}
+
+/// Schedules the patching of the next zone after a pause, which is drawn for the `last` node of the current one.
+pub(super) fn schedule_next_zone(model: &Model, key: RunKey, now: SimTime, last: NodeId, calendar: &mut Calendar) {
+    let distribution = &model.parameters.fargate.patch_pause;
+    let pause = distribution.duration(&mut key.draw(PAUSE, u64::from(last.0), 0));
+    calendar.schedule(now + pause, Event::FargatePatch(PatchStep::NextZone));
 }

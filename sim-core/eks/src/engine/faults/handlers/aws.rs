@@ -1,12 +1,10 @@
 //! Calls to AWS that fail now and then, and quotas that refuse launches. Each caller retries as it does after any failure.
 
 use crate::cause::Cause;
-use crate::engine::cluster::node::Instance;
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
-use crate::ids::NodeId;
-use crate::plan::{AwsService, Offering, ZoneId};
+use crate::plan::{AwsService, ZoneId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -60,13 +58,6 @@ impl World {
         Some(self.metrics.timeline.record(now, Weight::Step, cause, kind, call as u64, text))
     }
 
-    /// The quota that one more instance of an offering would exceed.
-    pub(crate) fn quota_in_the_way(&self, offering: &Offering) -> Option<&ActiveFault> {
-        let is_exceeded = |vcpus: u64| self.vcpus_in_use(offering.spot) + offering.vcpu() > vcpus;
-        let mut quotas = self.faults.on(Target::VcpuQuota { spot: offering.spot });
-        quotas.find(|fault| matches!(fault.effect, Effect::Limit(vcpus) if is_exceeded(vcpus)))
-    }
-
     /// Why EBS moves no volume of a zone, if it does not: it is stuck, or the CSI driver's calls to EC2 fail.
     pub(crate) fn volumes_are_stuck(&self, zone: Option<ZoneId>) -> Option<Cause> {
         let stuck = |zone| self.faults.find(Target::Ebs(zone), Effect::Stop);
@@ -82,12 +73,5 @@ impl World {
     /// The fault that keeps every node from the registries on the internet.
     pub(crate) fn outage_of_registries(&self) -> Option<&ActiveFault> {
         self.faults.active().find(|fault| matches!(fault.target, Target::Registries | Target::UpstreamDns))
-    }
-
-    fn vcpus_in_use(&self, spot: bool) -> u64 {
-        let all = (0..).map(NodeId).zip(&self.cluster.nodes);
-        let instances = all.filter(|(id, node)| node.instance() != Instance::Terminated && !self.is_micro_vm(*id));
-        let offerings = instances.map(|(_, node)| self.model.cluster.offering(node.offering));
-        offerings.filter(|offering| offering.spot == spot).map(Offering::vcpu).sum()
     }
 }

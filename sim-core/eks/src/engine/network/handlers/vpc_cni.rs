@@ -21,11 +21,12 @@ use crate::engine::metrics::timeline::Message;
 use crate::engine::metrics::timeline::Timeline;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::SiteId;
+use crate::engine::network::vpc_cni::subnet_in;
 use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, Want};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
-use crate::plan::{AwsService, Cluster, Family, ZoneId};
+use crate::plan::{AwsService, Family};
 use crate::record::{EventKind, Weight};
 use sim_kernel::RunKey;
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -101,12 +102,6 @@ impl World {
     /// Returns whether a node assigns pod addresses from a pool.
     fn has_pool(&self, node: NodeId) -> bool {
         self.pods_need_addresses() && !self.is_micro_vm(node)
-    }
-
-    /// Returns whether a node group's subnet in a zone has an address for another instance. Fargate profiles are
-    /// indexed after the node groups.
-    pub(crate) fn has_address_for_node(&self, group: usize, zone: ZoneId) -> bool {
-        self.network.interfaces.free_in(subnet_in(&self.model.cluster, group, zone)) > 0
     }
 
     /// Allocates the primary address of a new instance.
@@ -435,10 +430,4 @@ impl Ipam<'_> {
         let note = || "EC2 throttles the VPC CNI's requests for IP addresses, and the nodes retry".to_owned();
         self.timeline.record(now, Weight::Step, cause, EventKind::Ec2Throttled, (), note);
     }
-}
-
-fn subnet_in(cluster: &Cluster, class: usize, zone: ZoneId) -> usize {
-    let (zones, subnets) = cluster.places_of(class);
-    let nth = zones.iter().position(|known| *known == zone).expect("a node lies in a zone of its group");
-    subnets[nth]
 }

@@ -20,7 +20,7 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
-use crate::ids::{GroupId, NodeId, PodId};
+use crate::ids::{NodeId, PodId};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
@@ -146,10 +146,5 @@ impl World {
         let target = &self.cluster.pods[pod.index()];
         let serves_elsewhere = |pod: &Pod| pod.deployment == target.deployment && pod.is_ready() && !is_away(pod);
         is_away(target) && self.cluster.pods.iter().any(serves_elsewhere)
-    }
-
-    /// Returns the zone that a managed node group avoids during a zonal shift, which also suspends its rebalancing.
-    pub(crate) fn keeps_out_of(&self, group: GroupId) -> Option<ZoneId> {
-        self.cluster.shift.away().filter(|_| self.model.cluster.node_groups[group.index()].managed)
     }
 }

@@ -73,7 +73,7 @@ impl World {
 
     /// A pod is created: it may be for Fargate, may claim a shared volume, and may bear a gate for a while, of which the scheduler hears with it.
     pub(crate) fn gate_may_be_set(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        self.fargate_may_take(pod);
+        self.cluster.fargate.assign_profile(&mut self.cluster.pods[pod.index()]);
         let state = &mut self.cluster.pods[pod.index()];
         self.cluster.volumes.claim_shared(state.deployment, pod);
         let planned = self.model.deployments.get(state.deployment.index());

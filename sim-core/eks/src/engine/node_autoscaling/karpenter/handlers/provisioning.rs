@@ -237,7 +237,7 @@ impl World {
                 if !self.may_launch(now, candidate.offering, zone) {
                     continue;
                 }
-                if self.lacks_offering(claim.group, zone, candidate.offering) {
+                if self.ec2_capacity().lacks_offering(claim.group, zone, candidate.offering) {
                     self.cluster.karpenter.is_refused(candidate.offering, zone, until);
                     continue;
                 }
@@ -245,13 +245,13 @@ impl World {
                 return Answer::Launched(self.launch_for_karpenter(now, launch, cause, calendar));
             }
         }
-        let (shortage_cause, missing) = self.why_no_launch(claim.group, &zones);
+        let (shortage_cause, missing) = self.ec2_capacity().explain_launch_failure(claim.group, &zones);
         let name = &self.model.cluster.node_groups[claim.group.index()].name;
         let place = claim.zone.map_or("any of its zones".to_owned(), |zone| self.zone_name(zone));
         let text = format!(
             "NodePool {name} cannot launch in {place} and temporarily skips these instance types: no {missing}"
         );
-        let note = self.launch_refusal(claim.group, &zones, text);
+        let note = self.ec2_capacity().launch_failure_message(claim.group, &zones, text);
         let subject = Involved::from(claim.group);
         self.metrics.timeline.record(
             now,

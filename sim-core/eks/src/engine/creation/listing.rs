@@ -1,13 +1,13 @@
-//! What a cluster that was created in the run has: its tasks with their times, and what `kubectl get` lists when eksctl
-//! ends. Names are made as EKS and Kubernetes make them; the letters and addresses in them are drawn.
+//! The output of `kubectl get` when eksctl ends. Names follow the patterns of EKS and Kubernetes, with random suffixes
+//! and addresses.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Containers, Object, Pod};
-use crate::engine::creation::tasks::State;
-use crate::engine::world::World;
 use crate::ids::{NodeId, WorkloadId};
-use crate::record::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};
-use sim_kernel::{Purpose, SimTime};
+use crate::model::Model;
+use crate::record::{DaemonSetLine, Listing, NodeLine, PodLine, ServiceLine};
+use sim_kernel::{Purpose, RunKey, SimTime};
 use std::net::IpAddr;
 
 const ADDRESS: Purpose = Purpose::new("listing/address");
@@ -19,37 +19,18 @@ const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
 /// The host number that EKS gives `kube-dns` in the Service CIDR.
 const KUBE_DNS_HOST: u32 = 10;
 
-impl World {
-    /// Returns the record of the cluster's creation, if it was created in the run.
-    pub(crate) fn creation_record(&self) -> Option<CreationRecord> {
-        let (creation, plan) = (self.creation.as_ref()?, self.model.creation.as_ref()?);
-        let task = |(index, task): (usize, &crate::plan::CreationTask)| {
-            let (begun, ended) = creation.times(index);
-            let phase = |phase: &crate::engine::creation::tasks::Phase| PhaseRecord {
-                what: phase.what.clone(),
-                begun: phase.begun,
-                ended: phase.ended,
-            };
-            TaskRecord {
-                what: task.work.describe(&self.model.cluster),
-                state: state_name(creation.state(index)).to_owned(),
-                begun,
-                ended,
-                phases: creation.phases(index).iter().map(phase).collect(),
-                why: creation.why(index).to_owned(),
-            }
-        };
-        let tasks: Vec<TaskRecord> = plan.tasks.iter().enumerate().map(task).collect();
-        let failure = tasks.iter().find(|task| !task.why.is_empty()).map(|task| format!("{}: {}", task.what, task.why));
-        let at_end = self.metrics.creation.at_end.clone();
-        Some(CreationRecord {
-            ended: at_end.as_ref().map(|(ended, _)| *ended),
-            failure: failure.unwrap_or_default(),
-            tasks,
-            listing: at_end.map(|(_, listing)| listing),
-        })
-    }
+/// A read-only view of the cluster that lists its objects.
+pub(crate) struct Kubectl<'a> {
+    pub(crate) model: &'a Model,
+    pub(crate) key: RunKey,
+    pub(crate) cluster: &'a ClusterState,
+    /// The registration time of each node.
+    pub(crate) joined: &'a [(NodeId, SimTime)],
+    /// Says whether a DaemonSet should run a pod on a node.
+    pub(crate) should_run_daemon: &'a dyn Fn(WorkloadId, NodeId) -> bool,
+}
 
+impl Kubectl<'_> {
     /// Returns the nodes, DaemonSets, pods and Services at `now`.
     pub(crate) fn listing(&self, now: SimTime) -> Listing {
         let mut services = vec![ServiceLine {
@@ -89,12 +70,12 @@ impl World {
                 Ready::False => "NotReady",
                 Ready::Unknown => "Unknown",
             };
-            let joined = self.metrics.creation.joined.iter().find(|(known, _)| *known == id);
+            let joined = self.joined.iter().find(|(known, _)| *known == id);
             Some(NodeLine {
                 name: self.node_name(id),
                 status: status.to_owned(),
                 group: self.model.cluster.class_name(node.group.index()).to_owned(),
-                zone: self.zone_name(node.zone),
+                zone: self.model.cluster.zones[node.zone.index()].name.clone(),
                 age_s: joined.map_or(0.0, |(_, at)| now.saturating_since(*at).as_secs_f64()),
             })
         });
@@ -105,15 +86,15 @@ impl World {
     fn node_name(&self, node: NodeId) -> String {
         let state = &self.cluster.nodes[node.index()];
         let (zones, subnets) = self.model.cluster.places_of(state.group.index());
-        let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node lies in a zone of its group");
+        let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node is in a zone of its group");
         let subnet = &self.model.cluster.network.subnets[subnets[nth]];
         let mut draw = self.key.draw(ADDRESS, subnets[nth] as u64, 0);
         // A step that is coprime with the subnet's size visits every address once.
         let (first, size) = (draw.below(u64::from(subnet.size().max(1))), u64::from(subnet.size().max(1)));
-        let step = (1..).map(|n| size / 3 * 2 + n).find(|step| coprime(*step, size)).expect("some number is");
+        let step = (1..).map(|n| size / 3 * 2 + n).find(|step| coprime(*step, size)).expect("some step is coprime");
         let address = subnet.address(((first + step * u64::from(node.0)) % size) as u32);
         let dashed = address.to_string().replace(['.', ':'], "-");
-        let fargate = if self.is_micro_vm(node) { "fargate-" } else { "" };
+        let fargate = if self.cluster.is_micro_vm(node) { "fargate-" } else { "" };
         match self.model.cluster.region.as_str() {
             "us-east-1" => format!("{fargate}ip-{dashed}.ec2.internal"),
             region => format!("{fargate}ip-{dashed}.{region}.compute.internal"),
@@ -129,7 +110,7 @@ impl World {
             let pods = self.cluster.pods.iter().filter(|pod| pod.is_daemon() && pod.deployment == id);
             DaemonSetLine {
                 name: config.name.clone(),
-                desired: nodes.filter(|node| self.daemon_may_run(id, *node)).count() as u32,
+                desired: nodes.filter(|node| (self.should_run_daemon)(id, *node)).count() as u32,
                 ready: pods.filter(|pod| pod.is_ready()).count() as u32,
             }
         };
@@ -148,10 +129,10 @@ impl World {
         let owner = self.model.workload_name(workload.index());
         let namespace =
             self.model.deployments.get(workload.index()).map_or("kube-system", |config| config.namespace.as_str());
-        let letters = self.letters(LETTERS, pod.entity(), 5);
+        let letters = self.random_suffix(LETTERS, pod.entity(), 5);
         let name = match pod.is_daemon() {
             true => format!("{owner}-{letters}"),
-            false => format!("{owner}-{}-{letters}", self.hash_of_set(workload, pod.revision)),
+            false => format!("{owner}-{}-{letters}", self.template_hash(workload, pod.revision)),
         };
         PodLine {
             namespace: namespace.to_owned(),
@@ -164,11 +145,11 @@ impl World {
     }
 
     /// Returns the `pod-template-hash` of a Deployment's revision.
-    fn hash_of_set(&self, deployment: WorkloadId, revision: u32) -> String {
-        self.letters(HASH, (u64::from(deployment.0) << 8) + u64::from(revision), 10)
+    fn template_hash(&self, deployment: WorkloadId, revision: u32) -> String {
+        self.random_suffix(HASH, (u64::from(deployment.0) << 8) + u64::from(revision), 10)
     }
 
-    fn letters(&self, purpose: Purpose, entity: u64, count: usize) -> String {
+    fn random_suffix(&self, purpose: Purpose, entity: u64, count: usize) -> String {
         let mut draw = self.key.draw(purpose, entity, 0);
         (0..count).map(|_| char::from(ALPHABET[draw.below(ALPHABET.len() as u64) as usize])).collect()
     }
@@ -180,15 +161,6 @@ fn coprime(one: u64, other: u64) -> bool {
         (one, other) = (other, one % other);
     }
     one == 1
-}
-
-fn state_name(state: State) -> &'static str {
-    match state {
-        State::Waiting => "not begun",
-        State::Running => "running",
-        State::Done => "done",
-        State::Failed => "failed",
-    }
 }
 
 fn status_of(pod: &Pod) -> &'static str {

@@ -1,0 +1,222 @@
+//! The steps of a creation task that affect only the task itself: its phases, delays and polls.
+
+use crate::engine::creation::tasks::{Asking, Creation};
+use crate::engine::event::steps::CreationStep;
+use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::timeline::Timeline;
+use crate::model::Model;
+use crate::plan::creation::{mean_creation_s, regional_creation_s};
+use crate::plan::{CreationTask, Work};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Law, Purpose, RunKey, SimDuration, SimTime};
+
+const PREPARE: Purpose = Purpose::new("creation/prepares");
+const VPC: Purpose = Purpose::new("creation/vpc");
+const CREATE: Purpose = Purpose::new("creation/makes");
+const SETTLE: Purpose = Purpose::new("creation/settles");
+const NODE_CHECK: Purpose = Purpose::new("creation/looks");
+const POLL: Purpose = Purpose::new("creation/asks");
+const CALL: Purpose = Purpose::new("creation/call");
+const ROLLBACK: Purpose = Purpose::new("creation/rollback");
+
+/// One task of the creation, with the borrows that its steps need.
+pub(super) struct TaskRunner<'a> {
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) creation: &'a mut Creation,
+    pub(super) timeline: &'a mut Timeline,
+    pub(super) calendar: &'a mut Calendar,
+    /// Whether eksctl reaches the API server. It runs on the internet, in a range that the public endpoint allows.
+    pub(super) is_api_reachable: bool,
+    pub(super) now: SimTime,
+    pub(super) task: usize,
+}
+
+impl TaskRunner<'_> {
+    /// Schedules the first steps of the task's work.
+    pub(super) fn start(&mut self, work: &Work) {
+        let parameters = &self.model.parameters.creation;
+        match work {
+            Work::ClusterStack { makes_vpc } => {
+                let mut time = self.draw(PREPARE, &parameters.stack_resources);
+                if *makes_vpc {
+                    time += self.draw(VPC, &parameters.vpc);
+                }
+                self.enter_phase(if *makes_vpc {
+                    "VPC, security groups, IAM role"
+                } else {
+                    "security groups, IAM role"
+                });
+                self.schedule(time, CreationStep::Prepared);
+            }
+            Work::NodeGroupStack { group } => {
+                let mut time = self.draw(PREPARE, &parameters.stack_resources);
+                let managed = self.model.cluster.node_groups[*group].managed;
+                if !managed {
+                    time += self.draw(VPC, &parameters.instance_profile);
+                }
+                let profile = if managed { "" } else { "instance profile, " };
+                self.enter_phase(&format!("IAM role, {profile}launch template"));
+                self.schedule(time, CreationStep::Prepared);
+            }
+            Work::Addon { is_awaited, .. } => {
+                let applied = self.draw(SETTLE, &parameters.addon_applied);
+                let created = if *is_awaited { self.draw(CREATE, &parameters.addon_active) } else { self.call_time(1) };
+                self.schedule(applied, CreationStep::Applied);
+                self.schedule(created, CreationStep::Made);
+            }
+            Work::RoleStack { .. } => self.create_resource(&parameters.role),
+            Work::OidcProvider => self.create_resource(&parameters.oidc),
+            Work::FargateProfile { .. } => self.create_resource(&parameters.fargate_profile),
+            Work::Ends => self.create_resource(&parameters.checks),
+            Work::AfterProfiles { .. } => {
+                self.schedule(parameters.fargate_pause + self.call_time(0), CreationStep::Prepared)
+            }
+            Work::DisablePublicAccess | Work::ControlPlaneReady | Work::NodesReady { .. } => {}
+        }
+    }
+
+    /// Starts eksctl's wait for the task: schedules its timeout and its first poll.
+    pub(super) fn start_waiting(&mut self, work: &Work) {
+        self.schedule(self.timeout(work) + self.call_time(0), CreationStep::GivesUp);
+        if !matches!(work, Work::AfterProfiles { .. }) {
+            self.schedule_poll(work);
+        }
+    }
+
+    /// Returns how long eksctl waits for the task. The waits for the nodes of all groups share one timeout.
+    fn timeout(&self, work: &Work) -> SimDuration {
+        let timeout = self.model.parameters.creation.patience;
+        let first_start = node_waits(self.model).next().and_then(|task| self.creation.times(task).0);
+        let waited = first_start
+            .filter(|_| matches!(work, Work::NodesReady { .. }))
+            .map(|start| self.now.saturating_since(start));
+        SimDuration::from_nanos(timeout.as_nanos().saturating_sub(waited.map_or(0, SimDuration::as_nanos)))
+    }
+
+    /// Schedules eksctl's next poll. A wait for nodes uses a watch instead.
+    pub(super) fn schedule_poll(&mut self, work: &Work) {
+        let parameters = &self.model.parameters.creation;
+        let (strategy, shortest, longest) = match work {
+            Work::ClusterStack { .. } => {
+                (Asking::TwiceThenSlower, parameters.stack_question, parameters.cluster_question)
+            }
+            Work::NodeGroupStack { .. } | Work::RoleStack { .. } | Work::DisablePublicAccess => {
+                (Asking::Jittered, parameters.stack_question, parameters.stack_question_max)
+            }
+            Work::Addon { is_awaited: true, .. } => {
+                (Asking::Jittered, parameters.addon_question, parameters.stack_question_max)
+            }
+            Work::FargateProfile { .. } | Work::AfterProfiles { .. } => {
+                (Asking::Doubling, parameters.profile_question, parameters.profile_question)
+            }
+            Work::ControlPlaneReady | Work::NodesReady { .. } if !self.is_api_reachable => {
+                let dial_timeout = self.model.parameters.connection.dial_timeout + self.call_time(1);
+                return self.schedule(dial_timeout, CreationStep::Unreachable);
+            }
+            Work::ControlPlaneReady => (Asking::Steady, parameters.api_question, parameters.api_question),
+            Work::NodesReady { .. } => return self.deliver_node_event(),
+            _ => return,
+        };
+        let cap = longest.as_secs_f64() / shortest.as_secs_f64();
+        let poll = self.creation.asks(self.task);
+        let uniform = self.key.draw(POLL, self.task as u64, u64::from(poll)).uniform();
+        let delay = shortest.scaled(strategy.pause(poll, cap, uniform));
+        self.schedule(delay + self.call_time(poll), CreationStep::Asks);
+    }
+
+    /// Makes the first running task that waits for nodes count them again, whichever task this runner is for.
+    pub(super) fn deliver_node_event(&mut self) {
+        if let Some(task) = node_waits(self.model).find(|task| self.creation.is_running(*task)) {
+            self.task = task;
+            let poll = self.creation.asks(task);
+            self.schedule(self.call_time(poll), CreationStep::Asks);
+        }
+    }
+
+    /// Calls `CreateCluster`, which fails if the subnets cannot host the control plane.
+    pub(super) fn create_control_plane(&mut self) {
+        let parameters = &self.model.parameters.creation;
+        let network = &self.model.cluster.network;
+        if network.control_plane_zones().len() < 2 {
+            let reason = "InvalidParameterException: subnets must be in at least two availability zones";
+            return self.roll_back(reason.to_owned());
+        }
+        if let Some(subnet) = network.too_small_for_control_plane(parameters.subnet_addresses) {
+            return self.roll_back(format!("InvalidParameterException: subnet {subnet} has too few free IP addresses"));
+        }
+        let mut time = self.draw(CREATE, &parameters.control_plane);
+        if parameters.regional {
+            time = time.scaled(regional_creation_s(&self.model.cluster.region) / mean_creation_s());
+        }
+        self.enter_phase("EKS creates the control plane");
+        self.schedule(time, CreationStep::Made);
+        self.schedule(time.scaled(parameters.api_share), CreationStep::Applied);
+    }
+
+    /// Creates a managed node group or an Auto Scaling group, which then launches its instances.
+    pub(super) fn create_node_group(&mut self, group: usize) {
+        let parameters = &self.model.parameters.creation;
+        let managed = self.model.cluster.node_groups[group].managed;
+        let time = self.draw(CREATE, if managed { &parameters.managed_group } else { &parameters.auto_scaling_group });
+        self.enter_phase(if managed { "EKS creates the node group" } else { "Auto Scaling group" });
+        self.schedule(time, CreationStep::Applied);
+    }
+
+    /// Schedules check number `check` by EKS of a new managed group's nodes.
+    pub(super) fn schedule_node_check(&mut self, check: u32) {
+        let interval = &self.model.parameters.creation.group_look;
+        let delay = interval.duration(&mut self.key.draw(NODE_CHECK, self.task as u64, u64::from(check)));
+        self.schedule(delay, CreationStep::Looks);
+    }
+
+    /// Completes a stack whose last resource exists, as soon as CloudFormation notices.
+    pub(super) fn complete_stack(&mut self) {
+        self.schedule(self.draw(SETTLE, &self.model.parameters.creation.stack_look), CreationStep::Made);
+    }
+
+    /// Fails a stack, and has CloudFormation delete its resources.
+    pub(super) fn roll_back(&mut self, reason: String) {
+        let description = work_of(self.model, self.task).describe(&self.model.cluster);
+        let note = || format!("{description}: failed and is rolling back: {reason}");
+        self.timeline.record(self.now, Weight::Turn, None, EventKind::CreationRollback, self.task as u64, note);
+        self.creation.turns_out(self.task, Err(reason));
+        self.enter_phase("rollback");
+        self.schedule(self.draw(ROLLBACK, &self.model.parameters.creation.rollback), CreationStep::RolledBack);
+    }
+
+    pub(super) fn enter_phase(&mut self, description: &str) {
+        self.creation.phase(self.task, self.now, description.to_owned());
+    }
+
+    fn create_resource(&mut self, time: &Law) {
+        self.schedule(self.draw(CREATE, time), CreationStep::Made);
+    }
+
+    fn draw(&self, purpose: Purpose, distribution: &Law) -> SimDuration {
+        distribution.duration(&mut self.key.draw(purpose, self.task as u64, 0))
+    }
+
+    /// Draws the latency of one of the task's API calls.
+    fn call_time(&self, ordinal: u32) -> SimDuration {
+        self.model.parameters.creation.call.duration(&mut self.key.draw(CALL, self.task as u64, u64::from(ordinal)))
+    }
+
+    fn schedule(&mut self, delay: SimDuration, step: CreationStep) {
+        self.calendar.schedule(self.now + delay, Event::Creation(self.task as u16, step));
+    }
+}
+
+/// Returns the tasks of the creation, or none if the cluster exists from the start.
+pub(super) fn tasks_of(model: &Model) -> &[CreationTask] {
+    model.creation.as_ref().map_or(&[], |creation| &creation.tasks)
+}
+
+pub(super) fn work_of(model: &Model, task: usize) -> &Work {
+    &tasks_of(model)[task].work
+}
+
+/// Returns the tasks that wait for the nodes of a group.
+fn node_waits(model: &Model) -> impl Iterator<Item = usize> {
+    (0..tasks_of(model).len()).filter(|task| matches!(work_of(model, *task), Work::NodesReady { .. }))
+}

@@ -1,0 +1,129 @@
+//! Whether EC2 can launch an instance now, and why not.
+
+use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::{Instance, Node};
+use crate::engine::faults::state::{ActiveFault, Faults};
+use crate::engine::metrics::timeline::Message;
+use crate::engine::network::state::Network;
+use crate::engine::network::vpc_cni::subnet_in;
+use crate::engine::network::zones::Zones;
+use crate::fault::{Effect, Launches, Target};
+use crate::ids::{GroupId, NodeId, OfferingId};
+use crate::model::Model;
+use crate::plan::{AwsService, Offering, ZoneId};
+use crate::record::SUBNET_IS_FULL;
+
+/// A read-only view of everything that decides whether a launch succeeds.
+#[derive(Clone, Copy)]
+pub(crate) struct Ec2Capacity<'a> {
+    pub(crate) model: &'a Model,
+    pub(crate) cluster: &'a ClusterState,
+    pub(crate) zones: &'a Zones,
+    pub(crate) network: &'a Network,
+    pub(crate) faults: &'a Faults,
+}
+
+impl Ec2Capacity<'_> {
+    /// Returns whether a group can launch none of its offerings in a zone.
+    pub(crate) fn lacks_capacity(&self, group: GroupId, zone: ZoneId) -> bool {
+        self.next_offering(group, zone).is_none()
+    }
+
+    /// Returns whether launching an offering in a zone would fail, because of a zonal shift, a power loss, an EC2
+    /// outage, insufficient capacity, the vCPU quota or a full subnet.
+    pub(crate) fn lacks_offering(&self, group: GroupId, zone: ZoneId, offering: OfferingId) -> bool {
+        self.avoided_zone(group) == Some(zone)
+            || !self.zones.has_power(zone)
+            || self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE).is_some()
+            || self
+                .shortages()
+                .any(|(shortage, _)| shortage.include(group, zone, self.model.cluster.offering(offering)))
+            || self.exceeded_quota(self.model.cluster.offering(offering)).is_some()
+            || !self.has_free_address(group.index(), zone)
+    }
+
+    /// Returns the first of a group's offerings that is available in a zone. With a mixed instances policy, considers
+    /// only the capacity type that is below its target.
+    pub(crate) fn next_offering(&self, group: GroupId, zone: ZoneId) -> Option<OfferingId> {
+        let (cluster, config) = (&self.model.cluster, &self.model.cluster.node_groups[group.index()]);
+        let needs_spot = config.mix.map(|mix| {
+            let is_in_service =
+                |node: &&Node| node.group == group && !node.is_cordoned() && node.instance() != Instance::Terminated;
+            let instances = self.cluster.nodes.iter().filter(is_in_service);
+            let on_demand = instances.filter(|node| !cluster.offering(node.offering).spot).count() as u32;
+            on_demand >= mix.on_demand_of(self.cluster.groups[group.index()].has() + 1)
+        });
+        let offerings = (cluster.first_offering(group.index()).0..).map(OfferingId).zip(&config.offerings);
+        let mut fitting = offerings.filter(|(_, offering)| needs_spot.is_none_or(|spot| spot == offering.spot));
+        fitting.find(|(id, _)| !self.lacks_offering(group, zone, *id)).map(|(id, _)| id)
+    }
+
+    /// Explains a group's failed launch in `zones`: returns the causing timeline event and the missing resource.
+    pub(crate) fn explain_launch_failure(&self, group: GroupId, zones: &[ZoneId]) -> (Cause, &'static str) {
+        if let Some(outage) = self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE) {
+            return (outage.cause, "response from the EC2 API");
+        }
+        let mut offerings = self.model.cluster.node_groups[group.index()].offerings.iter();
+        if let Some(quota) = offerings.find_map(|offering| self.exceeded_quota(offering)) {
+            return (quota.cause, "vCPU quota left");
+        }
+        let shortage = self.shortages().find(|(shortage, _)| zones.iter().any(|zone| shortage.concern(group, *zone)));
+        let power_loss = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
+        let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
+        match shortage.filter(|_| !self.lacks_only_addresses(group, zones)) {
+            Some((_, cause)) => (cause.or(power_loss), "capacity"),
+            None if has_power => (power_loss, "free IP address"),
+            None => (power_loss, "capacity"),
+        }
+    }
+
+    /// Builds the message of a failed launch, with EC2's error code if a subnet is full.
+    pub(crate) fn launch_failure_message(&self, group: GroupId, zones: &[ZoneId], text: String) -> Message {
+        let message = Message::from(text);
+        if self.lacks_only_addresses(group, zones) { message.with_reason(SUBNET_IS_FULL) } else { message }
+    }
+
+    /// Returns the zone that a managed group avoids during a zonal shift. EKS also suspends its rebalancing.
+    pub(crate) fn avoided_zone(&self, group: GroupId) -> Option<ZoneId> {
+        self.cluster.shift.away().filter(|_| self.model.cluster.node_groups[group.index()].managed)
+    }
+
+    /// Returns whether a group's subnet in a zone has a free IP address. Fargate profiles are numbered after the groups.
+    pub(crate) fn has_free_address(&self, group: usize, zone: ZoneId) -> bool {
+        self.network.interfaces.free_in(subnet_in(&self.model.cluster, group, zone)) > 0
+    }
+
+    /// Returns whether one of the zones has EC2 capacity for a group but no free IP address.
+    fn lacks_only_addresses(&self, group: GroupId, zones: &[ZoneId]) -> bool {
+        let offerings = &self.model.cluster.node_groups[group.index()].offerings;
+        zones.iter().copied().filter(|zone| self.zones.has_power(*zone)).any(|zone| {
+            let is_available =
+                |offering| !self.shortages().any(|(shortage, _)| shortage.include(group, zone, offering));
+            !self.has_free_address(group.index(), zone) && offerings.iter().any(is_available)
+        })
+    }
+
+    /// Returns the launches for which EC2 has no capacity, each with the event of its fault.
+    fn shortages(&self) -> impl Iterator<Item = (&Launches, Cause)> {
+        self.faults.active().filter_map(|fault| match (&fault.target, &fault.effect) {
+            (Target::Launches(launches), Effect::Stop) => Some((launches, fault.cause)),
+            _ => None,
+        })
+    }
+
+    /// Returns the vCPU quota that one more instance of an offering would exceed.
+    fn exceeded_quota(&self, offering: &Offering) -> Option<&ActiveFault> {
+        let is_exceeded = |vcpus: u64| self.vcpus_in_use(offering.spot) + offering.vcpu() > vcpus;
+        let mut quotas = self.faults.on(Target::VcpuQuota { spot: offering.spot });
+        quotas.find(|fault| matches!(fault.effect, Effect::Limit(vcpus) if is_exceeded(vcpus)))
+    }
+
+    fn vcpus_in_use(&self, spot: bool) -> u64 {
+        let all = (0..).map(NodeId).zip(&self.cluster.nodes);
+        let instances =
+            all.filter(|(id, node)| node.instance() != Instance::Terminated && !self.cluster.is_micro_vm(*id));
+        let offerings = instances.map(|(_, node)| self.model.cluster.offering(node.offering));
+        offerings.filter(|offering| offering.spot == spot).map(Offering::vcpu).sum()
+    }
+}
