@@ -1,6 +1,7 @@
 //! End-to-end tests of the workload controllers, from manifests to the records of short runs.
 
 mod budgets;
+mod daemon_sets;
 mod jobs;
 mod quotas;
 mod rollouts;

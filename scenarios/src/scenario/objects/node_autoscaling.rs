@@ -12,6 +12,7 @@ use sim_eks::objects::{
     canonical_label,
 };
 use sim_eks::plan::{Amount, NodeGroup, NodeRequirement, Note, NoteKind, Operator};
+use sim_eks::spec::Spec;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of custom label combinations in one pool. Each one multiplies the pool's offerings.
@@ -119,14 +120,15 @@ fn selected_labels(model: &Model) -> SelectedLabels {
     let mut add = |requirement: &NodeRequirement| {
         selected.entry(requirement.key.clone()).or_default().extend(requirement.values.iter().cloned());
     };
-    for placing in model.deployments.iter().map(|each| &each.control.placing) {
-        placing.node_affinity.iter().chain(placing.preferred_nodes.iter().map(|(_, each)| each)).for_each(&mut add);
-    }
-    for scheduling in model.objects.workloads.values().map(|workload| &workload.template.scheduling) {
-        let preferred = scheduling.preferred_node_terms.iter().map(|(_, term)| term);
-        scheduling.node_terms.iter().chain(preferred).flatten().for_each(&mut add);
-        for spread in &scheduling.topology_spread {
-            add(&NodeRequirement { key: spread.topology_key.clone(), operator: Operator::Exists, values: Vec::new() });
+    for workload in Spec::of(model).workloads() {
+        workload.node_affinity().flat_map(|(_, requirements)| requirements).for_each(&mut add);
+        workload.preferred_node_terms().flat_map(|(_, term)| term).for_each(&mut add);
+        for spread in workload.topology_spread() {
+            add(&NodeRequirement {
+                key: spread.topology_key().to_owned(),
+                operator: Operator::Exists,
+                values: Vec::new(),
+            });
         }
     }
     selected

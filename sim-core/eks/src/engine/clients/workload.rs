@@ -11,6 +11,7 @@ use crate::engine::cluster::ClusterState;
 use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
 use crate::parameters::Parameters;
+use crate::spec::Spec;
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
@@ -139,10 +140,10 @@ impl Clients {
         let selection = &model.workloads[process.client as usize].selection;
         let mut listed = ListedPods { returned: 0, skipped: 0 };
         let mut examine = |workload: WorkloadId, pods: u64| {
-            let planned = model.deployments.get(workload.index()); // DaemonSets are in kube-system, without labels
-            let is_in_namespace = selection.is_in_namespace(planned.map_or("kube-system", |spec| &spec.namespace));
-            let has_labels =
-                planned.map_or(selection.labels.is_empty(), |spec| selection.has_labels(&spec.control.labels));
+            // A DaemonSet's namespace and labels cost a lookup, which a LIST without filters does not need.
+            let spec = Spec::of(model).workload(workload.index());
+            let is_in_namespace = selection.namespace.is_none() || selection.is_in_namespace(spec.namespace());
+            let has_labels = selection.labels.is_empty() || selection.has_labels(spec.labels());
             if is_in_namespace && has_labels {
                 listed.returned += pods;
             } else if is_in_namespace || selection.own_node {
