@@ -45,10 +45,10 @@ impl Growth {
         }
         let factors: Vec<f64> = plan.deployments.iter().map(|deployment| self.of(deployment)).collect();
         let (before, mut capped) = (most_pods(plan), Vec::new());
-        for (deployment, &factor) in plan.deployments.iter_mut().zip(&factors) {
+        let hpa_limits: Vec<_> = Spec::of_plan(plan).workloads().map(|workload| workload.max_replicas()).collect();
+        for ((deployment, &factor), hpa_limit) in plan.deployments.iter_mut().zip(&factors).zip(hpa_limits) {
             let desired = times(deployment.replicas.into(), factor) as u32;
-            let max_replicas =
-                deployment.control.autoscaler.map_or(u32::MAX, |bounds| bounds.max.max(deployment.replicas));
+            let max_replicas = hpa_limit.map_or(u32::MAX, |limit| limit.max(deployment.replicas));
             capped.extend((desired > max_replicas).then(|| deployment.name.clone()));
             deployment.replicas = desired.min(max_replicas);
             deployment.control.load_milli_cpu = deployment.control.load_milli_cpu.map(|load| times(load, factor));

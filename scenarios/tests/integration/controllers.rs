@@ -5,6 +5,7 @@ mod daemon_sets;
 mod jobs;
 mod quotas;
 mod rollouts;
+mod spec;
 mod taints;
 
 use scenarios::{Extras, Filenames, Imported, Request};

@@ -16,7 +16,7 @@ pub struct Rollout {
     /// `maxSurge`. It overrides the plan's value, which is a fixed number of pods and cannot be a percentage.
     #[serde(skip_serializing_if = "is_default")]
     pub max_surge: Option<Amount>,
-    /// `maxUnavailable`. It overrides the plan's number of pods.
+    /// `maxUnavailable`. It overrides the plan's value, which is a fixed number of pods.
     #[serde(skip_serializing_if = "is_default")]
     pub max_unavailable: Option<Amount>,
     /// `minReadySeconds`: how long a pod must be Ready before its controller counts it as available.

@@ -66,10 +66,12 @@ impl Concern {
     pub fn applies_to(self, spec: Spec<'_>) -> bool {
         let plan = spec.plan();
         let changes = |predicate: fn(&Change) -> bool| spec.schedule().filter_map(StepSpec::change).any(predicate);
-        let groups = |which: fn(&NodeGroup) -> bool| plan.cluster.node_groups.iter().any(which);
-        let pods = |which: fn(&Control) -> bool| plan.deployments.iter().any(|deployment| which(&deployment.control));
-        let has_disturbance = |which: fn(Disturbance) -> bool| {
-            spec.schedule().any(|step| matches!(step.change(), Some(Change::Disturbance { what, .. }) if which(*what)))
+        let groups = |predicate: fn(&NodeGroup) -> bool| plan.cluster.node_groups.iter().any(predicate);
+        let pods =
+            |predicate: fn(&Control) -> bool| plan.deployments.iter().any(|deployment| predicate(&deployment.control));
+        let has_disturbance = |predicate: fn(Disturbance) -> bool| {
+            spec.schedule()
+                .any(|step| matches!(step.change(), Some(Change::Disturbance { what, .. }) if predicate(*what)))
         };
         let network = &plan.cluster.network;
         match self {
@@ -80,13 +82,15 @@ impl Concern {
                 matches!(scaler.kind, AutoscalerKind::ClusterAutoscaler { .. })
                     || plan.deployments.iter().any(|deployment| deployment.name == "cluster-autoscaler")
             }),
-            Concern::Creation => plan.creation.is_some() || changes(|it| matches!(it, Change::DeleteCluster { .. })),
-            Concern::CutZones => changes(|it| matches!(it, Change::ZoneCut { .. })),
+            Concern::Creation => {
+                plan.creation.is_some() || changes(|change| matches!(change, Change::DeleteCluster { .. }))
+            }
+            Concern::CutZones => changes(|change| matches!(change, Change::ZoneCut { .. })),
             Concern::Disturbances => changes(|change| matches!(change, Change::Disturbance { .. })),
             Concern::PodNetworks => has_disturbance(hits_pod_networks),
             Concern::Stress => has_disturbance(takes_resources),
             Concern::AwsLimits => {
-                has_disturbance(|it| matches!(it, Disturbance::AwsErrors(..) | Disturbance::VcpuQuota { .. }))
+                has_disturbance(|fault| matches!(fault, Disturbance::AwsErrors(..) | Disturbance::VcpuQuota { .. }))
             }
             Concern::EtcdFaults => changes(hits_etcd),
             Concern::Fargate => !plan.cluster.fargate_profiles.is_empty(),
@@ -96,8 +100,8 @@ impl Concern {
             Concern::Ipv6 => network.family == Family::IPv6,
             Concern::Jobs => pods(|control| control.job.is_some()),
             Concern::Karpenter => groups(|group| group.pool.is_some()),
-            Concern::Logins => changes(|it| matches!(it, Change::StsTrouble { .. })),
-            Concern::LossyZones => changes(|it| matches!(it, Change::ZoneImpairment { .. })),
+            Concern::Logins => changes(|change| matches!(change, Change::StsTrouble { .. })),
+            Concern::LossyZones => changes(|change| matches!(change, Change::ZoneImpairment { .. })),
             Concern::ManagedGroups => groups(|group| group.managed && group.pool.is_none()),
             Concern::Memory => changes(Change::takes_memory) || pods(|control| control.memory.used_mib.is_some()),
             Concern::Nodes => groups(|_| true),
@@ -111,13 +115,13 @@ impl Concern {
             }
             Concern::Rules => {
                 network.security_groups.len() > Network::SHARED_NODE_GROUP + 1
-                    || changes(|it| matches!(it, Change::SecurityRule { .. }))
+                    || changes(|change| matches!(change, Change::SecurityRule { .. }))
             }
             Concern::SelfManagedNodes => groups(|group| !group.managed && group.pool.is_none()),
             Concern::Traffic => plan.has_traffic(),
             Concern::NoTraffic => !plan.has_traffic(),
             Concern::Upgrades => {
-                changes(|it| matches!(it, Change::UpgradeControlPlane | Change::UpdateNodeGroup { .. }))
+                changes(|change| matches!(change, Change::UpgradeControlPlane | Change::UpdateNodeGroup { .. }))
             }
             Concern::Volumes => spec.workloads().any(|workload| workload.has_volume()),
             Concern::Webhooks => !plan.webhooks.is_empty(),
@@ -126,7 +130,7 @@ impl Concern {
             Concern::ZonalShifts => {
                 plan.cluster.zonal_shift
                     || groups(|group| group.auto_repair)
-                    || changes(|it| matches!(it, Change::ShiftCluster { .. }))
+                    || changes(|change| matches!(change, Change::ShiftCluster { .. }))
             }
         }
     }

@@ -1,0 +1,73 @@
+//! The resolved model merges a workload's shorthands with its objects, and the two forms of faults.
+
+use super::load;
+use sim_eks::OMISSIONS;
+use sim_eks::plan::{Amount, DisruptionBudget};
+use sim_eks::spec::{Spec, StepSpec};
+
+/// Loads `tables`, and calls `check` with the resolved model and the index of the workload `web`.
+fn with_spec(tables: &str, check: impl FnOnce(Spec<'_>, usize)) {
+    let model = load("", 600, tables).unwrap_or_else(|errors| panic!("{errors}"));
+    check(Spec::of(&model), model.label_index().find("default/web").expect("the workload"));
+}
+
+#[test]
+fn spread_shorthands_follow_the_listed_constraints_and_expand_to_their_paths() {
+    let tables = r#"
+[[deployments]]
+name = "web"
+replicas = 3
+spread_zones = true
+topology_spread = [{ topology_key = "kubernetes.io/hostname", max_skew = 5 }]
+"#;
+    with_spec(tables, |spec, web| {
+        let [host, zone] = spec.workload(web).topology_spread().collect::<Vec<_>>()[..] else { panic!("not two") };
+        assert_eq!((host.path().as_str(), host.max_skew(), host.expansion().len()), ("topology_spread.0", 5, 0));
+        let expansion = [
+            "spread_zones=false",
+            "topology_spread.1.topology_key=topology.kubernetes.io/zone",
+            "topology_spread.1.max_skew=1",
+        ];
+        assert_eq!(zone.expansion(), expansion);
+    });
+}
+
+#[test]
+fn budgets_of_a_workload_are_its_shorthand_and_those_that_select_it() {
+    let tables = r#"
+deployments = [{ name = "web", replicas = 3, labels = { app = "web" }, pdb_max_unavailable = "1" }]
+disruption_budgets = [
+  { name = "other", selector = { app = "db" }, min_available = "1" },
+  { name = "listed", selector = { app = "web" }, min_available = "2" },
+]
+"#;
+    with_spec(tables, |spec, web| {
+        let limits: Vec<_> = spec.budgets_of(web).filter_map(|budget| budget.limit()).collect();
+        let expected =
+            [DisruptionBudget::MaxUnavailable(Amount::Pods(1)), DisruptionBudget::MinAvailable(Amount::Pods(2))];
+        assert_eq!(limits, expected);
+    });
+}
+
+#[test]
+fn rollout_bounds_keep_percentages_and_get_their_defaults() {
+    with_spec(r#"deployments = [{ name = "web", replicas = 6, max_surge = "20%" }]"#, |spec, web| {
+        let (workload, rollout) = (spec.workload(web), spec.workload(web).rollout());
+        assert_eq!((rollout.max_surge, rollout.max_unavailable), (Some(Amount::Share(0.2)), Some(Amount::Share(0.25))));
+        assert_eq!((workload.declared_max_surge(), workload.declared_max_unavailable()), (Some(2), None));
+    });
+}
+
+#[test]
+fn dependency_faults_are_in_the_schedule_and_make_omissions_relevant() {
+    let tables = r#"
+deployments = [{ name = "web", replicas = 1 }]
+dependencies = [{ name = "db", type = "rds", zone = "a" }]
+faults = [{ kind = "dependency.down", dependency = "db", at = "2m", lasts = "1m" }]
+"#;
+    with_spec(tables, |spec, _| {
+        assert_eq!(spec.schedule().map(StepSpec::is_fault).collect::<Vec<_>>(), [true]);
+        let omission = OMISSIONS.iter().find(|omission| omission.what.starts_with("A kube-proxy whose rules"));
+        assert!(spec.is_affected_by(omission.expect("the omission")));
+    });
+}
