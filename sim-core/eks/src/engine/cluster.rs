@@ -58,7 +58,7 @@ use node::Node;
 use pod::ZoneSet;
 use pod_table::Pods;
 use sim_kernel::stations::TokenBucket;
-use sim_kernel::{RunKey, SimTime};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
 /// Nodes, pods, Deployments, node groups and controllers.
 #[derive(Clone)]
@@ -160,6 +160,25 @@ pub(crate) enum Clock {
     PodGc,
     /// Looks through the scheduler's queues.
     SchedulerQueue,
+}
+
+const PHASE: Purpose = Purpose::new("cluster/phase");
+
+impl Clock {
+    /// Returns the first tick of a timer that a leader starts at `now`. At time 0 the phase is uniform over the period.
+    /// Later, timers start within a short startup delay, so that they never tick at the same instant.
+    pub(crate) fn first_tick(
+        self,
+        model: &Model,
+        key: RunKey,
+        now: SimTime,
+        period: SimDuration,
+        generation: u32,
+    ) -> SimTime {
+        let phase = key.draw(PHASE, self as u64, u64::from(generation)).uniform();
+        let startup_delay = model.parameters.controllers.wind_up;
+        now + if now == SimTime::ZERO { period } else { startup_delay.min(period) }.scaled(phase)
+    }
 }
 
 /// Who watches what: whose the watch delay is.
@@ -361,6 +380,32 @@ impl ClusterState {
             balances.push(self.work[controller.index()].balance(format!("work queue of the {name}")));
         }
         balances
+    }
+
+    /// Returns the StatefulSet of a workload, which must be one.
+    pub(crate) fn stateful_set_mut(&mut self, workload: WorkloadId) -> &mut StatefulSet {
+        let index = self.stateful_index(workload).expect("the workload is a StatefulSet");
+        &mut self.stateful_sets[index]
+    }
+
+    /// Returns the StatefulSet that owns a pod, if any.
+    pub(crate) fn stateful_set_of(&mut self, pod: PodId) -> Option<&mut StatefulSet> {
+        if self.stateful_sets.is_empty() {
+            return None;
+        }
+        let index = self.stateful_index(self.pods[pod.index()].deployment)?;
+        Some(&mut self.stateful_sets[index])
+    }
+
+    /// Returns the Job of a workload, if it is one.
+    pub(crate) fn job_mut(&mut self, workload: WorkloadId) -> Option<&mut Job> {
+        let index = self.jobs.binary_search_by_key(&workload, |job| job.deployment).ok()?;
+        Some(&mut self.jobs[index])
+    }
+
+    /// Returns the cause of the latest change to a ReplicaSet's workload.
+    pub(crate) fn cause_of_set(&self, set: ReplicaSetId) -> Cause {
+        self.deployments[self.replica_sets[set.index()].deployment.index()].story
     }
 }
 

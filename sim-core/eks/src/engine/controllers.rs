@@ -1,15 +1,18 @@
 //! controllers
 
 pub(crate) mod argo_rollout;
+pub(crate) mod budget_view;
 pub(crate) mod budgets;
 pub(crate) mod client;
 pub(crate) mod cloud_node;
 pub(crate) mod cron_job;
 pub(crate) mod daemon_set;
+pub(crate) mod daemon_set_view;
 pub(crate) mod deployment;
 pub(crate) mod disruption_budget;
 pub(crate) mod drain;
 pub(crate) mod endpoint_slice;
+pub(crate) mod events;
 pub(crate) mod handlers;
 pub(crate) mod job;
 pub(crate) mod node_lifecycle;
@@ -17,6 +20,7 @@ pub(crate) mod pod_autoscaler;
 pub(crate) mod pod_gc;
 pub(crate) mod quotas;
 pub(crate) mod replica_set;
+pub(crate) mod scale_down;
 pub(crate) mod state;
 pub(crate) mod stateful_set;
 pub(crate) mod taint_eviction;

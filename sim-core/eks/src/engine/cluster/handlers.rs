@@ -32,7 +32,8 @@ impl World {
         // Measures, the Deployment's count of who serves, webhooks, CoreDNS.
         self.change_pod(now, pod, |pod| pod.becomes(change));
         self.pod_is_counted(now, pod, change);
-        self.update_quota_usage(now, pod, change);
+        let workload = self.cluster.pods[pod.index()].deployment;
+        self.controllers.quotas.on_pod_changed(&self.model, now, workload, pod, change);
         // Scheduler, autoscalers, drains: the room that it takes or waits for.
         self.room_changes(now, pod, change, calendar);
         // Its address, images, memory and volume.
@@ -177,9 +178,7 @@ impl World {
     fn room_is_left(&mut self, now: SimTime, pod: PodId, was: Object, calendar: &mut Calendar) {
         self.micro_vm_may_lose(now, pod, calendar);
         if was == Object::Pending {
-            self.give_up_node(now, pod);
-            self.denominate(pod);
-            self.gated_pod_goes(pod);
+            self.on_pending_pod_removed(now, pod);
         }
         self.pod_without_room_ends(now, pod, false);
         let state = &self.cluster.pods[pod.index()];

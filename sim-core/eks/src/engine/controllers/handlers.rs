@@ -16,7 +16,6 @@ pub(crate) mod quotas;
 pub(crate) mod replica_set;
 pub(crate) mod requests;
 pub(crate) mod rollout;
-pub(crate) mod scale_down;
 pub(crate) mod stateful_set;
 pub(crate) mod taint_eviction;
 pub(crate) mod volumes;

@@ -8,6 +8,7 @@
 
 use crate::cause::Cause;
 use crate::ids::{PodId, WorkloadId};
+use crate::model::Model;
 use crate::plan::Job as Planned;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeSet;
@@ -232,6 +233,13 @@ impl Job {
     /// Returns whether all requests of the sync have succeeded so far.
     pub fn has_succeeded(&self) -> bool {
         !self.has_failed
+    }
+}
+
+impl Model {
+    /// Returns the spec of a workload that is a Job.
+    pub(crate) fn job_spec(&self, id: WorkloadId) -> Option<&Planned> {
+        self.deployments.get(id.index()).and_then(|planned| planned.control.job.as_ref())
     }
 }
 

@@ -11,7 +11,8 @@
 //! updates the zone states, and the next pass starts one period later. Left out: nodes excluded from disruption checks.
 
 use super::zone_taints::ZoneTaints;
-use crate::engine::cluster::node::Ready;
+use crate::cause::Cause;
+use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::conservation::Balance;
 use crate::ids::NodeId;
 use crate::parameters::NodeLifecycleParameters;
@@ -70,6 +71,12 @@ impl Look {
         self.reachable.clear();
         self.zones.clear();
         self.all_dark = None;
+    }
+
+    /// Returns the cause of a zone's recovery: that of the first recovered node in this pass.
+    pub(crate) fn recovery_cause(&self, zone: ZoneId, nodes: &[Node]) -> Cause {
+        let mut found = self.reachable.iter().filter(|node| nodes[node.index()].zone == zone);
+        found.find_map(|node| nodes[node.index()].story)
     }
 }
 

@@ -3,11 +3,14 @@
 //! The rules are those of `reconcileAutoscaler` in upstream's pkg/controller/podautoscaler/horizontal.go. Left out: the values
 //! of custom and external metrics, and scaling to zero.
 
+mod metrics_server;
 mod normalizer;
 mod replica_calculator;
 
 use crate::objects::{HorizontalPodAutoscaler, Metric, MetricResource, ScalingBehavior};
+use crate::parameters::Parameters;
 use crate::plan::AutoscalerBounds;
+pub(crate) use metrics_server::MetricsServer;
 use normalizer::History;
 pub(crate) use replica_calculator::PodGroups;
 use replica_calculator::{Tolerances, desired_replicas};
@@ -32,6 +35,17 @@ pub(crate) struct Defaults {
     pub scale_down_window: SimDuration,
     /// The period of the default policies.
     pub policy_period: SimDuration,
+}
+
+impl Defaults {
+    pub(crate) fn of(parameters: &Parameters) -> Defaults {
+        let hpa = &parameters.hpa;
+        Defaults {
+            tolerance: hpa.tolerance,
+            scale_down_window: hpa.scale_down_stabilization,
+            policy_period: hpa.scale_up_period,
+        }
+    }
 }
 
 /// The samples of one sync. Without a metrics response both are empty.

@@ -4,6 +4,10 @@
 //! the node is quarantined again while it has any. Terminated pods beyond a threshold are deleted, oldest first. The
 //! API server removes an unscheduled pod immediately, so the collector never sees one.
 
+use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::Ready;
+use crate::engine::cluster::pod::Object;
 use crate::ids::{NodeId, PodId};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeSet;
@@ -99,6 +103,15 @@ impl PodGc {
         for (_, since) in &mut self.missed {
             *since = None;
         }
+    }
+
+    /// Returns the terminating pods on NotReady nodes that are out of service, each with its cause.
+    pub(crate) fn terminating_out_of_service(&self, cluster: &ClusterState) -> Vec<(PodId, Cause)> {
+        let nodes = self.out_of_service();
+        let nodes = nodes.map(|node| &cluster.nodes[node.index()]);
+        let dead = nodes.filter(|node| node.ready().is_some_and(|ready| ready != Ready::True));
+        let pods = dead.flat_map(|node| node.pods().iter().map(|pod| (*pod, node.story)));
+        pods.filter(|(pod, _)| cluster.pods[pod.index()].object() == Object::Terminating).collect()
     }
 }
 

@@ -3,6 +3,7 @@
 //! Follows `CheckRequest` in `k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go` and the pod evaluator in
 //! `pkg/quota/v1/evaluator/core/pods.go`. The pods of a trace count against no quota.
 
+use crate::engine::cluster::pod::PodChange;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects::{Container, QUOTA_SYNC_PERIOD, QuotaResource, QuotaScope};
@@ -91,6 +92,27 @@ impl Quotas {
 
     pub(crate) fn on_pod_gone(&mut self, workload: WorkloadId, pod: PodId) {
         self.released.remove(&(workload, pod));
+    }
+
+    /// Stops charging a pod that finishes or is deleted.
+    pub(crate) fn on_pod_changed(
+        &mut self,
+        model: &Model,
+        now: SimTime,
+        workload: WorkloadId,
+        pod: PodId,
+        change: PodChange,
+    ) {
+        match change {
+            PodChange::Finished if self.covers(workload) => self.on_pod_finished(now, workload, pod),
+            PodChange::Deleted if self.covers(workload) => {
+                let grace = model.pod_start(workload).stop.grace;
+                let grace = grace.unwrap_or(model.parameters.pod.termination_grace);
+                self.on_pod_deleted(now + grace, workload, pod);
+            }
+            PodChange::Gone(_) => self.on_pod_gone(workload, pod),
+            _ => {}
+        }
     }
 }
 

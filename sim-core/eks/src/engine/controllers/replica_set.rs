@@ -7,7 +7,7 @@
 //! StatefulSets use this type too, for their counts, batches and status. Which of their pods to create and delete is
 //! decided in [`crate::engine::controllers::stateful_set`].
 
-use crate::ids::{PodId, WorkloadId};
+use crate::ids::{Controller, PodId, WorkloadId};
 
 /// The decision of a ReplicaSet sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -232,6 +232,11 @@ impl ReplicaSet {
     /// Returns whether all requests of the sync have succeeded so far.
     pub fn has_succeeded(&self) -> bool {
         !self.failed
+    }
+
+    /// Returns the controller that syncs this set.
+    pub(crate) fn controller(&self) -> Controller {
+        if self.is_stateful { Controller::StatefulSet } else { Controller::ReplicaSet }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The policies and the memory of the workload controllers.
 
+use crate::engine::cluster::pod::Pod;
 use crate::engine::controllers::argo_rollout::Progress;
 use crate::engine::controllers::budgets::Budgets;
 use crate::engine::controllers::cron_job::CronJobs;
@@ -7,7 +8,7 @@ use crate::engine::controllers::quotas::Quotas;
 use crate::engine::controllers::taint_eviction::TaintEviction;
 use crate::ids::WorkloadId;
 use crate::model::Model;
-use crate::objects::Rollout;
+use crate::objects::{Rollout, UpdateStrategy};
 use crate::spec::Spec;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
@@ -50,5 +51,28 @@ impl Controllers {
 
     pub(crate) fn rollout(&self, workload: WorkloadId) -> &Rollout {
         &self.rollouts[workload.index()]
+    }
+
+    fn is_blue_green(&self, id: WorkloadId) -> bool {
+        let strategy = self.rollouts.get(id.index()).map(|rollout| &rollout.strategy);
+        matches!(strategy, Some(UpdateStrategy::Progressive(delivery)) if delivery.switches_service)
+    }
+
+    /// Returns whether a pod of a blue-green Rollout has a revision that its Service does not select.
+    pub(crate) fn is_of_inactive_revision(&self, pod: &Pod) -> bool {
+        self.is_blue_green(pod.deployment) && pod.revision != self.stable_revision(pod.deployment)
+    }
+
+    /// Returns the random key shared by all endpoints of a Service that has just switched, since a kube-proxy applies
+    /// them together.
+    pub(crate) fn service_switch_key(&self, id: WorkloadId) -> Option<(u64, u64)> {
+        self.progress.get(&id).filter(|progress| progress.is_promoted && self.is_blue_green(id))?;
+        Some((u64::from(id.0) << 32, u64::from(self.stable_revision(id))))
+    }
+
+    /// Returns when a Ready pod becomes available, if that is in the future (`IsPodAvailable`).
+    pub(crate) fn becomes_available_at(&self, now: SimTime, pod: &Pod) -> Option<SimTime> {
+        let since = pod.ready_since.filter(|_| pod.is_ready())?;
+        Some(since + self.rollout(pod.deployment).min_ready).filter(|at| *at > now)
     }
 }

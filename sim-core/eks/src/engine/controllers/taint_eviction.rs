@@ -2,6 +2,7 @@
 //! tolerates, and when each pod is due for deletion. Follows `pkg/controller/tainteviction/taint_eviction.go`.
 
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::scheduler::framework::is_tolerated;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
@@ -128,6 +129,24 @@ impl TaintEviction {
         let pods: Vec<PodId> = on_node.filter(|(_, timer)| timer.fires <= now).map(|((_, pod), _)| *pod).collect();
         pods.iter().for_each(|pod| self.cancel(node, *pod));
         pods
+    }
+
+    /// Returns all NoExecute taints of a node: its group's, those of a cluster dump, and those added during the run.
+    pub(crate) fn no_execute_taints(&self, model: &Model, cluster: &ClusterState, node: NodeId) -> Vec<Taint> {
+        let group = model.cluster.node_groups.get(cluster.nodes[node.index()].group.index());
+        let of_group = group.into_iter().flat_map(|group| &group.taints);
+        let observed = cluster.observed_index(node).into_iter().flat_map(|index| &model.objects.nodes[index].taints);
+        let all = of_group.chain(observed).chain(self.taints_of(node));
+        all.filter(|taint| taint.effect == TaintEffect::NoExecute).cloned().collect()
+    }
+
+    /// Describes when pods are evicted for a built-in taint: after `5m`, or `30s to 5m` if workloads differ.
+    pub(crate) fn describe_evictions(&self, key: &str) -> String {
+        match self.toleration_range(key) {
+            Some((shortest, longest)) if shortest == longest => format!("its pods are evicted after {shortest}"),
+            Some((shortest, longest)) => format!("its pods are evicted after {shortest} to {longest}"),
+            None => "its pods tolerate the taint and are not evicted".to_owned(),
+        }
     }
 }
 

@@ -11,7 +11,10 @@
 mod claims;
 
 use crate::cause::Cause;
+use crate::engine::cluster::pod::Object;
+use crate::engine::cluster::pod_table::Pods;
 use crate::ids::{NodeId, PodId, VolumeId, WorkloadId};
+use crate::model::Model;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
@@ -179,6 +182,38 @@ impl Volume {
             _ => Reconciliation::Content,
         }
     }
+
+    /// Returns the bound pods that claim the volume, with their nodes, oldest first.
+    fn bound_pods(&self, pods: &Pods) -> impl Iterator<Item = (PodId, NodeId)> {
+        self.pods().iter().filter_map(|pod| {
+            let state = &pods[pod.index()];
+            state
+                .node
+                .filter(|_| matches!(state.object(), Object::Bound | Object::Terminating))
+                .map(|node| (*pod, node))
+        })
+    }
+
+    /// Returns the pods on a node that claim the volume.
+    pub(crate) fn pods_on(&self, pods: &Pods, node: NodeId) -> Vec<PodId> {
+        self.bound_pods(pods).filter(|(_, at)| *at == node).map(|(pod, _)| pod).collect()
+    }
+
+    /// Returns the node that the volume should be attached to. It stays on its node while a pod there claims it.
+    pub(crate) fn desired_node(&self, pods: &Pods) -> Option<NodeId> {
+        let current = match self.attachment {
+            Attachment::Attaching(node) | Attachment::Attached(node) => Some(node),
+            Attachment::Detached | Attachment::Detaching(_) => None,
+        };
+        let nodes = || self.bound_pods(pods).map(|(_, node)| node);
+        nodes().find(|node| Some(*node) == current).or_else(|| nodes().next())
+    }
+
+    /// Returns the name of the claiming workload or StatefulSet pod, for messages.
+    pub(crate) fn name(&self, model: &Model) -> String {
+        let workload = model.workload_name(self.deployment.index());
+        if self.shared_gib().is_some() { workload.to_owned() } else { format!("{workload}-{}", self.ordinal) }
+    }
 }
 
 /// All volumes that pods claim.
@@ -309,6 +344,13 @@ impl Volumes {
     /// Resets the state for a new leader, which restarts every wait for an unmount.
     pub fn begin(&mut self) {
         self.table.iter_mut().for_each(|volume| volume.detach_since = None);
+    }
+
+    /// Drops all mounts of a node whose kubelet has died. The node's status keeps listing them as in use.
+    pub(crate) fn on_kubelet_lost(&mut self, node: NodeId) {
+        for id in self.on(node) {
+            self.is_let_go(id);
+        }
     }
 }
 

@@ -26,7 +26,7 @@ impl World {
             }
         }
         let period = self.model.parameters.controllers.cloud_node_period;
-        let first = self.first_tick(now, period, generation, Clock::CloudNodes);
+        let first = Clock::CloudNodes.first_tick(&self.model, self.key, now, period, generation);
         calendar.schedule(first, Event::CloudNodeTick(generation));
     }
 
@@ -72,7 +72,9 @@ impl World {
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.cluster.pod_gc.is_deleted(node);
         self.volumes_of_node_change(now, node, calendar);
-        self.daemons_lose_their_node(now, node, calendar);
+        for index in 0..self.cluster.daemon_sets.len() {
+            self.end_daemon_without_node(now, index, node, calendar);
+        }
         // A zone without Nodes no longer counts for a `DoNotSchedule` topology spread constraint.
         self.room_appears(now, calendar);
     }

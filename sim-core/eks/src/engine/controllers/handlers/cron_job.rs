@@ -29,14 +29,16 @@ impl World {
         let state = &self.controllers.cron_jobs.all[index];
         let (policy, deadline, latest) = (state.spec.concurrency_policy, state.spec.starting_deadline, state.latest);
         let Some(due) = state.due.filter(|_| self.leader(Component::ControllerManager).is_some()) else { return };
-        let scheduled = self.planned_job(due).map_or(now, |planned| planned.created);
+        let scheduled = self.model.job_spec(due).map_or(now, |planned| planned.created);
         if deadline.is_some_and(|deadline| now > scheduled + deadline) {
             self.controllers.cron_jobs.all[index].due = None;
             return;
         }
-        let active = latest.filter(|job| self.job(*job).is_some_and(|job| job.phase() == Phase::Running));
+        let active = latest.filter(|job| self.cluster.job_mut(*job).is_some_and(|job| job.phase() == Phase::Running));
         match (active, policy) {
-            (Some(active), ConcurrencyPolicy::Forbid) => return self.record_job_held(now, due, active),
+            (Some(active), ConcurrencyPolicy::Forbid) => {
+                return self.controller_events().record_job_held(now, due, active);
+            }
             (Some(active), ConcurrencyPolicy::Replace) => self.replace_job(now, active, calendar),
             _ => {}
         }
@@ -49,11 +51,5 @@ impl World {
         let text = || format!("Job {} is deleted (concurrencyPolicy Replace)", self.model.workload_name(job.index()));
         let cause = self.metrics.timeline.record(now, Weight::Step, None, EventKind::JobReplaced, job, text);
         self.job_is_deleted(now, job, cause, calendar);
-    }
-
-    fn record_job_held(&mut self, now: SimTime, due: WorkloadId, active: WorkloadId) {
-        let [due_name, active_name] = [due, active].map(|job| self.model.workload_name(job.index()));
-        let text = || format!("Job {due_name} is not created while {active_name} is active (concurrencyPolicy Forbid)");
-        self.metrics.timeline.record(now, Weight::Step, None, EventKind::JobHeld, active, text);
     }
 }

@@ -9,14 +9,13 @@
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::ClusterState;
-use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::{Object, Pod};
+use crate::engine::controllers::daemon_set_view::{DaemonSetView, tolerates_condition};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId, PodId, WorkloadId};
 use crate::objects::UpdateStrategy;
-use crate::plan::DaemonSet as Planned;
 use crate::quantity::show_elapsed;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
@@ -30,7 +29,7 @@ impl World {
             let id = self.cluster.daemon_set_id(index);
             self.cluster.daemon_sets[index].begins();
             for node in (0..self.cluster.node_count()).map(NodeId) {
-                if self.daemon_is_wanted(id, node) {
+                if self.daemon_set_view().needs_pod(id, node) {
                     self.cluster.daemon_sets[index].may_lack(node);
                 }
                 self.end_daemon_without_node(now, index, node, calendar);
@@ -71,45 +70,11 @@ impl World {
     }
 
     pub(crate) fn daemon_may_lack(&mut self, now: SimTime, id: WorkloadId, node: NodeId, calendar: &mut Calendar) {
-        if self.daemon_is_wanted(id, node) {
+        if self.daemon_set_view().needs_pod(id, node) {
             let index = self.cluster.daemon_set_index(id);
             self.cluster.daemon_sets[index].may_lack(node);
             self.controller_hears(now, DAEMON_SETS, id.0, calendar);
         }
-    }
-
-    /// Whether a DaemonSet wants a pod on a node and has none.
-    fn daemon_is_wanted(&self, id: WorkloadId, node: NodeId) -> bool {
-        let set = &self.cluster.daemon_sets[self.cluster.daemon_set_index(id)];
-        set.exists && set.pod_on(node).is_none() && self.daemon_may_run(id, node)
-    }
-
-    /// Whether the pods of a DaemonSet may run on a node: it exists, its group is one of theirs, and they tolerate its
-    /// taints. That of a cordoned node they tolerate in any case.
-    pub(crate) fn daemon_may_run(&self, id: WorkloadId, node: NodeId) -> bool {
-        let state = &self.cluster.nodes[node.index()];
-        is_open_to(self.daemon_set_planned(id), state) && self.cluster.placement.is_possible(id, node)
-    }
-
-    fn daemon_set_planned(&self, id: WorkloadId) -> &Planned {
-        &self.model.cluster.daemon_sets[self.cluster.daemon_set_index(id)]
-    }
-
-    /// Whether a pod brings its node's network.
-    pub(crate) fn brings_network(&self, pod: &Pod) -> bool {
-        pod.is_daemon() && self.daemon_set_planned(pod.deployment).brings_network
-    }
-
-    /// Whether a pod runs in its node's own network, and so before there is one for pods.
-    pub(crate) fn is_in_host_network(&self, pod: &Pod) -> bool {
-        pod.is_daemon() && self.daemon_set_planned(pod.deployment).host_network
-    }
-
-    /// Whether the network of a node comes with a pod; otherwise it comes by itself.
-    pub(crate) fn network_comes_with_a_pod(&self, node: NodeId) -> bool {
-        let sets = self.model.cluster.daemon_sets.iter().enumerate();
-        let mut bringing = sets.filter(|(_, planned)| planned.brings_network);
-        bringing.any(|(index, _)| self.cluster.placement.is_possible(self.cluster.daemon_set_id(index), node))
     }
 
     /// A worker looks at a DaemonSet. Whether it waits for answers.
@@ -141,8 +106,8 @@ impl World {
         }
         // `UnavailableCount` rounds up, unlike a Deployment.
         let most = rollout.max_unavailable.map_or(1, |amount| amount.scaled(set.desired_pods(), f64::ceil).max(1));
-        let own_pods = |world: &World| world.cluster.daemon_sets[index].pods().collect();
-        let most = most.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), own_pods, calendar));
+        let list_pods = |cluster: &ClusterState| cluster.daemon_sets[index].pods().collect();
+        let most = most.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), list_pods, calendar));
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;
         let outdated = daemon_sets[index].next_outdated(most, |pod| pods[pod.index()].is_ready());
         for pod in outdated {
@@ -155,7 +120,8 @@ impl World {
         let index = self.cluster.daemon_set_index(id);
         let planned = &self.model.cluster.daemon_sets[index];
         let ClusterState { daemon_sets, nodes, placement, .. } = &mut self.cluster;
-        let wants = |node: NodeId| is_open_to(planned, &nodes[node.index()]) && placement.is_possible(id, node);
+        let wants =
+            |node: NodeId| tolerates_condition(planned, &nodes[node.index()]) && placement.is_possible(id, node);
         let batch = daemon_sets[index].next_batch(wants);
         for &node in &batch {
             let cause = self.cluster.nodes[node.index()].story;
@@ -178,7 +144,7 @@ impl World {
     pub(crate) fn daemon_set_answered(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
         let id = match op {
             ApiOp::CreateDaemonPod(id, node) => {
-                if !succeeded && self.daemon_is_wanted(id, node) {
+                if !succeeded && self.daemon_set_view().needs_pod(id, node) {
                     let index = self.cluster.daemon_set_index(id);
                     self.cluster.daemon_sets[index].may_lack(node);
                 }
@@ -249,14 +215,14 @@ impl World {
         self.daemon_may_lack(now, id, node, calendar);
     }
 
-    /// A Node is deleted: the pods that were created for it and never came to it are deleted.
-    pub(crate) fn daemons_lose_their_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        for index in 0..self.cluster.daemon_sets.len() {
-            self.end_daemon_without_node(now, index, node, calendar);
-        }
-    }
-
-    fn end_daemon_without_node(&mut self, now: SimTime, index: usize, node: NodeId, calendar: &mut Calendar) {
+    /// Deletes a DaemonSet's pod that is still unscheduled although its Node has been deleted.
+    pub(crate) fn end_daemon_without_node(
+        &mut self,
+        now: SimTime,
+        index: usize,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) {
         let Some(pod) = self.cluster.daemon_sets[index].pod_on(node) else { return };
         let is_pending = self.cluster.pods[pod.index()].object() == Object::Pending;
         if is_pending && self.cluster.nodes[node.index()].is_deleted() {
@@ -264,10 +230,26 @@ impl World {
             self.order_deletion(now, pod, DAEMON_SETS, cause, calendar);
         }
     }
-}
 
-/// Whether there is a Node whose condition the pods of a DaemonSet bear.
-fn is_open_to(planned: &Planned, node: &Node) -> bool {
-    let is_ready = node.ready() == Some(Ready::True) && !node.is_tainted();
-    node.ready().is_some() && (is_ready || planned.tolerates_not_ready())
+    /// Returns the DaemonSets with the current nodes and pods.
+    #[inline]
+    pub(crate) fn daemon_set_view(&self) -> DaemonSetView<'_> {
+        DaemonSetView { model: &self.model, cluster: &self.cluster }
+    }
+
+    pub(crate) fn daemon_may_run(&self, id: WorkloadId, node: NodeId) -> bool {
+        self.daemon_set_view().should_run(id, node)
+    }
+
+    pub(crate) fn brings_network(&self, pod: &Pod) -> bool {
+        self.daemon_set_view().provides_network(pod)
+    }
+
+    pub(crate) fn is_in_host_network(&self, pod: &Pod) -> bool {
+        self.daemon_set_view().uses_host_network(pod)
+    }
+
+    pub(crate) fn network_comes_with_a_pod(&self, node: NodeId) -> bool {
+        self.daemon_set_view().has_network_provider(node)
+    }
 }

@@ -15,9 +15,9 @@ use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
 use crate::objects::UpdateStrategy;
-use crate::quantity::{counted, show_elapsed};
+use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::SimTime;
 
 const DEPLOYMENTS: Controller = Controller::Deployment;
 
@@ -81,7 +81,7 @@ impl World {
         let state = &mut self.cluster.replica_sets[set.index()];
         if state.is_stateful {
             state.want(replicas); // A StatefulSet has no ReplicaSet in between, so it is scaled directly.
-            self.scale_stateful_set(deployment, replicas);
+            self.cluster.stateful_set_mut(deployment).want(replicas);
             self.replica_set_hears(now, set, calendar);
         } else {
             self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
@@ -152,18 +152,8 @@ impl World {
         if let Some(since) = state.rollout_since().filter(|_| is_complete) {
             state.rollout_ends();
             self.controllers.progress.remove(&deployment);
-            self.note_rollout(now, deployment, now.saturating_since(since));
+            self.controller_events().record_rollout_completed(now, deployment, now.saturating_since(since));
         }
-    }
-
-    /// Records a rolling update that has completed after `duration`.
-    pub(crate) fn note_rollout(&mut self, now: SimTime, deployment: WorkloadId, duration: SimDuration) {
-        self.cluster.probe.rollout_ends(duration);
-        let (name, cause) =
-            (self.model.workload_name(deployment.index()), self.cluster.deployments[deployment.index()].story);
-        let message = || format!("rolling update of {name} completes after {}", show_elapsed(duration));
-        let subject = Involved::from(deployment);
-        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, message);
     }
 
     /// Starts the Deployment and ReplicaSet controllers for a new leader, which syncs all objects. Requests that the

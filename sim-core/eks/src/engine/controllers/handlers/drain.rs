@@ -85,7 +85,7 @@ impl World {
 
     /// Applies a committed eviction, unless a concurrent one has used up the disruption budget.
     pub(crate) fn pod_is_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
-        if !self.budget_refuses(ApiOp::EvictPod(pod)) {
+        if !self.budget_view().refuses(ApiOp::EvictPod(pod)) {
             if self.cluster.pods[pod.index()].is_active() {
                 self.cluster.pod_counts.on_drain_eviction();
             }
@@ -97,7 +97,7 @@ impl World {
     pub(crate) fn eviction_answered(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
         if outcome == Outcome::Withheld {
             self.cluster.probe.eviction_is_refused();
-            self.record_refused_eviction(now, pod);
+            self.controller_events().record_refused_eviction(now, pod);
         }
         let scaler_retry = self.model.parameters.cluster_autoscaler.eviction_retry;
         let state = &mut self.cluster.pods[pod.index()];

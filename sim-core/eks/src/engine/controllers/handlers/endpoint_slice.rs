@@ -63,8 +63,9 @@ impl World {
         calendar: &mut Calendar,
     ) {
         for pod in self.cluster.services[deployment.index()].is_written(slice) {
-            let is_excluded = self.is_left_out(pod) || self.is_of_inactive_revision(pod);
-            let shared_key = self.service_switch_key(deployment);
+            let is_excluded =
+                self.is_left_out(pod) || self.controllers.is_of_inactive_revision(&self.cluster.pods[pod.index()]);
+            let shared_key = self.controllers.service_switch_key(deployment);
             let state = &mut self.cluster.pods[pod.index()];
             state.is_left_out = is_excluded;
             let step = if state.is_ready() && !is_excluded { PodStep::Published } else { PodStep::Withdrawn };

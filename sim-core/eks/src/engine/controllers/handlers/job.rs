@@ -12,13 +12,11 @@
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Object, Owner, Pod};
-use crate::engine::controllers::job::{Action, Backoff, Job, Phase};
+use crate::engine::controllers::job::{Action, Backoff, Phase};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, WorkloadId};
-use crate::plan::Job as Planned;
-use crate::quantity::show_elapsed;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
@@ -30,19 +28,10 @@ impl World {
     /// Schedules the creation of every Job.
     pub(crate) fn jobs_wait(&mut self, calendar: &mut Calendar) {
         for job in &self.cluster.jobs {
-            if let Some(planned) = self.planned_job(job.deployment) {
+            if let Some(planned) = self.model.job_spec(job.deployment) {
                 calendar.schedule(planned.created, Event::Job(job.deployment));
             }
         }
-    }
-
-    pub(crate) fn planned_job(&self, id: WorkloadId) -> Option<&Planned> {
-        self.model.deployments.get(id.index()).and_then(|planned| planned.control.job.as_ref())
-    }
-
-    pub(crate) fn job(&mut self, id: WorkloadId) -> Option<&mut Job> {
-        let at = self.cluster.jobs.binary_search_by_key(&id, |job| job.deployment).ok()?;
-        Some(&mut self.cluster.jobs[at])
     }
 
     /// Creates a Job and notifies its controller.
@@ -50,7 +39,7 @@ impl World {
         let name = self.model.workload_name(id.index());
         let message = || format!("Job {name} is created");
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, message);
-        if let Some(job) = self.job(id) {
+        if let Some(job) = self.cluster.job_mut(id) {
             (job.story, job.created) = (cause, now);
             job.begins();
         }
@@ -73,7 +62,7 @@ impl World {
     pub(crate) fn sync_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let parameters = &self.model.parameters.jobs;
         let backoff = Backoff { base: parameters.backoff_base, max: parameters.backoff_max };
-        let Some(job) = self.job(id) else { return false };
+        let Some(job) = self.cluster.job_mut(id) else { return false };
         let (action, cause) = (job.sync(now, backoff), job.story);
         match action {
             Action::Create(_) => self.create_job_pods(now, id, calendar),
@@ -95,7 +84,7 @@ impl World {
 
     /// Sends the next batch of pod creations. Returns whether there was one.
     fn create_job_pods(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
-        let Some(job) = self.job(id) else { return false };
+        let Some(job) = self.cluster.job_mut(id) else { return false };
         let (batch, cause) = (job.next_batch(), job.story);
         for _ in 0..batch {
             self.order(now, ApiOp::CreateJobPod(id), cause, calendar);
@@ -105,7 +94,7 @@ impl World {
 
     /// Sends a status update if the status has changed, and returns whether it has.
     fn report_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
-        let Some(job) = self.job(id) else { return false };
+        let Some(job) = self.cluster.job_mut(id) else { return false };
         let (has_changed, cause) = (job.must_tell(), job.story);
         if has_changed {
             self.order(now, ApiOp::ReportJob(id), cause, calendar);
@@ -115,8 +104,8 @@ impl World {
 
     /// Deletes a finished Job whose `ttlSecondsAfterFinished` has expired. Returns whether it sent the request.
     fn delete_job_in_time(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
-        let Some(ttl) = self.planned_job(id).and_then(|planned| planned.ttl) else { return false };
-        let Some(job) = self.job(id) else { return false };
+        let Some(ttl) = self.model.job_spec(id).and_then(|planned| planned.ttl) else { return false };
+        let Some(job) = self.cluster.job_mut(id) else { return false };
         let (Phase::Complete(since) | Phase::Failed(since)) = job.phase() else { return false };
         if now < since + ttl {
             self.sync_again_at(now, JOBS, id.0, since + ttl, calendar);
@@ -130,11 +119,11 @@ impl World {
 
     /// Continues a sync after a response: creates the next batch, then updates the status, then ends the sync.
     pub(crate) fn job_answered(&mut self, now: SimTime, id: WorkloadId, succeeded: bool, calendar: &mut Calendar) {
-        let Some(job) = self.job(id) else { return };
+        let Some(job) = self.cluster.job_mut(id) else { return };
         if !job.answered(succeeded) || self.create_job_pods(now, id, calendar) {
             return;
         }
-        let succeeded = self.job(id).is_some_and(|job| job.has_succeeded());
+        let succeeded = self.cluster.job_mut(id).is_some_and(|job| job.has_succeeded());
         if !succeeded || !self.report_job(now, id, calendar) {
             self.sync_ends(now, JOBS, id.0, succeeded, calendar);
         }
@@ -143,7 +132,7 @@ impl World {
     /// Adds a Job's pod once its creation is committed, unless the Job already has enough.
     pub(crate) fn job_pod_is_created(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pod = PodId(self.cluster.pods.len() as u32);
-        let Some(job) = self.job(id).filter(|job| job.lacks()) else { return };
+        let Some(job) = self.cluster.job_mut(id).filter(|job| job.lacks()) else { return };
         job.gains(pod);
         let number = self.cluster.deployments[id.index()].gains_a_pod();
         self.cluster.pods.push(Pod::of_job(id, number, cause).created_at(now));
@@ -154,7 +143,7 @@ impl World {
 
     /// Applies a committed status update, which triggers another sync.
     pub(crate) fn job_is_reported(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
-        if let Some(job) = self.job(id) {
+        if let Some(job) = self.cluster.job_mut(id) {
             job.tells();
         }
         self.controller_hears(now, JOBS, id.0, calendar);
@@ -162,7 +151,7 @@ impl World {
 
     /// Applies the deletion of a Job, and deletes its pods.
     pub(crate) fn job_is_deleted(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
-        let pods = self.job(id).map(|job| job.is_deleted()).unwrap_or_default();
+        let pods = self.cluster.job_mut(id).map(|job| job.is_deleted()).unwrap_or_default();
         for pod in pods {
             match self.cluster.pods[pod.index()].object() {
                 Object::Pending | Object::Bound => self.order_deletion(now, pod, JOBS, cause, calendar),
@@ -174,7 +163,7 @@ impl World {
     /// Schedules the exit of a Job pod's containers, which have just started to run.
     pub(crate) fn job_work_begins(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
-        let Some(planned) = self.planned_job(state.deployment) else { return };
+        let Some(planned) = self.model.job_spec(state.deployment) else { return };
         let mut draw = self.key.draw(RUNS, state.entity(), u64::from(state.life()));
         let done = now + planned.run_time.duration(&mut draw);
         calendar.schedule(done, Event::Pod(pod, state.life(), PodStep::Stopped));
@@ -184,7 +173,7 @@ impl World {
     pub(crate) fn job_pod_has_ended(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (id, entity, was_evicted) = (state.deployment, state.entity(), state.has_failed);
-        let failures = self.planned_job(id).map_or(0.0, |planned| planned.failures);
+        let failures = self.model.job_spec(id).map_or(0.0, |planned| planned.failures);
         let succeeded = !was_evicted && self.key.draw(FAILS, entity, 0).uniform() >= failures;
         self.job_counts(now, pod, succeeded, calendar);
     }
@@ -195,7 +184,7 @@ impl World {
             self.job_counts(now, pod, false, calendar);
             if self.cluster.pods[pod.index()].object() == Object::Gone {
                 let id = self.cluster.pods[pod.index()].deployment;
-                self.job(id).into_iter().for_each(|job| job.forgets(pod));
+                self.cluster.job_mut(id).into_iter().for_each(|job| job.forgets(pod));
             }
         }
     }
@@ -203,14 +192,14 @@ impl World {
     fn job_counts(&mut self, now: SimTime, pod: PodId, succeeded: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let pod_cause = self.cluster.pods[pod.index()].story;
-        let Some(job) = self.job(id) else { return };
+        let Some(job) = self.cluster.job_mut(id) else { return };
         let previous_phase = job.phase();
         if !job.ends(now, pod, succeeded) {
             return;
         }
         let (phase, cause) = (job.phase(), job.story);
         if phase != previous_phase {
-            self.note_job(now, id, phase, cause);
+            self.controller_events().record_job_finished(now, id, phase, cause);
             if let Some(cron_job) = self.controllers.cron_jobs.owner_of(id) {
                 self.sync_cron_job(now, cron_job, calendar);
             }
@@ -227,19 +216,5 @@ impl World {
             calendar
                 .schedule(observed_at + self.model.parameters.jobs.batch_period, Event::Work(JOBS, id.0, generation));
         }
-    }
-
-    fn note_job(&mut self, now: SimTime, id: WorkloadId, phase: Phase, cause: Cause) {
-        let created = self.job(id).map_or(SimTime::ZERO, |job| job.created);
-        let name = self.model.workload_name(id.index());
-        let duration = show_elapsed(now.saturating_since(created));
-        let (kind, text) = match phase {
-            Phase::Failed(_) => (
-                EventKind::JobFailed,
-                format!("Job {name} fails after {duration}: too many pods failed (BackoffLimitExceeded)"),
-            ),
-            _ => (EventKind::JobComplete, format!("Job {name} completes after {duration}")),
-        };
-        self.metrics.timeline.record(now, Weight::Turn, cause, kind, id, || text);
     }
 }

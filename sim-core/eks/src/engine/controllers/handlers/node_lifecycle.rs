@@ -37,8 +37,8 @@ impl World {
     pub(crate) fn node_lifecycle_begins(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         let periods = &self.model.parameters.node_lifecycle;
         let (monitor_period, poll) = (periods.monitor_period, periods.eviction_poll);
-        let first = self.first_tick(now, monitor_period, generation, Clock::NodeMonitor);
-        self.cluster.lifecycle.begins(first, self.first_tick(now, poll, generation, Clock::TaintPoll));
+        let first = Clock::NodeMonitor.first_tick(&self.model, self.key, now, monitor_period, generation);
+        self.cluster.lifecycle.begins(first, Clock::TaintPoll.first_tick(&self.model, self.key, now, poll, generation));
         self.cluster.taint_alarm = None;
         calendar.schedule(first, Event::NodeLifecycle(generation, NodeLifecycleClock::Monitor));
         self.taint_eviction_begins(now, calendar);
@@ -215,14 +215,18 @@ impl World {
         for &(zone, before, after) in &pass.zones {
             let name = self.zone_name(zone);
             let is_recovery = matches!((before, after), (_, ZoneState::Normal) | (ZoneState::Full, ZoneState::Partial));
-            let recovery_cause = if is_recovery { self.relief_of(zone, pass) } else { None };
+            let recovery_cause = if is_recovery { pass.recovery_cause(zone, &self.cluster.nodes) } else { None };
             let cause = recovery_cause.or_else(|| self.trouble_in(zone, pass));
             let kind = match after {
                 ZoneState::Normal => EventKind::ZoneNormal,
                 ZoneState::Partial => EventKind::ZonePartial,
                 ZoneState::Full => EventKind::ZoneFull,
             };
-            let weight = if self.is_routine(zone, is_recovery) { Weight::Detail } else { Weight::Step };
+            let weight = if self.controller_events().is_routine_zone_change(zone, is_recovery) {
+                Weight::Detail
+            } else {
+                Weight::Step
+            };
             let event = self.metrics.timeline.record(now, weight, cause, kind, zone, || {
                 format!("the node lifecycle controller changes zone {name} from {} to {}", before.name(), after.name())
             });
@@ -246,18 +250,6 @@ impl World {
         }
     }
 
-    /// Returns whether a change of zone state is due only to nodes that are still starting or were drained, or ends
-    /// such a state.
-    fn is_routine(&self, zone: ZoneId, is_recovery: bool) -> bool {
-        if is_recovery {
-            let disruptions = [EventKind::ZoneFull, EventKind::ZonePartial];
-            return self.metrics.timeline.latest_weight(zone, &disruptions) == Some(Weight::Detail);
-        }
-        let mut missing =
-            self.cluster.nodes.iter().filter(|node| node.zone == zone && node.ready() != Some(Ready::True));
-        missing.all(|node| !node.has_been_ready() || node.is_retired() || node.is_deleted())
-    }
-
     /// Returns the cause of a zone's disruption: a zone outage, or else the cause of a node that expired in this pass,
     /// or else that of the zone's first unhealthy node.
     fn trouble_in(&self, zone: ZoneId, pass: &Look) -> Cause {
@@ -268,12 +260,6 @@ impl World {
         outage
             .or_else(|| found.find_map(|node| self.trouble_of(*node)))
             .or_else(|| unhealthy.find_map(|node| node.story))
-    }
-
-    /// Returns the cause of a zone's recovery: that of the first recovered node in this pass.
-    fn relief_of(&self, zone: ZoneId, pass: &Look) -> Cause {
-        let mut found = pass.reachable.iter().filter(|node| self.cluster.zone_of(**node) == zone);
-        found.find_map(|node| self.cluster.nodes[node.index()].story)
     }
 
     /// Applies a Ready condition of Unknown, which closes the node to new pods.
@@ -287,7 +273,7 @@ impl World {
         self.cluster.placement.set_open(node, false);
         let is_running = self.cluster.nodes[node.index()].lives();
         self.cluster.probe.node_is_given_up(now, node, &self.cluster.nodes[node.index()], previous);
-        let event = self.note_given_up(now, node, is_running, cause);
+        let event = self.controller_events().record_node_not_ready(now, node, is_running, cause);
         self.cluster.nodes[node.index()].story = event;
         self.observe_pods_on(now, node);
         if self.cluster.nodes[node.index()].is_tainted_no_execute() {
@@ -299,25 +285,6 @@ impl World {
         } else if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
             self.cluster.cloud_nodes.notice(node);
         }
-    }
-
-    fn note_given_up(&mut self, now: SimTime, node: NodeId, is_running: bool, cause: Cause) -> Cause {
-        let zone = self.cluster.zone_of(node);
-        let name = self.zone_name(zone);
-        let (weight, kind, text) = match is_running {
-            true => (
-                Weight::Step,
-                EventKind::NodeNotReadyFalsely,
-                format!("running node in {name} is marked NotReady: its heartbeats do not reach the API server"),
-            ),
-            false if self.cluster.nodes[node.index()].is_retired() => (
-                Weight::Detail,
-                EventKind::NodeRetiredNotReady,
-                format!("drained node in {name} is NotReady: its instance was terminated"),
-            ),
-            false => (Weight::Step, EventKind::NodeNotReady, format!("node in {name} is NotReady")),
-        };
-        self.metrics.timeline.record(now, weight, cause, kind, zone, || text).or(cause)
     }
 
     /// Marks a pod of a NotReady node as unready. A running kubelet that observes this reports the pod Ready again.
@@ -376,7 +343,10 @@ impl World {
                 format!("drained node in {name} is tainted unreachable"),
             ),
             (true, _) => {
-                let text = format!("node in {name} is tainted unreachable: {}", self.describe_evictions(UNREACHABLE));
+                let text = format!(
+                    "node in {name} is tainted unreachable: {}",
+                    self.controllers.taint_eviction.describe_evictions(UNREACHABLE)
+                );
                 (Weight::Step, EventKind::NodeTainted, text)
             }
             // Every node starts like this: until its network is ready, it takes only pods that tolerate the taint.
@@ -385,7 +355,10 @@ impl World {
                 (Weight::Detail, EventKind::NodeNewNotReady, text)
             }
             (false, false) => {
-                let text = format!("node in {name} is tainted not-ready: {}", self.describe_evictions(NOT_READY));
+                let text = format!(
+                    "node in {name} is tainted not-ready: {}",
+                    self.controllers.taint_eviction.describe_evictions(NOT_READY)
+                );
                 (Weight::Step, EventKind::NodeTaintedNotReady, text)
             }
         };
@@ -393,15 +366,6 @@ impl World {
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.observe_pods_on(now, node);
         self.sync_condition_taint(now, node, calendar);
-    }
-
-    /// Describes when pods are evicted for a built-in taint: after `5m`, or `30s to 5m` if workloads differ.
-    fn describe_evictions(&self, key: &str) -> String {
-        match self.controllers.taint_eviction.toleration_range(key) {
-            Some((shortest, longest)) if shortest == longest => format!("its pods are evicted after {shortest}"),
-            Some((shortest, longest)) => format!("its pods are evicted after {shortest} to {longest}"),
-            None => "its pods tolerate the taint and are not evicted".to_owned(),
-        }
     }
 
     /// Applies the removal of a node's taints, which cancels pending evictions.

@@ -85,15 +85,6 @@ impl World {
         self.volumes_of_node_change(now, node, calendar);
     }
 
-    /// Returns the terminating pods on NotReady nodes that are out of service, each with its cause.
-    pub(crate) fn terminating_out_of_service(&self) -> Vec<(PodId, Cause)> {
-        let nodes = self.cluster.pod_gc.out_of_service();
-        let nodes = nodes.map(|node| &self.cluster.nodes[node.index()]);
-        let dead = nodes.filter(|node| node.ready().is_some_and(|ready| ready != Ready::True));
-        let pods = dead.flat_map(|node| node.pods().iter().map(|pod| (*pod, node.story)));
-        pods.filter(|(pod, _)| self.cluster.pods[pod.index()].object() == Object::Terminating).collect()
-    }
-
     /// Force-deletes the terminating pods of a workload.
     pub(crate) fn force_delete(&mut self, now: SimTime, index: u32, workload: WorkloadId, calendar: &mut Calendar) {
         let pods = (0..self.cluster.pods.len() as u32).map(PodId);

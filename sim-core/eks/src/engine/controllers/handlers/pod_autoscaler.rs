@@ -4,10 +4,8 @@
 //! load -> metrics-server scrape -> sync: ReadMetrics -> usage ratio and policies -> ScaleDeployment
 //! ```
 
-mod readings;
-
 use crate::api_op::ApiOp;
-use crate::engine::controllers::pod_autoscaler::{Autoscaler, Defaults, Readings};
+use crate::engine::controllers::pod_autoscaler::{Autoscaler, Defaults, MetricsServer, Readings};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
@@ -80,23 +78,21 @@ impl World {
         calendar: &mut Calendar,
     ) -> bool {
         let current = self.cluster.deployments[deployment.index()].wanted();
-        let readings = if has_metrics { self.autoscaler_readings(now, deployment) } else { Readings::default() };
-        let defaults = self.autoscaler_defaults();
+        let server = MetricsServer {
+            model: &self.model,
+            key: self.key,
+            faults: &self.faults,
+            cluster: &self.cluster,
+            cpu: self.cpu.as_deref(),
+        };
+        let readings = if has_metrics { server.readings(now, deployment) } else { Readings::default() };
+        let defaults = Defaults::of(&self.model.parameters);
         let replicas = self.cluster.autoscalers[deployment.index()].sync(now, current, readings, defaults);
         if replicas != current {
             let cause = self.cluster.loads[deployment.index()].story;
             self.order(now, ApiOp::ScaleDeployment(deployment, replicas), cause, calendar);
         }
         replicas != current
-    }
-
-    fn autoscaler_defaults(&self) -> Defaults {
-        let hpa = &self.model.parameters.hpa;
-        Defaults {
-            tolerance: hpa.tolerance,
-            scale_down_window: hpa.scale_down_stabilization,
-            policy_period: hpa.scale_up_period,
-        }
     }
 
     /// Ends the sync of an autoscaler.
@@ -107,7 +103,8 @@ impl World {
 
     /// Records a sync that ends at `end`, and schedules the next one a period later.
     fn await_next_sync(&mut self, end: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
-        let (replicas, defaults) = (self.cluster.deployments[deployment.index()].wanted(), self.autoscaler_defaults());
+        let (replicas, defaults) =
+            (self.cluster.deployments[deployment.index()].wanted(), Defaults::of(&self.model.parameters));
         self.cluster.autoscalers[deployment.index()].finish_sync(end, replicas, defaults);
         let Some((_, generation)) = self.leader(AUTOSCALERS.component()) else { return };
         let next_sync = end + self.model.parameters.hpa.sync_period;

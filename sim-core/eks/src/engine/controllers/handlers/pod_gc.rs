@@ -15,7 +15,7 @@ impl World {
     pub(crate) fn pod_gc_begins(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         self.cluster.pod_gc.begins();
         let period = self.model.parameters.controllers.pod_gc_period;
-        let first = self.first_tick(now, period, generation, Clock::PodGc);
+        let first = Clock::PodGc.first_tick(&self.model, self.key, now, period, generation);
         calendar.schedule(first, Event::PodGcTick(generation));
     }
 
@@ -31,7 +31,7 @@ impl World {
                 self.order(now, ApiOp::ForceDeletePod(pod), None, calendar);
             }
         }
-        for (pod, cause) in self.terminating_out_of_service() {
+        for (pod, cause) in self.cluster.pod_gc.terminating_out_of_service(&self.cluster) {
             if self.cluster.pod_gc.must_delete(pod) {
                 self.order(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }

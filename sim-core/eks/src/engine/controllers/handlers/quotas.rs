@@ -9,11 +9,10 @@
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::api_server::webhooks::workload_of_new_pod;
-use crate::engine::cluster::pod::PodChange;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::world::World;
-use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
+use crate::ids::{Controller, ReplicaSetId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
@@ -55,22 +54,6 @@ impl World {
             if state.has().replicas < state.wanted() && self.controllers.quotas.covers(state.deployment) {
                 self.replica_set_hears(now, set, calendar);
             }
-        }
-    }
-
-    /// Stops charging a pod that finishes or is deleted.
-    pub(crate) fn update_quota_usage(&mut self, now: SimTime, pod: PodId, change: PodChange) {
-        let workload: WorkloadId = self.cluster.pods[pod.index()].deployment;
-        let quotas = &mut self.controllers.quotas;
-        match change {
-            PodChange::Finished if quotas.covers(workload) => quotas.on_pod_finished(now, workload, pod),
-            PodChange::Deleted if quotas.covers(workload) => {
-                let grace = self.model.pod_start(workload).stop.grace;
-                let grace = grace.unwrap_or(self.model.parameters.pod.termination_grace);
-                quotas.on_pod_deleted(now + grace, workload, pod);
-            }
-            PodChange::Gone(_) => quotas.on_pod_gone(workload, pod),
-            _ => {}
         }
     }
 }

@@ -7,8 +7,10 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Object, Pod, PodChange};
 use crate::engine::controllers::replica_set::Reconciliation;
+use crate::engine::controllers::scale_down::pods_to_delete;
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, ReplicaSetId};
@@ -20,8 +22,7 @@ const REPLICA_SETS: Controller = Controller::ReplicaSet;
 impl World {
     /// Notifies the ReplicaSet or StatefulSet controller that a set or one of its pods has changed.
     pub(crate) fn replica_set_hears(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) {
-        let is_stateful = self.cluster.replica_sets[set.index()].is_stateful;
-        self.controller_hears(now, if is_stateful { Controller::StatefulSet } else { REPLICA_SETS }, set.0, calendar);
+        self.controller_hears(now, self.cluster.replica_sets[set.index()].controller(), set.0, calendar);
     }
 
     /// Syncs a ReplicaSet. Returns whether requests are in flight.
@@ -31,15 +32,15 @@ impl World {
         self.cluster.replica_sets[set.index()]
             .forgets(|pod| matches!(pods[pod.index()].object(), Object::Gone | Object::Finished));
         let deployment = self.cluster.replica_sets[set.index()].deployment;
-        let own_pods = |world: &World| world.cluster.replica_sets[set.index()].pods().to_vec();
-        let waiting = self.await_min_ready(now, deployment, (REPLICA_SETS, set.0), own_pods, calendar);
+        let list_pods = |cluster: &ClusterState| cluster.replica_sets[set.index()].pods().to_vec();
+        let waiting = self.await_min_ready(now, deployment, (REPLICA_SETS, set.0), list_pods, calendar);
         self.cluster.replica_sets[set.index()].set_waiting_pods(waiting);
         match self.cluster.replica_sets[set.index()].look(burst) {
             Reconciliation::Content => self.report_replica_set(now, set, calendar),
             Reconciliation::Create => self.create_batch(now, set, calendar),
             Reconciliation::Delete(count) => {
-                let cause = self.story_of(set);
-                let pods = self.pods_to_delete(now, set, count);
+                let cause = self.cluster.cause_of_set(set);
+                let pods = pods_to_delete(&self.cluster, self.key, now, set, count);
                 self.cluster.replica_sets[set.index()].sends(pods.len() as u32);
                 for &pod in &pods {
                     self.order(now, ApiOp::DeleteReplica(pod, set), cause, calendar);
@@ -50,23 +51,26 @@ impl World {
     }
 
     /// Sends the next batch of pod creations of a ReplicaSet or StatefulSet. Returns whether there was one.
-    fn create_batch(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
-        let cause = self.story_of(set);
+    pub(crate) fn create_batch(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
+        let cause = self.cluster.cause_of_set(set);
         let state = &mut self.cluster.replica_sets[set.index()];
         let batch = state.next_batch();
         state.sends(batch);
+        let op = if state.is_stateful { ApiOp::CreateStatefulPod(set) } else { ApiOp::CreatePod(set) };
         for _ in 0..batch {
-            self.order(now, ApiOp::CreatePod(set), cause, calendar);
+            self.order(now, op, cause, calendar);
         }
         batch > 0
     }
 
     /// Sends a status update of a ReplicaSet or StatefulSet if the status has changed, and returns whether it has.
-    fn report_replica_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
-        let has_changed = self.cluster.replica_sets[set.index()].must_tell();
+    pub(crate) fn report_replica_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
+        let state = &mut self.cluster.replica_sets[set.index()];
+        let has_changed = state.must_tell();
         if has_changed {
-            let cause = self.story_of(set);
-            self.order(now, ApiOp::ReportReplicaSet(set), cause, calendar);
+            let op = if state.is_stateful { ApiOp::ReportStatefulSet(set) } else { ApiOp::ReportReplicaSet(set) };
+            let cause = self.cluster.cause_of_set(set);
+            self.order(now, op, cause, calendar);
         }
         has_changed
     }
@@ -87,7 +91,7 @@ impl World {
         let succeeded = self.cluster.replica_sets[set.index()].has_succeeded();
         // The status is written even if pods were refused, so that a rollout sees those that became available.
         if !self.report_replica_set(now, set, calendar) {
-            self.sync_ends(now, REPLICA_SETS, set.0, succeeded, calendar);
+            self.sync_ends(now, self.cluster.replica_sets[set.index()].controller(), set.0, succeeded, calendar);
         }
     }
 
@@ -142,14 +146,15 @@ impl World {
     ) {
         match change {
             PodChange::Runs if self.cluster.pods[pod.index()].is_ready() => {
-                self.stateful_pod_is_ready(now, pod); // The API never saw the pod as unready.
+                // The API never saw the pod as unready.
+                self.controller_events().record_stateful_pod_recovery(now, pod);
             }
             PodChange::Readiness(ready) => {
                 let set = self.cluster.set_of(pod);
                 self.cluster.replica_sets[set.index()].readiness_changes(ready);
                 self.replica_set_hears(now, set, calendar);
                 if ready {
-                    self.stateful_pod_is_ready(now, pod);
+                    self.controller_events().record_stateful_pod_recovery(now, pod);
                 }
             }
             PodChange::Gone(Object::Terminating) => self.terminated_replica_is_gone(now, pod, cause, calendar),
@@ -158,8 +163,10 @@ impl World {
             }
             _ => {}
         }
-        if matches!(change, PodChange::Gone(_)) {
-            self.stateful_pod_is_gone(pod);
+        if matches!(change, PodChange::Gone(_))
+            && let Some(set) = self.cluster.stateful_set_of(pod)
+        {
+            set.loses(pod);
         }
     }
 
@@ -187,10 +194,5 @@ impl World {
         } else if self.controllers.rollout(deployment).strategy == UpdateStrategy::Recreate {
             self.controller_hears(now, Controller::Deployment, deployment.0, calendar);
         }
-    }
-
-    fn story_of(&self, set: ReplicaSetId) -> Cause {
-        let deployment = self.cluster.replica_sets[set.index()].deployment;
-        self.cluster.deployments[deployment.index()].story
     }
 }

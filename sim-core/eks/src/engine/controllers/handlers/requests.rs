@@ -11,32 +11,18 @@
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::api_server::fleet::Kind;
-use crate::engine::cluster::{Clock, Watcher, client_rate};
+use crate::engine::cluster::{Watcher, client_rate};
 use crate::engine::conservation::Balance;
 use crate::engine::controllers::deployment::Deployment;
+use crate::engine::controllers::events::EventRecorder;
 use crate::engine::controllers::stateful_set::StatefulSet;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Component, Controller, ReplicaSetId, VolumeId, WorkloadId};
-use sim_kernel::{Purpose, SimDuration, SimTime};
+use sim_kernel::SimTime;
 use sim_study::{Measure, Series};
 
-const PHASE: Purpose = Purpose::new("cluster/phase");
-
 impl World {
-    /// Returns the metrics, time series and conservation checks of nodes, pods and controllers.
-    pub(crate) fn cluster_measures(&mut self, end: SimTime) -> (Vec<Measure>, Vec<Series>, Vec<Balance>) {
-        let stateful = self.cluster.stateful_sets.iter().filter_map(StatefulSet::updating_since);
-        let rollout = self.cluster.deployments.iter().filter_map(Deployment::updating_since).chain(stateful).min();
-        self.cluster.probe.updates_stay(end, rollout, self.api.fleet.roll().map(|roll| roll.began));
-        let mut measures = self.cluster.probe.measures(end, &self.cluster.pods);
-        measures.extend(self.cluster.latency.measures());
-        measures.extend(self.cluster.scaling.measures(end));
-        let series = self.cluster.probe.series(&self.model, end);
-        let balances = self.cluster.balances(&self.model);
-        (measures, series, balances)
-    }
-
     /// Starts the controllers of a component's new leader, from fresh lists and without the previous leader's state. At
     /// time 0 their periodic timers start at a random phase.
     pub(crate) fn component_acts(&mut self, now: SimTime, component: Component, calendar: &mut Calendar) {
@@ -65,7 +51,7 @@ impl World {
 
     /// Drops the queued requests and keys of a component that has lost its leader.
     pub(crate) fn component_stops(&mut self, component: Component) {
-        let is_lost = |of: &Controller| of.component() == component && *of != Controller::Drain;
+        let is_lost = |each: &Controller| each.component() == component && *each != Controller::Drain;
         let parameters = self.parameters_of(self.kind_of_leader(component));
         for controller in Controller::ALL.into_iter().filter(is_lost) {
             let (rate, burst) = client_rate(&parameters, controller);
@@ -193,13 +179,13 @@ impl World {
                 self.replica_set_answered(now, set, succeeded, calendar);
             }
             ApiOp::CreateStatefulPod(set) | ApiOp::DeleteStatefulPod(_, set) | ApiOp::ReportStatefulSet(set) => {
-                self.stateful_set_answered(now, set, succeeded, calendar);
+                self.replica_set_answered(now, set, succeeded, calendar);
             }
             ApiOp::CreateJobPod(id) | ApiOp::ReportJob(id) | ApiOp::DeleteJob(id) => {
                 self.job_answered(now, id, succeeded, calendar);
             }
-            ApiOp::AttachVolume(..) | ApiOp::ReportAttached(..) | ApiOp::DetachVolume(..) => {
-                self.volume_answered(now, op, succeeded, calendar);
+            ApiOp::AttachVolume(id, _) | ApiOp::ReportAttached(id, _) | ApiOp::DetachVolume(id, _) => {
+                self.sync_ends(now, Controller::AttachDetach, id.0, succeeded, calendar);
             }
             ApiOp::ScaleReplicaSet(set, _) => {
                 let deployment = self.cluster.replica_sets[set.index()].deployment;
@@ -225,23 +211,21 @@ impl World {
                 self.await_taints(now, calendar);
             }
             ApiOp::BindPod(pod, node) => self.binding_failed(now, pod, node, calendar),
-            _ => self.repeat(now, op, cause),
+            _ => {
+                let controller = op.controller().expect("the request is a controller's");
+                if self.leader(controller.component()).is_some() || controller == Controller::Drain {
+                    self.cluster.clients[controller.index()].repeat(now, (op, cause));
+                }
+            }
         }
     }
 
     /// Queues a request in its controller's client. Without a leader the request is dropped.
     pub(crate) fn order(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
-        let controller = op.controller().expect("only controllers order");
+        let controller = op.controller().expect("the request is a controller's");
         if self.leader(controller.component()).is_some() || controller == Controller::Drain {
             self.cluster.clients[controller.index()].push((op, cause));
             self.send_orders(now, controller, calendar);
-        }
-    }
-
-    fn repeat(&mut self, now: SimTime, op: ApiOp, cause: Cause) {
-        let controller = op.controller().expect("only controllers order");
-        if self.leader(controller.component()).is_some() || controller == Controller::Drain {
-            self.cluster.clients[controller.index()].repeat(now, (op, cause));
         }
     }
 
@@ -351,11 +335,26 @@ impl World {
         self.leader(component).is_some_and(|(_, current)| current == generation)
     }
 
-    /// Returns the first tick of a timer that a leader starts at `now`. At time 0 the phase is uniform over the period.
-    /// Later, timers start within a short startup delay, so that they never tick at the same instant.
-    pub(crate) fn first_tick(&self, now: SimTime, period: SimDuration, generation: u32, clock: Clock) -> SimTime {
-        let phase = self.key.draw(PHASE, clock as u64, u64::from(generation)).uniform();
-        let startup_delay = self.model.parameters.controllers.wind_up;
-        now + if now == SimTime::ZERO { period } else { startup_delay.min(period) }.scaled(phase)
+    /// Returns the metrics, time series and conservation checks of nodes, pods and controllers.
+    pub(crate) fn cluster_measures(&mut self, end: SimTime) -> (Vec<Measure>, Vec<Series>, Vec<Balance>) {
+        let stateful = self.cluster.stateful_sets.iter().filter_map(StatefulSet::updating_since);
+        let rollout = self.cluster.deployments.iter().filter_map(Deployment::updating_since).chain(stateful).min();
+        self.cluster.probe.updates_stay(end, rollout, self.api.fleet.roll().map(|roll| roll.began));
+        let mut measures = self.cluster.probe.measures(end, &self.cluster.pods);
+        measures.extend(self.cluster.latency.measures());
+        measures.extend(self.cluster.scaling.measures(end));
+        let series = self.cluster.probe.series(&self.model, end);
+        let balances = self.cluster.balances(&self.model);
+        (measures, series, balances)
+    }
+
+    /// Returns the recorder of the controllers' timeline events.
+    pub(crate) fn controller_events(&mut self) -> EventRecorder<'_> {
+        EventRecorder {
+            model: &self.model,
+            cluster: &mut self.cluster,
+            controllers: &self.controllers,
+            timeline: &mut self.metrics.timeline,
+        }
     }
 }

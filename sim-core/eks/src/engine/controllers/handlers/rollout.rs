@@ -1,5 +1,6 @@
 //! Update strategies: the sizes that a Deployment gives its ReplicaSets, and when a Ready pod counts as available.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::controllers::argo_rollout::Spec;
 use crate::engine::controllers::deployment::{Part, Strategy, scale_proportionally};
 use crate::engine::event::Calendar;
@@ -113,31 +114,6 @@ impl World {
         }
     }
 
-    fn is_blue_green(&self, id: WorkloadId) -> bool {
-        let strategy = self.controllers.rollouts.get(id.index()).map(|rollout| &rollout.strategy);
-        matches!(strategy, Some(UpdateStrategy::Progressive(delivery)) if delivery.switches_service)
-    }
-
-    /// Returns whether a pod of a blue-green Rollout has a revision that its Service does not select.
-    pub(crate) fn is_of_inactive_revision(&self, pod: PodId) -> bool {
-        let pod = &self.cluster.pods[pod.index()];
-        self.is_blue_green(pod.deployment) && pod.revision != self.controllers.stable_revision(pod.deployment)
-    }
-
-    /// Returns the random key shared by all endpoints of a Service that has just switched, since a kube-proxy applies
-    /// them together.
-    pub(crate) fn service_switch_key(&self, id: WorkloadId) -> Option<(u64, u64)> {
-        self.controllers.progress.get(&id).filter(|progress| progress.is_promoted && self.is_blue_green(id))?;
-        Some((u64::from(id.0) << 32, u64::from(self.controllers.stable_revision(id))))
-    }
-
-    /// Returns when a Ready pod becomes available, if that is in the future (`IsPodAvailable`).
-    pub(crate) fn becomes_available_at(&self, now: SimTime, pod: PodId) -> Option<SimTime> {
-        let pod = &self.cluster.pods[pod.index()];
-        let since = pod.ready_since.filter(|_| pod.is_ready())?;
-        Some(since + self.controllers.rollout(pod.deployment).min_ready).filter(|at| *at > now)
-    }
-
     /// Counts the Ready pods that are within `minReadySeconds`, and schedules a sync for when the next becomes
     /// available.
     pub(crate) fn await_min_ready(
@@ -145,14 +121,14 @@ impl World {
         now: SimTime,
         workload: WorkloadId,
         (controller, key): (Controller, u32),
-        pods: impl FnOnce(&World) -> Vec<PodId>,
+        pods: impl FnOnce(&ClusterState) -> Vec<PodId>,
         calendar: &mut Calendar,
     ) -> u32 {
         if self.controllers.rollout(workload).min_ready == SimDuration::ZERO {
             return 0;
         }
-        let times: Vec<SimTime> =
-            pods(self).into_iter().filter_map(|pod| self.becomes_available_at(now, pod)).collect();
+        let available_at = |pod: PodId| self.controllers.becomes_available_at(now, &self.cluster.pods[pod.index()]);
+        let times: Vec<SimTime> = pods(&self.cluster).into_iter().filter_map(available_at).collect();
         if let Some(&next) = times.iter().min() {
             self.sync_again_at(now, controller, key, next, calendar);
         }

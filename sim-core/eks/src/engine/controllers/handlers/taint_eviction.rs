@@ -13,7 +13,8 @@ use crate::engine::controllers::taint_eviction::{NOT_READY, UNREACHABLE};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId, PodId};
-use crate::plan::{Taint, TaintEffect};
+use crate::model::Model;
+use crate::plan::Taint;
 use sim_kernel::{SimDuration, SimTime};
 
 impl World {
@@ -28,7 +29,7 @@ impl World {
     ) {
         self.cluster.placement.taint(node, taint.clone());
         self.controllers.taint_eviction.add(node, taint.clone(), cause);
-        self.start_tolerations(now, self.turn_of(now, node), node, calendar);
+        self.start_tolerations(now, processing_time(&self.model, now, node), node, calendar);
     }
 
     /// Removes a taint from a node, and retries the pods that it kept away.
@@ -59,15 +60,9 @@ impl World {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             self.controllers.taint_eviction.cancel_on(node);
             if !self.cluster.nodes[node.index()].is_deleted() {
-                self.start_tolerations(now, self.turn_of(now, node), node, calendar);
+                self.start_tolerations(now, processing_time(&self.model, now, node), node, calendar);
             }
         }
-    }
-
-    /// Returns when the controller reaches a node. It handles nodes in sequence, so that no two tolerations end at the
-    /// same instant.
-    fn turn_of(&self, now: SimTime, node: NodeId) -> SimTime {
-        now + self.model.parameters.controllers.pace * u64::from(node.0)
     }
 
     /// Reevaluates the evictions on a node whose taints or pods have changed.
@@ -78,7 +73,7 @@ impl World {
     /// Deletes the pods that do not tolerate the node's NoExecute taints, and starts timers at `start` for those with
     /// `tolerationSeconds` (`processPodOnNode`).
     fn start_tolerations(&mut self, now: SimTime, start: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let taints = self.no_execute_taints(node);
+        let taints = self.controllers.taint_eviction.no_execute_taints(&self.model, &self.cluster, node);
         if taints.is_empty() || self.leader(Controller::TaintEviction.component()).is_none() {
             return self.controllers.taint_eviction.cancel_on(node);
         }
@@ -100,14 +95,6 @@ impl World {
         }
     }
 
-    fn no_execute_taints(&self, node: NodeId) -> Vec<Taint> {
-        let group = self.model.cluster.node_groups.get(self.cluster.nodes[node.index()].group.index());
-        let of_group = group.into_iter().flat_map(|group| &group.taints);
-        let observed = self.observed_node(node).into_iter().flat_map(|observed| &observed.taints);
-        let all = of_group.chain(observed).chain(self.controllers.taint_eviction.taints_of(node));
-        all.filter(|taint| taint.effect == TaintEffect::NoExecute).cloned().collect()
-    }
-
     /// Deletes the pods of a node whose tolerations have run out.
     pub(crate) fn toleration_ends(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let due = self.controllers.taint_eviction.take_due(now, node);
@@ -124,4 +111,10 @@ impl World {
             self.order_deletion(now, pod, Controller::TaintEviction, cause, calendar);
         }
     }
+}
+
+/// Returns when the controller reaches a node. It handles nodes in sequence, so that no two tolerations end at the
+/// same instant.
+fn processing_time(model: &Model, now: SimTime, node: NodeId) -> SimTime {
+    now + model.parameters.controllers.pace * u64::from(node.0)
 }

@@ -18,9 +18,8 @@ use crate::engine::controllers::volumes::{Attachment, Host, Reconciliation};
 use crate::engine::event::steps::{PodStep, VolumeStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
-use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{Controller, NodeId, PodId, VolumeId, WorkloadId};
+use crate::ids::{Controller, NodeId, PodId, VolumeId};
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
 use sim_kernel::{Law, Purpose, SimDuration, SimTime};
@@ -29,11 +28,6 @@ const ATTACH_DETACH: Controller = Controller::AttachDetach;
 const STEP: Purpose = Purpose::new("volume/step");
 
 impl World {
-    /// Whether the pods of a workload claim a volume each.
-    pub(crate) fn claims_volumes(&self, workload: WorkloadId) -> bool {
-        Spec::of(&self.model).workload(workload.index()).claim_template_gib().is_some()
-    }
-
     /// The bill of the volumes that are there from the start begins.
     pub(crate) fn volumes_are_billed(&mut self) {
         for id in self.cluster.volumes.ids() {
@@ -77,7 +71,9 @@ impl World {
         let (Some(id), Some(node)) = (self.cluster.volumes.of(pod), self.cluster.pods[pod.index()].node) else {
             return;
         };
-        if self.cluster.volumes.at(id).kubelet == Some(node) && self.pods_of_volume_on(id, node).is_empty() {
+        if self.cluster.volumes.at(id).kubelet == Some(node)
+            && self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node).is_empty()
+        {
             self.cluster.volumes.is_let_go(id);
             self.status_differs(now, node, None, calendar);
         }
@@ -112,7 +108,7 @@ impl World {
             let state = &nodes[node.index()];
             Host { is_ready: state.ready() == Some(Ready::True), is_out_of_service: state.is_out_of_service() }
         };
-        let desired = self.desired_node(id);
+        let desired = self.cluster.volumes.at(id).desired_node(&self.cluster.pods);
         let patience = self.model.parameters.volumes.unmount_wait;
         let next = self.cluster.volumes.at_mut(id).reconcile(now, desired, host, patience);
         let cause = self.cluster.volumes.at(id).story;
@@ -122,92 +118,19 @@ impl World {
             Reconciliation::Attach(node) => self.order(now, ApiOp::AttachVolume(id, node), cause, calendar),
             Reconciliation::Detach(node, by_force) => {
                 if by_force {
-                    self.note_forced(now, id, node);
+                    self.controller_events().record_force_detach(now, id, node);
                 }
                 self.order(now, ApiOp::DetachVolume(id, node), cause, calendar);
             }
             Reconciliation::Wait(node, until) => {
-                self.note_wait(now, id, node);
-                self.await_unmount(now, id, until, calendar);
+                self.controller_events().record_unmount_wait(now, id, node);
+                if let Some((_, generation)) = self.leader(ATTACH_DETACH.component()).filter(|_| until > now) {
+                    calendar.schedule(until, Event::Work(ATTACH_DETACH, id.0, generation));
+                }
                 return false;
             }
         }
         true
-    }
-
-    /// The pods that claim a volume and are bound, with their nodes, oldest first.
-    fn bound_pods_of(&self, id: VolumeId) -> impl Iterator<Item = (PodId, NodeId)> {
-        self.cluster.volumes.at(id).pods().iter().filter_map(|pod| {
-            let state = &self.cluster.pods[pod.index()];
-            state
-                .node
-                .filter(|_| matches!(state.object(), Object::Bound | Object::Terminating))
-                .map(|node| (*pod, node))
-        })
-    }
-
-    fn pods_of_volume_on(&self, id: VolumeId, node: NodeId) -> Vec<PodId> {
-        self.bound_pods_of(id).filter(|(_, at)| *at == node).map(|(pod, _)| pod).collect()
-    }
-
-    /// The node that a volume belongs on. It stays where it is for as long as a pod there claims it.
-    fn desired_node(&self, id: VolumeId) -> Option<NodeId> {
-        let current = match self.cluster.volumes.at(id).attachment {
-            Attachment::Attaching(node) | Attachment::Attached(node) => Some(node),
-            Attachment::Detached | Attachment::Detaching(_) => None,
-        };
-        let nodes = || self.bound_pods_of(id).map(|(_, node)| node);
-        nodes().find(|node| Some(*node) == current).or_else(|| nodes().next())
-    }
-
-    fn await_unmount(&self, now: SimTime, id: VolumeId, until: SimTime, calendar: &mut Calendar) {
-        if let Some((_, generation)) = self.leader(ATTACH_DETACH.component()).filter(|_| until > now) {
-            calendar.schedule(until, Event::Work(ATTACH_DETACH, id.0, generation));
-        }
-    }
-
-    fn note_wait(&mut self, now: SimTime, id: VolumeId, node: NodeId) {
-        let (name, state) = (self.volume_name(id), &self.cluster.nodes[node.index()]);
-        if state.ready() == Some(Ready::True) {
-            return; // its kubelet will say so in a moment
-        }
-        let wait = self.model.parameters.volumes.unmount_wait;
-        let what = if state.is_deleted() { "a deleted node" } else { "a NotReady node" };
-        let text =
-            || format!("the volume of {name} is still attached to {what} and will be force-detached after {wait}");
-        let cause = state.story;
-        let involved = Involved::from(self.cluster.volumes.at(id).deployment).with_key(u64::from(id.0));
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::VolumeWait, involved, text);
-        self.cluster.volumes.at_mut(id).story = story.or(cause);
-    }
-
-    fn note_forced(&mut self, now: SimTime, id: VolumeId, node: NodeId) {
-        let name = self.volume_name(id);
-        let why = match self.cluster.nodes[node.index()].is_out_of_service() {
-            true => "its node has the out-of-service taint",
-            false => "it was not unmounted in time",
-        };
-        let text = || format!("the volume of {name} is force-detached: {why}");
-        let cause = self.cluster.volumes.at(id).story;
-        let involved = Involved::from(self.cluster.volumes.at(id).deployment).with_key(u64::from(id.0));
-        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::VolumeForced, involved, text);
-        self.cluster.volumes.at_mut(id).story = story.or(cause);
-    }
-
-    fn volume_name(&self, id: VolumeId) -> String {
-        let volume = self.cluster.volumes.at(id);
-        let workload = self.model.workload_name(volume.deployment.index());
-        if volume.shared_gib().is_some() { workload.to_owned() } else { format!("{workload}-{}", volume.ordinal) }
-    }
-
-    /// A request of the controller has ended.
-    pub(crate) fn volume_answered(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
-        match op {
-            ApiOp::AttachVolume(id, _) | ApiOp::DetachVolume(id, _) | ApiOp::ReportAttached(id, _) => {
-                self.sync_ends(now, ATTACH_DETACH, id.0, succeeded, calendar);
-            }
-            _ => unreachable!("only orders about volumes come here"),
-        }
     }
 
     /// The attachment of a volume to a node is in the API: the CSI driver has EBS make it.
@@ -254,7 +177,7 @@ impl World {
     }
 
     fn kubelet_hears_of(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
-        for pod in self.pods_of_volume_on(id, node) {
+        for pod in self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node) {
             let heard = now + self.watch_delay(crate::engine::cluster::Watcher::Pod(pod));
             calendar.schedule(heard, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Seen));
         }
@@ -263,8 +186,8 @@ impl World {
     /// Whether a pod has to wait for its volume before it can start; its kubelet does what it can about it.
     pub(crate) fn lacks_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
-        if self.desired_node(id) != Some(node) {
-            self.note_multi_attach(now, pod);
+        if self.cluster.volumes.at(id).desired_node(&self.cluster.pods) != Some(node) {
+            self.controller_events().record_multi_attach_error(now, pod);
             return true;
         }
         if self.cluster.volumes.is_wanted(id, node) {
@@ -280,20 +203,11 @@ impl World {
         !volume.is_mounted || volume.turns
     }
 
-    fn note_multi_attach(&mut self, now: SimTime, pod: PodId) {
-        let state = &self.cluster.pods[pod.index()];
-        let name = self.model.workload_name(state.deployment.index());
-        let text = || format!("Multi-Attach error for {name} pod: its volume is in use on another node");
-        let (cause, workload) = (state.story, state.deployment);
-        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::VolumeWait, workload, text);
-        self.cluster.pods[pod.index()].way.kept_by = event;
-    }
-
     /// Whether a pod whose containers have stopped still has its volume mounted: its kubelet unmounts it first.
     pub(crate) fn keeps_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
         let is_running = |other: &PodId| self.cluster.pods[other.index()].object() == Object::Bound;
-        let is_still_used = self.pods_of_volume_on(id, node).iter().any(is_running);
+        let is_still_used = self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node).iter().any(is_running);
         let volume = self.cluster.volumes.at_mut(id);
         if volume.kubelet != Some(node) || is_still_used {
             return false;
@@ -309,15 +223,6 @@ impl World {
             self.volume_takes(now, id, &law, VolumeStep::Unmounted, calendar);
         }
         true
-    }
-
-    /// A kubelet dies: nothing is mounted on its node any more, and nobody says so.
-    pub(crate) fn volumes_die_with(&mut self, node: NodeId) {
-        if !self.cluster.volumes.is_empty() {
-            for id in self.cluster.volumes.on(node) {
-                self.cluster.volumes.is_let_go(id);
-            }
-        }
     }
 
     /// Whether the volume of a pod that has found a node has to be created before it is bound: it is bound to that zone.
@@ -378,7 +283,13 @@ impl World {
                 self.volume_takes(now, id, &law, step, calendar);
             }
             VolumeStep::Created => self.volume_is_created(now, id, calendar),
-            VolumeStep::Attached => self.volume_is_attached(now, id, calendar),
+            VolumeStep::Attached => {
+                let volume = self.cluster.volumes.at_mut(id);
+                if let Attachment::Attaching(node) = volume.attachment {
+                    volume.attachment = Attachment::Attached(node);
+                    self.attach_detach_hears(now, id, calendar);
+                }
+            }
             VolumeStep::Detached => {
                 self.cluster.volumes.at_mut(id).attachment = Attachment::Detached;
                 self.attach_detach_hears(now, id, calendar);
@@ -387,7 +298,7 @@ impl World {
     }
 
     fn resume_pods_of_volume(&mut self, now: SimTime, id: VolumeId, node: Option<NodeId>, calendar: &mut Calendar) {
-        for pod in node.map_or_else(Vec::new, |node| self.pods_of_volume_on(id, node)) {
+        for pod in node.map_or_else(Vec::new, |node| self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node)) {
             self.kubelet_turns_to(now, pod, calendar);
         }
     }
@@ -403,11 +314,7 @@ impl World {
         }
     }
 
-    fn volume_is_attached(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
-        let volume = self.cluster.volumes.at_mut(id);
-        if let Attachment::Attaching(node) = volume.attachment {
-            volume.attachment = Attachment::Attached(node);
-            self.attach_detach_hears(now, id, calendar);
-        }
+    pub(crate) fn volumes_die_with(&mut self, node: NodeId) {
+        self.cluster.volumes.on_kubelet_lost(node);
     }
 }

@@ -14,23 +14,22 @@ use crate::engine::cluster::{Clock, Watcher};
 use crate::engine::event::steps::{PodStep, SchedulerClock};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{Involved, Message};
-use crate::engine::scheduler::framework::{Found, PodKey};
+use crate::engine::scheduler::cycle::SchedulerContext;
+use crate::engine::scheduler::framework::PodKey;
 use crate::engine::scheduler::queue::Reasons;
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Purpose, SimDuration, SimTime};
+use sim_kernel::SimTime;
 
 const SCHEDULER: Component = Component::Scheduler;
-const CYCLE: Purpose = Purpose::new("scheduler/cycle");
-const TIE: Purpose = Purpose::new("scheduler/tie");
 
 impl World {
     /// The scheduler begins: it lists all pods without a node, and knows of no binding under way.
     pub(crate) fn scheduler_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((server, generation)) = self.leader(SCHEDULER) else { return };
         let round = self.model.parameters.scheduler.backoff_flush;
-        let phase = self.first_tick(now, round, generation, Clock::SchedulerQueue);
+        let phase = Clock::SchedulerQueue.first_tick(&self.model, self.key, now, round, generation);
         let is_eager = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
         self.cluster.scheduler.begins(phase, is_eager);
         for index in 0..self.cluster.pods.len() {
@@ -67,7 +66,7 @@ impl World {
     fn enqueue(&mut self, now: SimTime, pod: PodId) {
         match self.cluster.pods[pod.index()].is_gated {
             true => self.cluster.scheduler.gate(pod, true),
-            false => self.cluster.scheduler.push(now, pod, self.priority_of(pod)),
+            false => self.cluster.scheduler.push(now, pod, self.admitted_priority(&self.cluster.pods[pod.index()])),
         }
     }
 
@@ -104,7 +103,7 @@ impl World {
     }
 
     /// A gated pod is no longer one of those that the scheduler keeps aside.
-    pub(crate) fn gated_pod_goes(&mut self, pod: PodId) {
+    fn gated_pod_goes(&mut self, pod: PodId) {
         if self.cluster.pods[pod.index()].is_gated {
             self.cluster.scheduler.gate(pod, false);
         }
@@ -162,48 +161,10 @@ impl World {
                 self.cluster.scheduler.served(); // deleted meanwhile
                 continue;
             }
-            self.cluster.placement.refresh_system_taints(&self.cluster.nodes);
-            let (found, (candidate, dry_runs)) = self.without_lower_nominations(waiting.pod, |world| {
-                let found = world.search(waiting.pod);
-                (found, if found.node.is_some() { (None, SimDuration::ZERO) } else { world.dry_runs(waiting.pod) })
-            });
-            self.cluster.found = found;
-            self.cluster.candidate = candidate;
-            let time = self.cycle_time(waiting.pod, found) + dry_runs;
+            let time = self.scheduler_context().run_cycle(waiting.pod);
             self.cluster.scheduler.takes(time);
             calendar.schedule(now + time, Event::Scheduler(generation, SchedulerClock::Next));
         }
-    }
-
-    /// The node for a pod. Its nominated node is tried first, and a DaemonSet's pod has only one.
-    fn search(&mut self, pod: PodId) -> Found {
-        let state = &self.cluster.pods[pod.index()];
-        let (key, volume_zone) = (PodKey::of(state), self.cluster.volumes.zone_of(pod));
-        if let Owner::DaemonSet(node) = state.owner() {
-            return match self.daemon_may_run(state.deployment, node) {
-                true => self.cluster.placement.search_on(state.deployment, node),
-                false => Found { node: None, filtered: 1, scored: 0 },
-            };
-        }
-        if let Some(node) =
-            self.nominated_node(pod).filter(|node| self.cluster.placement.passes(key, volume_zone, *node))
-        {
-            return Found { node: Some(node), filtered: 1, scored: 0 };
-        }
-        let tie = self.key.draw(TIE, state.entity(), 0).next_u64();
-        self.cluster.placement.schedule(key, volume_zone, tie)
-    }
-
-    /// What a cycle takes: a part for the pod, and one for each node that is looked at, and then scored or rejected.
-    fn cycle_time(&mut self, pod: PodId, found: Found) -> SimDuration {
-        let state = &mut self.cluster.pods[pod.index()];
-        let mut draw = self.key.draw(CYCLE, state.entity(), state.next_draw());
-        let scheduler = &self.model.parameters.scheduler;
-        let (filtered, scored) = (u64::from(found.filtered), u64::from(found.scored));
-        let rejected = filtered.saturating_sub(scored.max(u64::from(found.node.is_some())));
-        let on_nodes =
-            scheduler.filter_time * filtered + scheduler.reject_time * rejected + scheduler.score_time * scored;
-        scheduler.cycle_time.duration(&mut draw) + on_nodes / scheduler.parallelism
     }
 
     fn cycle_ends(&mut self, now: SimTime, calendar: &mut Calendar) {
@@ -225,7 +186,7 @@ impl World {
             }
             return;
         };
-        self.denominate(pod);
+        self.scheduler_context().clear_nomination(pod);
         self.take_room(now, pod, node);
         let state = &mut self.cluster.pods[pod.index()];
         state.node = Some(node);
@@ -281,7 +242,8 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         if state.object() == Object::Pending && state.node == Some(node) && self.leader(SCHEDULER).is_some() {
             self.give_up_node(now, pod);
-            let alarm = self.cluster.scheduler.back_off(now, pod, self.priority_of(pod));
+            let alarm =
+                self.cluster.scheduler.back_off(now, pod, self.admitted_priority(&self.cluster.pods[pod.index()]));
             self.await_queues(alarm, calendar);
         }
     }
@@ -292,6 +254,24 @@ impl World {
         if let Some(node) = state.node.take() {
             self.cluster.placement.terminate(PodKey::of(state), node);
             self.free_room(now, pod, node);
+        }
+    }
+
+    /// Releases everything that the scheduler holds for an unbound pod that was removed.
+    pub(crate) fn on_pending_pod_removed(&mut self, now: SimTime, pod: PodId) {
+        self.give_up_node(now, pod);
+        self.scheduler_context().clear_nomination(pod);
+        self.gated_pod_goes(pod);
+    }
+
+    #[inline]
+    pub(super) fn scheduler_context(&mut self) -> SchedulerContext<'_> {
+        SchedulerContext {
+            model: &self.model,
+            key: self.key,
+            cluster: &mut self.cluster,
+            controllers: &self.controllers,
+            priority_changes: &self.faults.priorities,
         }
     }
 }

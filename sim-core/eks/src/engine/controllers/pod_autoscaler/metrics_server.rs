@@ -1,19 +1,31 @@
 //! The metrics-server samples of a workload's pods, grouped as by `groupPods` in
 //! `pkg/controller/podautoscaler/replica_calculator.go`.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::controllers::pod_autoscaler::{PodGroups, Readings};
+use crate::engine::faults::state::Faults;
+use crate::engine::kubelet::cpu::Cpu;
 use crate::engine::kubelet::load::{last_scrape, scrape_phase};
-use crate::engine::world::World;
 use crate::ids::{PodId, WorkloadId};
+use crate::model::Model;
 use crate::objects::{CPU_INITIALIZATION_PERIOD, MetricResource};
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{RunKey, SimDuration, SimTime};
 
-impl World {
+/// The resource usage of pods, as metrics-server last scraped it.
+pub(crate) struct MetricsServer<'a> {
+    pub(crate) model: &'a Model,
+    pub(crate) key: RunKey,
+    pub(crate) faults: &'a Faults,
+    pub(crate) cluster: &'a ClusterState,
+    pub(crate) cpu: Option<&'a Cpu>,
+}
+
+impl MetricsServer<'_> {
     /// Returns the samples of the last scrape, for the resources that the workload's autoscaler uses.
-    pub(super) fn autoscaler_readings(&self, now: SimTime, workload: WorkloadId) -> Readings {
+    pub(crate) fn readings(&self, now: SimTime, workload: WorkloadId) -> Readings {
         let period = self.model.parameters.hpa.metrics_period;
-        let scrape = last_scrape(now, period, scrape_phase(&self.model, self.key));
+        let scrape = last_scrape(now, period, scrape_phase(self.model, self.key));
         let autoscaler = &self.cluster.autoscalers[workload.index()];
         let mut readings = Readings::default();
         if autoscaler.follows(MetricResource::Cpu) {
@@ -37,7 +49,7 @@ impl World {
     /// Returns the pods' CPU usage at the last scrape, and their sidecars' part of it, in millicores.
     fn cpu_samples(&self, now: SimTime, workload: WorkloadId, scrape: SimTime) -> (PodGroups, u64) {
         let mut groups = PodGroups::default();
-        let Some(cpu) = self.cpu.as_deref().filter(|cpu| cpu.profiles[workload.index()].uses_cpu()) else {
+        let Some(cpu) = self.cpu.filter(|cpu| cpu.profiles[workload.index()].uses_cpu()) else {
             return (groups, 0);
         };
         let window = self.model.parameters.hpa.metrics_period;
@@ -70,7 +82,7 @@ impl World {
                 continue;
             }
             let base = self.cluster.memory.usage_of(id).map_or(default_usage, |usage| usage.at(scrape) >> 20);
-            let used = base.saturating_add(self.faults.stress_in(&self.cluster, id, scrape).memory_mib);
+            let used = base.saturating_add(self.faults.stress_in(self.cluster, id, scrape).memory_mib);
             groups.add((ran_at(pod, scrape) || pod.containers() == Containers::Started).then_some(used));
         }
         groups

@@ -1,0 +1,75 @@
+//! The disruptions that the PodDisruptionBudgets allow now, given the current pods.
+
+use crate::api_op::ApiOp;
+use crate::engine::cluster::ClusterState;
+use crate::engine::controllers::budgets::{BudgetId, Refusal, Scale, WorkloadCounts};
+use crate::engine::controllers::state::Controllers;
+use crate::ids::{PodId, WorkloadId};
+use crate::model::Model;
+
+/// The PodDisruptionBudgets, with the cluster state that their status is computed from.
+#[derive(Clone, Copy)]
+pub(crate) struct BudgetView<'a> {
+    pub(crate) model: &'a Model,
+    pub(crate) cluster: &'a ClusterState,
+    pub(crate) controllers: &'a Controllers,
+}
+
+impl<'a> BudgetView<'a> {
+    /// Returns the budgets that select a workload's pods.
+    pub(crate) fn of(&self, workload: WorkloadId) -> &'a [BudgetId] {
+        self.controllers.budgets.of(workload)
+    }
+
+    /// Returns the `disruptionsAllowed` of a budget.
+    pub(crate) fn disruptions_allowed(&self, budget: BudgetId) -> u32 {
+        self.controllers.budgets.disruptions_allowed(budget, |workload| self.counts(workload))
+    }
+
+    /// Returns the reason why the Eviction API would refuse to evict a pod now, if any.
+    pub(crate) fn eviction_refusal(&self, pod: PodId) -> Option<Refusal> {
+        let state = &self.cluster.pods[pod.index()];
+        // `canIgnorePDB`: Pending, terminating and finished pods need no budget.
+        if !state.is_active() || state.is_pending() {
+            return None;
+        }
+        self.controllers.budgets.refusal(state.deployment, state.is_ready(), |workload| self.counts(workload))
+    }
+
+    /// Returns whether a request is an eviction that the API server refuses.
+    pub(crate) fn refuses(&self, op: ApiOp) -> bool {
+        matches!(op, ApiOp::EvictPod(pod) if self.eviction_refusal(pod).is_some())
+    }
+
+    /// Returns whether evictions of a workload's pods would be refused even with every replica Ready.
+    pub(crate) fn is_never_evictable(&self, workload: WorkloadId) -> bool {
+        let all_ready = |workload| match self.counts(workload) {
+            WorkloadCounts { scale: scale @ Scale::Replicas(replicas), .. } => {
+                WorkloadCounts { pods: replicas, healthy: replicas, scale }
+            }
+            counts => WorkloadCounts { healthy: counts.pods, ..counts },
+        };
+        self.controllers.budgets.refusal(workload, true, all_ready).is_some()
+    }
+
+    fn counts(&self, workload: WorkloadId) -> WorkloadCounts {
+        let cluster = self.cluster;
+        let pods = cluster.pods.objects_of(workload) as u32;
+        let Some(deployment) = cluster.deployments.get(workload.index()) else {
+            let healthy = cluster.daemon_sets[cluster.daemon_set_index(workload)].ready_pods();
+            return WorkloadCounts { pods, healthy, scale: Scale::Unsupported };
+        };
+        if let Ok(job) = cluster.jobs.binary_search_by_key(&workload, |job| job.deployment) {
+            let ready = cluster.jobs[job].active_pods().filter(|pod| cluster.pods[pod.index()].is_ready());
+            return WorkloadCounts { pods, healthy: ready.count() as u32, scale: Scale::Unsupported };
+        }
+        if self.model.is_bare(workload.index()) {
+            let ready = cluster.pods.iter().filter(|pod| pod.deployment == workload && pod.is_ready());
+            return WorkloadCounts { pods, healthy: ready.count() as u32, scale: Scale::Unmanaged };
+        }
+        let healthy = deployment.sets().iter().map(|set| cluster.replica_sets[set.index()].has().ready).sum();
+        let is_unmanaged = self.controllers.rollout(workload).is_unmanaged;
+        let scale = if is_unmanaged { Scale::Unmanaged } else { Scale::Replicas(deployment.wanted()) };
+        WorkloadCounts { pods, healthy, scale }
+    }
+}

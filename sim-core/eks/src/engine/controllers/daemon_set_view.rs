@@ -1,0 +1,57 @@
+//! The nodes that each DaemonSet runs on, and the role of its pods in a node's network.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::{Node, Ready};
+use crate::engine::cluster::pod::Pod;
+use crate::ids::{NodeId, WorkloadId};
+use crate::model::Model;
+use crate::plan::DaemonSet;
+
+/// The DaemonSets' specs, with the nodes and pods that they apply to.
+#[derive(Clone, Copy)]
+pub(crate) struct DaemonSetView<'a> {
+    pub(crate) model: &'a Model,
+    pub(crate) cluster: &'a ClusterState,
+}
+
+impl DaemonSetView<'_> {
+    /// Returns whether a DaemonSet should run a pod on a node and has none there.
+    pub(crate) fn needs_pod(&self, id: WorkloadId, node: NodeId) -> bool {
+        let set = &self.cluster.daemon_sets[self.cluster.daemon_set_index(id)];
+        set.exists && set.pod_on(node).is_none() && self.should_run(id, node)
+    }
+
+    /// Returns whether a node's condition, labels and taints allow a DaemonSet's pod (`NodeShouldRunDaemonPod`).
+    /// A cordon is always tolerated.
+    pub(crate) fn should_run(&self, id: WorkloadId, node: NodeId) -> bool {
+        let state = &self.cluster.nodes[node.index()];
+        tolerates_condition(self.spec(id), state) && self.cluster.placement.is_possible(id, node)
+    }
+
+    /// Returns whether a pod provides its node's pod network, as aws-node does.
+    pub(crate) fn provides_network(&self, pod: &Pod) -> bool {
+        pod.is_daemon() && self.spec(pod.deployment).brings_network
+    }
+
+    /// Returns whether a pod uses the host network, and so can run before the pod network is up.
+    pub(crate) fn uses_host_network(&self, pod: &Pod) -> bool {
+        pod.is_daemon() && self.spec(pod.deployment).host_network
+    }
+
+    /// Returns whether a DaemonSet provides a node's pod network. Otherwise the network comes up without a pod.
+    pub(crate) fn has_network_provider(&self, node: NodeId) -> bool {
+        let sets = self.model.cluster.daemon_sets.iter().enumerate();
+        let mut providers = sets.filter(|(_, spec)| spec.brings_network);
+        providers.any(|(index, _)| self.cluster.placement.is_possible(self.cluster.daemon_set_id(index), node))
+    }
+
+    fn spec(&self, id: WorkloadId) -> &DaemonSet {
+        &self.model.cluster.daemon_sets[self.cluster.daemon_set_index(id)]
+    }
+}
+
+/// Returns whether a Node exists and a DaemonSet's pods tolerate its Ready condition.
+pub(crate) fn tolerates_condition(spec: &DaemonSet, node: &Node) -> bool {
+    let is_ready = node.ready() == Some(Ready::True) && !node.is_tainted();
+    node.ready().is_some() && (is_ready || spec.tolerates_not_ready())
+}

@@ -1,0 +1,70 @@
+//! The choice of pods that a ReplicaSet deletes in a scale-down. Follows `getPodsToDelete` in
+//! `pkg/controller/replicaset` and `ActivePodsWithRanks` in `pkg/controller/controller_utils.go`.
+//!
+//! The pods are ranked once, so all pods of a crowded node can be deleted together, regardless of topology spread
+//! constraints.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::{Object, Pod};
+use crate::ids::{NodeId, PodId, ReplicaSetId};
+use sim_kernel::{Purpose, RunKey, SimTime};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Replaces the UID, by which upstream breaks ties.
+const UID: Purpose = Purpose::new("pod/uid");
+
+/// The deletion order of a pod. Fields are compared in this order, and the smallest rank is deleted first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_bound: bool,
+    is_running: bool,
+    is_ready: bool,
+    /// Active pods of the same Deployment on its node.
+    pods_on_node: Reverse<u32>,
+    /// Compared only between unready pods. Ready pods are ordered by how long they have been Ready.
+    restarts: Reverse<u32>,
+    /// The binary logarithm of how long it has been Ready, or else of its age (`logarithmicRankDiff`).
+    age: u32,
+    uid: u64,
+}
+
+/// Returns the `count` pods that a ReplicaSet deletes first.
+pub(crate) fn pods_to_delete(
+    cluster: &ClusterState,
+    key: RunKey,
+    now: SimTime,
+    set: ReplicaSetId,
+    count: u32,
+) -> Vec<PodId> {
+    let active_pods = |set: ReplicaSetId| {
+        let pods = cluster.replica_sets[set.index()].pods().iter();
+        pods.map(|id| (*id, &cluster.pods[id.index()])).filter(|(_, pod)| pod.is_active())
+    };
+    let deployment = &cluster.deployments[cluster.replica_sets[set.index()].deployment.index()];
+    let mut pods_on_node: BTreeMap<Option<NodeId>, u32> = BTreeMap::new();
+    for (_, pod) in deployment.sets().iter().flat_map(|related| active_pods(*related)) {
+        *pods_on_node.entry(bound_node(pod)).or_default() += 1;
+    }
+    let rank = |pod: &Pod| {
+        let since = if pod.is_ready() { pod.ready_since } else { Some(pod.created).filter(|at| *at > SimTime::ZERO) };
+        Rank {
+            is_bound: bound_node(pod).is_some(),
+            is_running: !pod.is_pending(),
+            is_ready: pod.is_ready(),
+            pods_on_node: Reverse(pods_on_node[&bound_node(pod)]),
+            restarts: Reverse(if pod.is_ready() { 0 } else { pod.life() }),
+            // The pods of the initial state are older than all others.
+            age: since.map_or(u32::MAX, |since| now.saturating_since(since).as_nanos().max(1).ilog2()),
+            uid: key.draw(UID, pod.entity(), 0).uniform().to_bits(),
+        }
+    };
+    let mut ranked: Vec<(Rank, PodId)> = active_pods(set).map(|(id, pod)| (rank(pod), id)).collect();
+    ranked.sort_unstable();
+    ranked.into_iter().take(count as usize).map(|(_, pod)| pod).collect()
+}
+
+/// Returns the node in the pod's spec, ignoring one that the scheduler has only assumed.
+fn bound_node(pod: &Pod) -> Option<NodeId> {
+    pod.node.filter(|_| pod.object() == Object::Bound)
+}

@@ -1,0 +1,261 @@
+//! One scheduling cycle: the search for a node, the preemption dry runs if there is none, and nominations.
+//!
+//! Dry runs use the scheduler's own filters. A nominated pod counts in all its topology domains; upstream counts it only
+//! while filtering the node that it is nominated for.
+
+use crate::engine::cluster::pod::{Object, Owner, Pod};
+use crate::engine::cluster::pod_table::Pods;
+use crate::engine::cluster::{ClusterState, Nomination};
+use crate::engine::controllers::budget_view::BudgetView;
+use crate::engine::controllers::daemon_set_view::DaemonSetView;
+use crate::engine::controllers::state::Controllers;
+use crate::engine::scheduler::framework::{Found, Placement, PodKey};
+use crate::engine::scheduler::preemption::{Candidate, DryRun, Resident, Search, covers};
+use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::model::Model;
+use crate::plan::ZoneId;
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+const CYCLE: Purpose = Purpose::new("scheduler/cycle");
+const TIE: Purpose = Purpose::new("scheduler/tie");
+const OFFSET: Purpose = Purpose::new("scheduler/preemption");
+
+/// The scheduler's filters for one pod on one node.
+struct NodeDryRun<'a> {
+    placement: &'a mut Placement,
+    pods: &'a Pods,
+    pod: PodKey,
+    volume_zone: Option<ZoneId>,
+    node: NodeId,
+}
+
+impl DryRun for NodeDryRun<'_> {
+    fn add(&mut self, resident: &Resident, times: i32) {
+        let resident = &self.pods[resident.pod.index()];
+        if resident.object() == Object::Terminating {
+            self.placement.assume_terminating(PodKey::of(resident), self.node, times);
+        } else {
+            self.placement.assume(PodKey::of(resident), self.node, times);
+        }
+    }
+
+    fn fits(&self) -> bool {
+        self.placement.passes(self.pod, self.volume_zone, self.node)
+    }
+}
+
+/// A change of the priority of a workload's new pods: its time, the workload and the new priority.
+type PriorityChange = (SimTime, WorkloadId, i32);
+
+/// The state that the scheduler's decisions read and change.
+pub(crate) struct SchedulerContext<'a> {
+    pub(crate) model: &'a Model,
+    pub(crate) key: RunKey,
+    pub(crate) cluster: &'a mut ClusterState,
+    pub(crate) controllers: &'a Controllers,
+    pub(crate) priority_changes: &'a [PriorityChange],
+}
+
+impl SchedulerContext<'_> {
+    /// Runs the scheduling cycle of a pod, stores its result in the cluster state, and returns its duration.
+    pub(crate) fn run_cycle(&mut self, pod: PodId) -> SimDuration {
+        self.cluster.placement.refresh_system_taints(&self.cluster.nodes);
+        let (found, (candidate, dry_run_time)) = self.without_lower_nominations(pod, |context| {
+            let found = context.find_node(pod);
+            match found.node {
+                Some(_) => (found, (None, SimDuration::ZERO)),
+                None => (found, context.find_preemption_candidate(pod)),
+            }
+        });
+        self.cluster.found = found;
+        self.cluster.candidate = candidate;
+        self.cycle_time(pod, found) + dry_run_time
+    }
+
+    /// Searches for a node for a pod. Its nominated node is tried first, and a DaemonSet pod has only one candidate.
+    fn find_node(&mut self, pod: PodId) -> Found {
+        let state = &self.cluster.pods[pod.index()];
+        let (key, volume_zone) = (PodKey::of(state), self.cluster.volumes.zone_of(pod));
+        if let Owner::DaemonSet(node) = state.owner() {
+            let daemon_sets = DaemonSetView { model: self.model, cluster: self.cluster };
+            return match daemon_sets.should_run(state.deployment, node) {
+                true => self.cluster.placement.search_on(state.deployment, node),
+                false => Found { node: None, filtered: 1, scored: 0 },
+            };
+        }
+        let nominated = self.nomination_of(pod).map(|nomination| nomination.node);
+        if let Some(node) = nominated.filter(|node| self.cluster.placement.passes(key, volume_zone, *node)) {
+            return Found { node: Some(node), filtered: 1, scored: 0 };
+        }
+        let tie = self.key.draw(TIE, state.entity(), 0).next_u64();
+        self.cluster.placement.schedule(key, volume_zone, tie)
+    }
+
+    /// Draws the duration of a cycle: a part per pod, plus a part per node that is filtered and then scored or rejected.
+    fn cycle_time(&mut self, pod: PodId, found: Found) -> SimDuration {
+        let state = &mut self.cluster.pods[pod.index()];
+        let mut draw = self.key.draw(CYCLE, state.entity(), state.next_draw());
+        let scheduler = &self.model.parameters.scheduler;
+        let (filtered, scored) = (u64::from(found.filtered), u64::from(found.scored));
+        let rejected = filtered.saturating_sub(scored.max(u64::from(found.node.is_some())));
+        let on_nodes =
+            scheduler.filter_time * filtered + scheduler.reject_time * rejected + scheduler.score_time * scored;
+        scheduler.cycle_time.duration(&mut draw) + on_nodes / scheduler.parallelism
+    }
+
+    /// Returns the priority of a pod.
+    fn priority_of(&self, pod: PodId) -> i32 {
+        admitted_priority(self.model, self.priority_changes, &self.cluster.pods[pod.index()])
+    }
+
+    /// Runs a pod's scheduling cycle without its own nomination and those of pods with a lower priority.
+    fn without_lower_nominations<T>(&mut self, pod: PodId, cycle: impl FnOnce(&mut Self) -> T) -> T {
+        if self.cluster.nominations.is_empty() {
+            return cycle(self);
+        }
+        let priority = self.priority_of(pod);
+        self.reserve_nominated(-1, |other| other.pod == pod || other.priority < priority);
+        let result = cycle(self);
+        self.reserve_nominated(1, |other| other.pod == pod || other.priority < priority);
+        result
+    }
+
+    /// Reserves (`1`) or releases (`-1`) the resources of the selected nominated pods.
+    fn reserve_nominated(&mut self, times: i32, is_selected: impl Fn(&Nomination) -> bool) {
+        for nomination in self.cluster.nominations.iter().filter(|nomination| is_selected(nomination)) {
+            let nominated = PodKey::of(&self.cluster.pods[nomination.pod.index()]);
+            self.cluster.placement.assume(nominated, nomination.node, times);
+        }
+    }
+
+    fn nomination_of(&self, pod: PodId) -> Option<Nomination> {
+        self.cluster.nominations.iter().find(|nomination| nomination.pod == pod).copied()
+    }
+
+    /// Clears the nomination of a pod that has a node or was removed.
+    pub(crate) fn clear_nomination(&mut self, pod: PodId) {
+        if !self.cluster.nominations.is_empty() && self.nomination_of(pod).is_some() {
+            self.reserve_nominated(-1, |other| other.pod == pod);
+            self.cluster.nominations.retain(|nomination| nomination.pod != pod);
+        }
+    }
+
+    /// Nominates a pod for a node, and clears the nominations of lower-priority pods there.
+    pub(crate) fn nominate(&mut self, pod: PodId, node: NodeId) {
+        self.clear_nomination(pod);
+        let priority = self.priority_of(pod);
+        self.cluster.nominations.retain(|other| {
+            other.node != node || other.priority >= priority || {
+                let nominated = PodKey::of(&self.cluster.pods[other.pod.index()]);
+                self.cluster.placement.assume(nominated, node, -1); // That pod has to find another node.
+                false
+            }
+        });
+        self.cluster.nominations.push(Nomination { pod, priority, node });
+        self.reserve_nominated(1, |other| other.pod == pod);
+    }
+
+    /// Runs preemption dry runs for a pod that fits no node. Returns the best candidate and the duration of the search.
+    fn find_preemption_candidate(&mut self, pod: PodId) -> (Option<Candidate>, SimDuration) {
+        if !self.may_preempt(pod) {
+            return (None, SimDuration::ZERO);
+        }
+        let state = &mut self.cluster.pods[pod.index()];
+        let nodes = self.cluster.placement.nodes() as u64;
+        let offset = self.key.draw(OFFSET, state.entity(), state.next_draw()).below(nodes.max(1));
+        let (deployment, only) = match (state.deployment, state.owner()) {
+            (deployment, Owner::DaemonSet(node)) => (deployment, Some(node)),
+            (deployment, _) => (deployment, None),
+        };
+        let all = (offset..nodes).chain(0..offset).map(|index| NodeId(index as u32));
+        let mut search = Search::over(nodes as usize);
+        let mut residents = Vec::new();
+        for node in all.filter(|node| only.is_none_or(|only| only == *node)) {
+            if search.is_over() {
+                break;
+            }
+            self.dry_run(pod, deployment, node, &mut search, &mut residents);
+        }
+        let scheduler = &self.model.parameters.scheduler;
+        let time = scheduler.filter_time * u64::from(search.looks) / scheduler.parallelism;
+        (search.best(), time)
+    }
+
+    /// Returns whether lower-priority pods may exist, and none is still terminating on the pod's nominated node
+    /// (`PodEligibleToPreemptOthers`).
+    fn may_preempt(&self, pod: PodId) -> bool {
+        let (priority, deployment) = (self.priority_of(pod), self.cluster.pods[pod.index()].deployment);
+        if self.cluster.lowest_priority >= priority || !self.model.preempts(deployment.index()) {
+            return false;
+        }
+        let nominated = self.nomination_of(pod).filter(|nomination| self.cluster.placement.is_open(nomination.node));
+        nominated.is_none_or(|nomination| {
+            let mut pods = self.cluster.nodes[nomination.node.index()].pods().iter();
+            pods.all(|other| {
+                let state = &self.cluster.pods[other.index()];
+                let is_terminating = state.object() == Object::Terminating || state.is_being_deleted;
+                !is_terminating || self.priority_of(*other) >= priority
+            })
+        })
+    }
+
+    /// Offers a node and other_priority lower-priority pods to the search.
+    fn dry_run(
+        &mut self,
+        pod: PodId,
+        deployment: WorkloadId,
+        node: NodeId,
+        search: &mut Search,
+        residents: &mut Vec<Resident>,
+    ) {
+        let placement = &self.cluster.placement;
+        let is_daemon = self.cluster.pods[pod.index()].is_daemon();
+        let is_possible = placement.is_possible(deployment, node) && (placement.is_open(node) || is_daemon);
+        if !is_possible || !covers(placement.capacity_of(node), placement.needs_of(deployment)) {
+            return;
+        }
+        let priority = self.priority_of(pod);
+        residents.clear();
+        for &other in self.cluster.nodes[node.index()].pods() {
+            let state = &self.cluster.pods[other.index()];
+            let other_priority = self.priority_of(other);
+            let uses_resources = matches!(state.object(), Object::Bound | Object::Terminating);
+            if other_priority < priority && uses_resources {
+                residents.push(Resident {
+                    pod: other,
+                    priority: other_priority,
+                    since: state.created,
+                    takes: placement.needs_of(state.deployment),
+                    violates: false,
+                });
+            }
+        }
+        self.mark_budget_violations(residents);
+        let (pods, volume_zone) = (&self.cluster.pods, self.cluster.volumes.zone_of(pod));
+        let (placement, pod) = (&mut self.cluster.placement, PodKey::of(&pods[pod.index()]));
+        search.try_node(node, residents, &mut NodeDryRun { placement, pods, pod, volume_zone, node });
+    }
+
+    /// Charges each potential victim to its budgets, most important first, and marks those that exceed one
+    /// (`filterPodsWithPDBViolation`).
+    fn mark_budget_violations(&self, residents: &mut [Resident]) {
+        residents.sort_unstable_by_key(|resident| (Reverse(resident.priority), resident.since, resident.pod));
+        let budgets = BudgetView { model: self.model, cluster: self.cluster, controllers: self.controllers };
+        let mut allowed = BTreeMap::new();
+        for resident in residents {
+            for &budget in budgets.of(self.cluster.pods[resident.pod.index()].deployment) {
+                let allowed = allowed.entry(budget).or_insert_with(|| budgets.disruptions_allowed(budget));
+                resident.violates |= *allowed == 0;
+                *allowed = allowed.saturating_sub(1);
+            }
+        }
+    }
+}
+
+/// Returns the priority that admission gave a pod when it was created.
+pub(crate) fn admitted_priority(model: &Model, changes: &[PriorityChange], pod: &Pod) -> i32 {
+    let changed = changes.iter().rfind(|(since, workload, _)| *workload == pod.deployment && *since < pod.created);
+    changed.map_or_else(|| model.priority(pod.deployment.index()), |(.., priority)| *priority)
+}
