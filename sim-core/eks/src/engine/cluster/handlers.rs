@@ -1,7 +1,7 @@
-//! A pod changes, and all who follow pods hear of it:
+//! The notification of all components when a pod changes:
 //!
 //! ```text
-//! who counts pods or lists them -> its node -> what it has there -> endpoints -> its owner -> its kubelet -> pods without room
+//! metrics -> node resources -> address, memory, volume -> endpoints -> owner -> kubelet -> unschedulable pods
 //! ```
 
 use crate::cause::Cause;
@@ -19,8 +19,8 @@ use crate::record::{EventKind, LastPod, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// A pod changes, and all who follow pods hear of it. A new follower gets a line here. The order matters, since some act at
-    /// once: a node without pods may be terminated, and free room goes to the next pod.
+    /// Applies a change to a pod and notifies every component that watches pods; add new ones here. The order matters,
+    /// because some act immediately: an empty node may be terminated, and freed resources go to the next pod.
     pub(crate) fn pod_changes(
         &mut self,
         now: SimTime,
@@ -29,46 +29,46 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        // Measures, the Deployment's count of who serves, webhooks, CoreDNS.
+        // Metrics, the workload's serving count, webhooks and CoreDNS.
         self.change_pod(now, pod, |pod| pod.becomes(change));
         self.pod_is_counted(now, pod, change);
         let workload = self.cluster.pods[pod.index()].deployment;
         self.controllers.quotas.on_pod_changed(&self.model, now, workload, pod, change);
-        // Scheduler, autoscalers, drains: the room that it takes or waits for.
+        // The scheduler, node autoscalers and drains.
         self.room_changes(now, pod, change, calendar);
-        // Its address, images, memory and volume.
+        // The pod's IP address, images, memory and volume.
         self.belongings_change(now, pod, change, calendar);
-        // EndpointSlices, for all who send traffic to pods.
+        // EndpointSlices.
         self.endpoint_changes(now, pod, change, calendar);
-        // ReplicaSet, StatefulSet, DaemonSet, Job, or the client that submitted it: they may replace it.
+        // The owning controller or client, which may replace the pod.
         self.owner_hears(now, pod, change, cause, calendar);
         if matches!(change, PodChange::Gone(_)) {
-            // After the owner, which names the cause that the volume takes over.
+            // This follows the owner, which sets the cause that the volume inherits.
             self.volume_is_released(now, pod, calendar);
         }
         self.kubelet_hears_of_pod(now, pod, change, calendar);
-        // The pods that the scheduler has found no room for.
+        // Unschedulable pods that may fit now.
         self.room_may_appear(now, pod, change, calendar);
     }
 
-    /// What the API holds of a pod's readiness may change, by a report or because the pod ends.
+    /// Updates a pod's Ready condition after a report or a deletion, and notifies the components if it changes.
     pub(crate) fn readiness_changes(&mut self, now: SimTime, pod: PodId, reported: bool, calendar: &mut Calendar) {
         if let Some(ready) = self.cluster.pods[pod.index()].new_readiness(reported) {
             self.pod_changes(now, pod, PodChange::Readiness(ready), None, calendar);
         }
     }
 
-    /// Changes a pod, and tells those who count pods or list their addresses. Nobody else has to know when only its containers
-    /// change, or what kube-proxies know of it.
+    /// Applies `change` to a pod, and updates the metrics and endpoint lists that depend on it. That is enough when
+    /// only its containers or its kube-proxy rules change.
     pub(crate) fn change_pod(&mut self, now: SimTime, pod: PodId, change: impl FnOnce(&mut Pod)) {
         let state = &mut self.cluster.pods[pod.index()];
         let before = state.standing();
         change(state);
         self.traffic_follows_pod(now, pod);
         self.cpu_follows_pod(now, pod);
-        let is_disturbed = self.faults.touch_pods();
-        let link = if is_disturbed { self.link_of(pod) } else { PodLink::default() };
-        let is_unresponsive = is_disturbed && (self.hangs(pod) || link.is_cut());
+        let has_pod_faults = self.faults.touch_pods();
+        let link = if has_pod_faults { self.link_of(pod) } else { PodLink::default() };
+        let is_unresponsive = has_pod_faults && (self.hangs(pod) || link.is_cut());
         let state = &mut self.cluster.pods[pod.index()];
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
         state.is_cut_off = self.cluster.cut_off.contains(zone);
@@ -77,8 +77,8 @@ impl World {
         self.observe_pod(now, pod);
         let state = &self.cluster.pods[pod.index()];
         let timeouts = (self.model.parameters.connection.syn_retry, self.model.parameters.app_client.connect_timeout);
-        let unconnected = if state.is_daemon() { 0.0 } else { link.failing_connections(timeouts) };
-        self.cluster.probe.link_changes(now, pod, (zone, after), unconnected);
+        let failing_fraction = if state.is_daemon() { 0.0 } else { link.failing_connections(timeouts) };
+        self.cluster.probe.link_changes(now, pod, (zone, after), failing_fraction);
         if before == after {
             return;
         }
@@ -91,9 +91,9 @@ impl World {
             return self.cluster.probe.waiting_changes(now, before, after);
         }
         let is_planned = state.node.is_some_and(|node| self.cluster.nodes[node.index()].is_emptied_by_will());
-        let of = &mut self.cluster.deployments[deployment.index()];
-        of.serving = of.serving + u32::from(after.serving) - u32::from(before.serving);
-        of.listed = of.listed + u32::from(after.listed) - u32::from(before.listed);
+        let workload = &mut self.cluster.deployments[deployment.index()];
+        workload.serving = workload.serving + u32::from(after.serving) - u32::from(before.serving);
+        workload.listed = workload.listed + u32::from(after.listed) - u32::from(before.listed);
         let (deployments, probe) = (&self.cluster.deployments, &mut self.cluster.probe);
         probe.endpoint_changes(zone, before, after);
         if probe.standing_changes(now, deployment, deployments, before, after, is_planned) {
@@ -107,25 +107,25 @@ impl World {
         }
     }
 
-    /// Every Deployment serves in full again.
+    /// Records that all workloads have their desired replicas available again.
     pub(crate) fn note_whole(&mut self, now: SimTime, cause: Cause) {
         self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || {
             "all workloads have their desired replicas available again".to_owned()
         });
     }
 
-    /// A pod begins to serve. If that ends the longest wait of a kind so far, the record keeps its way.
+    /// Keeps the startup timeline of a pod that has begun to serve, if it ends the longest wait of a kind so far.
     fn waits_may_end(&mut self, now: SimTime, pod: PodId) {
         let workload = self.cluster.pods[pod.index()].deployment.index();
         for wait in [Wait::Recovery, Wait::Growth, Wait::RecoveryOf(workload)] {
             if let Some(since) = self.cluster.probe.longest_since(wait, now) {
-                let way = self.way_of(&self.cluster.pods[pod.index()], since);
-                self.cluster.last_pods.insert(wait, LastPod { serves: Some(now), ..way });
+                let startup = self.way_of(&self.cluster.pods[pod.index()], since);
+                self.cluster.last_pods.insert(wait, LastPod { serves: Some(now), ..startup });
             }
         }
     }
 
-    /// Latencies, pods in the API, and the list of the pod garbage collector.
+    /// Updates the pod's timestamps, the latency metrics, the pod count and the pod garbage collector.
     fn pod_is_counted(&mut self, now: SimTime, pod: PodId, change: PodChange) {
         let state = &mut self.cluster.pods[pod.index()];
         let (created, deployment) = (state.created, state.deployment);
@@ -134,17 +134,17 @@ impl World {
             PodChange::Readiness(true) => state.ready_since = Some(now),
             PodChange::Bound(_) => {
                 state.way.bound = now;
-                let found_room = !state.is_unschedulable;
+                let was_schedulable = !state.is_unschedulable;
                 self.cluster.probe.pod_is_bound();
-                self.cluster.latency.pod_is_bound(now, created, found_room);
+                self.cluster.latency.pod_is_bound(now, created, was_schedulable);
             }
             PodChange::Finished => {
                 self.cluster.latency.pod_finishes(now);
                 self.cluster.pod_gc.is_finished(pod, created);
             }
-            PodChange::Gone(was) => {
+            PodChange::Gone(previous) => {
                 self.cluster.pod_gc.is_gone(pod, created);
-                self.cluster.forget_pod(deployment, was == Object::Pending);
+                self.cluster.forget_pod(deployment, previous == Object::Pending);
             }
             _ => {}
         }
@@ -161,7 +161,7 @@ impl World {
                 self.cluster.placement.terminate(key, node);
                 self.free_room(now, pod, node);
             }
-            (PodChange::Gone(was), _) => self.room_is_left(now, pod, was, calendar),
+            (PodChange::Gone(previous), _) => self.room_is_left(now, pod, previous, calendar),
             _ => {}
         }
     }
@@ -174,19 +174,19 @@ impl World {
         }
     }
 
-    /// A pod is gone: it leaves its node, or whatever was reserved for it.
-    fn room_is_left(&mut self, now: SimTime, pod: PodId, was: Object, calendar: &mut Calendar) {
+    /// Releases the node, or the reservation, of a pod that was removed.
+    fn room_is_left(&mut self, now: SimTime, pod: PodId, previous: Object, calendar: &mut Calendar) {
         self.micro_vm_may_lose(now, pod, calendar);
-        if was == Object::Pending {
+        if previous == Object::Pending {
             self.on_pending_pod_removed(now, pod);
         }
         self.pod_without_room_ends(now, pod, false);
         let state = &self.cluster.pods[pod.index()];
         let (Some(node), key) = (state.node, PodKey::of(state)) else { return };
-        if was == Object::Bound {
+        if previous == Object::Bound {
             self.cluster.placement.terminate(key, node);
         }
-        if was != Object::Finished {
+        if previous != Object::Finished {
             self.free_room(now, pod, node);
         }
         self.cluster.nodes[node.index()].loses(pod);
@@ -212,7 +212,7 @@ impl World {
         }
     }
 
-    /// A pod that ends is not ready any more.
+    /// Notifies the EndpointSlice controller of readiness changes, and marks a pod that ends as unready.
     fn endpoint_changes(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         match change {
             PodChange::Readiness(_) if self.cluster.pods[pod.index()].is_served() => {
@@ -240,8 +240,8 @@ impl World {
         }
     }
 
-    /// A kubelet does the next thing at once when it has changed the pod itself. Of the API's changes it hears if its connection
-    /// lives; it lists its pods later otherwise.
+    /// Notifies a pod's kubelet. It continues immediately after its own changes. It observes API changes through its
+    /// watch if it is connected, and otherwise when it next lists its pods.
     fn kubelet_hears_of_pod(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         let step = match change {
             PodChange::Started | PodChange::Runs | PodChange::Stopped => {
@@ -256,19 +256,19 @@ impl World {
         }
     }
 
-    /// A client's watch tells it of a pod's change.
+    /// Schedules a pod step after the watch delay.
     fn pod_watch_tells(&mut self, now: SimTime, pod: PodId, step: PodStep, calendar: &mut Calendar) {
-        let heard = now + self.watch_delay(Watcher::Pod(pod));
-        calendar.schedule(heard, Event::Pod(pod, self.cluster.pods[pod.index()].life(), step));
+        let observed_at = now + self.watch_delay(Watcher::Pod(pod));
+        calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].life(), step));
     }
 
     fn room_may_appear(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
-        let leaves_room = match change {
+        let frees_resources = match change {
             PodChange::Finished => true,
-            PodChange::Gone(was) => was != Object::Finished,
+            PodChange::Gone(previous) => previous != Object::Finished,
             _ => false,
         };
-        let node = self.cluster.pods[pod.index()].node.filter(|_| leaves_room);
+        let node = self.cluster.pods[pod.index()].node.filter(|_| frees_resources);
         match node {
             Some(node) if self.cluster.placement.is_open(node) => self.room_appears(now, calendar),
             Some(_) => self.topology_changes(now, calendar),

@@ -1,8 +1,8 @@
 //! The state of the cluster when a run starts.
 //!
-//! Observed nodes and pods start where they are. All other pods are placed by the scheduler, in an order and with ties that
-//! are drawn per replication and keyed by the workload's name. So intervals include the placement, and the order of the
-//! workloads in the input decides nothing.
+//! Observed nodes and pods start where they are. The scheduler places all other pods, in an order and with tie-breaks
+//! that are drawn per replication and keyed by workload name. Confidence intervals therefore cover the placement, and
+//! the order of the workloads in the input has no effect.
 
 use super::ClusterState;
 use crate::engine::cluster::node::{Launch, Node};
@@ -95,7 +95,7 @@ impl ClusterState {
         if let Some(index) = observed {
             let node = &model.objects.nodes[index];
             self.placement.make_last_node_observed(index, node.allocatable);
-            // Nothing says when a node that is not Ready recovers, so it takes no pods for the whole run.
+            // The input does not say when a NotReady node recovers, so it takes no pods for the whole run.
             if node.unschedulable || node.not_ready {
                 self.nodes[id.index()].is_made_unschedulable();
             }
@@ -172,7 +172,8 @@ impl ClusterState {
     fn add_other_pods(&mut self, model: &Model, key: RunKey, observed: &[u32], joins: &impl Joins) {
         let mut waiting = self.placement_order(model, key, observed);
         while !waiting.is_empty() {
-            // A workload waits for the pods that its affinity requires, unless all that are left wait.
+            // Defer a workload until the pods that its affinity requires are placed, unless all remaining ones are
+            // blocked.
             let is_blocked = |state: &mut Self, workload| {
                 state.placement.needs_other_pods(workload) && state.placement.search(workload).node.is_none()
             };
@@ -182,13 +183,13 @@ impl ClusterState {
         }
     }
 
-    /// The workloads with their missing pods and their random numbers, the first to be placed last.
+    /// Returns the workloads with their missing pods and their random streams, in reverse order of placement.
     ///
-    /// A running cluster has found room for its pods, so those that are hard to place go first: by priority, then those with
-    /// the fewest possible nodes, then the large ones. The order is random otherwise.
+    /// A running cluster has managed to schedule its pods, so those that are hard to place go first: by priority, then
+    /// those with the fewest eligible nodes, then the large ones. The order is otherwise random.
     fn placement_order(&self, model: &Model, key: RunKey, observed: &[u32]) -> Vec<(WorkloadId, u32, Draw)> {
         let capacities = (0..self.node_count()).map(|node| self.placement.capacity_of(NodeId(node)));
-        let largest = capacities.fold([0; 2], |most, node| [most[0].max(node[0]), most[1].max(node[1])]);
+        let largest = capacities.fold([0; 2], |max, node| [max[0].max(node[0]), max[1].max(node[1])]);
         let (mut order, replicas) = (Vec::new(), model.replicas_within_quotas());
         for (index, observed) in observed.iter().enumerate() {
             let workload = WorkloadId(index as u32);
@@ -243,7 +244,7 @@ impl ClusterState {
         }
     }
 
-    /// Tells a workload's controller of its next pod, and returns the pod's id and number.
+    /// Registers a workload's next pod with its controller, and returns the pod's id and number.
     fn create_initial_pod(&mut self, model: &Model, workload: WorkloadId, ordinal: Option<u32>) -> (PodId, u32) {
         let pod = PodId(self.pods.len() as u32);
         let set = self.deployments[workload.index()].set(0);
@@ -276,7 +277,7 @@ impl ClusterState {
         }
     }
 
-    /// Binds a pod to a node, which has its images.
+    /// Binds a pod to a node, and caches its images there.
     fn bind_initial_pod(&mut self, pod: PodId, workload: WorkloadId, node: NodeId) {
         self.placement.take(workload, node);
         self.nodes[node.index()].binds(pod);

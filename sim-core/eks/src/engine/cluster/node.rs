@@ -1,52 +1,53 @@
-//! A node: the instance, the Node object that the API holds of it, and the pods that are bound to it.
+//! A node: its EC2 instance, its Node object, and the pods that are bound to it.
 //!
-//! What is true and what the API says are kept apart: an instance may be dead while its Node is Ready (nobody has
-//! noticed yet), and alive while its Node is Unknown (its heartbeats do not arrive).
+//! The actual state and the API's view are kept apart. An instance can be dead while its Node is still Ready, and
+//! running while its Node is Unknown because its heartbeats do not arrive.
 //!
-//! Left out: a kubelet that dies alone. A node whose network is not up is not Ready. Its memory pressure is with [`crate::engine::kubelet::memory`].
+//! A node is not Ready until its pod network is up. Memory pressure and kubelet failures are modeled by the kubelet and
+//! fault components.
 
 use crate::cause::Cause;
 use crate::ids::{GroupId, ImageId, OfferingId, PodId};
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// How far the instance is: the truth, whatever the API says.
+/// The actual state of an instance, which the Node object may not reflect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Instance {
-    /// Launch ordered.
+    /// The launch has been requested.
     Ordered,
-    /// Boots; no kubelet yet.
+    /// The instance is booting, and the kubelet has not started.
     Boots,
-    /// The kubelet runs; pods can run once the network is up.
+    /// The kubelet is running. Pods can run once the network is up.
     Runs {
-        /// Whether the VPC CNI is initialised.
+        /// Whether the VPC CNI is initialized.
         network: bool,
     },
-    /// Stopped silently, and may come back.
+    /// The instance has stopped without notice, and may come back.
     Dark,
-    /// Gone for good.
+    /// The instance is terminated.
     Terminated,
 }
 
 /// The Ready condition of a Node object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ready {
-    /// The kubelet said so.
+    /// The kubelet reports that the node is Ready.
     True,
-    /// The kubelet says that its network is not up.
+    /// The kubelet reports that its network is not up, or that it is shutting down.
     False,
     /// The node lifecycle controller has not seen a heartbeat for the grace period.
     Unknown,
 }
 
-/// How far a node has come on its way from its launch.
+/// A milestone in the startup of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arrival {
-    /// Its kubelet has registered it.
+    /// The kubelet has registered the node.
     Registered,
-    /// Its network is up.
+    /// The pod network is up.
     Initialised,
-    /// The API calls it Ready.
+    /// The Node is Ready.
     Ready,
 }
 
@@ -55,43 +56,43 @@ pub enum Arrival {
 enum Object {
     /// The kubelet has not registered yet.
     Absent,
-    /// There is one.
+    /// The object exists, with this Ready condition.
     Present(Ready),
-    /// It was deleted after the end of its instance.
+    /// The object was deleted after its instance was terminated.
     Deleted,
 }
 
-/// What is launched: one of a group's offerings, in one of its zones.
+/// The parameters of an instance launch: an offering of a node group, in one of its zones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Launch {
-    /// The group that launches it.
+    /// The node group that launches the instance.
     pub group: GroupId,
-    /// What it is launched as.
+    /// The instance type and capacity type.
     pub offering: OfferingId,
-    /// Where.
+    /// The zone.
     pub zone: ZoneId,
 }
 
 /// A node.
 #[derive(Clone, Debug)]
 pub struct Node {
-    /// The group that launched it.
+    /// The node group that launched the instance.
     pub group: GroupId,
-    /// What it was launched as.
+    /// The instance type and capacity type.
     pub offering: OfferingId,
-    /// Where it is.
+    /// The zone.
     pub zone: ZoneId,
-    /// The last fact of its story: what whoever is hurt by its state may name as the cause.
+    /// The node's latest timeline event, which anything affected by its state names as the cause.
     pub story: Cause,
-    /// What lets it boot again, once it does.
+    /// The timeline event that lets a stopped instance boot again.
     pub returns_by: Cause,
-    /// Always `None`: several faults can hold an instance down, and the world keeps track of them.
+    /// Always `None`. Several faults can stop an instance at once, so the engine tracks them separately.
     pub stopped_by: Option<u32>,
-    /// Whether it was launched in place of a lost one.
+    /// Whether the node replaces a lost one.
     pub replaces: bool,
-    /// When EC2 launched its instance; `None` of those that there were before the run.
+    /// The launch time of the instance, or `None` if it predates the run.
     pub launched: Option<SimTime>,
-    /// Whether EC2 takes it back: what leaves it does so by nobody's will in the cluster.
+    /// Whether EC2 is reclaiming the instance, which makes the disruption of its pods involuntary.
     pub is_taken_back: bool,
     instance: Instance,
     life: u32,
@@ -107,14 +108,14 @@ pub struct Node {
     shuts_down: bool,
     repair_looks: u32,
     taint_life: u32,
-    /// When its CPU has done its part of all starts of pods so far.
+    /// The time at which the CPU finishes the work of all pod starts so far.
     starts_until: SimTime,
     pods: Vec<PodId>,
     images: Vec<(ImageId, u32)>,
 }
 
 impl Node {
-    /// A node whose instance was just ordered, perhaps in place of a lost one.
+    /// Creates a node whose launch was just requested, possibly as a replacement.
     pub fn ordered(Launch { group, offering, zone }: Launch, cause: Cause, replaces: bool) -> Self {
         Node {
             group,
@@ -145,18 +146,18 @@ impl Node {
         }
     }
 
-    /// The start of a pod takes so much time of all its vCPUs together: when they are done with it, one after another.
-    pub fn starts_pod(&mut self, now: SimTime, takes: SimDuration) -> SimTime {
-        self.starts_until = self.starts_until.max(now) + takes;
+    /// Queues the CPU work of a pod start, which occupies all vCPUs for `duration`. Returns when it is done.
+    pub fn starts_pod(&mut self, now: SimTime, duration: SimDuration) -> SimTime {
+        self.starts_until = self.starts_until.max(now) + duration;
         self.starts_until
     }
 
-    /// A node whose kubelet runs and tries to register.
+    /// Creates a node whose kubelet is running but has not registered.
     pub fn joining(launch: Launch) -> Self {
         Node { instance: Instance::Runs { network: false }, ..Node::ordered(launch, None, false) }
     }
 
-    /// A node that runs and is Ready.
+    /// Creates a running, Ready node.
     pub fn running(launch: Launch) -> Self {
         let instance = Instance::Runs { network: true };
         Node {
@@ -167,27 +168,27 @@ impl Node {
         }
     }
 
-    /// How far its instance is.
+    /// Returns the state of the instance.
     pub fn instance(&self) -> Instance {
         self.instance
     }
 
-    /// Which life of the instance this is; events of earlier ones are stale.
+    /// Returns the generation of the instance. Events of earlier generations are stale.
     pub fn life(&self) -> u32 {
         self.life
     }
 
-    /// Whether its kubelet runs.
+    /// Returns whether the instance has booted and not stopped.
     pub fn lives(&self) -> bool {
         matches!(self.instance, Instance::Runs { .. })
     }
 
-    /// Whether pods can run on it.
+    /// Returns whether the pod network is up.
     pub fn has_network(&self) -> bool {
         self.instance == Instance::Runs { network: true }
     }
 
-    /// Its Ready condition; `None` where there is no Node object.
+    /// Returns the Ready condition, or `None` if there is no Node object.
     pub fn ready(&self) -> Option<Ready> {
         match self.object {
             Object::Present(ready) => Some(ready),
@@ -195,47 +196,47 @@ impl Node {
         }
     }
 
-    /// Whether the Node object was deleted.
+    /// Returns whether the Node object was deleted.
     pub fn is_deleted(&self) -> bool {
         self.object == Object::Deleted
     }
 
-    /// Whether the scheduler may use it.
+    /// Returns whether the node is Ready, not cordoned and not tainted for its condition.
     pub fn is_schedulable(&self) -> bool {
         self.ready() == Some(Ready::True) && !self.no_schedule && !self.no_execute && !self.takes_no_pods()
     }
 
-    /// Whether it bears a taint of the node lifecycle controller.
+    /// Returns whether the node lifecycle controller has tainted the node.
     pub fn is_tainted(&self) -> bool {
         self.no_schedule || self.no_execute
     }
 
-    /// Whether its pods are to leave unless they tolerate it.
+    /// Returns whether the node has the NoExecute taint of its condition.
     pub fn is_tainted_no_execute(&self) -> bool {
         self.no_execute
     }
 
-    /// Which NoExecute taint it bears; a toleration that ran under another one is over.
+    /// Returns the generation of the NoExecute taint. Toleration timers of earlier generations are stale.
     pub fn taint_life(&self) -> u32 {
         self.taint_life
     }
 
-    /// The instance boots.
+    /// Marks the instance as booting.
     pub fn boots(&mut self) {
         self.instance = Instance::Boots;
     }
 
-    /// The kubelet runs; the network is not up yet.
+    /// Marks the kubelet as running, before the network is up.
     pub fn kubelet_runs(&mut self) {
         self.instance = Instance::Runs { network: false };
     }
 
-    /// The network is up.
+    /// Marks the pod network as up.
     pub fn network_comes_up(&mut self) {
         self.instance = Instance::Runs { network: true };
     }
 
-    /// The instance stops silently. `true` unless it had stopped before.
+    /// Stops the instance without notice. Returns `false` if it was already stopped or terminated.
     pub fn goes_dark(&mut self, cause: Cause) -> bool {
         if matches!(self.instance, Instance::Dark | Instance::Terminated) {
             return false;
@@ -247,7 +248,7 @@ impl Node {
         true
     }
 
-    /// The instance that had stopped boots again, with what it had stored.
+    /// Reboots a stopped instance, which keeps its disk.
     pub fn wakes(&mut self) {
         debug_assert_eq!(self.instance, Instance::Dark, "only what is dark wakes");
         self.life += 1;
@@ -255,33 +256,33 @@ impl Node {
         self.boots();
     }
 
-    /// The instance is gone for good.
+    /// Terminates the instance.
     pub fn terminates(&mut self) {
         self.instance = Instance::Terminated;
         self.life += 1;
     }
 
-    /// Its instance is told to end, and its kubelet makes that wait for its pods.
+    /// Starts a graceful node shutdown, in which the kubelet delays the shutdown for its pods.
     pub fn shuts_down(&mut self, cause: Cause) {
         (self.shuts_down, self.story) = (true, cause);
     }
 
-    /// Whether its kubelet makes the end of its instance wait for its pods.
+    /// Returns whether a graceful node shutdown is in progress.
     pub fn is_shutting_down(&self) -> bool {
         self.shuts_down
     }
 
-    /// Somebody cordons it: it stays, and takes no new pods.
+    /// Cordons the node by setting `spec.unschedulable`.
     pub fn is_made_unschedulable(&mut self) {
         self.unschedulable = true;
     }
 
-    /// That is taken back.
+    /// Uncordons the node.
     pub fn is_made_schedulable(&mut self) {
         (self.unschedulable, self.is_marked_for_removal) = (false, false);
     }
 
-    /// Its next cordon is that of a node autoscaler or of a node group update.
+    /// Marks the next cordon as that of a node autoscaler or of a node group update.
     pub(crate) fn mark_for_removal(&mut self) {
         self.is_marked_for_removal = true;
     }
@@ -292,142 +293,142 @@ impl Node {
         self.cordoned || self.unschedulable && self.is_marked_for_removal
     }
 
-    /// Whether somebody's will keeps new pods away.
+    /// Returns whether the node is cordoned or out of service.
     pub fn takes_no_pods(&self) -> bool {
         self.cordoned || self.unschedulable || self.out_of_service
     }
 
-    /// Whether its pods leave as somebody of the cluster wants it: not so where EC2 takes it back.
+    /// Returns whether the node's pods are disrupted voluntarily: it is closed to pods, and EC2 is not reclaiming it.
     pub fn is_emptied_by_will(&self) -> bool {
         self.takes_no_pods() && !self.is_taken_back
     }
 
-    /// Somebody says that it is gone for good (`node.kubernetes.io/out-of-service`), or says so no more.
+    /// Sets or clears the `node.kubernetes.io/out-of-service` taint.
     pub fn puts_out_of_service(&mut self, out: bool) {
         self.out_of_service = out && self.ready().is_some();
     }
 
-    /// Whether somebody says that it is gone for good.
+    /// Returns whether the node has the out-of-service taint.
     pub fn is_out_of_service(&self) -> bool {
         self.out_of_service
     }
 
-    /// It is one too many: no new pods are wanted on it.
+    /// Cordons the node for a scale-in.
     pub fn cordon(&mut self) {
         self.cordoned = true;
     }
 
-    /// Whether it was cordoned.
+    /// Returns whether the node is cordoned for a scale-in.
     pub fn is_cordoned(&self) -> bool {
         self.cordoned
     }
 
-    /// Whether it was one too many and is gone: cordoned, drained and terminated.
+    /// Returns whether the node was removed by a scale-in: cordoned, drained and terminated.
     pub fn is_retired(&self) -> bool {
         self.cordoned && self.instance == Instance::Terminated
     }
 
-    /// The kubelet created the Node object.
+    /// Creates the Node object, which starts as NotReady.
     pub fn registers(&mut self) {
         if self.object == Object::Absent {
             self.object = Object::Present(Ready::False);
         }
     }
 
-    /// The kubelet's report is in the API. What the condition was before, if there is a Node object. A report that
-    /// outlived its kubelet changes nothing.
+    /// Applies a committed status report, and returns the previous Ready condition if there is a Node object. A report
+    /// that is committed after its kubelet has stopped changes nothing.
     pub fn reports(&mut self) -> Option<Ready> {
-        let was = self.ready()?;
+        let previous = self.ready()?;
         if let Instance::Runs { network } = self.instance {
             self.object = Object::Present(if network && !self.shuts_down { Ready::True } else { Ready::False });
         }
-        Some(was)
+        Some(previous)
     }
 
-    /// Whether it has been Ready before.
+    /// Returns whether the node has ever been Ready.
     pub fn has_been_ready(&self) -> bool {
         self.has_been_ready
     }
 
-    /// Whether it has been Ready before; from now on it has.
+    /// Records that the node is Ready, and returns whether it had been before.
     pub fn is_ready_again(&mut self) -> bool {
         std::mem::replace(&mut self.has_been_ready, true)
     }
 
-    /// The node lifecycle controller gave its heartbeat up. `true` unless it had done so before.
+    /// Sets the Ready condition to Unknown. Returns `false` if it already was, or if there is no Node object.
     pub fn is_given_up(&mut self) -> bool {
-        let changes = matches!(self.ready(), Some(Ready::True | Ready::False));
-        if changes {
+        let is_change = matches!(self.ready(), Some(Ready::True | Ready::False));
+        if is_change {
             self.object = Object::Present(Ready::Unknown);
             self.no_schedule = true;
         }
-        changes
+        is_change
     }
 
-    /// It is not Ready, and EKS will look whether it still is not: which look that is.
+    /// Starts a node auto repair check for a NotReady node, and returns the check's number.
     pub fn awaits_repair(&mut self) -> u32 {
         self.repair_looks += 1;
         self.repair_looks
     }
 
-    /// Whether it has not been Ready since that look was set, and is on nobody's way out.
-    pub fn needs_repair(&self, look: u32) -> bool {
-        let is_ill = self.ready().is_some_and(|ready| ready != Ready::True);
-        self.repair_looks == look && is_ill && !self.cordoned && self.instance != Instance::Terminated
+    /// Returns whether `check` is the latest repair check, and the node is still NotReady and not being removed.
+    pub fn needs_repair(&self, check: u32) -> bool {
+        let is_not_ready = self.ready().is_some_and(|ready| ready != Ready::True);
+        self.repair_looks == check && is_not_ready && !self.cordoned && self.instance != Instance::Terminated
     }
 
-    /// It is tainted NoExecute. `true` unless it was before.
+    /// Adds the NoExecute taint. Returns `false` if the node already has it, or has no Node object.
     pub fn is_tainted_now(&mut self) -> bool {
-        let changes = self.ready().is_some() && !self.no_execute;
-        if changes {
+        let is_change = self.ready().is_some() && !self.no_execute;
+        if is_change {
             self.no_execute = true;
             self.taint_life += 1;
         }
-        changes
+        is_change
     }
 
-    /// The tolerations of its pods start again: whoever watches them has no memory.
+    /// Invalidates the toleration timers of the node's pods, as after a change of leader.
     pub fn restart_tolerations(&mut self) {
         self.taint_life += 1;
     }
 
-    /// Its taints are gone, but for NoSchedule while it is Unknown.
+    /// Removes the condition taints, except NoSchedule while the node is Unknown.
     pub fn is_untainted(&mut self) {
         self.no_schedule &= self.ready() == Some(Ready::Unknown);
         self.no_execute = false;
         self.taint_life += 1;
     }
 
-    /// The Node object is deleted. `true` if there was one.
+    /// Deletes the Node object. Returns whether there was one.
     pub fn object_goes(&mut self) -> bool {
-        let was = self.ready().is_some();
-        if was {
+        let existed = self.ready().is_some();
+        if existed {
             self.object = Object::Deleted;
         }
-        was
+        existed
     }
 
-    /// The pods that are bound to it.
+    /// Returns the pods that are bound to the node.
     pub fn pods(&self) -> &[PodId] {
         &self.pods
     }
 
-    /// A pod is bound to it.
+    /// Adds a bound pod.
     pub fn binds(&mut self, pod: PodId) {
         self.pods.push(pod);
     }
 
-    /// A pod of it is gone.
+    /// Removes a pod.
     pub fn loses(&mut self, pod: PodId) {
         self.pods.retain(|&bound| bound != pod);
     }
 
-    /// Whether an image has been pulled, in the version of this template.
+    /// Returns whether the node has cached an image, identified by its id and template revision.
     pub fn has_image(&self, image: (ImageId, u32)) -> bool {
         self.images.contains(&image)
     }
 
-    /// An image is there.
+    /// Adds an image to the node's cache.
     pub fn gains_image(&mut self, image: (ImageId, u32)) {
         if !self.has_image(image) {
             self.images.push(image);
@@ -442,7 +443,7 @@ mod tests {
     const LAUNCH: Launch = Launch { group: GroupId(0), offering: OfferingId(0), zone: ZoneId(0) };
 
     #[test]
-    fn what_is_true_and_what_the_api_says_are_two_things() {
+    fn node_object_lags_behind_the_instance_state() {
         let mut node = Node::running(LAUNCH);
         assert!(node.goes_dark(None));
         assert!(!node.goes_dark(None), "it has stopped already");
@@ -457,11 +458,11 @@ mod tests {
         let mut node = Node::running(LAUNCH);
         node.is_given_up();
         assert!(node.is_tainted_now());
-        let under = node.taint_life();
+        let generation = node.taint_life();
         assert_eq!(node.reports(), Some(Ready::Unknown));
         assert!(node.ready() == Some(Ready::True) && !node.is_schedulable());
         node.is_untainted();
-        assert!(node.is_schedulable() && node.taint_life() != under);
+        assert!(node.is_schedulable() && node.taint_life() != generation);
     }
 
     #[test]
@@ -479,7 +480,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_template_has_a_new_image() {
+    fn image_cache_distinguishes_template_revisions() {
         let mut node = Node::running(LAUNCH);
         node.gains_image((ImageId(3), 0));
         node.gains_image((ImageId(3), 0));

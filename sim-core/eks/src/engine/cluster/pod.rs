@@ -1,77 +1,77 @@
-//! A pod: what the API says of it, what runs of it, and whether kube-proxies send traffic to it.
+//! A pod: its API object, its containers, and its presence in the kube-proxy rules.
 //!
-//! Left out: readiness that comes and goes by itself, and restarts of containers but for those that the kernel has killed.
+//! Readiness changes and container restarts always have a modeled cause; none happen at random.
 
 use crate::cause::Cause;
 use crate::ids::{NodeId, WorkloadId};
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
-/// The pod's object in the API.
+/// The state of a pod's API object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Object {
-    /// Created, without a node.
+    /// Created, but not bound to a node.
     Pending,
-    /// Bound to its node.
+    /// Bound to a node.
     Bound,
-    /// It has done its work, or has failed; its object is still there.
+    /// Succeeded or failed. The object still exists.
     Finished,
-    /// It has a deletion time; its kubelet is to confirm.
+    /// Has a deletion timestamp, and waits for its kubelet to confirm.
     Terminating,
-    /// It is no more.
+    /// Removed from the API.
     Gone,
 }
 
-/// Who owns a pod.
+/// The owner of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Owner {
-    /// A ReplicaSet or a StatefulSet; a Service stands in front of it.
+    /// A ReplicaSet or a StatefulSet. The pod is behind a Service.
     Set,
     /// A DaemonSet, which created it for this node.
     DaemonSet(NodeId),
     /// A Job.
     Job,
-    /// Nobody: it comes from this row of a trace.
+    /// No owner: a bare pod from this row of a trace.
     Nobody(u32),
 }
 
-/// What runs of the pod on its node: the truth.
+/// The actual state of a pod's containers, which the API may not reflect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Containers {
-    /// Nothing: not started, or dead with the node.
+    /// Not started, or lost with the node.
     Absent,
-    /// Sandbox, image, start.
+    /// Creating the sandbox, pulling images or starting.
     Starting,
-    /// They run; the first readiness probe has not passed.
+    /// Running, but the first readiness probe has not passed.
     Started,
-    /// They run and answer.
+    /// Running and serving requests.
     Running,
-    /// They were told to stop, and still answer.
+    /// Shutting down, but still serving requests.
     Stopping,
-    /// They have stopped for good.
+    /// Stopped permanently.
     Stopped,
-    /// They have crashed, and start again after a pause.
+    /// Crashed, and waiting for a restart.
     Restarting,
 }
 
-/// What happens to a pod.
+/// A state transition of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PodChange {
-    /// Its binding to a node is in the API.
+    /// The binding to a node is committed.
     Bound(NodeId),
-    /// Its containers have started; their first readiness probe has yet to pass.
+    /// The containers have started, but the first readiness probe has not passed.
     Started,
-    /// Its containers run and answer.
+    /// The containers are running and serving requests.
     Runs,
-    /// Its containers have stopped for good.
+    /// The containers have stopped permanently.
     Stopped,
-    /// The API's Ready condition is another.
+    /// The Ready condition has changed to this value.
     Readiness(bool),
-    /// Its object has a deletion time.
+    /// The object has received a deletion timestamp.
     Deleted,
-    /// It has done its work, or has failed; its object is still there.
+    /// The pod has succeeded or failed. Its object still exists.
     Finished,
-    /// Its object is gone. This is what it was before.
+    /// The object was removed. The value is its previous state.
     Gone(Object),
 }
 
@@ -85,117 +85,117 @@ impl ZoneSet {
     /// Every zone.
     pub const ALL: ZoneSet = ZoneSet(u32::MAX);
 
-    /// The set with this zone too. No region has as many zones as there are bits.
+    /// Returns the set with a zone added. No region has as many zones as there are bits.
     #[must_use]
     pub fn with(self, zone: ZoneId) -> Self {
         ZoneSet(self.0 | 1 << zone.0.min(31))
     }
 
-    /// Whether a zone is in it.
+    /// Returns whether the set contains a zone.
     pub fn contains(self, zone: ZoneId) -> bool {
         self.0 & 1 << zone.0.min(31) != 0
     }
 
-    /// Whether no zone is in it.
+    /// Returns whether the set is empty.
     pub fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// The zones of this set that are not in another one.
+    /// Returns the zones of this set that are not in `other`.
     #[must_use]
     pub fn without(self, other: ZoneSet) -> Self {
         ZoneSet(self.0 & !other.0)
     }
 }
 
-/// What a pod counts for in the measures.
+/// A pod's role as an endpoint and as a client, for the metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
-    /// The API gives its phase as Pending.
+    /// Whether the pod's phase is Pending.
     pub pending: bool,
-    /// The kube-proxies that hear from the API send traffic to it.
+    /// Whether up-to-date kube-proxies send traffic to the pod.
     pub listed: bool,
-    /// They do, and it answers them.
+    /// Whether the pod is listed, reachable and responding.
     pub serving: bool,
-    /// It answers whoever reaches it.
+    /// Whether the pod responds to any client that reaches it.
     pub answers: bool,
-    /// It runs in a zone that is not cut off, and opens connections to Services. A DaemonSet's pod does not.
+    /// Whether the pod opens connections to Services from a zone that is not cut off. DaemonSet pods do not.
     pub is_client: bool,
-    /// The zones whose kube-proxies do the opposite of what `listed` says: they have not heard of the last change.
+    /// The zones whose kube-proxies missed the last change, and so do the opposite of `listed`.
     pub outdated: ZoneSet,
 }
 
 impl Standing {
-    /// Whether the kube-proxies of a zone send traffic to it.
+    /// Returns whether the kube-proxies of a zone send traffic to the pod.
     pub fn is_listed_in(&self, zone: ZoneId) -> bool {
         self.listed != self.outdated.contains(zone)
     }
 }
 
-/// When a pod came to each stage on its way to serving; zero where it has not.
+/// The times at which a pod reached each stage of its startup. Stages not reached are zero.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Way {
-    /// It had a node.
+    /// The time of the binding.
     pub bound: SimTime,
-    /// It had its volume and its address there, and its containers began to start.
+    /// The time at which the volume and IP address were ready, and the containers began to start.
     pub starts: SimTime,
-    /// They ran and passed their probes.
+    /// The time at which the containers passed their probes.
     pub runs: SimTime,
-    /// The latest fact that says what kept it on its node.
+    /// The latest timeline event that delayed the startup on the node.
     pub kept_by: Cause,
 }
 
 /// A pod.
 #[derive(Clone, Debug)]
 pub struct Pod {
-    /// Whose it is.
+    /// The workload that the pod belongs to.
     pub deployment: WorkloadId,
-    /// Where it is bound, or assumed by the scheduler to be bound soon.
+    /// The node that the pod is bound to, or that the scheduler has assumed.
     pub node: Option<NodeId>,
-    /// Why it was created.
+    /// The cause of the pod's creation.
     pub story: Cause,
-    /// The taint eviction ordered its deletion.
+    /// Whether the taint eviction controller has requested the pod's deletion.
     pub is_evicted: bool,
-    /// Its kubelet has a request about it under way.
+    /// Whether the kubelet has a request about the pod in flight.
     pub reports: bool,
-    /// A request to delete it is under way or waits.
+    /// Whether a request to delete the pod is queued or in flight.
     pub is_being_deleted: bool,
-    /// The scheduler has found no room for it.
+    /// Whether the scheduler has found the pod unschedulable.
     pub is_unschedulable: bool,
-    /// It bears a scheduling gate.
+    /// Whether the pod has a scheduling gate.
     pub is_gated: bool,
-    /// Its EndpointSlice leaves it out, though it is ready: the cluster is shifted away from its zone.
+    /// Whether the EndpointSlice omits the pod although it is Ready, as in a zonal shift.
     pub is_left_out: bool,
-    /// The Fargate profile that it was given when it was created, if one selected it.
+    /// The Fargate profile that selected the pod at its creation, if any.
     pub fargate_profile: Option<u16>,
-    /// Which template of its Deployment it has.
+    /// The revision of the pod's template.
     pub revision: u32,
-    /// When its object was created.
+    /// The creation time.
     pub created: SimTime,
-    /// When it last became Ready; `None` if that was before the run, or never.
+    /// The time at which the pod last became Ready, or `None` if that was before the run or never.
     pub(crate) ready_since: Option<SimTime>,
-    /// The grace period of its deletion, where that is not its template's.
+    /// The grace period of the deletion, if it overrides the template's.
     pub(crate) deletion_grace: Option<SimDuration>,
-    /// How far it has come on its way to serving.
+    /// The timestamps of the pod's startup.
     pub way: Way,
-    /// How long it has waited for images and init containers.
+    /// The time spent waiting for images and init containers.
     pub pulled: SimDuration,
-    /// The network interface of its node that has its address, if it has one of its own.
+    /// The node's network interface that holds the pod's IP address, if the pod has its own.
     pub eni: Option<u8>,
-    /// Whether it waits for an address.
+    /// Whether the pod is waiting for an IP address.
     pub lacks_address: bool,
-    /// Its kubelet has evicted it: it has failed.
+    /// Whether the pod has failed because its kubelet evicted it.
     pub has_failed: bool,
-    /// It is in a zone that most others do not reach.
+    /// Whether the pod is in a zone that is cut off from most others.
     pub is_cut_off: bool,
-    /// It answers nobody even while it runs: it hangs, or no packet reaches it.
+    /// Whether the pod does not respond although it runs, because it hangs or no packet reaches it.
     pub is_unresponsive: bool,
-    /// Its kubelet has said that its containers run.
+    /// Whether the kubelet has reported that the containers have started.
     start_told: bool,
     owner: Owner,
     object: Object,
     containers: Containers,
-    /// The Ready condition that the API holds.
+    /// The Ready condition in the API.
     ready: bool,
     listed: bool,
     outdated: ZoneSet,
@@ -205,38 +205,38 @@ pub struct Pod {
 }
 
 impl Pod {
-    /// A pod that no controller owns, from a row of a trace.
+    /// Creates a bare pod from a row of a trace.
     pub fn bare(shape: WorkloadId, row: u32, now: SimTime, cause: Cause) -> Self {
         Pod { owner: Owner::Nobody(row), created: now, ..Pod::new(shape, row, cause) }
     }
 
-    /// The `number`th pod of a DaemonSet, for a node.
+    /// Creates the `number`th pod of a DaemonSet, for a node.
     pub fn of_daemon_set(set: WorkloadId, number: u32, node: NodeId, cause: Cause) -> Self {
         Pod { owner: Owner::DaemonSet(node), ..Pod::new(set, number, cause) }
     }
 
-    /// The `number`th pod of a Job.
+    /// Creates the `number`th pod of a Job.
     pub fn of_job(job: WorkloadId, number: u32, cause: Cause) -> Self {
         Pod { owner: Owner::Job, ..Pod::new(job, number, cause) }
     }
 
-    /// The same pod, running on a node as the API knows; no Service lists it.
+    /// Returns this pod as running and Ready on a node, but not listed by any Service.
     pub fn runs_from_the_start(self, node: NodeId) -> Self {
         let (object, containers) = (Object::Bound, Containers::Running);
         Pod { node: Some(node), object, containers, start_told: true, ready: true, ..self }
     }
 
-    /// The same pod, created at a time.
+    /// Returns this pod with a creation time.
     pub fn created_at(self, now: SimTime) -> Self {
         Pod { created: now, ..self }
     }
 
-    /// The same pod, with the Fargate profile that selects it.
+    /// Returns this pod with the Fargate profile that selects it.
     pub fn on_fargate(self, profile: Option<usize>) -> Self {
         Pod { fargate_profile: profile.map(|index| index as u16), ..self }
     }
 
-    /// The row of the trace that it comes from, if no controller owns it.
+    /// Returns the trace row of a bare pod.
     pub fn row(&self) -> Option<u32> {
         match self.owner {
             Owner::Nobody(row) => Some(row),
@@ -244,22 +244,22 @@ impl Pod {
         }
     }
 
-    /// Who owns it.
+    /// Returns the pod's owner.
     pub fn owner(&self) -> Owner {
         self.owner
     }
 
-    /// Whether a ReplicaSet counts it, and a Service stands in front of it.
+    /// Returns whether the pod belongs to a ReplicaSet or StatefulSet, and so is behind a Service.
     pub fn is_served(&self) -> bool {
         self.owner == Owner::Set
     }
 
-    /// Whether it is a DaemonSet's.
+    /// Returns whether the pod belongs to a DaemonSet.
     pub fn is_daemon(&self) -> bool {
         matches!(self.owner, Owner::DaemonSet(_))
     }
 
-    /// A new pod without a node, the `number`th of its Deployment.
+    /// Creates the `number`th pod of a workload, without a node.
     pub fn new(deployment: WorkloadId, number: u32, cause: Cause) -> Self {
         Pod {
             deployment,
@@ -296,59 +296,60 @@ impl Pod {
         }
     }
 
-    /// A pod that runs on a node and is listed.
+    /// Creates a pod that is running on a node and listed by its Service.
     pub fn running(deployment: WorkloadId, number: u32, node: NodeId) -> Self {
         Pod { listed: true, ..Pod::new(deployment, number, None).runs_from_the_start(node) }
     }
 
-    /// What stands for a pod that is over.
+    /// Returns the tombstone that replaces a removed pod in the pod table.
     pub fn over() -> Self {
         Pod { object: Object::Gone, ..Pod::new(WorkloadId(u32::MAX), 0, None) }
     }
 
-    /// Whether any kube-proxy sends traffic to it.
+    /// Returns whether any kube-proxy sends traffic to the pod.
     pub fn is_listed(&self) -> bool {
         self.listed || !self.outdated.is_empty()
     }
 
-    /// What the API says.
+    /// Returns the state of the API object.
     pub fn object(&self) -> Object {
         self.object
     }
 
-    /// What is true.
+    /// Returns the actual state of the containers.
     pub fn containers(&self) -> Containers {
         self.containers
     }
 
-    /// Which life of its containers this is; events of earlier ones are stale.
+    /// Returns the generation of the containers. Events of earlier generations are stale.
     pub fn life(&self) -> u32 {
         self.life
     }
 
-    /// Whether the API holds it for ready.
+    /// Returns the Ready condition in the API.
     pub fn is_ready(&self) -> bool {
         self.ready
     }
 
-    /// Whether the API gives its phase as Pending: it has no node, or nobody has said yet that its containers have started.
-    /// One that is being deleted does not count.
+    /// Returns whether the pod's phase is Pending: it has no node, or its containers have not been reported as started.
+    /// Terminating pods do not count.
     pub fn is_pending(&self) -> bool {
         self.is_active() && !self.start_told
     }
 
-    /// Whether its ReplicaSet counts it.
+    /// Returns whether the pod is neither finished nor deleted (`IsPodActive`).
     pub fn is_active(&self) -> bool {
         matches!(self.object, Object::Pending | Object::Bound)
     }
 
-    /// Whether its kubelet has nothing to do for it: it runs, as the API wants and knows, or waits for an address.
+    /// Returns whether the kubelet has nothing to do for the pod: it is running and Ready, or waiting for an IP
+    /// address.
     pub fn is_at_rest(&self) -> bool {
         let runs = self.containers == Containers::Running && self.ready;
         self.object == Object::Bound && (runs || self.lacks_address)
     }
 
-    /// What it counts for.
+    /// Returns the pod's role as an endpoint and as a client.
     pub fn standing(&self) -> Standing {
         let answers = matches!(self.containers, Containers::Running | Containers::Stopping) && !self.is_unresponsive;
         let serving = self.listed && answers && !self.is_cut_off;
@@ -357,23 +358,23 @@ impl Pod {
         Standing { pending, listed, serving, answers, is_client, outdated }
     }
 
-    /// Whose its random draws are: the Deployment's `number`th pod, whatever pods of others came between.
+    /// Returns the key of the pod's random draws: its workload and number, so that other workloads do not affect them.
     pub fn entity(&self) -> u64 {
         u64::from(self.deployment.0) << 32 | u64::from(self.number)
     }
 
-    /// Which of its Deployment's pods it is, in the order of their creation.
+    /// Returns the pod's number within its workload, in order of creation.
     pub fn number(&self) -> u32 {
         self.number
     }
 
-    /// The number of its next random draw.
+    /// Returns the ordinal of the pod's next random draw.
     pub fn next_draw(&mut self) -> u64 {
         self.draws += 1;
         u64::from(self.draws)
     }
 
-    /// A change takes place.
+    /// Applies a state transition.
     pub fn becomes(&mut self, change: PodChange) {
         match change {
             PodChange::Bound(node) => self.is_bound(node),
@@ -387,62 +388,62 @@ impl Pod {
         }
     }
 
-    /// Its binding is in the API.
+    /// Binds the pod to a node.
     pub fn is_bound(&mut self, node: NodeId) {
         self.node = Some(node);
         self.object = Object::Bound;
     }
 
-    /// Its containers begin to start.
+    /// Marks the containers as starting.
     pub fn starts(&mut self) {
         self.containers = Containers::Starting;
         self.life += 1;
     }
 
-    /// They run.
+    /// Marks the containers as started, but not yet ready.
     pub fn has_started(&mut self) {
         self.containers = Containers::Started;
     }
 
-    /// Whether its kubelet has said that its containers run.
+    /// Returns whether the kubelet has reported that the containers have started.
     pub fn start_is_told(&self) -> bool {
         self.start_told
     }
 
-    /// Its kubelet says that its containers run. Whether it had not said so before.
+    /// Records the kubelet's report that the containers have started. Returns whether it is the first.
     pub fn tells_start(&mut self) -> bool {
         !std::mem::replace(&mut self.start_told, true)
     }
 
-    /// The API knows that it has done its work, or has failed.
+    /// Marks the pod as succeeded or failed.
     pub fn finishes(&mut self) {
         self.object = Object::Finished;
     }
 
-    /// They run and answer.
+    /// Marks the containers as running and serving.
     pub fn runs(&mut self) {
         self.containers = Containers::Running;
     }
 
-    /// They are told to stop; those that have crashed do not start again.
+    /// Starts the shutdown of the containers. Crashed containers are not restarted.
     pub fn stops(&mut self) {
         let runs = self.containers != Containers::Restarting;
         self.containers = if runs { Containers::Stopping } else { Containers::Stopped };
         self.life += 1;
     }
 
-    /// They have crashed.
+    /// Marks the containers as crashed.
     pub fn crashes(&mut self) {
         self.containers = Containers::Restarting;
         self.life += 1;
     }
 
-    /// They have stopped.
+    /// Marks the containers as stopped.
     pub fn has_stopped(&mut self) {
         self.containers = Containers::Stopped;
     }
 
-    /// Its node died, and its containers with it.
+    /// Marks the containers as lost with their node.
     pub fn dies_with_its_node(&mut self) {
         self.containers = Containers::Absent;
         self.life += 1;
@@ -450,29 +451,29 @@ impl Pod {
         self.eni = None;
     }
 
-    /// The Ready condition that the API holds after a report, if that is another: only a bound pod is ready.
+    /// Returns the new Ready condition if a report changes it. Only a bound pod can be Ready.
     pub fn new_readiness(&self, reported: bool) -> Option<bool> {
         let ready = reported && self.object == Object::Bound;
         (ready != self.ready).then_some(ready)
     }
 
-    /// Its object gets a deletion time.
+    /// Marks the pod as terminating.
     pub fn is_deleted(&mut self) {
         self.object = Object::Terminating;
         self.is_being_deleted = false;
     }
 
-    /// Its object goes.
+    /// Marks the pod's object as removed.
     pub fn is_gone(&mut self) {
         self.object = Object::Gone;
     }
 
-    /// kube-proxies act on what the API last said, but for those of the zones that do not hear it: they keep their rules.
-    pub fn is_propagated(&mut self, deaf: ZoneSet) {
+    /// Updates the kube-proxy rules to the pod's readiness, except in the `stale` zones, which keep their old rules.
+    pub fn is_propagated(&mut self, stale: ZoneSet) {
         let was_listed_in = if self.listed { ZoneSet::ALL.without(self.outdated) } else { self.outdated };
         self.listed = self.ready && !self.is_left_out;
         let differ = if self.listed { ZoneSet::ALL.without(was_listed_in) } else { was_listed_in };
-        self.outdated = differ.without(ZoneSet::ALL.without(deaf));
+        self.outdated = differ.without(ZoneSet::ALL.without(stale));
     }
 }
 
@@ -481,7 +482,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pod_serves_while_it_answers_and_is_listed() {
+    fn pod_serves_while_it_responds_and_is_listed() {
         let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
         let serves = Standing { listed: true, serving: true, answers: true, is_client: true, ..Standing::default() };
         assert_eq!(pod.standing(), serves);
@@ -494,25 +495,25 @@ mod tests {
     }
 
     #[test]
-    fn a_zone_that_hears_nothing_keeps_its_rules() {
+    fn zone_without_updates_keeps_its_kube_proxy_rules() {
         let [a, b] = [ZoneId(0), ZoneId(1)];
-        let deaf = ZoneSet::default().with(a);
+        let stale = ZoneSet::default().with(a);
         let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
         pod.becomes(PodChange::Readiness(false));
-        pod.is_propagated(deaf);
+        pod.is_propagated(stale);
         let listed = |pod: &Pod| [a, b].map(|zone| pod.standing().is_listed_in(zone));
         assert_eq!((listed(&pod), pod.is_listed()), ([true, false], true));
         pod.becomes(PodChange::Readiness(true));
-        pod.is_propagated(deaf);
+        pod.is_propagated(stale);
         assert_eq!((listed(&pod), pod.standing().outdated), ([true, true], ZoneSet::default()));
         pod.becomes(PodChange::Readiness(false));
-        pod.is_propagated(deaf);
+        pod.is_propagated(stale);
         pod.is_propagated(ZoneSet::default());
         assert_eq!((listed(&pod), pod.is_listed()), ([false, false], false));
     }
 
     #[test]
-    fn a_pod_is_pending_until_its_containers_are_said_to_have_started() {
+    fn pod_is_pending_until_its_start_is_reported() {
         let mut pod = Pod::new(WorkloadId(0), 1, None);
         assert!(pod.standing().pending);
         pod.is_bound(NodeId(0));
@@ -522,7 +523,7 @@ mod tests {
     }
 
     #[test]
-    fn a_terminating_pod_is_not_ready_whatever_its_kubelet_says() {
+    fn terminating_pod_is_never_ready() {
         let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
         pod.is_deleted();
         assert_eq!(pod.new_readiness(true), Some(false));

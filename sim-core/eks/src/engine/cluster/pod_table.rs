@@ -1,31 +1,31 @@
-//! The table of pods. Ids are never used twice; places in the table are, so that memory follows the pods that exist and
-//! not those that ever did. A fork shares the table with its original, and copies only the parts in which pods change.
+//! The pod table. Ids are never reused, but slots are, so memory grows with the pods that exist and not with all pods
+//! ever created. A forked run shares the table with its original, and copies only the chunks in which pods change.
 
 use super::pod::{Object, Pod};
 use crate::ids::{PodId, WorkloadId};
 use std::ops::{Index, IndexMut};
 use std::sync::Arc;
 
-/// The place of a pod that is over.
+/// The slot of a pod that has been freed.
 const NOWHERE: u32 = u32::MAX;
 
-/// Pods that are copied together.
+/// The number of pods in a copy-on-write chunk.
 const PART: usize = 64;
 
-/// All pods of a run, by the index of their ids.
+/// All pods of a run, indexed by id.
 #[derive(Clone, Debug)]
 pub struct Pods {
     table: Vec<Arc<[Pod; PART]>>,
-    /// Places in the table that were ever taken.
+    /// The number of slots ever used.
     taken: usize,
-    /// Where each pod is that ever was.
+    /// The slot of every pod ever created.
     places: Vec<u32>,
-    /// How often each pod may have changed, wrapping around.
+    /// A wrapping count of mutable accesses to each pod.
     edits: Vec<u32>,
     free: Vec<u32>,
-    /// Pod objects in the API, by workload.
+    /// The number of pod objects of each workload.
     objects: Vec<u32>,
-    /// Stands for every pod that is over: gone, without a node. What is done to it is forgotten.
+    /// The tombstone for all freed pods: removed, and without a node. Changes to it are discarded.
     over: Pod,
 }
 
@@ -44,71 +44,71 @@ impl Default for Pods {
 }
 
 impl Pods {
-    /// Pods that there ever were: the index of the next one's id.
+    /// Returns the number of pods ever created, which is also the next id.
     pub fn len(&self) -> usize {
         self.places.len()
     }
 
-    /// Whether there never was a pod.
+    /// Returns whether no pod was ever created.
     pub fn is_empty(&self) -> bool {
         self.places.is_empty()
     }
 
-    /// A new pod, with the next id.
+    /// Adds a pod with the next id.
     pub fn push(&mut self, pod: Pod) {
         let workload = pod.deployment.index();
         if self.objects.len() <= workload {
             self.objects.resize(workload + 1, 0);
         }
         self.objects[workload] += 1;
-        let place = self.free.pop().unwrap_or(self.taken as u32);
-        self.taken = self.taken.max(place as usize + 1);
+        let slot = self.free.pop().unwrap_or(self.taken as u32);
+        self.taken = self.taken.max(slot as usize + 1);
         if self.taken > self.table.len() * PART {
             self.table.push(Arc::new(std::array::from_fn(|_| Pod::over())));
         }
-        self.places.push(place);
+        self.places.push(slot);
         self.edits.push(0);
         let index = self.len() - 1;
         self[index] = pod;
     }
 
-    /// A pod's object goes.
+    /// Counts the removal of a workload's pod object.
     pub fn loses_object(&mut self, workload: WorkloadId) {
         self.objects[workload.index()] -= 1;
     }
 
-    /// Pod objects of a workload.
+    /// Returns the number of pod objects of a workload.
     pub fn objects_of(&self, workload: WorkloadId) -> u64 {
         self.objects.get(workload.index()).copied().unwrap_or(0).into()
     }
 
-    /// The pods that ever were, in the order of their ids.
+    /// Iterates over all pods ever created, in order of id.
     pub fn iter(&self) -> impl Iterator<Item = &Pod> {
         (0..self.len()).map(|index| &self[index])
     }
 
-    /// The pods in the table, in no order that matters.
+    /// Iterates over the slots of the table, in no particular order.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pod> {
         self.edits.iter_mut().for_each(|edits| *edits = edits.wrapping_add(1));
-        self.table.iter_mut().flat_map(|part| Arc::make_mut(part).iter_mut())
+        self.table.iter_mut().flat_map(|chunk| Arc::make_mut(chunk).iter_mut())
     }
 
-    /// Frees the place of a pod whose object is gone, once nobody sends traffic to it any more.
+    /// Frees the slot of a removed pod, once no kube-proxy sends traffic to it.
     pub fn free_if_over(&mut self, pod: PodId) {
-        let (place, state) = (self.places[pod.index()], &self[pod.index()]);
-        if place != NOWHERE && state.object() == Object::Gone && !state.is_listed() {
+        let (slot, state) = (self.places[pod.index()], &self[pod.index()]);
+        if slot != NOWHERE && state.object() == Object::Gone && !state.is_listed() {
             self[pod.index()] = Pod::over();
             self.places[pod.index()] = NOWHERE;
-            self.free.push(place);
+            self.free.push(slot);
         }
     }
 
-    /// By pod: a number that stays the same only while the pod does.
+    /// Returns a counter for each pod that changes whenever the pod may have.
     pub(crate) fn edits(&self) -> &[u32] {
         &self.edits
     }
 
-    /// Places in the table: the most pods that there were at a time.
+    /// Returns the peak number of pods in the table.
     pub fn peak(&self) -> usize {
         self.taken
     }
@@ -118,17 +118,17 @@ impl Index<usize> for Pods {
     type Output = Pod;
 
     fn index(&self, index: usize) -> &Pod {
-        let place = self.places[index] as usize;
-        self.table.get(place / PART).map_or(&self.over, |part| &part[place % PART])
+        let slot = self.places[index] as usize;
+        self.table.get(slot / PART).map_or(&self.over, |chunk| &chunk[slot % PART])
     }
 }
 
 impl IndexMut<usize> for Pods {
     fn index_mut(&mut self, index: usize) -> &mut Pod {
         self.edits[index] = self.edits[index].wrapping_add(1);
-        let place = self.places[index] as usize;
-        match self.table.get_mut(place / PART) {
-            Some(part) => &mut Arc::make_mut(part)[place % PART],
+        let slot = self.places[index] as usize;
+        match self.table.get_mut(slot / PART) {
+            Some(chunk) => &mut Arc::make_mut(chunk)[slot % PART],
             None => {
                 self.over = Pod::over();
                 &mut self.over
@@ -144,18 +144,18 @@ mod tests {
     use crate::ids::{NodeId, WorkloadId};
 
     #[test]
-    fn a_fork_copies_only_the_part_in_which_a_pod_changes() {
+    fn fork_copies_only_the_chunk_that_changes() {
         let mut pods = Pods::default();
         (0..=PART as u32).for_each(|number| pods.push(Pod::new(WorkloadId(0), number, None)));
         let mut fork = pods.clone();
         fork[3].reports = true;
         assert!(fork[3].reports && !pods[3].reports);
-        let shares = |part: usize| Arc::ptr_eq(&pods.table[part], &fork.table[part]);
-        assert_eq!((shares(0), shares(1)), (false, true));
+        let is_shared = |chunk: usize| Arc::ptr_eq(&pods.table[chunk], &fork.table[chunk]);
+        assert_eq!((is_shared(0), is_shared(1)), (false, true));
     }
 
     #[test]
-    fn places_are_used_again_and_ids_are_not() {
+    fn slots_are_reused_and_ids_are_not() {
         let mut pods = Pods::default();
         pods.push(Pod::running(WorkloadId(0), 1, NodeId(4)));
         pods.push(Pod::new(WorkloadId(0), 2, None));

@@ -12,23 +12,23 @@ use crate::spec::Spec;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BudgetId(u32);
 
-/// Why the Eviction API refuses to evict a pod.
+/// The reason why the Eviction API refuses to evict a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Refusal {
-    /// Its budget allows no disruption now.
+    /// The pod's budget allows no disruption now.
     Exhausted(BudgetId),
-    /// It is not Ready, and its budget has too few healthy pods (`IfHealthyBudget`).
+    /// The pod is not Ready, and its budget has too few healthy pods (`IfHealthyBudget`).
     Unhealthy(BudgetId),
-    /// More than one budget selects it. These are the first two.
+    /// More than one budget selects the pod. These are the first two.
     Overlapping(BudgetId, BudgetId),
 }
 
-/// What a workload contributes to the status of a budget.
+/// A workload's contribution to the status of a budget.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WorkloadCounts {
-    /// Its pod objects.
+    /// The number of pod objects.
     pub(crate) pods: u32,
-    /// Those that are Ready and not terminating.
+    /// The number of pods that are Ready and not terminating.
     pub(crate) healthy: u32,
     pub(crate) scale: Scale,
 }
@@ -99,7 +99,7 @@ impl Budgets {
         self.status(budget, counts).disruptions_allowed
     }
 
-    /// Why a running pod cannot be evicted, if it cannot. Follows `EvictionREST.Create` in
+    /// Returns the reason to refuse the eviction of a running pod, if any. Follows `EvictionREST.Create` in
     /// `pkg/registry/core/pod/storage/eviction.go`.
     pub(crate) fn refusal(
         &self,
@@ -119,10 +119,10 @@ impl Budgets {
         if is_ready {
             return Some(Refusal::Exhausted(budget));
         }
-        // An unready pod takes nothing from a budget that is met.
+        // Evicting an unready pod does not disrupt a budget that is met.
         let is_met = status.desired_healthy > 0 && status.healthy >= status.desired_healthy;
-        let may_go = is_met || self.budgets[budget.0 as usize].always_evicts_unhealthy;
-        (!may_go).then_some(Refusal::Unhealthy(budget))
+        let is_evictable = is_met || self.budgets[budget.0 as usize].always_evicts_unhealthy;
+        (!is_evictable).then_some(Refusal::Unhealthy(budget))
     }
 
     /// Follows `getExpectedPodCount` and `updatePdbStatus` in `pkg/controller/disruption/disruption.go`.

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug)]
 pub(crate) struct CronJobState {
     pub(crate) spec: CronJob,
-    /// The Job that it created last.
+    /// The most recently created Job.
     pub(crate) latest: Option<WorkloadId>,
     /// The Job of the most recent scheduled time, until it is created. Earlier ones are skipped (`mostRecentScheduleTime`).
     pub(crate) due: Option<WorkloadId>,

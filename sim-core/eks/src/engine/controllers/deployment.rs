@@ -1,8 +1,8 @@
-//! A Deployment: how many pods it wants and serves with, and how it moves from old ReplicaSets to the new one.
+//! A Deployment's state, and the rolling update from its old ReplicaSets to the new one.
 //!
-//! A rolling update follows `kubernetes/kubernetes pkg/controller/deployment/rolling.go`: the new ReplicaSet grows as far
-//! as `maxSurge` allows, pods of old ones that are not available go first, and old ones shrink as far as
-//! `maxUnavailable` leaves enough pods available. Left out: rollbacks and the progress deadline.
+//! A rolling update follows `pkg/controller/deployment/rolling.go`: the new ReplicaSet grows as far as `maxSurge`
+//! allows, unavailable old pods are removed first, and the old ReplicaSets shrink as far as `maxUnavailable` allows.
+//! Left out: rollbacks and the progress deadline.
 
 use super::replica_set::Status;
 use crate::cause::Cause;
@@ -13,71 +13,71 @@ use sim_kernel::SimTime;
 /// A Deployment.
 #[derive(Clone, Debug)]
 pub struct Deployment {
-    /// Pods that kube-proxies list.
+    /// The number of pods in the kube-proxy rules.
     pub listed: u32,
-    /// Pods that kube-proxies list and that answer.
+    /// The number of listed pods that respond.
     pub serving: u32,
-    /// Not used: the taint eviction controller reads the tolerations themselves.
+    /// Unused: the taint eviction controller reads the tolerations directly.
     pub tolerates_unreachable: bool,
-    /// Not used either.
+    /// Unused: the taint eviction controller reads the tolerations directly.
     pub tolerates_not_ready: bool,
-    /// Why it last lost a pod, or wanted another number.
+    /// The cause of the latest pod loss, scaling or update.
     pub story: Cause,
     wanted: u32,
-    /// Its replicas at the last sync.
+    /// The desired replicas at the last sync.
     previous_replicas: u32,
-    /// Its ReplicaSets by revision; the last has the template of now.
+    /// The ReplicaSets by revision. The last has the current template.
     sets: Vec<ReplicaSetId>,
     told: Status,
     seen: Status,
-    /// Whether its status has changed in something other than the pod counts.
+    /// Whether the status has changed in something other than the pod counts.
     is_status_stale: bool,
     in_flight: u32,
     failed: bool,
     lacks_a_set: bool,
     rollout_since: Option<SimTime>,
-    /// Pods that it ever had.
+    /// The number of pods ever created.
     created: u32,
 }
 
-/// One of its ReplicaSets, as a sync sees it.
+/// The size of one ReplicaSet, as a Deployment's sync sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// Which.
+    /// The ReplicaSet.
     pub set: ReplicaSetId,
-    /// Pods that it is to have.
+    /// The desired replicas.
     pub wanted: u32,
-    /// Pods of it that are available, by its status.
+    /// The available replicas, according to its status.
     pub available: u32,
 }
 
-/// How far a rollout may stray from the wanted number of pods, in pods.
+/// The bounds of a rolling update, in pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Strategy {
-    /// Pods beyond the wanted number.
+    /// The maximum number of pods above the desired replicas.
     pub max_surge: u32,
-    /// Pods of the wanted number that need not be available.
+    /// The maximum number of desired replicas that may be unavailable.
     pub max_unavailable: u32,
 }
 
 impl Strategy {
-    /// The bounds for `wanted` pods by their shares: the surge is rounded up, the unavailable ones down, and one pod may
-    /// be unavailable where both would be none.
-    pub fn of(wanted: u32, max_surge: f64, max_unavailable: f64) -> Self {
-        let share = |share: f64| f64::from(wanted) * share;
+    /// Resolves fractions of `replicas`: the surge is rounded up and the unavailable pods down. If both are 0, one pod
+    /// may be unavailable.
+    pub fn of(replicas: u32, max_surge: f64, max_unavailable: f64) -> Self {
+        let share = |share: f64| f64::from(replicas) * share;
         let (max_surge, max_unavailable) = (share(max_surge).ceil() as u32, share(max_unavailable).floor() as u32);
         let is_stuck = max_surge == 0 && max_unavailable == 0;
         Strategy { max_surge, max_unavailable: max_unavailable + u32::from(is_stuck) }
     }
 
-    /// The bounds for the current replicas (`ResolveFenceposts`).
+    /// Resolves a rollout's bounds for the given replicas (`ResolveFenceposts`).
     pub(crate) fn of_rollout(replicas: u32, rollout: &Rollout) -> Self {
         let max_surge = rollout.max_surge.map(|amount| amount.scaled(replicas, f64::ceil));
         let max_unavailable = rollout.max_unavailable.map(|amount| amount.scaled(replicas, f64::floor));
         Strategy { max_surge: 0, max_unavailable: 0 }.with(max_surge, max_unavailable)
     }
 
-    /// The same with what a Deployment says itself.
+    /// Overrides the bounds that are given. If both end up 0, one pod may be unavailable.
     pub fn with(self, max_surge: Option<u32>, max_unavailable: Option<u32>) -> Self {
         let max_surge = max_surge.unwrap_or(self.max_surge);
         let max_unavailable = max_unavailable.unwrap_or(self.max_unavailable);
@@ -87,9 +87,9 @@ impl Strategy {
 }
 
 impl Deployment {
-    /// A Deployment whose first ReplicaSet is this one. Its pods leave nodes that are tainted NoExecute.
-    pub fn new(wanted: u32, set: ReplicaSetId) -> Self {
-        let (told, seen) = (Status::default(), Status::default());
+    /// Creates a Deployment with its first ReplicaSet.
+    pub fn new(replicas: u32, set: ReplicaSetId) -> Self {
+        let (status, observed) = (Status::default(), Status::default());
         let story = None;
         Deployment {
             listed: 0,
@@ -97,12 +97,12 @@ impl Deployment {
             tolerates_unreachable: false,
             tolerates_not_ready: false,
             story,
-            wanted,
-            previous_replicas: wanted,
+            wanted: replicas,
+            previous_replicas: replicas,
             is_status_stale: false,
             sets: vec![set],
-            told,
-            seen,
+            told: status,
+            seen: observed,
             in_flight: 0,
             failed: false,
             lacks_a_set: false,
@@ -111,62 +111,62 @@ impl Deployment {
         }
     }
 
-    /// Pods that it wants.
+    /// Returns the desired replicas.
     pub fn wanted(&self) -> u32 {
         self.wanted
     }
 
-    /// It wants another number of pods.
-    pub fn want(&mut self, wanted: u32) {
-        self.wanted = wanted;
+    /// Sets the desired replicas.
+    pub fn want(&mut self, replicas: u32) {
+        self.wanted = replicas;
     }
 
-    /// Its ReplicaSets by revision.
+    /// Returns the ReplicaSets by revision.
     pub fn sets(&self) -> &[ReplicaSetId] {
         &self.sets
     }
 
-    /// The ReplicaSet of a revision.
+    /// Returns the ReplicaSet of a revision.
     pub fn set(&self, revision: u32) -> ReplicaSetId {
         self.sets[revision as usize]
     }
 
-    /// The revision of its present template.
+    /// Returns the revision of the newest ReplicaSet.
     pub fn revision(&self) -> u32 {
         (self.sets.len() - 1) as u32
     }
 
-    /// Its template changes: it lacks the ReplicaSet for it from now on.
+    /// Starts a rollout of a new pod template, whose ReplicaSet does not exist yet.
     pub fn wants_another_template(&mut self, now: SimTime) {
         self.lacks_a_set = true;
         self.rollout_since = Some(now);
     }
 
-    /// Whether the ReplicaSet of its present template is still to be created.
+    /// Returns whether the ReplicaSet of the current template is still to be created.
     pub fn lacks_a_set(&self) -> bool {
         self.lacks_a_set
     }
 
-    /// The ReplicaSet of its present template is there. Whether it lacked one.
+    /// Adds the ReplicaSet of the current template. Returns `false` if there already is one.
     pub fn updates(&mut self, set: ReplicaSetId) -> bool {
-        let lacked = std::mem::replace(&mut self.lacks_a_set, false);
-        if lacked {
+        let was_missing = std::mem::replace(&mut self.lacks_a_set, false);
+        if was_missing {
             self.sets.push(set);
         }
-        lacked
+        was_missing
     }
 
-    /// When its template last changed, while its rolling update lasts.
+    /// Returns the start time of the rollout in progress, once its new ReplicaSet exists.
     pub fn rollout_since(&self) -> Option<SimTime> {
         self.rollout_since.filter(|_| !self.lacks_a_set)
     }
 
-    /// When its template last changed, until the update is complete. Its new ReplicaSet need not exist yet.
+    /// Returns the start time of the rollout in progress, even if its new ReplicaSet does not exist yet.
     pub(crate) fn updating_since(&self) -> Option<SimTime> {
         self.rollout_since
     }
 
-    /// Its replicas at the previous call.
+    /// Returns the desired replicas as of the previous call.
     pub(crate) fn take_previous_replicas(&mut self) -> u32 {
         std::mem::replace(&mut self.previous_replicas, self.wanted)
     }
@@ -176,56 +176,57 @@ impl Deployment {
         self.is_status_stale = true;
     }
 
-    /// Its rolling update is complete.
+    /// Marks the rollout as complete.
     pub fn rollout_ends(&mut self) {
         self.rollout_since = None;
     }
 
-    /// A pod was created: its number among the pods of this Deployment.
+    /// Counts a new pod, and returns its number within the Deployment.
     pub fn gains_a_pod(&mut self) -> u32 {
         self.created += 1;
         self.created
     }
 
-    /// A sync begins, with what its ReplicaSets say.
-    pub fn look(&mut self, seen: Status) {
-        self.seen = seen;
+    /// Starts a sync with the summed status of the ReplicaSets.
+    pub fn look(&mut self, observed: Status) {
+        self.seen = observed;
         (self.in_flight, self.failed) = (0, false);
     }
 
-    /// So many requests of the sync are under way.
+    /// Counts requests of the sync as in flight.
     pub fn sends(&mut self, requests: u32) {
         self.in_flight += requests;
     }
 
-    /// Whether a request of the sync is under way.
+    /// Returns whether a request of the sync is in flight.
     pub fn waits(&self) -> bool {
         self.in_flight > 0
     }
 
-    /// A request of the sync has ended.
+    /// Records a completed request.
     pub fn ended(&mut self, succeeded: bool) {
         self.failed |= !succeeded;
         self.in_flight = self.in_flight.saturating_sub(1);
     }
 
-    /// Whether the sync has to write the status.
+    /// Returns whether the status has to be updated.
     pub fn must_tell(&self) -> bool {
         self.seen != self.told || self.is_status_stale
     }
 
-    /// The status is in the API, as of the beginning of the sync.
+    /// Sets the status to the pod counts at the start of the sync.
     pub fn tells(&mut self) {
         self.told = self.seen;
         self.is_status_stale = false;
     }
 
-    /// Whether no request of the sync has failed.
+    /// Returns whether all requests of the sync have succeeded so far.
     pub fn has_succeeded(&self) -> bool {
         !self.failed
     }
 
-    /// What a sync does to its ReplicaSets, the new one last in `parts`: each whose size changes, with its new size.
+    /// Runs one step of a rolling update, and calls `scale` for each ReplicaSet whose size changes. The new one is last
+    /// in `parts`.
     pub fn roll(&self, parts: &mut [Part], strategy: Strategy, mut scale: impl FnMut(ReplicaSetId, u32)) {
         let Some((new, old)) = parts.split_last_mut() else { return };
         let total = new.wanted + sum(old, |part| part.wanted);
@@ -233,33 +234,33 @@ impl Deployment {
             false => self.wanted,
             true if new.wanted >= self.wanted => self.wanted,
             true => {
-                let room = self.wanted.saturating_add(strategy.max_surge).saturating_sub(total);
-                new.wanted + room.min(self.wanted - new.wanted)
+                let headroom = self.wanted.saturating_add(strategy.max_surge).saturating_sub(total);
+                new.wanted + headroom.min(self.wanted - new.wanted)
             }
         };
         if size != new.wanted {
-            return scale(new.set, size); // Old ones are looked at by the next sync.
+            return scale(new.set, size); // The next sync scales down the old ReplicaSets.
         }
         self.shrink(*new, old, strategy, &mut scale);
     }
 
     fn shrink(&self, new: Part, old: &mut [Part], strategy: Strategy, scale: &mut impl FnMut(ReplicaSetId, u32)) {
         let total = new.wanted + sum(old, |part| part.wanted);
-        let must_stay = self.wanted.saturating_sub(strategy.max_unavailable);
-        let mut unhealthy = total.saturating_sub(must_stay + new.wanted.saturating_sub(new.available));
+        let min_available = self.wanted.saturating_sub(strategy.max_unavailable);
+        let mut unhealthy = total.saturating_sub(min_available + new.wanted.saturating_sub(new.available));
         if unhealthy == 0 {
             return;
         }
         let available = new.available + sum(old, |part| part.available.min(part.wanted));
-        let mut healthy = available.saturating_sub(must_stay);
+        let mut healthy = available.saturating_sub(min_available);
         for part in old {
             let before = part.wanted;
-            let dead = part.wanted.saturating_sub(part.available).min(unhealthy);
-            part.wanted -= dead;
-            unhealthy -= dead;
-            let spared = part.wanted.min(healthy);
-            part.wanted -= spared;
-            healthy -= spared;
+            let unavailable = part.wanted.saturating_sub(part.available).min(unhealthy);
+            part.wanted -= unavailable;
+            unhealthy -= unavailable;
+            let removable = part.wanted.min(healthy);
+            part.wanted -= removable;
+            healthy -= removable;
             if part.wanted != before {
                 scale(part.set, part.wanted);
             }
@@ -267,9 +268,10 @@ impl Deployment {
     }
 }
 
-/// Scales the ReplicaSets of a Deployment whose replicas change during a rollout, in proportion to their sizes. `most_before`
-/// and `most` are its replicas plus surge. Follows `scale` in `pkg/controller/deployment/sync.go`.
-pub(crate) fn scale_proportionally(parts: &mut [Part], replicas: u32, most_before: u32, most: u32) {
+/// Scales the ReplicaSets of a Deployment whose replicas change during a rollout, in proportion to their sizes.
+/// `previous_max_total` and `max_total` are its replicas plus surge. Follows `scale` in
+/// `pkg/controller/deployment/sync.go`.
+pub(crate) fn scale_proportionally(parts: &mut [Part], replicas: u32, previous_max_total: u32, max_total: u32) {
     let newest = parts.len().saturating_sub(1);
     let mut active: Vec<usize> = (0..parts.len()).filter(|index| parts[*index].wanted > 0).collect();
     if active.len() <= 1 {
@@ -278,28 +280,28 @@ pub(crate) fn scale_proportionally(parts: &mut [Part], replicas: u32, most_befor
         }
         return;
     }
-    let most = if replicas == 0 { 0 } else { most };
-    let mut left = i64::from(most) - i64::from(sum(parts, |part| part.wanted));
-    // The largest comes first. Of equal ones the newer grows first, and the older shrinks first.
-    if left > 0 {
+    let max_total = if replicas == 0 { 0 } else { max_total };
+    let mut remaining = i64::from(max_total) - i64::from(sum(parts, |part| part.wanted));
+    // The largest comes first. Among equal ones, the newer grows first and the older shrinks first.
+    if remaining > 0 {
         active.reverse();
     }
     active.sort_by_key(|index| std::cmp::Reverse(parts[*index].wanted));
     let resized = |size: u32, change: i64| (i64::from(size) + change).max(0) as u32;
-    let is_growing = left > 0;
+    let is_growing = remaining > 0;
     for &index in &active {
         let size = parts[index].wanted;
         let share =
-            (f64::from(size) * f64::from(most) / f64::from(most_before.max(1))).round() as i64 - i64::from(size);
-        let change = match left {
+            (f64::from(size) * f64::from(max_total) / f64::from(previous_max_total.max(1))).round() as i64 - i64::from(size);
+        let change = match remaining {
             0 => 0,
-            _ if is_growing => share.min(left),
-            _ => share.max(left),
+            _ if is_growing => share.min(remaining),
+            _ => share.max(remaining),
         };
         parts[index].wanted = resized(size, change);
-        left -= change;
+        remaining -= change;
     }
-    parts[active[0]].wanted = resized(parts[active[0]].wanted, left);
+    parts[active[0]].wanted = resized(parts[active[0]].wanted, remaining);
 }
 
 fn sum(parts: &[Part], amount: impl Fn(&Part) -> u32) -> u32 {
@@ -310,11 +312,11 @@ fn sum(parts: &[Part], amount: impl Fn(&Part) -> u32) -> u32 {
 mod tests {
     use super::*;
 
-    fn rolled(wanted: u32, strategy: Strategy, parts: &[(u32, u32)]) -> Vec<(u32, u32)> {
-        let deployment = Deployment::new(wanted, ReplicaSetId(0));
-        let part = |(set, &(wanted, available)): (usize, &(u32, u32))| Part {
+    fn rolled(replicas: u32, strategy: Strategy, parts: &[(u32, u32)]) -> Vec<(u32, u32)> {
+        let deployment = Deployment::new(replicas, ReplicaSetId(0));
+        let part = |(set, &(replicas, available)): (usize, &(u32, u32))| Part {
             set: ReplicaSetId(set as u32),
-            wanted,
+            wanted: replicas,
             available,
         };
         let mut parts: Vec<Part> = parts.iter().enumerate().map(part).collect();
@@ -323,7 +325,7 @@ mod tests {
         scaled
     }
 
-    /// The documentation's own figures: 25 % of 10 pods are three more and two fewer, and one of them may always be.
+    /// The example of the Kubernetes documentation: 25 % of 10 pods allow a surge of 3 and 2 unavailable pods.
     #[test]
     fn the_surge_is_rounded_up_and_the_unavailable_down() {
         assert_eq!(Strategy::of(10, 0.25, 0.25), Strategy { max_surge: 3, max_unavailable: 2 });
@@ -345,20 +347,20 @@ mod tests {
     /// The example of the Kubernetes documentation: 8 old and 5 new pods with a surge of 3, scaled from 10 to 15.
     #[test]
     fn scaling_during_a_rollout_is_proportional() {
-        let mut parts = [8, 5].map(|wanted| Part { set: ReplicaSetId(0), wanted, available: 0 });
+        let mut parts = [8, 5].map(|replicas| Part { set: ReplicaSetId(0), wanted: replicas, available: 0 });
         scale_proportionally(&mut parts, 15, 13, 18);
         assert_eq!(parts.map(|part| part.wanted), [11, 7]);
     }
 
     #[test]
-    fn old_pods_that_are_not_available_go_first() {
+    fn unavailable_old_pods_are_removed_first() {
         let strategy = Strategy::of(10, 0.0, 0.2);
         assert_eq!(rolled(10, strategy, &[(10, 7), (0, 0)]), [(0, 8)], "two of the three that are not");
         assert_eq!(rolled(10, strategy, &[(4, 0), (6, 6), (0, 0)]), [(0, 2)], "the oldest first");
     }
 
     #[test]
-    fn without_old_pods_the_new_set_has_what_is_wanted() {
+    fn new_replica_set_gets_all_replicas_without_old_pods() {
         let strategy = Strategy::of(4, 0.25, 0.25);
         assert_eq!(rolled(4, strategy, &[(9, 9)]), [(0, 4)]);
         assert_eq!(rolled(4, strategy, &[(4, 4)]), []);

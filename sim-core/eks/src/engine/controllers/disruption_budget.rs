@@ -1,20 +1,20 @@
-//! A PodDisruptionBudget: how many pods of a workload may be evicted now.
+//! The arithmetic of a PodDisruptionBudget.
 //!
-//! Shares are rounded up, as `kubernetes/kubernetes pkg/controller/disruption` does: of seven pods 50 % are four.
+//! Percentages are rounded up, as in `pkg/controller/disruption`: 50 % of seven pods is four.
 
 use crate::plan::{Amount, DisruptionBudget};
 
-/// Pods that may be evicted now, of a workload that wants `wanted` and has `healthy` Ready ones.
-pub fn disruptions_allowed(budget: DisruptionBudget, wanted: u32, healthy: u32) -> u32 {
-    healthy.saturating_sub(desired_healthy(budget, wanted))
+/// Returns how many pods may be evicted from a workload with `replicas` desired and `healthy` Ready pods.
+pub fn disruptions_allowed(budget: DisruptionBudget, replicas: u32, healthy: u32) -> u32 {
+    healthy.saturating_sub(desired_healthy(budget, replicas))
 }
 
-/// Pods that have to stay Ready.
-pub(crate) fn desired_healthy(budget: DisruptionBudget, wanted: u32) -> u32 {
-    let pods = |amount: Amount| amount.scaled(wanted, f64::ceil);
+/// Returns how many pods have to stay Ready.
+pub(crate) fn desired_healthy(budget: DisruptionBudget, replicas: u32) -> u32 {
+    let pods = |amount: Amount| amount.scaled(replicas, f64::ceil);
     match budget {
         DisruptionBudget::MinAvailable(amount) => pods(amount),
-        DisruptionBudget::MaxUnavailable(amount) => wanted.saturating_sub(pods(amount)),
+        DisruptionBudget::MaxUnavailable(amount) => replicas.saturating_sub(pods(amount)),
     }
 }
 
@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_budget_leaves_what_has_to_stay() {
+    fn disruptions_allowed_keeps_the_desired_healthy_pods() {
         let min = |amount| DisruptionBudget::MinAvailable(amount);
         let max = |amount| DisruptionBudget::MaxUnavailable(amount);
         assert_eq!(disruptions_allowed(min(Amount::Pods(2)), 3, 3), 1);

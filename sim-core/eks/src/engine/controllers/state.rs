@@ -1,4 +1,4 @@
-//! The policies and the memory of the workload controllers.
+//! The policies and state of the workload controllers.
 
 use crate::engine::cluster::pod::Pod;
 use crate::engine::controllers::argo_rollout::Progress;
@@ -21,13 +21,13 @@ pub(crate) struct Controllers {
     pub(crate) quotas: Quotas,
     pub(crate) taint_eviction: TaintEviction,
     pub(crate) cron_jobs: CronJobs,
-    /// By workload.
+    /// The update settings of each workload.
     pub(crate) rollouts: Arc<[Rollout]>,
     /// The Argo Rollouts that are being updated.
     pub(crate) progress: BTreeMap<WorkloadId, Progress>,
     /// The revision that each Argo Rollout has promoted last.
     pub(crate) stable_revisions: BTreeMap<WorkloadId, u32>,
-    /// By controller and key: the next delayed sync, and the generation of the leader that asked for it.
+    /// The next delayed sync of each controller and key, with the generation of the leader that requested it.
     pub(crate) delayed_syncs: BTreeMap<(usize, u32), (SimTime, u32)>,
 }
 

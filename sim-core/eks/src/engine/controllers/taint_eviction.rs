@@ -16,14 +16,14 @@ pub(crate) const NOT_READY: &str = "node.kubernetes.io/not-ready";
 pub(crate) const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
 pub(crate) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 
-/// A toleration with its `tolerationSeconds`; `None` never runs out.
+/// A toleration with its `tolerationSeconds`, or `None` for no time limit.
 type PodToleration = (Toleration, Option<SimDuration>);
 
-/// Who set a taint.
+/// The origin of a taint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
     BuiltIn,
-    /// kubectl, in this timeline event.
+    /// Set with kubectl, in this timeline event.
     Custom(Cause),
 }
 
@@ -37,9 +37,9 @@ struct Timer {
 /// The taint eviction controller.
 #[derive(Clone, Debug)]
 pub(crate) struct TaintEviction {
-    /// By workload, in the order in which they are matched.
+    /// The tolerations of each workload, in the order in which they are matched.
     tolerations: Arc<[Vec<PodToleration>]>,
-    /// The NoExecute taints that nodes have got since they joined.
+    /// The NoExecute taints that were added to nodes during the run.
     taints: BTreeMap<NodeId, Vec<(Taint, Origin)>>,
     due: BTreeMap<(NodeId, PodId), Timer>,
 }
@@ -63,7 +63,7 @@ impl TaintEviction {
 
     pub(crate) fn remove(&mut self, node: NodeId, taint: &Taint) {
         let Some(taints) = self.taints.get_mut(&node) else { return };
-        if let Some(at) = taints.iter().position(|(own, origin)| own == taint && *origin != Origin::BuiltIn) {
+        if let Some(at) = taints.iter().position(|(existing, origin)| existing == taint && *origin != Origin::BuiltIn) {
             taints.remove(at);
         }
     }
@@ -75,7 +75,7 @@ impl TaintEviction {
         }
     }
 
-    /// The taints that a node has got during the run.
+    /// Returns the taints that were added to a node during the run.
     pub(crate) fn taints_of(&self, node: NodeId) -> impl Iterator<Item = &Taint> {
         self.taints.get(&node).into_iter().flatten().map(|(taint, _)| taint)
     }
@@ -88,7 +88,7 @@ impl TaintEviction {
         })
     }
 
-    /// How long a workload's pods stay on a node with these taints; `None` if they are never evicted.
+    /// Returns how long a workload's pods stay on a node with these taints, or `None` if they are never evicted.
     pub(crate) fn tolerated_for(&self, workload: WorkloadId, taints: &[Taint]) -> Option<SimDuration> {
         tolerated_for(&self.tolerations[workload.index()], taints)
     }
@@ -101,8 +101,8 @@ impl TaintEviction {
         durations.clone().min().zip(durations.max())
     }
 
-    /// Schedules the deletion of a pod, unless an earlier change has: upstream keeps that time, even if a later taint is
-    /// tolerated for less. Returns whether the time is new.
+    /// Schedules the deletion of a pod, unless it is already scheduled: upstream keeps the first time, even if a later
+    /// taint is tolerated for less. Returns whether the time is new.
     pub(crate) fn schedule(&mut self, now: SimTime, node: NodeId, pod: PodId, at: SimTime) -> bool {
         let timer = Timer { created: now, fires: at };
         let is_new = self.due.get(&(node, pod)).is_none_or(|earlier| earlier.created == now && *earlier != timer);
@@ -123,7 +123,7 @@ impl TaintEviction {
         }
     }
 
-    /// Removes and returns the pods of a node whose time has come.
+    /// Removes and returns the pods of a node whose deletion is due.
     pub(crate) fn take_due(&mut self, now: SimTime, node: NodeId) -> Vec<PodId> {
         let on_node = self.due.range((node, PodId(0))..=(node, PodId(u32::MAX)));
         let pods: Vec<PodId> = on_node.filter(|(_, timer)| timer.fires <= now).map(|((_, pod), _)| *pod).collect();
@@ -151,14 +151,15 @@ impl TaintEviction {
 }
 
 impl Model {
-    /// How long the pods of a workload, by its index, stay on a node that is tainted unreachable; `None` if they are never evicted.
+    /// Returns how long the pods of a workload, given by index, stay on a node that is tainted unreachable, or `None`
+    /// if they are never evicted.
     pub fn unreachable_toleration(&self, workload: usize) -> Option<SimDuration> {
         tolerated_for(&Spec::of(self).workload(workload).admitted_tolerations(), &[built_in_taint(UNREACHABLE)])
     }
 }
 
-/// Each taint takes the first toleration that matches it (`GetMatchingTolerations`), and the shortest counts
-/// (`getMinTolerationTime`).
+/// Returns the shortest toleration time (`getMinTolerationTime`), where each taint uses the first toleration that
+/// matches it (`GetMatchingTolerations`).
 fn tolerated_for(tolerations: &[PodToleration], taints: &[Taint]) -> Option<SimDuration> {
     let duration = |taint: &Taint| {
         let first = tolerations.iter().find(|(toleration, _)| is_tolerated(taint, std::slice::from_ref(toleration)));

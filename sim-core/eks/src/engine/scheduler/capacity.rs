@@ -1,4 +1,4 @@
-//! What pods need and what new nodes offer, by the scheduler's own filters and without a run.
+//! The requests of pods and the free capacity of new nodes, computed with the scheduler's filters and without a run.
 
 use super::unschedulable::EmptyGroups;
 use crate::engine::controllers::volumes::Volumes;
@@ -11,7 +11,7 @@ use crate::spec::Spec;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Capacity {
-    /// One for each zone of each node group and NodePool, in their order.
+    /// One entry for each zone of each node group and NodePool, in their order.
     pub nodes: Vec<NodeKind>,
     /// One for each of [`crate::Plan::deployments`].
     pub pods: Vec<PodKind>,
@@ -25,7 +25,7 @@ pub struct NodeKind {
     pub group: usize,
     /// The zone.
     pub zone: ZoneId,
-    /// The millicores, MiB, GPUs and pod slots that DaemonSets leave; of a group with several types, the most of any.
+    /// The millicores, MiB, GPUs and pod slots left after DaemonSets. For several instance types, the maximum of each.
     pub free: [i64; 4],
 }
 
@@ -37,7 +37,7 @@ pub struct PodKind {
     pub replicas: u32,
     /// The millicores, MiB, GPUs and pod slots that one pod needs.
     pub needs: [i64; 4],
-    /// The indices in [`Capacity::nodes`] of the kinds whose empty node takes one, in ascending order.
+    /// The indices in [`Capacity::nodes`] of the kinds whose empty node fits one pod, in ascending order.
     pub fits: Vec<usize>,
     /// Whether required anti-affinity or a host port allows only one on a node.
     pub is_alone: bool,
@@ -46,7 +46,7 @@ pub struct PodKind {
 }
 
 impl Capacity {
-    /// The capacity of a model's node groups, whatever their sizes.
+    /// Computes the capacity of a model's node groups, regardless of their sizes.
     pub fn of(model: &Model) -> Capacity {
         let groups = EmptyGroups::of(model);
         let volumes = Volumes::of_model(model);
@@ -62,7 +62,7 @@ impl Capacity {
         let pod_kind = |(index, replicas): (usize, u32)| {
             let workload = WorkloadId(index as u32);
             let volume_zone = volumes.known_zone(workload, None);
-            let takes_one = |kind: &usize| {
+            let fits_pod = |kind: &usize| {
                 volume_zone.is_none_or(|zone| zone == nodes[*kind].zone)
                     && groups.placement.fits_any(workload, &empty_nodes[*kind])
             };
@@ -70,7 +70,7 @@ impl Capacity {
             PodKind {
                 replicas,
                 needs: groups.placement.needs_of(workload),
-                fits: (0..nodes.len()).filter(takes_one).collect(),
+                fits: (0..nodes.len()).filter(fits_pod).collect(),
                 is_alone: !spec.host_ports().is_empty() || groups.placement.avoids_own_pods(workload),
                 has_volume: spec.has_volume(),
             }

@@ -1,12 +1,12 @@
 //! The filters and scores of kube-scheduler's default profile, over the nodes and pods that the scheduler knows.
 //!
-//! Scheduling, preemption, both node autoscalers and `check` ask this one implementation.
+//! Scheduling, preemption, both node autoscalers and `check` share this one implementation.
 //!
 //! - `classes` evaluates labels and taints once for each class of equal nodes.
 //! - `templates` compiles each pod template, and `pod_groups` counts the pods of each selector.
 //! - `filters` rejects a node with a reason, `scores` ranks the rest, and `search` samples a large cluster.
-//! - `admits` answers how many more pods a node would take, for the autoscalers, and `empty_nodes` whether a pod can run
-//!   anywhere at all, for `check`.
+//! - `admits` computes how many more pods a node would take, for the autoscalers.
+//! - `empty_nodes` computes whether a pod can run anywhere at all, for `check`.
 //!
 //! Left out: the ImageLocality score, dynamic resource allocation, and tolerations of a cordon.
 
@@ -53,7 +53,7 @@ pub(crate) struct PodKey {
 }
 
 impl PodKey {
-    /// The template of a pod.
+    /// Returns the key of a pod.
     pub(crate) fn of(pod: &Pod) -> PodKey {
         PodKey { workload: pod.deployment, revision: pod.revision }
     }
@@ -75,7 +75,7 @@ struct NodeInfo {
     taints: SystemTaints,
 }
 
-/// What a search came to.
+/// The result of a search for a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Found {
     /// The best node, if any passed the filters.
@@ -116,12 +116,12 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// A cluster without nodes.
+    /// Creates a cache without nodes.
     pub fn new(plan: &Plan) -> Self {
         Placement::of_model(&Model::from(plan.clone()))
     }
 
-    /// A cluster without nodes, for the workloads of a model.
+    /// Creates a cache without nodes, for the workloads of a model.
     pub(crate) fn of_model(model: &Model) -> Self {
         let Compiled { templates, groups, classes } = templates::compile(model);
         Placement {
@@ -199,7 +199,7 @@ impl Placement {
         self.search.forget_order();
     }
 
-    /// Nodes that there ever were.
+    /// Returns the number of nodes ever added.
     pub fn nodes(&self) -> usize {
         self.nodes.len()
     }
@@ -259,7 +259,7 @@ impl Placement {
         self.count(template, node, false, pods);
     }
 
-    /// The same for terminating pods.
+    /// Like [`Placement::assume`], for terminating pods.
     pub(crate) fn assume_terminating(&mut self, pod: PodKey, node: NodeId, pods: i32) {
         let index = self.template_index(pod);
         let (template, info) = (&self.templates[index], &mut self.nodes[node.index()]);
@@ -287,12 +287,12 @@ impl Placement {
         }
     }
 
-    /// A pod of the newest revision of a workload.
+    /// Returns the key of the newest revision of a workload.
     pub(crate) fn newest_pod(&self, workload: WorkloadId) -> PodKey {
         PodKey { workload, revision: self.newest[workload.index()] }
     }
 
-    /// The index of a pod's template, which is created when its revision first appears.
+    /// Returns the index of a pod's template, which is created when its revision first appears.
     fn template_index(&mut self, pod: PodKey) -> usize {
         if pod.revision == 0 {
             return pod.workload.index();
@@ -306,13 +306,13 @@ impl Placement {
         })
     }
 
-    /// The template of a pod whose revision has appeared before.
+    /// Returns the template of a pod whose revision has appeared before.
     fn template(&self, pod: PodKey) -> &Template {
         let later = (pod.revision > 0).then(|| self.later_revisions.get(&pod).copied()).flatten();
         &self.templates[later.unwrap_or(pod.workload.index())]
     }
 
-    /// Counters of pods bound, pods removed and Nodes. While they stay the same, nothing has changed.
+    /// Returns counters of pods bound, pods removed and Nodes, with which callers detect changes.
     pub fn turns(&self) -> [u64; 3] {
         [self.taken, self.freed, self.classes.node_count() as u64]
     }
@@ -340,7 +340,7 @@ impl Placement {
         Balance { station, arrived, left, refused: 0, lost: 0, inside }
     }
 
-    /// The kinds of cluster event that may make a workload's pods schedulable.
+    /// Returns the kinds of cluster event that may make a workload's pods schedulable.
     pub fn keeps_away(&self, deployment: WorkloadId) -> Reasons {
         let always = Reasons::ROOM.and(Reasons::NODE);
         if self.templates[deployment.index()].depends_on_pods() { always.and(Reasons::PODS) } else { always }
@@ -351,7 +351,7 @@ fn amounts(resources: Resources, gpus: u32, pods: u32) -> Amounts {
     [signed(resources.milli_cpu), signed(resources.memory_mib), i64::from(gpus), i64::from(pods)]
 }
 
-/// An amount, capped so that sums of many cannot overflow.
+/// Converts an amount, capped so that large sums cannot overflow.
 fn signed(amount: u64) -> i64 {
     i64::try_from(amount).unwrap_or(i64::MAX).min(1 << 40)
 }

@@ -1,44 +1,44 @@
-//! Which pods have to go so that one of higher priority finds room, and on which node: the search of the scheduler's
-//! `DefaultPreemption`, as functions of plain data (`kubernetes/kubernetes pkg/scheduler/framework/preemption`).
+//! The choice of victims and node for a preempting pod, as in the `DefaultPreemption` plugin
+//! (`pkg/scheduler/framework/preemption`).
 //!
-//! On a node all pods of lower priority are thought away; if the pod fits then, they are taken back one after another,
-//! first those whose disruption budget would be violated, then the others, each time the most important first, as long
-//! as it still fits. Of the nodes that are left the best has the fewest violated budgets, then the lowest highest
-//! priority of a victim, the smallest sum of priorities, the fewest victims, and the youngest among its most important.
+//! A dry run removes all lower-priority pods from a node. If the preemptor then fits, the pods are reprieved one by one
+//! while it still does: first those whose eviction would violate a disruption budget, then the others, most important
+//! first. The best candidate node has the fewest budget violations, then the lowest top victim priority, the smallest
+//! sum of priorities, the fewest victims, and the latest start of its top-priority victims.
 
 use crate::ids::{NodeId, PodId};
 use sim_kernel::SimTime;
 use std::cmp::Reverse;
 
-/// Nodes that a search keeps at least, and the share of the nodes in percent: upstream's `minCandidateNodesAbsolute`
-/// and `minCandidateNodesPercentage`.
+/// A search collects at least this many candidates, and this percentage of the nodes (`minCandidateNodesAbsolute` and
+/// `minCandidateNodesPercentage`).
 const CANDIDATES_AT_LEAST: usize = 100;
 const CANDIDATES_PERCENT: usize = 10;
 
-/// Amounts of CPU in thousandths of a core, memory in MiB, GPUs, and pods.
+/// Amounts of CPU in millicores, memory in MiB, GPUs, and pod slots.
 pub type Amounts = [i64; 4];
 
-/// A pod of lower priority on a node.
+/// A lower-priority pod on a node, which preemption may evict.
 #[derive(Clone, Copy, Debug)]
 pub struct Resident {
-    /// Which.
+    /// The pod.
     pub pod: PodId,
     /// Its priority.
     pub priority: i32,
-    /// Since when it is there.
+    /// The pod's start time.
     pub since: SimTime,
-    /// What it takes.
+    /// The pod's requests.
     pub takes: Amounts,
     /// Whether its eviction would violate its disruption budget.
     pub violates: bool,
 }
 
-/// A node that the victims would make room on.
+/// A node on which the preemptor fits once the victims are evicted.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Candidate {
-    /// Which.
+    /// The node.
     pub node: NodeId,
-    /// The pods that have to go, the most important first.
+    /// The pods to evict, most important first.
     pub victims: Vec<PodId>,
     violations: usize,
     highest: i32,
@@ -48,36 +48,36 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// Orders candidates: the smallest is the best.
+    /// Returns the sort key of the candidate. The smallest is the best.
     fn rank(&self) -> (usize, i32, i64, usize, Reverse<SimTime>) {
         (self.violations, self.highest, self.sum, self.victims.len(), Reverse(self.earliest))
     }
 
-    /// Whether no disruption budget is violated.
+    /// Returns whether no disruption budget is violated.
     fn is_lawful(&self) -> bool {
         self.violations == 0
     }
 }
 
-/// A search for the best candidate among the nodes that it is shown, one after another.
+/// An incremental search for the best preemption candidate.
 #[derive(Debug)]
 pub struct Search {
     wanted: usize,
     kept: usize,
     lawful: usize,
     best: Option<Candidate>,
-    /// Times that it looked whether the pod fits.
+    /// The number of times that the filters ran.
     pub looks: u32,
 }
 
 impl Search {
-    /// A search over so many nodes.
+    /// Starts a search in a cluster of `nodes` nodes.
     pub fn over(nodes: usize) -> Self {
-        let wanted = (nodes * CANDIDATES_PERCENT / 100).max(CANDIDATES_AT_LEAST).min(nodes);
-        Search { wanted, kept: 0, lawful: 0, best: None, looks: 0 }
+        let target = (nodes * CANDIDATES_PERCENT / 100).max(CANDIDATES_AT_LEAST).min(nodes);
+        Search { wanted: target, kept: 0, lawful: 0, best: None, looks: 0 }
     }
 
-    /// Whether enough candidates are kept, one of them without a violated budget.
+    /// Returns whether there are enough candidates, including one without a budget violation.
     pub fn is_over(&self) -> bool {
         self.kept >= self.wanted && self.lawful > 0
     }
@@ -87,7 +87,7 @@ impl Search {
         self.try_node(node, residents, &mut ResourcesOnly { free, needs });
     }
 
-    /// Tries a node with its pods of lower priority, which it sorts. The dry run is left as it was.
+    /// Tries a node with its lower-priority pods, which it sorts. `dry_run` is restored afterwards.
     pub(crate) fn try_node(&mut self, node: NodeId, residents: &mut [Resident], dry_run: &mut impl DryRun) {
         self.looks += 1;
         let Some(candidate) = self.candidate(node, residents, dry_run) else { return };
@@ -98,12 +98,12 @@ impl Search {
         }
     }
 
-    /// The best of the nodes that it has seen.
+    /// Returns the best candidate found.
     pub fn best(self) -> Option<Candidate> {
         self.best
     }
 
-    /// The victims on a node (`SelectVictimsOnNode`).
+    /// Selects the victims on a node (`SelectVictimsOnNode`).
     fn candidate(&mut self, node: NodeId, residents: &mut [Resident], dry_run: &mut impl DryRun) -> Option<Candidate> {
         if residents.is_empty() {
             return None;
@@ -136,7 +136,7 @@ impl Search {
     }
 }
 
-/// A node from which pods are removed on trial, for one preempting pod.
+/// A node from which pods are tentatively removed, for one preempting pod.
 pub(crate) trait DryRun {
     /// Puts a pod back (`1`) or removes it (`-1`).
     fn add(&mut self, resident: &Resident, times: i32);
@@ -159,7 +159,7 @@ impl DryRun for ResourcesOnly {
     }
 }
 
-/// Whether a pod that needs something of a kind finds as much of it free.
+/// Returns whether `free` covers every nonzero amount in `needs`.
 #[inline]
 pub fn covers(free: Amounts, needs: Amounts) -> bool {
     free.iter().zip(needs).all(|(free, need)| need == 0 || *free >= need)
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn only_those_go_that_must() {
+    fn only_necessary_victims_are_evicted() {
         let residents = vec![resident(0, 5, 0, 900), resident(1, 1, 0, 900), resident(2, 1, 9, 900)];
         assert_eq!(best(vec![residents.clone()], 1_000), Some((0, vec![1, 2])), "the least important");
         assert_eq!(best(vec![residents.clone()], 900), Some((0, vec![2])), "and of equals the youngest");
@@ -206,15 +206,15 @@ mod tests {
     }
 
     #[test]
-    fn a_search_ends_with_a_tenth_of_the_nodes_once_one_of_them_violates_no_budget() {
+    fn search_stops_at_ten_percent_once_a_candidate_violates_no_budget() {
         let mut search = Search::over(5_000);
-        let sees = |search: &mut Search, violates| {
+        let try_node = |search: &mut Search, violates| {
             let mut residents = [Resident { violates, ..resident(0, 1, 0, 500) }];
             search.sees(NodeId(0), [0; 4], [500, 0, 0, 1], &mut residents);
         };
-        (0..600).for_each(|_| sees(&mut search, true));
+        (0..600).for_each(|_| try_node(&mut search, true));
         assert!(!search.is_over());
-        sees(&mut search, false);
+        try_node(&mut search, false);
         assert!(search.is_over());
     }
 }

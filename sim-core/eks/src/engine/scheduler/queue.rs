@@ -1,9 +1,9 @@
-//! The scheduler's queues, as upstream's: pods to schedule in the order of priority and time; pods that found no room,
-//! until something happens that could help them; pods whose back-off has still to end; gated pods, which are not tried.
+//! The scheduling queue, as in `pkg/scheduler/backend/queue/scheduling_queue.go`: active pods by priority and time,
+//! unschedulable pods that wait for a relevant cluster event, pods in backoff, and gated pods.
 //!
-//! One pod is in service at a time. Where it goes is decided by [`Placement`](crate::engine::scheduler::framework::Placement). A scheduler that
-//! has nothing else to do takes pods out of their back-off, but for those whose binding failed (upstream since 1.33,
-//! `kubernetes/kubernetes pkg/scheduler/backend/queue/scheduling_queue.go`, SchedulerPopFromBackoffQ).
+//! One pod is scheduled at a time, and [`Placement`](crate::engine::scheduler::framework::Placement) chooses its node.
+//! Since Kubernetes 1.33 an idle scheduler pops pods from the backoff queue, unless their binding failed
+//! (`SchedulerPopFromBackoffQ`).
 
 use crate::engine::conservation::Balance;
 use crate::ids::PodId;
@@ -11,26 +11,26 @@ use sim_kernel::{SimDuration, SimTime};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, VecDeque};
 
-/// What keeps a pod from every node, or what has changed so that it may help: a set.
+/// A set of reasons why a pod is unschedulable, or of the cluster events that can resolve them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reasons(pub u8);
 
 impl Reasons {
-    /// No node has room, or a pod leaves.
+    /// Insufficient resources, resolved by a pod leaving its node.
     pub const ROOM: Reasons = Reasons(1);
-    /// No node is open to it, or a node opens.
+    /// No eligible node, resolved by a node becoming schedulable.
     pub const NODE: Reasons = Reasons(2);
-    /// Other pods stand where they keep it away, or a pod comes.
+    /// Pod affinity or topology spread, resolved by a change of other pods.
     pub const PODS: Reasons = Reasons(4);
-    /// Number of sets.
+    /// The number of distinct sets.
     const SETS: usize = 8;
 
-    /// Both sets.
+    /// Returns the union of two sets.
     pub const fn and(self, other: Reasons) -> Reasons {
         Reasons(self.0 | other.0)
     }
 
-    /// Whether the sets share a reason.
+    /// Returns whether two sets intersect.
     pub const fn meets(self, other: Reasons) -> bool {
         self.0 & other.0 != 0
     }
@@ -41,26 +41,26 @@ impl Reasons {
 pub struct Waiting {
     /// Pods of higher priority are scheduled first.
     pub priority: Reverse<i32>,
-    /// Since when it is in the queue.
+    /// The time at which the pod entered its current queue.
     pub since: SimTime,
     /// The pod.
     pub pod: PodId,
-    /// Times that it was tried in vain.
+    /// The number of failed scheduling attempts.
     pub tries: u32,
 }
 
-/// When the queues are looked through.
+/// The backoff and flush periods of the scheduling queue.
 #[derive(Clone, Copy, Debug)]
 pub struct QueueTiming {
-    /// First pause of a pod that found no room; it doubles from there.
+    /// The initial backoff of an unschedulable pod, which doubles with each attempt.
     pub backoff_base: SimDuration,
-    /// Its longest pause.
+    /// The maximum backoff.
     pub backoff_max: SimDuration,
-    /// How often pods whose back-off has ended are looked for.
+    /// The period at which pods whose backoff has ended become active.
     pub backoff_flush: SimDuration,
-    /// How long a pod waits for something that could help it before it is tried anyhow.
+    /// The time after which an unschedulable pod is retried without a cluster event.
     pub unschedulable_max: SimDuration,
-    /// How often such pods are looked for.
+    /// The period at which such pods are flushed.
     pub unschedulable_flush: SimDuration,
 }
 
@@ -68,25 +68,25 @@ pub struct QueueTiming {
 #[derive(Clone, Debug)]
 pub struct SchedulerQueue {
     timing: QueueTiming,
-    /// When the rounds of looking began.
+    /// The origin of the flush periods.
     phase: SimTime,
     active: BinaryHeap<Reverse<Waiting>>,
     in_service: Option<Waiting>,
-    /// What has happened while the pod in service was tried.
+    /// The cluster events that occurred during the current scheduling cycle.
     missed: Reasons,
     backoff: BinaryHeap<Reverse<(SimTime, Waiting)>>,
-    /// Pods whose binding failed: nothing ends their back-off early.
+    /// Pods whose binding failed. Their backoff never ends early.
     failed: BinaryHeap<Reverse<(SimTime, Waiting)>>,
-    /// Whether an idle scheduler takes pods out of their back-off.
+    /// Whether an idle scheduler pops pods from the backoff queue.
     is_eager: bool,
-    /// Pods that found no room, by what keeps them, each with the end of its back-off; `since` is when it was parked.
+    /// Unschedulable pods, indexed by their set of reasons, each with the end of its backoff.
     unschedulable: Vec<VecDeque<(SimTime, Waiting)>>,
     gated: BTreeSet<PodId>,
     alarm: Option<SimTime>,
     books: Books,
 }
 
-/// What came to the queue and to the parked ones, left them, and was forgotten by a change of leader.
+/// Counters for the conservation check: pods that entered or left each queue, or were dropped by a change of leader.
 #[derive(Clone, Copy, Debug, Default)]
 struct Books {
     queued: u64,
@@ -99,7 +99,7 @@ struct Books {
 }
 
 impl SchedulerQueue {
-    /// Empty queues, looked through from `phase` on.
+    /// Creates empty queues whose flush periods start at `phase`.
     pub fn new(timing: QueueTiming, phase: SimTime) -> Self {
         SchedulerQueue {
             timing,
@@ -117,31 +117,31 @@ impl SchedulerQueue {
         }
     }
 
-    /// A new leader has no memory: all pods without a node are told to it anew. `is_eager` says whether it takes pods out of
-    /// their back-off while it is idle.
-    pub fn begins(&mut self, phase: SimTime, is_eager: bool) {
-        let mut books = self.books;
-        books.queue_forgotten += self.queued() as u64;
-        books.parked_forgotten += self.parked() as u64;
-        *self = SchedulerQueue { books, is_eager, ..SchedulerQueue::new(self.timing, phase) };
+    /// Empties the queues for a new leader. The caller adds all unscheduled pods again. `pops_backoff` sets whether an
+    /// idle scheduler pops pods from the backoff queue.
+    pub fn begins(&mut self, phase: SimTime, pops_backoff: bool) {
+        let mut counters = self.books;
+        counters.queue_forgotten += self.queued() as u64;
+        counters.parked_forgotten += self.parked() as u64;
+        *self = SchedulerQueue { books: counters, is_eager: pops_backoff, ..SchedulerQueue::new(self.timing, phase) };
     }
 
-    /// A pod without a node is known from now on.
+    /// Adds an unscheduled pod to the active queue.
     pub fn push(&mut self, now: SimTime, pod: PodId, priority: i32) {
         self.activate(Waiting { priority: Reverse(priority), since: now, pod, tries: 0 });
     }
 
-    /// The cycle of the pod in service takes so long.
+    /// Adds the duration of the current cycle to the busy time.
     pub fn takes(&mut self, time: SimDuration) {
         self.books.busy += time;
     }
 
-    /// Time that cycles have taken, up to the end of the one under way.
+    /// Returns the total duration of all cycles, including the current one.
     pub fn busy_time(&self) -> SimDuration {
         self.books.busy
     }
 
-    /// Takes the next pod into service, if none is.
+    /// Pops the next pod for a scheduling cycle, unless one is in progress.
     pub fn serve(&mut self, now: SimTime) -> Option<Waiting> {
         if self.in_service.is_some() {
             return None;
@@ -158,13 +158,14 @@ impl SchedulerQueue {
         Some(next)
     }
 
-    /// The pod in service is done with.
+    /// Ends the current cycle and returns its pod.
     pub fn served(&mut self) -> Option<Waiting> {
         self.books.served += u64::from(self.in_service.is_some());
         self.in_service.take()
     }
 
-    /// A pod that was just served has no node to go to, for these reasons. When an alarm has to be set, its time.
+    /// Requeues a pod that its cycle found unschedulable for `reasons`. Returns the time of a new flush timer, if
+    /// needed.
     pub fn park(&mut self, now: SimTime, pod: Waiting, reasons: Reasons) -> Option<SimTime> {
         self.books.parked += 1;
         let parked = Waiting { since: now, tries: pod.tries + 1, ..pod };
@@ -177,7 +178,7 @@ impl SchedulerQueue {
         self.set_alarm()
     }
 
-    /// A pod's binding failed: it is tried again after its back-off. When an alarm has to be set, its time.
+    /// Puts a pod whose binding failed into backoff. Returns the time of a new flush timer, if needed.
     pub fn back_off(&mut self, now: SimTime, pod: PodId, priority: i32) -> Option<SimTime> {
         self.books.parked += 1;
         let waiting = Waiting { priority: Reverse(priority), since: now, pod, tries: 1 };
@@ -185,8 +186,8 @@ impl SchedulerQueue {
         self.set_alarm()
     }
 
-    /// The cluster has changed so that pods that were kept back for one of these reasons may find room. When an alarm
-    /// has to be set, its time.
+    /// Requeues the unschedulable pods that a cluster event may help (`MoveAllToActiveOrBackoffQueue`). Returns the
+    /// time of a new flush timer, if needed.
     pub fn may_help(&mut self, now: SimTime, change: Reasons) -> Option<SimTime> {
         self.missed = self.missed.and(change);
         for set in 0..Reasons::SETS {
@@ -199,18 +200,18 @@ impl SchedulerQueue {
         self.set_alarm()
     }
 
-    /// The alarm of `now` rang: whose back-off has ended, and who has waited for too long, is tried. When the next alarm
-    /// has to be set, its time.
+    /// Flushes the queues if the timer is set for `now`: requeues pods whose backoff has ended or that have been
+    /// unschedulable for too long. Returns the time of a new flush timer, if needed.
     pub fn rings(&mut self, now: SimTime) -> Option<SimTime> {
         if self.alarm != Some(now) {
             return None;
         }
         self.alarm = None;
-        let is_over = |queue: &BinaryHeap<Reverse<(SimTime, Waiting)>>| {
+        let is_due = |queue: &BinaryHeap<Reverse<(SimTime, Waiting)>>| {
             queue.peek().is_some_and(|Reverse((until, _))| *until <= now)
         };
-        while is_over(&self.backoff) || is_over(&self.failed) {
-            let queue = if is_over(&self.backoff) { &mut self.backoff } else { &mut self.failed };
+        while is_due(&self.backoff) || is_due(&self.failed) {
+            let queue = if is_due(&self.backoff) { &mut self.backoff } else { &mut self.failed };
             let Some(Reverse((_, waiting))) = queue.pop() else { break };
             self.try_again(now, waiting);
         }
@@ -224,25 +225,25 @@ impl SchedulerQueue {
         self.set_alarm()
     }
 
-    /// A gated pod comes (`true`), or goes or is let in.
-    pub fn gate(&mut self, pod: PodId, comes: bool) {
-        match comes {
+    /// Adds a pod to the gated pods, or removes it if `is_gated` is false.
+    pub fn gate(&mut self, pod: PodId, is_gated: bool) {
+        match is_gated {
             true => self.gated.insert(pod),
             false => self.gated.remove(&pod),
         };
     }
 
-    /// Pods that are not tried since they are gated.
+    /// Returns the number of gated pods.
     pub fn gated(&self) -> u64 {
         self.gated.len() as u64
     }
 
-    /// Pods that found no room and are not in the queue.
+    /// Returns the number of pods that are unschedulable or in backoff.
     pub fn parked(&self) -> usize {
         self.backoff.len() + self.failed.len() + self.unschedulable.iter().map(VecDeque::len).sum::<usize>()
     }
 
-    /// What came, left, was forgotten and waits: in the queue, and among the parked.
+    /// Returns the conservation checks of the active queue and of the unschedulable pods.
     pub fn balances(&self) -> [Balance; 2] {
         let balance = |station: &str, arrived, left, lost, inside: usize| {
             let (station, refused, inside) = (station.to_owned(), 0, inside as u64);
@@ -269,7 +270,7 @@ impl SchedulerQueue {
         self.activate(Waiting { since: now, ..waiting });
     }
 
-    /// A pod need not wait for a change any more, but for the end of its back-off.
+    /// Moves an unschedulable pod to the backoff queue, or to the active queue if its backoff has ended.
     fn unpark(&mut self, now: SimTime, until: SimTime, waiting: Waiting) {
         match until <= now {
             true => self.try_again(now, waiting),
@@ -277,15 +278,15 @@ impl SchedulerQueue {
         }
     }
 
-    /// The back-off of a pod that has been tried so often before.
-    fn pause(&self, tries: u32) -> SimDuration {
-        (self.timing.backoff_base * (1 << tries.min(20))).min(self.timing.backoff_max)
+    /// Returns the backoff of a pod after `attempts` earlier failures.
+    fn pause(&self, attempts: u32) -> SimDuration {
+        (self.timing.backoff_base * (1 << attempts.min(20))).min(self.timing.backoff_max)
     }
 
-    /// The first look of a round at or after a moment.
-    fn look(&self, at: SimTime, round: SimDuration) -> SimTime {
-        let rounds = at.saturating_since(self.phase).as_nanos().div_ceil(round.as_nanos().max(1));
-        self.phase + round * rounds
+    /// Returns the first flush with the given period at or after `at`.
+    fn look(&self, at: SimTime, period: SimDuration) -> SimTime {
+        let periods = at.saturating_since(self.phase).as_nanos().div_ceil(period.as_nanos().max(1));
+        self.phase + period * periods
     }
 
     fn set_alarm(&mut self) -> Option<SimTime> {
@@ -330,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_scheduler_takes_pods_out_of_their_back_off_unless_their_binding_failed() {
+    fn idle_scheduler_pops_from_backoff_unless_the_binding_failed() {
         let mut queue = queue();
         queue.begins(at(0), true);
         queue.push(at(0), PodId(0), 0);
@@ -346,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn pods_are_served_by_priority_and_then_by_age() {
+    fn pods_are_popped_by_priority_and_then_by_age() {
         let mut queue = queue();
         for (pod, priority, known) in [(0, 0, 10), (1, 0, 5), (2, 1_000, 20)] {
             queue.push(at(known), PodId(pod), priority);
@@ -356,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn the_back_off_doubles_up_to_its_limit() {
+    fn backoff_doubles_up_to_its_limit() {
         let mut queue = queue();
         queue.push(at(0), PodId(0), 0);
         let mut now = at(0);
@@ -373,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn what_happens_while_a_pod_is_tried_is_not_missed() {
+    fn event_during_a_cycle_requeues_the_pod() {
         let mut queue = queue();
         queue.push(at(0), PodId(0), 0);
         let pod = queue.serve(at(0)).expect("it is tried");
@@ -383,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_that_nothing_helps_is_tried_again_after_five_minutes() {
+    fn unschedulable_pod_is_retried_after_five_minutes_without_events() {
         let mut queue = queue();
         queue.push(at(0), PodId(0), 0);
         let pod = serve(&mut queue).expect("it is tried");

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 pub struct Unschedulable {
     /// The index of the workload in [`crate::Plan::deployments`].
     pub workload: usize,
-    /// How many of its pods.
+    /// The number of unschedulable pods.
     pub pods: u32,
     /// kube-scheduler's message: `0/4 nodes are available: 4 Insufficient cpu`.
     pub message: String,
@@ -28,7 +28,7 @@ pub fn fits_no_node(model: &Model) -> Vec<Unschedulable> {
     (0..model.deployments.len()).filter_map(|workload| groups.fits_no_node(model, workload)).collect()
 }
 
-/// By workload: the indices of the node groups and NodePools with an empty node that its pods fit.
+/// Returns, for each workload, the indices of the node groups and NodePools with an empty node that its pods fit.
 pub fn fitting_groups(model: &Model) -> Vec<Vec<usize>> {
     let groups = EmptyGroups::of(model);
     (0..model.deployments.len()).map(|workload| groups.fitting(workload).collect()).collect()
@@ -67,7 +67,7 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
     found
 }
 
-/// The nodes that each group has or can launch, emptied.
+/// The empty versions of the nodes that each group has or can launch.
 pub(crate) struct EmptyGroups {
     pub(crate) placement: Placement,
     pub(crate) nodes: Vec<Vec<EmptyNode>>,
@@ -85,7 +85,7 @@ impl EmptyGroups {
             nodes[group.index()].push(placement.emptied(NodeId(placement.nodes() as u32 - 1)));
         }
         for (index, (group, nodes)) in cluster.node_groups.iter().zip(&mut nodes).enumerate() {
-            // In messages, the first new node stands for all that were not observed.
+            // In messages, the first new node represents all nodes that were not observed.
             let mut count = (group.desired.max(1) as usize).saturating_sub(nodes.len());
             for (id, offering) in cluster.offering_ids(index).zip(&group.offerings) {
                 for zone in &group.zones {

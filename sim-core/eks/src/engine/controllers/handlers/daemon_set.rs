@@ -1,11 +1,11 @@
-//! A node that lacks a pod of a DaemonSet:
+//! The DaemonSet controller:
 //!
 //! ```text
-//! node registers, or opens; or its pod is gone -> heard -> a worker syncs -> CreateDaemonPod x 1, 2, 4 ... -> status
-//!     -> the scheduler looks at this one node -> BindPod -> its kubelet starts it, before its network is up if it may
+//! node registered or opened, or its pod removed -> watch event -> sync -> CreateDaemonPod x 1, 2, 4 ... -> status
+//!     -> the scheduler filters that one node -> BindPod -> the kubelet starts it, with hostNetwork before the CNI
 //! ```
 //!
-//! Its pods are for one node each and tolerate that this node is not Ready: nobody evicts them. They go with the Node.
+//! DaemonSet pods tolerate a NotReady node, so taint eviction leaves them alone. They are removed with their Node.
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::ClusterState;
@@ -23,7 +23,7 @@ use sim_kernel::SimTime;
 const DAEMON_SETS: Controller = Controller::DaemonSet;
 
 impl World {
-    /// The controller begins: it looks at every node for every DaemonSet.
+    /// Starts the controller for a new leader, which checks every node for every DaemonSet.
     pub(crate) fn daemon_sets_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
             let id = self.cluster.daemon_set_id(index);
@@ -40,7 +40,7 @@ impl World {
         }
     }
 
-    /// The DaemonSets that are created during the run wait for their time.
+    /// Schedules the creation of the DaemonSets that appear during the run.
     pub(crate) fn daemon_sets_wait(&mut self, calendar: &mut Calendar) {
         for (index, planned) in self.model.cluster.daemon_sets.iter().enumerate() {
             if let Some(at) = planned.created {
@@ -49,26 +49,27 @@ impl World {
         }
     }
 
-    /// A DaemonSet is created.
+    /// Creates a DaemonSet and notifies its controller.
     #[cold]
     pub(crate) fn daemon_set_is_created(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].exists = true;
         let name = self.model.cluster.daemon_sets[index].name.clone();
-        let note = || format!("DaemonSet {name} is created");
-        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetCreated, id, note);
+        let message = || format!("DaemonSet {name} is created");
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetCreated, id, message);
         for node in (0..self.cluster.node_count()).map(NodeId) {
             self.daemon_may_lack(now, id, node, calendar);
         }
     }
 
-    /// A node has come, or has changed so that DaemonSets may run on it.
+    /// Checks every DaemonSet against a node that is new or has changed.
     pub(crate) fn daemons_may_come(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
             self.daemon_may_lack(now, self.cluster.daemon_set_id(index), node, calendar);
         }
     }
 
+    /// Notifies the controller if a DaemonSet needs a pod on a node.
     pub(crate) fn daemon_may_lack(&mut self, now: SimTime, id: WorkloadId, node: NodeId, calendar: &mut Calendar) {
         if self.daemon_set_view().needs_pod(id, node) {
             let index = self.cluster.daemon_set_index(id);
@@ -77,7 +78,7 @@ impl World {
         }
     }
 
-    /// A worker looks at a DaemonSet. Whether it waits for answers.
+    /// Syncs a DaemonSet. Returns whether requests are in flight.
     pub(crate) fn sync_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let burst = self.model.parameters.controllers.daemon_set_burst as u32;
         let index = self.cluster.daemon_set_index(id);
@@ -86,18 +87,18 @@ impl World {
         self.create_daemons(now, id, calendar) || self.report_daemon_set(now, id, calendar)
     }
 
-    /// A DaemonSet gets another template: its pods are replaced, and no node has its new image yet.
+    /// Starts the update of a DaemonSet to a new pod template, whose image no node has yet.
     pub(crate) fn update_daemon_set(&mut self, now: SimTime, step: u32, index: usize, calendar: &mut Calendar) {
         let name = &self.model.cluster.daemon_sets[index].name;
-        let note = || format!("DaemonSet {name} is updated to a new image");
+        let message = || format!("DaemonSet {name} is updated to a new image");
         let involved =
             Involved::from(WorkloadId((self.model.deployments.len() + index) as u32)).with_key(u64::from(step));
-        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetUpdated, involved, note);
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetUpdated, involved, message);
         self.cluster.daemon_sets[index].wants_another_template(now);
         self.controller_hears(now, DAEMON_SETS, self.cluster.daemon_set_id(index).0, calendar);
     }
 
-    /// Deletes the next pods of an old template.
+    /// Deletes the next outdated pods of a rolling update.
     fn end_outdated(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         let (set, rollout) = (&self.cluster.daemon_sets[index], self.controllers.rollout(id));
@@ -105,24 +106,24 @@ impl World {
             return;
         }
         // `UnavailableCount` rounds up, unlike a Deployment.
-        let most = rollout.max_unavailable.map_or(1, |amount| amount.scaled(set.desired_pods(), f64::ceil).max(1));
+        let max_unavailable = rollout.max_unavailable.map_or(1, |amount| amount.scaled(set.desired_pods(), f64::ceil).max(1));
         let list_pods = |cluster: &ClusterState| cluster.daemon_sets[index].pods().collect();
-        let most = most.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), list_pods, calendar));
+        let max_unavailable = max_unavailable.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), list_pods, calendar));
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;
-        let outdated = daemon_sets[index].next_outdated(most, |pod| pods[pod.index()].is_ready());
+        let outdated = daemon_sets[index].next_outdated(max_unavailable, |pod| pods[pod.index()].is_ready());
         for pod in outdated {
             self.order_deletion(now, pod, DAEMON_SETS, None, calendar);
         }
     }
 
-    /// Orders the next batch of pods. Whether there is one.
+    /// Sends the next batch of pod creations. Returns whether there was one.
     fn create_daemons(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
         let planned = &self.model.cluster.daemon_sets[index];
         let ClusterState { daemon_sets, nodes, placement, .. } = &mut self.cluster;
-        let wants =
+        let should_run =
             |node: NodeId| tolerates_condition(planned, &nodes[node.index()]) && placement.is_possible(id, node);
-        let batch = daemon_sets[index].next_batch(wants);
+        let batch = daemon_sets[index].next_batch(should_run);
         for &node in &batch {
             let cause = self.cluster.nodes[node.index()].story;
             self.order(now, ApiOp::CreateDaemonPod(id, node), cause, calendar);
@@ -130,17 +131,17 @@ impl World {
         !batch.is_empty()
     }
 
-    /// Orders the status of a DaemonSet, if it has changed. Whether it has.
+    /// Sends a status update if the status has changed, and returns whether it has.
     fn report_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
-        let must_tell = self.cluster.daemon_sets[index].must_tell();
-        if must_tell {
+        let has_changed = self.cluster.daemon_sets[index].must_tell();
+        if has_changed {
             self.order(now, ApiOp::ReportDaemonSet(id), None, calendar);
         }
-        must_tell
+        has_changed
     }
 
-    /// A request of a sync has ended: the next batch follows, then the status, then the worker is free.
+    /// Continues a sync after a response: creates the next batch, then updates the status, then ends the sync.
     pub(crate) fn daemon_set_answered(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
         let id = match op {
             ApiOp::CreateDaemonPod(id, node) => {
@@ -162,12 +163,14 @@ impl World {
             return;
         }
         if succeeded && self.cluster.daemon_sets[index].has_more() {
-            self.controller_hears(now, DAEMON_SETS, id.0, calendar); // beyond the burst
+            // The burst limit has left nodes for the next sync.
+            self.controller_hears(now, DAEMON_SETS, id.0, calendar);
         }
         self.sync_ends(now, DAEMON_SETS, id.0, succeeded, calendar);
     }
 
-    /// A pod for a node is created, and the scheduler will hear of it. One that a former leader ordered beside it is not.
+    /// Adds a DaemonSet's pod once its creation is committed, unless a previous leader's request has already created
+    /// one.
     pub(crate) fn daemon_is_created(&mut self, now: SimTime, id: WorkloadId, node: NodeId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         if self.cluster.daemon_sets[index].pod_on(node).is_some() {
@@ -187,18 +190,18 @@ impl World {
         self.end_daemon_without_node(now, index, node, calendar);
     }
 
-    /// The status of a DaemonSet is in the API.
+    /// Applies a committed status update, and records the end of a rolling update.
     pub(crate) fn daemon_set_is_reported(&mut self, now: SimTime, id: WorkloadId) {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].tells();
         if let Some(since) = self.cluster.daemon_sets[index].rollout_ends() {
-            let (name, took) = (&self.model.cluster.daemon_sets[index].name, show_elapsed(now.saturating_since(since)));
-            let note = || format!("rolling update of DaemonSet {name} completes after {took}");
-            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, note);
+            let (name, duration) = (&self.model.cluster.daemon_sets[index].name, show_elapsed(now.saturating_since(since)));
+            let message = || format!("rolling update of DaemonSet {name} completes after {duration}");
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, message);
         }
     }
 
-    /// A pod of a DaemonSet became Ready, or ceased to be.
+    /// Counts a DaemonSet pod that became Ready or unready.
     pub(crate) fn daemon_readiness_changes(&mut self, now: SimTime, pod: PodId, ready: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
@@ -206,7 +209,7 @@ impl World {
         self.controller_hears(now, DAEMON_SETS, id.0, calendar);
     }
 
-    /// A pod of a DaemonSet is gone: its node lacks one, if there still is a node.
+    /// Handles the removal of a DaemonSet pod, which is replaced if its node still exists.
     pub(crate) fn daemon_is_gone(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);

@@ -1,15 +1,15 @@
-//! The volume of a pod, from its claim to its mount, and from a node that is gone to the next one:
+//! The lifecycle of a volume, driven by the attach-detach controller and the kubelet:
 //!
 //! ```text
-//! placed for the first time -> Created -> BindPod
-//! bound -> the controller hears -> AttachVolume -> Attached -> ReportAttached -> the kubelet hears --.
-//!       -> the kubelet wants it -> its next report of the node's status: in use ---------------------'-> Mounted: it starts
-//! its pod stops -> Unmounted -> RemovePod; the next report: not in use -> DetachVolume -> Detached -> attached elsewhere
-//! its node dies: nobody reports -> the pod is gone -> 6 min, or the taint out-of-service -> DetachVolume, by force
+//! pod first scheduled -> Created -> BindPod
+//! bound -> watch event -> AttachVolume -> Attached -> ReportAttached -> the kubelet observes it --.
+//!       -> the kubelet needs it -> its next node status lists it in volumesInUse -----------------'-> Mounted
+//! pod stops -> Unmounted -> RemovePod; next node status: not in use -> DetachVolume -> Detached
+//! node dies: no more reports -> pod removed -> 6 min, or the out-of-service taint -> forced DetachVolume
 //! ```
 //!
-//! The controller is the attach-detach controller of the controller manager; what EBS and its CSI driver take for a step is
-//! one law for each. Nothing happens to a volume whose zone has no power: what was ordered is done once it has.
+//! Each step of EBS and its CSI driver has its own duration distribution. Operations in a zone without power are
+//! retried until it returns.
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::node::Ready;
@@ -28,7 +28,7 @@ const ATTACH_DETACH: Controller = Controller::AttachDetach;
 const STEP: Purpose = Purpose::new("volume/step");
 
 impl World {
-    /// The bill of the volumes that are there from the start begins.
+    /// Starts billing the volumes that exist at the start of the run.
     pub(crate) fn volumes_are_billed(&mut self) {
         for id in self.cluster.volumes.ids() {
             if self.cluster.volumes.at(id).exists {
@@ -39,17 +39,17 @@ impl World {
 
     fn volume_is_billed(&mut self, now: SimTime, id: VolumeId) {
         let volume = self.cluster.volumes.at(id);
-        let of_template = Spec::of(&self.model).workload(volume.deployment.index()).claim_template_gib();
-        let gib = volume.shared_gib().or(of_template).unwrap_or(0);
+        let template_gib = Spec::of(&self.model).workload(volume.deployment.index()).claim_template_gib();
+        let gib = volume.shared_gib().or(template_gib).unwrap_or(0);
         self.bill.claimed_gib.add(now, gib);
     }
 
-    /// The attach-detach controller will look at a volume.
+    /// Notifies the attach-detach controller that a volume needs a sync.
     fn attach_detach_hears(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
         self.controller_hears(now, ATTACH_DETACH, id.0, calendar);
     }
 
-    /// The controller begins: it looks at every volume, and every wait starts anew.
+    /// Starts the controller for a new leader, which syncs every volume and restarts every wait for an unmount.
     pub(crate) fn attach_detach_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.cluster.volumes.begin();
         if now != SimTime::ZERO {
@@ -59,14 +59,14 @@ impl World {
         }
     }
 
-    /// A pod was bound, or is gone: its volume may have to move.
+    /// Triggers a sync of the volume of a pod that was just bound.
     pub(crate) fn volume_may_move(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if let Some(id) = self.cluster.volumes.of(pod) {
             self.attach_detach_hears(now, id, calendar);
         }
     }
 
-    /// A Job's pod has ended: its kubelet unmounts the volume unless another pod there uses it.
+    /// Unmounts the volume of a finished pod unless another pod on the node uses it, and releases the claim.
     pub(crate) fn release_volume_of_finished(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let (Some(id), Some(node)) = (self.cluster.volumes.of(pod), self.cluster.pods[pod.index()].node) else {
             return;
@@ -80,7 +80,7 @@ impl World {
         self.volume_is_released(now, pod, calendar);
     }
 
-    /// A pod is gone: its volume is free for the next one.
+    /// Releases the volume of a removed pod for its replacement.
     pub(crate) fn volume_is_released(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.volumes.of(pod).is_none() {
             return;
@@ -92,7 +92,7 @@ impl World {
         }
     }
 
-    /// A node is not Ready any more, or out of service: the controller sees the volumes on it with other eyes.
+    /// Triggers a sync of the volumes on a node that became NotReady, went out of service or was deleted.
     pub(crate) fn volumes_of_node_change(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.volumes.is_empty() {
             for id in self.cluster.volumes.attached_to(node) {
@@ -101,7 +101,7 @@ impl World {
         }
     }
 
-    /// A worker looks at a volume. Whether it waits for an answer.
+    /// Syncs a volume. Returns whether a request is in flight.
     pub(crate) fn sync_volume(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) -> bool {
         let nodes = &self.cluster.nodes;
         let host = |node: NodeId| {
@@ -109,15 +109,15 @@ impl World {
             Host { is_ready: state.ready() == Some(Ready::True), is_out_of_service: state.is_out_of_service() }
         };
         let desired = self.cluster.volumes.at(id).desired_node(&self.cluster.pods);
-        let patience = self.model.parameters.volumes.unmount_wait;
-        let next = self.cluster.volumes.at_mut(id).reconcile(now, desired, host, patience);
+        let max_unmount_wait = self.model.parameters.volumes.unmount_wait;
+        let next = self.cluster.volumes.at_mut(id).reconcile(now, desired, host, max_unmount_wait);
         let cause = self.cluster.volumes.at(id).story;
         match next {
             Reconciliation::Content => return false,
             Reconciliation::Tell(node) => self.order(now, ApiOp::ReportAttached(id, node), cause, calendar),
             Reconciliation::Attach(node) => self.order(now, ApiOp::AttachVolume(id, node), cause, calendar),
-            Reconciliation::Detach(node, by_force) => {
-                if by_force {
+            Reconciliation::Detach(node, is_forced) => {
+                if is_forced {
                     self.controller_events().record_force_detach(now, id, node);
                 }
                 self.order(now, ApiOp::DetachVolume(id, node), cause, calendar);
@@ -133,26 +133,26 @@ impl World {
         true
     }
 
-    /// The attachment of a volume to a node is in the API: the CSI driver has EBS make it.
+    /// Starts the EBS attach operation once the VolumeAttachment is committed.
     pub(crate) fn volume_is_to_attach(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.volumes.at(id).attachment == Attachment::Detached {
             self.cluster.volumes.at_mut(id).attachment = Attachment::Attaching(node);
-            let law = self.model.parameters.volumes.attach_time.clone();
-            self.volume_takes(now, id, &law, VolumeStep::Attached, calendar);
+            let distribution = self.model.parameters.volumes.attach_time.clone();
+            self.volume_takes(now, id, &distribution, VolumeStep::Attached, calendar);
         }
     }
 
-    /// It is no more: the CSI driver has EBS end it.
+    /// Starts the EBS detach operation once the deletion of the VolumeAttachment is committed.
     pub(crate) fn volume_is_to_detach(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.volumes.at(id).attachment == Attachment::Attached(node) {
             let volume = self.cluster.volumes.at_mut(id);
             (volume.attachment, volume.is_told) = (Attachment::Detaching(node), false);
-            let law = self.model.parameters.volumes.detach_time.clone();
-            self.volume_takes(now, id, &law, VolumeStep::Detached, calendar);
+            let distribution = self.model.parameters.volumes.detach_time.clone();
+            self.volume_takes(now, id, &distribution, VolumeStep::Detached, calendar);
         }
     }
 
-    /// A node's status says that a volume is attached: its kubelet will hear of it.
+    /// Applies a committed `volumesAttached` entry, and notifies the node's kubelet.
     pub(crate) fn volume_is_told(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         let volume = self.cluster.volumes.at_mut(id);
         if volume.attachment == Attachment::Attached(node) {
@@ -163,7 +163,7 @@ impl World {
         }
     }
 
-    /// A node's status is in the API, and with it which volumes its kubelet uses.
+    /// Applies the `volumesInUse` of a committed node status.
     pub(crate) fn volumes_in_use_are_told(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.volumes.is_empty() {
             return;
@@ -178,12 +178,12 @@ impl World {
 
     fn kubelet_hears_of(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         for pod in self.cluster.volumes.at(id).pods_on(&self.cluster.pods, node) {
-            let heard = now + self.watch_delay(crate::engine::cluster::Watcher::Pod(pod));
-            calendar.schedule(heard, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Seen));
+            let observed_at = now + self.watch_delay(crate::engine::cluster::Watcher::Pod(pod));
+            calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Seen));
         }
     }
 
-    /// Whether a pod has to wait for its volume before it can start; its kubelet does what it can about it.
+    /// Advances the mount of a pod's volume, and returns whether the pod still has to wait for it.
     pub(crate) fn lacks_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
         if self.cluster.volumes.at(id).desired_node(&self.cluster.pods) != Some(node) {
@@ -196,14 +196,14 @@ impl World {
         }
         if self.cluster.volumes.at(id).may_be_mounted(node) {
             self.cluster.volumes.at_mut(id).turns = true;
-            let law = self.model.parameters.volumes.mount_time.clone();
-            self.volume_takes(now, id, &law, VolumeStep::Mounted, calendar);
+            let distribution = self.model.parameters.volumes.mount_time.clone();
+            self.volume_takes(now, id, &distribution, VolumeStep::Mounted, calendar);
         }
         let volume = self.cluster.volumes.at(id);
         !volume.is_mounted || volume.turns
     }
 
-    /// Whether a pod whose containers have stopped still has its volume mounted: its kubelet unmounts it first.
+    /// Advances the unmount of a stopped pod's volume, and returns whether the kubelet still has to wait for it.
     pub(crate) fn keeps_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
         let is_running = |other: &PodId| self.cluster.pods[other.index()].object() == Object::Bound;
@@ -219,41 +219,42 @@ impl World {
         }
         if volume.is_mounted && !volume.turns {
             volume.turns = true;
-            let law = self.model.parameters.volumes.unmount_time.clone();
-            self.volume_takes(now, id, &law, VolumeStep::Unmounted, calendar);
+            let distribution = self.model.parameters.volumes.unmount_time.clone();
+            self.volume_takes(now, id, &distribution, VolumeStep::Unmounted, calendar);
         }
         true
     }
 
-    /// Whether the volume of a pod that has found a node has to be created before it is bound: it is bound to that zone.
+    /// Starts creating the volume of a scheduled pod in its node's zone, if needed. Returns whether the binding has to
+    /// wait.
     pub(crate) fn creates_volume(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) -> bool {
         let Some(id) = self.cluster.volumes.of(pod) else { return false };
         let zone = self.cluster.zone_of(node);
         let volume = self.cluster.volumes.at_mut(id);
         if volume.zone.is_none() {
             volume.zone = Some(zone);
-            let law = self.model.parameters.volumes.create_time.clone();
-            self.volume_takes(now, id, &law, VolumeStep::Created, calendar);
+            let distribution = self.model.parameters.volumes.create_time.clone();
+            self.volume_takes(now, id, &distribution, VolumeStep::Created, calendar);
         }
         !self.cluster.volumes.at(id).exists
     }
 
-    /// Schedules a step of a volume after a time that is drawn for it.
-    fn volume_takes(&mut self, now: SimTime, id: VolumeId, law: &Law, step: VolumeStep, calendar: &mut Calendar) {
+    /// Schedules a step of a volume after a duration drawn from `distribution`.
+    fn volume_takes(&mut self, now: SimTime, id: VolumeId, distribution: &Law, step: VolumeStep, calendar: &mut Calendar) {
         let volume = self.cluster.volumes.at_mut(id);
-        let (entity, life) = (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.life());
+        let (entity, generation) = (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.life());
         let ordinal = volume.next_draw();
-        let time = law.duration(&mut self.key.draw(STEP, entity, ordinal));
-        let (zone, is_of_ebs) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
-        let delay = if is_of_ebs { self.ebs_delay(zone) } else { SimDuration::ZERO };
-        calendar.schedule(now + time + delay, Event::Volume(id, life, step));
+        let time = distribution.duration(&mut self.key.draw(STEP, entity, ordinal));
+        let (zone, is_ebs_operation) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
+        let delay = if is_ebs_operation { self.ebs_delay(zone) } else { SimDuration::ZERO };
+        calendar.schedule(now + time + delay, Event::Volume(id, generation, step));
     }
 
-    /// A volume has come a step further.
-    pub(crate) fn volume(&mut self, now: SimTime, id: VolumeId, life: u32, step: VolumeStep, calendar: &mut Calendar) {
-        let is_dark = self.cluster.volumes.at(id).zone.is_some_and(|zone| !self.zones.has_power(zone));
+    /// Completes a step of a volume, or retries it if a fault blocks EBS.
+    pub(crate) fn volume(&mut self, now: SimTime, id: VolumeId, generation: u32, step: VolumeStep, calendar: &mut Calendar) {
+        let is_zone_down = self.cluster.volumes.at(id).zone.is_some_and(|zone| !self.zones.has_power(zone));
         let stuck = self.volumes_are_stuck(self.cluster.volumes.at(id).zone);
-        let is_stale = self.cluster.volumes.at(id).life() != life;
+        let is_stale = self.cluster.volumes.at(id).life() != generation;
         match step {
             VolumeStep::Mounted | VolumeStep::Unmounted if is_stale => {}
             VolumeStep::Mounted => {
@@ -273,14 +274,14 @@ impl World {
             _ if stuck.is_some() => {
                 let text = || "a volume is waiting for EBS to create, attach or detach it".to_owned();
                 self.metrics.timeline.record(now, Weight::Step, stuck.flatten(), EventKind::VolumeStuck, (), text);
-                calendar.schedule(now + self.model.parameters.volumes.stuck_retry, Event::Volume(id, life, step));
+                calendar.schedule(now + self.model.parameters.volumes.stuck_retry, Event::Volume(id, generation, step));
             }
             _ if self.aws_call_fails(now, AwsCall::Volume, u64::from(id.0)).is_some() => {
-                calendar.schedule(now + self.model.parameters.volumes.stuck_retry, Event::Volume(id, life, step));
+                calendar.schedule(now + self.model.parameters.volumes.stuck_retry, Event::Volume(id, generation, step));
             }
-            _ if is_dark => {
-                let law = self.model.parameters.volumes.attach_time.clone();
-                self.volume_takes(now, id, &law, step, calendar);
+            _ if is_zone_down => {
+                let distribution = self.model.parameters.volumes.attach_time.clone();
+                self.volume_takes(now, id, &distribution, step, calendar);
             }
             VolumeStep::Created => self.volume_is_created(now, id, calendar),
             VolumeStep::Attached => {

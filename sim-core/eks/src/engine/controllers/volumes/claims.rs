@@ -1,4 +1,4 @@
-//! The volumes that the model's PersistentVolumeClaims stand for.
+//! The volumes behind the model's PersistentVolumeClaims.
 
 use super::{Volume, Volumes};
 use crate::ids::{VolumeId, WorkloadId};
@@ -16,7 +16,7 @@ struct Bundle {
 }
 
 impl Volumes {
-    /// The volumes of a model's claims. Those with a known zone exist already.
+    /// Creates the volumes of a model's claims. Those with a known zone already exist.
     pub(crate) fn of_model(model: &Model) -> Volumes {
         let mut volumes = Volumes::default();
         let claims = &model.objects.volume_claims;
@@ -46,7 +46,7 @@ impl Volumes {
         volumes
     }
 
-    /// Whether a volume of a workload is in a zone already.
+    /// Returns whether any volume of a workload already has a zone.
     pub(crate) fn has_known_zone(&self, workload: WorkloadId) -> bool {
         let of_ordinals = self.of_claims.range((workload, 0)..=(workload, u32::MAX)).map(|(_, id)| id);
         of_ordinals.chain(self.of_workloads.get(&workload)).any(|id| self.at(*id).zone.is_some())
@@ -54,8 +54,8 @@ impl Volumes {
 
     /// The zone of the volume that a workload's pod with this ordinal would claim.
     pub(crate) fn known_zone(&self, workload: WorkloadId, ordinal: Option<u32>) -> Option<ZoneId> {
-        let own = ordinal.and_then(|ordinal| self.of_claims.get(&(workload, ordinal)));
-        self.at(*own.or(self.of_workloads.get(&workload))?).zone
+        let dedicated = ordinal.and_then(|ordinal| self.of_claims.get(&(workload, ordinal)));
+        self.at(*dedicated.or(self.of_workloads.get(&workload))?).zone
     }
 }
 

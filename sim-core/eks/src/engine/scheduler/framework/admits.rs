@@ -1,4 +1,4 @@
-//! How many more pods of a workload the filters would let onto a node. The node autoscalers pack pods with this.
+//! The number of additional pods that the filters allow on a node. The node autoscalers use it for bin packing.
 
 use super::filters::{Candidate, DomainCounts, Filters, SpreadState, global_minimum};
 use super::templates::{Term, Topology};
@@ -6,19 +6,19 @@ use super::{Placement, SystemTaints};
 use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::plan::ZoneId;
 
-/// How many more pods of a workload pass every filter but those of CPU, memory, GPUs and pod slots.
+/// The number of additional pods of a workload that pass every filter except CPU, memory, GPUs and pod slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Admits {
-    /// On all nodes of a kind together.
+    /// The limit for all nodes of a kind together.
     pub pods: u32,
-    /// On each of them.
+    /// The limit for each node.
     pub per_node: u32,
 }
 
 impl Admits {
-    /// As many as fit.
+    /// No limit.
     pub const ALL: Admits = Admits { pods: u32::MAX, per_node: u32::MAX };
-    /// None.
+    /// No pods at all.
     pub const NONE: Admits = Admits { pods: 0, per_node: 0 };
 
     /// Caps the pods on each node for the hostname key, and the pods on all of them for any other.
@@ -29,7 +29,7 @@ impl Admits {
 }
 
 impl Placement {
-    /// The pods of a workload that new nodes of an offering in a zone would take.
+    /// Returns how many pods of a workload the new nodes of an offering in a zone would take.
     pub fn new_nodes_admit(&self, workload: WorkloadId, offering: OfferingId, zone: ZoneId) -> Admits {
         let (template, class) = (self.template(self.newest_pod(workload)), self.classes.of_new_node(offering, zone));
         if !self.allows(template, class) {
@@ -48,7 +48,7 @@ impl Placement {
         self.admits(&Filters::new(self, template, None), &node)
     }
 
-    /// The pods of a workload that a node would take once it is Ready.
+    /// Returns how many pods of a workload a node would take once it is Ready.
     pub fn node_admits(&self, workload: WorkloadId, node: NodeId) -> Admits {
         if !self.is_possible(workload, node) {
             return Admits::NONE;
@@ -80,8 +80,8 @@ impl Placement {
         admits
     }
 
-    /// How `pods` more pods of a workload would be split over the zones if nodes can be added in those that are `open`.
-    /// Pods that no zone may take are left out. `None` if no constraint of the workload is about zones.
+    /// Splits `pods` additional pods of a workload over the zones, if nodes can be added in those that are `open`. Pods
+    /// that no zone may take are left out. Returns `None` if the workload has no zonal constraint.
     pub fn by_zone(&self, workload: WorkloadId, pods: u32, open: &[bool]) -> Option<Vec<u32>> {
         let template = self.template(self.newest_pod(workload));
         let filters = Filters::new(self, template, None);
@@ -123,7 +123,7 @@ impl Placement {
         Some(added)
     }
 
-    /// By zone: its domain for a term's key, if that key names zones.
+    /// Returns each zone's domain for a term's topology key, if that key is zonal.
     fn zone_domains(&self, term: &Term) -> Option<&[u32]> {
         let Topology::Label(key) = term.topology else { return None };
         self.classes.topologies[key].of_zone.as_deref()
@@ -143,13 +143,13 @@ struct ZoneCounts<'a> {
 }
 
 impl ZoneCounts<'_> {
-    /// The count in a zone once the workload has `added` more pods in each.
+    /// Returns the count in a zone after adding the workload's pods in `added`.
     fn with(&self, added: &[u32], zone: usize) -> i32 {
         self.pods[zone].unwrap_or(0) + if self.term.matches_self { added[zone] as i32 } else { 0 }
     }
 }
 
-/// How many more pods a constraint lets into a node's domain; `None` if the node lacks the topology label.
+/// Returns how many more pods a constraint allows in a node's domain, or `None` if the node lacks the topology label.
 fn spread_headroom(spread: &SpreadState<'_>, node: &Candidate<'_>) -> Option<u32> {
     let (constraint, pods) = (spread.constraint, spread.counts.at(node.index, node.class)?);
     if !constraint.term.matches_self {
@@ -159,8 +159,8 @@ fn spread_headroom(spread: &SpreadState<'_>, node: &Candidate<'_>) -> Option<u32
         DomainCounts::Hosts(_) => spread.min,
         // While this domain fills up, only the others hold the minimum down.
         DomainCounts::Labels { domain_of_class, pods } => {
-            let own = domain_of_class[node.class] as usize;
-            let others = pods.iter().enumerate().filter(|(domain, _)| *domain != own).filter_map(|(_, pods)| *pods);
+            let own_domain = domain_of_class[node.class] as usize;
+            let others = pods.iter().enumerate().filter(|(domain, _)| *domain != own_domain).filter_map(|(_, pods)| *pods);
             global_minimum(others.chain([i32::MAX]), constraint)
         }
     };

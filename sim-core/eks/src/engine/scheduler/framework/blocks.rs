@@ -2,10 +2,10 @@
 
 use crate::engine::scheduler::preemption::{Amounts, covers};
 
-/// The nodes in a block.
+/// The number of nodes in a block.
 pub(super) const BLOCK: usize = 32;
 
-/// By block: the most of each resource that any of its nodes has free, or `None` after a change.
+/// The maximum free amount of each resource in each block, or `None` after a change.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Blocks(Vec<Option<Amounts>>);
 
@@ -14,16 +14,17 @@ impl Blocks {
         Blocks(vec![None; nodes.div_ceil(BLOCK)])
     }
 
-    /// Forgets the bound of the block with this position.
+    /// Invalidates the bound of the block that contains a position.
     pub fn invalidate(&mut self, position: usize) {
         self.0[position / BLOCK] = None;
     }
 
-    /// Whether a node of the block at this position may have the resources. `free` lists those of its nodes.
+    /// Returns whether any node in the block of `position` may fit the requests. `free` lists the block's free
+    /// resources.
     pub fn may_fit(&mut self, position: usize, requests: Amounts, free: impl Iterator<Item = Amounts>) -> bool {
-        let most = self.0[position / BLOCK].get_or_insert_with(|| {
-            free.fold([i64::MIN; 4], |most, free| std::array::from_fn(|kind| most[kind].max(free[kind])))
+        let max_free = self.0[position / BLOCK].get_or_insert_with(|| {
+            free.fold([i64::MIN; 4], |max_free, free| std::array::from_fn(|kind| max_free[kind].max(free[kind])))
         });
-        covers(*most, requests)
+        covers(*max_free, requests)
     }
 }

@@ -34,9 +34,9 @@ pub(super) enum Extra {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct NodeConstraints<'a> {
     pub selector: &'a BTreeMap<String, String>,
-    /// All must hold.
+    /// Requirements that must all hold.
     pub required: &'a [NodeRequirement],
-    /// One must hold, if there are any.
+    /// Terms of which one must hold, if there are any.
     pub terms: &'a [Vec<NodeRequirement>],
     pub preferred: Vec<(u32, &'a [NodeRequirement])>,
     pub tolerations: Vec<Toleration>,
@@ -72,7 +72,7 @@ impl NodeConstraints<'_> {
     }
 }
 
-/// How a class of nodes meets a pod's [`NodeConstraints`].
+/// The result of evaluating a pod's [`NodeConstraints`] on a class of nodes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ClassFit {
     pub matches_affinity: bool,
@@ -114,22 +114,22 @@ pub(super) struct Slot {
 pub(super) struct Classes {
     pub zones: usize,
     pub profiles: Vec<Profile>,
-    /// By topology key.
+    /// Indexed by topology key.
     pub topologies: Vec<Domains>,
     pub extras: Vec<Extra>,
     pub slots: Vec<Slot>,
-    /// By class, then by extra resource.
+    /// Indexed by class, then by extra resource.
     extra_capacity: Vec<i64>,
-    /// By observed node.
+    /// The class of each observed node.
     observed: Vec<Option<u32>>,
-    /// By class.
+    /// The slot of each class.
     slot_of: Vec<Option<u32>>,
 }
 
-/// What distinguishes a class.
+/// The properties that distinguish a class.
 struct Description<'a> {
     zone: ZoneId,
-    /// Those that pods refer to, in the order of their keys.
+    /// The labels that pods refer to, sorted by key.
     labels: Vec<(&'a str, Cow<'a, str>)>,
     taints: Vec<Taint>,
     extra_capacity: Vec<i64>,
@@ -138,7 +138,7 @@ struct Description<'a> {
 
 impl Description<'_> {
     fn label(&self, key: &str) -> Option<&str> {
-        self.labels.iter().find(|(own, _)| *own == key).map(|(_, value)| &**value)
+        self.labels.iter().find(|(label_key, _)| *label_key == key).map(|(_, value)| &**value)
     }
 }
 
@@ -226,21 +226,21 @@ impl<'a> Describer<'a> {
             _ if is_fargate => self.fargate_label(zone, key),
             _ => self.model.node_label(offering, zone, key),
         };
-        let of_group = if is_fargate { &[][..] } else { &cluster.node_groups[cluster.group_of(offering)].taints };
+        let group_taints = if is_fargate { &[][..] } else { &cluster.node_groups[cluster.group_of(offering)].taints };
         let capacity = |extra: &Extra| match extra {
             _ if is_fargate => UNLIMITED,
             Extra::HostPort(_) => 1,
             Extra::Volumes => self.model.parameters.volumes.per_node as i64,
             Extra::Resource(name) => {
-                let own = observed.and_then(|node| node.other_allocatable.get(name).copied());
-                let amount = own.or_else(|| self.model.node_allocatable(offering, name));
+                let observed_amount = observed.and_then(|node| node.other_allocatable.get(name).copied());
+                let amount = observed_amount.or_else(|| self.model.node_allocatable(offering, name));
                 amount.map_or(UNLIMITED, |amount| i64::try_from(amount).unwrap_or(UNLIMITED).min(UNLIMITED))
             }
         };
         Description {
             zone,
             labels: self.keys.iter().filter_map(|key| Some((*key, label(key)?))).collect(),
-            taints: of_group.iter().chain(observed.into_iter().flat_map(|node| &node.taints)).cloned().collect(),
+            taints: group_taints.iter().chain(observed.into_iter().flat_map(|node| &node.taints)).cloned().collect(),
             extra_capacity: self.extras.iter().map(capacity).collect(),
             is_fargate,
         }
@@ -276,7 +276,7 @@ fn domains(key: &str, classes: &[Description<'_>], zones: usize) -> Domains {
     Domains { of_class, count: values.len(), of_zone: names_zones.then_some(of_zone) }
 }
 
-/// Whether one of the tolerations matches the taint.
+/// Returns whether one of the tolerations matches the taint.
 pub fn is_tolerated(taint: &Taint, tolerations: &[Toleration]) -> bool {
     tolerations.iter().any(|toleration| {
         toleration.key.as_ref().is_none_or(|key| *key == taint.key)

@@ -1,4 +1,4 @@
-//! Which filter a user would have to satisfy so that an unschedulable pod finds a node.
+//! The filter that a user would have to satisfy for an unschedulable pod to find a node.
 
 use super::filters::{Candidate, Filters, Rejection};
 use super::{Placement, PodKey};
@@ -41,13 +41,13 @@ const RESOURCES: [DecidingFilter; 4] =
     [DecidingFilter::Cpu, DecidingFilter::Memory, DecidingFilter::Gpus, DecidingFilter::PodSlots];
 
 impl Placement {
-    /// The filter that keeps a pod off the nodes that come closest to taking it, and whether it would do so even if all
-    /// nodes were empty. kube-scheduler's message counts only the first filter that rejects each node.
+    /// Returns the filter that keeps a pod off the nodes that come closest to taking it, and whether it would do so
+    /// even if all nodes were empty. kube-scheduler's message counts only the first filter that rejects each node.
     pub(crate) fn deciding_filter(&self, pod: PodKey, volume_zone: Option<ZoneId>) -> (DecidingFilter, bool) {
         let filters = Filters::new(self, self.template(pod), volume_zone);
         let unlimited_extras = vec![i64::MAX; self.classes.extras.len()];
         let mut lacking: BTreeMap<DecidingFilter, u32> = BTreeMap::new();
-        let (mut constraint, mut constraint_beside_room, mut has_open_node) = (None, None, false);
+        let (mut constraint, mut constraint_despite_capacity, mut has_open_node) = (None, None, false);
         for index in (0..self.nodes.len()).filter(|index| self.nodes[*index].exists) {
             let node = self.candidate(index);
             has_open_node |= self.is_open(NodeId(index as u32));
@@ -61,14 +61,14 @@ impl Placement {
                 }
                 Err(Some(filter)) => {
                     constraint = constraint.or(Some(filter));
-                    let has_room = filters.check_resources(&node).is_ok();
-                    constraint_beside_room = constraint_beside_room.or(has_room.then_some(filter));
+                    let has_capacity = filters.check_resources(&node).is_ok();
+                    constraint_despite_capacity = constraint_despite_capacity.or(has_capacity.then_some(filter));
                 }
                 Err(None) => {}
             }
         }
         match lacking.into_iter().max_by_key(|(_, nodes)| *nodes) {
-            Some((resource, _)) => (constraint_beside_room.unwrap_or(resource), false),
+            Some((resource, _)) => (constraint_despite_capacity.unwrap_or(resource), false),
             None => match (constraint, volume_zone, has_open_node) {
                 (Some(constraint), ..) => (constraint, true),
                 (None, Some(_), _) => (DecidingFilter::VolumeZone, true),

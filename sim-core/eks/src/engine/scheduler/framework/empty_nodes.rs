@@ -1,4 +1,4 @@
-//! Whether a pod could run on a node that holds nothing but its DaemonSet pods.
+//! Filters on empty nodes, which hold only their DaemonSet pods.
 
 use super::filters::{Candidate, Filters, Rejection};
 use super::templates::{Template, Topology};
@@ -7,7 +7,7 @@ use crate::engine::scheduler::preemption::Amounts;
 use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::plan::{Offering, ZoneId};
 
-/// What keeps a pod off the node that comes closest to taking it.
+/// The reason that keeps a pod off the node that comes closest to taking it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Obstacle {
@@ -28,7 +28,7 @@ pub enum Obstacle {
 /// A node with only its DaemonSet pods.
 #[derive(Clone, Debug)]
 pub(crate) struct EmptyNode {
-    /// How many of the cluster's nodes it stands for in a message.
+    /// The number of cluster nodes that it represents in a message.
     pub(crate) count: usize,
     class: u32,
     pub(crate) zone: ZoneId,
@@ -44,13 +44,13 @@ impl EmptyNode {
 }
 
 impl Placement {
-    /// A new node of an offering.
+    /// Returns an empty new node of an offering.
     pub(crate) fn empty_new_node(&self, id: OfferingId, offering: &Offering, zone: ZoneId) -> EmptyNode {
         let capacity = amounts(offering.allocatable, offering.gpus, offering.max_pods);
         self.empty_node(self.classes.of_new_node(id, zone), zone, capacity)
     }
 
-    /// A node with the labels, taints and capacity of a known one.
+    /// Returns an empty node with the labels, taints and capacity of a known one.
     pub(crate) fn emptied(&self, node: NodeId) -> EmptyNode {
         let info = &self.nodes[node.index()];
         self.empty_node(info.class, info.zone, self.capacity[node.index()])
@@ -76,7 +76,7 @@ impl Placement {
         free
     }
 
-    /// Whether a pod fits any of the nodes, whatever other pods do.
+    /// Returns whether a pod fits any of the nodes, ignoring constraints on other pods.
     pub(crate) fn fits_any(&self, workload: WorkloadId, nodes: &[EmptyNode]) -> bool {
         let template = self.without_pod_terms(workload);
         let filters = Filters::new(self, &template, None);

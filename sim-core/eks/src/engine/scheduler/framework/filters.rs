@@ -32,7 +32,7 @@ pub(super) enum Rejection {
 }
 
 impl Rejection {
-    /// The words of kube-scheduler. Each insufficient resource has its own.
+    /// Returns kube-scheduler's message, or `None` for resources, which have one message each.
     fn message(self) -> Option<&'static str> {
         Some(match self {
             Rejection::Cordoned => "node(s) were unschedulable",
@@ -106,7 +106,7 @@ pub(super) struct Filters<'a> {
     pub is_simple: bool,
     pub spreads: Vec<SpreadState<'a>>,
     pub affinity: Vec<DomainCounts<'a>>,
-    /// Those of [`Template::anti_affinity`], then those of [`Template::repelled_by`].
+    /// The counts of [`Template::anti_affinity`], followed by those of [`Template::repelled_by`].
     pub anti_affinity: Vec<DomainCounts<'a>>,
 }
 
@@ -204,7 +204,8 @@ impl<'a> Filters<'a> {
         }
     }
 
-    /// The first of a set of pods with affinity to each other may go anywhere (`satisfyPodAffinity`).
+    /// Returns whether the pod is the first of a group with affinity to itself, which may go anywhere
+    /// (`satisfyPodAffinity`).
     pub fn is_first_of_group(&self, term: &Term) -> bool {
         term.matches_self && self.placement.groups[term.group].is_empty()
     }
@@ -259,13 +260,13 @@ impl Placement {
         filters.check(&candidate).is_ok()
     }
 
-    /// Whether a node's labels and taints allow a workload's pods, whatever the node's condition.
+    /// Returns whether a node's labels and taints allow a workload's pods, regardless of the node's condition.
     pub fn is_possible(&self, workload: WorkloadId, node: NodeId) -> bool {
         let template = &self.templates[workload.index()];
         self.allows(template, self.nodes[node.index()].class) && !self.repels(template, node.index())
     }
 
-    /// The same for new nodes of an offering in a zone.
+    /// Returns whether the labels and taints of an offering's new nodes in a zone allow a workload's pods.
     pub fn is_possible_on_new(&self, workload: WorkloadId, offering: OfferingId, zone: ZoneId) -> bool {
         self.allows(&self.templates[workload.index()], self.classes.of_new_node(offering, zone))
     }
@@ -281,7 +282,7 @@ impl Placement {
         self.classes.slots.iter().filter(|slot| self.allows(template, slot.class as u32)).map(|slot| slot.nodes).sum()
     }
 
-    /// Whether a workload's pods have required affinity to pods of others.
+    /// Returns whether a workload's pods have required affinity to the pods of other workloads.
     pub(crate) fn needs_other_pods(&self, workload: WorkloadId) -> bool {
         self.templates[workload.index()].affinity.iter().any(|term| !term.matches_self)
     }
@@ -292,7 +293,7 @@ impl Placement {
         Filters::new(self, self.template(pod), volume_zone).explain(nodes.map(|index| self.candidate(index)))
     }
 
-    /// The same for a DaemonSet's pod, which may run on one node only.
+    /// Returns the `FailedScheduling` message for a DaemonSet pod, which may run on one node only.
     pub(crate) fn explain_on(&self, pod: PodKey, node: NodeId) -> String {
         let candidate = Candidate { taints: SystemTaints::default(), ..self.candidate(node.index()) };
         Filters::new(self, self.template(pod), None).explain(std::iter::once(candidate))
@@ -311,7 +312,7 @@ impl Placement {
         }
     }
 
-    /// The pods of an affinity term, on all nodes.
+    /// Counts the pods that match an affinity term, on all nodes.
     pub(super) fn term_counts(&self, term: &Term) -> DomainCounts<'_> {
         self.counts_by_class(term, |_| true)
     }
@@ -335,7 +336,8 @@ impl Placement {
         DomainCounts::Labels { domain_of_class: &domains.of_class, pods }
     }
 
-    /// The pods of a spread constraint on its eligible nodes, which must have the keys of all constraints in `together`.
+    /// Counts the pods of a spread constraint on its eligible nodes, which must have the keys of all constraints in
+    /// `together`.
     pub(super) fn spread_counts(&self, template: &Template, spread: &Spread, together: &[Spread]) -> DomainCounts<'_> {
         if !spread.honors_taints {
             return self.counts_by_class(&spread.term, |class| self.is_eligible(template, spread, together, class));
@@ -386,7 +388,7 @@ impl Placement {
     }
 }
 
-/// The fewest pods in a domain, or 0 if there are fewer domains than `minDomains` (`minMatchNum`).
+/// Returns the smallest pod count of any domain, or 0 if there are fewer domains than `minDomains` (`minMatchNum`).
 pub(super) fn global_minimum(counts: impl Iterator<Item = i32>, constraint: &Spread) -> i32 {
     let (mut min, mut domains) = (i32::MAX, 0);
     for pods in counts {

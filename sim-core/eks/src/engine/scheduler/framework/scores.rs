@@ -14,7 +14,7 @@ const NODE_AFFINITY_WEIGHT: i32 = 2;
 const SPREAD_WEIGHT: i32 = 2;
 const POD_AFFINITY_WEIGHT: i32 = 2;
 
-/// Makes up for rounding in a product with a reciprocal, where upstream divides integers.
+/// Compensates for rounding in a product with a reciprocal, where upstream divides integers.
 const EPSILON: f64 = 1e-9;
 
 /// The fractional bits of the fixed-point numbers in the spread score.
@@ -44,15 +44,15 @@ impl Scored {
 pub(super) fn resource_score(node: &NodeInfo, template: &Template) -> i32 {
     let max = f64::from(MAX_SCORE);
     let least_allocated = |kind: usize| {
-        let left = (node.free_for_score[kind] - template.requests_for_score[kind]).max(0);
-        (left as f64 * node.per_unit[kind] * max + EPSILON) as i32
+        let remaining = (node.free_for_score[kind] - template.requests_for_score[kind]).max(0);
+        (remaining as f64 * node.per_unit[kind] * max + EPSILON) as i32
     };
     let fit = (least_allocated(0) + least_allocated(1)) / 2;
     if template.is_best_effort() {
         return fit;
     }
-    let left = |kind: usize| (node.free[kind] - template.requests[kind]).max(0) as f64 * node.per_unit[kind];
-    fit + ((1.0 - (left(0) - left(1)).abs() / 2.0) * max + EPSILON) as i32
+    let remaining = |kind: usize| (node.free[kind] - template.requests[kind]).max(0) as f64 * node.per_unit[kind];
+    fit + ((1.0 - (remaining(0) - remaining(1)).abs() / 2.0) * max + EPSILON) as i32
 }
 
 impl Placement {

@@ -12,7 +12,7 @@ use std::ops::Range;
 /// A search scores all feasible nodes up to this number (`minFeasibleNodesToFind`).
 const MIN_FEASIBLE_NODES: usize = 100;
 
-/// What searches remember.
+/// The state that is kept between searches.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Search {
     /// `percentageOfNodesToScore`; 0 adapts it to the cluster's size.
@@ -24,8 +24,8 @@ pub(super) struct Search {
     /// The position where the next search starts (`nextStartNodeIndex`).
     next: usize,
     blocks: Blocks,
-    /// By position: what the filters and scores that depend on no other node said last. Pods with the same `signature`
-    /// come in long runs, and each changes one node.
+    /// The cached result, by position, of the filters and scores that depend on no other node. Pods with the same
+    /// `signature` arrive in long runs, and each changes only one node.
     verdicts: Vec<Verdict>,
     signature: Signature,
     /// Counts the changes of `signature`.
@@ -40,7 +40,7 @@ type Signature = (Amounts, [i64; 2], usize, SystemTaints);
 /// The result of the basic filters on a node, with its resource score.
 #[derive(Clone, Copy, Debug)]
 struct Verdict {
-    /// The [`Search::epoch`] in which it holds; 0 after the node has changed.
+    /// The [`Search::epoch`] in which the result is valid, or 0 after the node has changed.
     epoch: u64,
     result: Result<Scored, Rejection>,
 }
@@ -78,38 +78,38 @@ impl Search {
         self.verdicts = vec![Verdict { epoch: 0, result: Err(Rejection::Resources) }; self.order.len()];
     }
 
-    /// Collects up to `enough` feasible nodes (`findNodesThatPassFilters`), and returns how many nodes that took.
+    /// Collects up to `enough` feasible nodes (`findNodesThatPassFilters`), and returns the number of nodes evaluated.
     fn filter(&mut self, placement: &Placement, filters: &Filters<'_>, enough: usize) -> usize {
         let (count, template) = (self.order.len(), filters.template);
         let signature = (template.requests, template.requests_for_score, template.profile, template.tolerated);
         self.epoch += u64::from(std::mem::replace(&mut self.signature, signature) != signature);
         self.feasible.clear();
-        let (start, mut seen) = (self.next % count.max(1), 0);
+        let (start, mut evaluated) = (self.next % count.max(1), 0);
         for (mut at, end) in [(start, count), (0, start)] {
             while at < end && self.feasible.len() < enough {
-                // A stretch ends with its block, and is too short to find more nodes than are needed.
+                // Stop at the end of the block, and early enough not to find more nodes than are needed.
                 let to = end.min((at / BLOCK + 1) * BLOCK).min(at + enough - self.feasible.len());
                 if !self.is_block_full(at, placement, template.requests) {
                     self.filter_stretch(at..to, placement, filters);
                 }
-                seen += to - at;
+                evaluated += to - at;
                 at = to;
             }
         }
-        self.next = start + seen;
-        seen
+        self.next = start + evaluated;
+        evaluated
     }
 
-    /// Whether no node in the block of a position has the resources. A bound costs as much as filtering its block, so it is
-    /// only asked for after a full node.
+    /// Returns whether no node in the block of a position has the resources. Computing a bound costs as much as
+    /// filtering its block, so this is only tried after a full node.
     fn is_block_full(&mut self, at: usize, placement: &Placement, requests: Amounts) -> bool {
         let before = at.checked_sub(1).map(|before| self.verdicts[before].result);
         let free = self.order[at / BLOCK * BLOCK..].iter().take(BLOCK).map(|node| placement.nodes[*node as usize].free);
         matches!(before, Some(Err(Rejection::Resources))) && !self.blocks.may_fit(at, requests, free)
     }
 
-    fn filter_stretch(&mut self, stretch: Range<usize>, placement: &Placement, filters: &Filters<'_>) {
-        for (verdict, node) in self.verdicts[stretch.clone()].iter_mut().zip(&self.order[stretch]) {
+    fn filter_stretch(&mut self, range: Range<usize>, placement: &Placement, filters: &Filters<'_>) {
+        for (verdict, node) in self.verdicts[range.clone()].iter_mut().zip(&self.order[range]) {
             let index = *node as usize;
             let passes = || filters.is_simple || filters.check(&placement.candidate(index)).is_ok();
             if verdict.epoch == self.epoch {
@@ -121,7 +121,8 @@ impl Search {
             } else if let Err(rejection) = filters.check_basics(index) {
                 *verdict = Verdict { epoch: self.epoch, result: Err(rejection) };
             } else {
-                // Reading the verdict back at once would stall the processor for longer than the filters take.
+                // Reading the cached result back immediately would stall the processor for longer than the filters
+                // take.
                 let info = &placement.nodes[index];
                 let slot = placement.classes.slot_of(info.class).expect("the class of a Node has a slot");
                 let scored = Scored::new(index, slot, resource_score(info, filters.template));
@@ -135,12 +136,12 @@ impl Search {
 }
 
 impl Placement {
-    /// The best node for a pod of a workload; of several equally good ones, the first. Binds nothing.
+    /// Returns the best node for a pod of a workload, or the first of several equally good ones. Binds nothing.
     pub fn search(&mut self, deployment: WorkloadId) -> Found {
         self.search_in(deployment, None)
     }
 
-    /// The same for a pod whose volume may be in a zone.
+    /// Like [`Placement::search`], for a pod whose volume may pin it to a zone.
     pub fn search_in(&mut self, deployment: WorkloadId, pinned: Option<ZoneId>) -> Found {
         self.schedule(self.newest_pod(deployment), pinned, 0)
     }
@@ -151,19 +152,19 @@ impl Placement {
         Found { node: passes.then_some(node), filtered: 1, scored: 0 }
     }
 
-    /// The best node for a pod. The random number `tie` picks among equally good ones, as `selectHost` does.
+    /// Returns the best node for a pod. The random number `tie` picks among equally good ones, as `selectHost` does.
     pub(crate) fn schedule(&mut self, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Found {
         let enough = feasible_nodes_to_find(self.classes.node_count(), self.search.percent);
         self.best_among(enough, pod, volume_zone, tie)
     }
 
-    /// The same for a pod that was placed before the run. It scores the smallest sample that upstream uses, since the
-    /// cluster's size at that time is unknown and the cost of a large cluster's start follows the sample.
+    /// Returns the best node for a pod of the initial state. It scores the smallest sample that upstream uses, because
+    /// the cluster's size at that time is unknown and the sample size dominates the startup cost of a large cluster.
     pub(crate) fn schedule_initial(&mut self, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Option<NodeId> {
         self.best_among(MIN_FEASIBLE_NODES, pod, volume_zone, tie).node
     }
 
-    /// The best of the next `enough` feasible nodes.
+    /// Returns the best of the next `enough` feasible nodes.
     fn best_among(&mut self, enough: usize, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Found {
         let template = self.template_index(pod);
         let mut search = std::mem::take(&mut self.search);
@@ -183,7 +184,7 @@ impl Placement {
     }
 }
 
-/// How many feasible nodes end a search (`numFeasibleNodesToFind`).
+/// Returns the number of feasible nodes at which a search stops (`numFeasibleNodesToFind`).
 fn feasible_nodes_to_find(nodes: usize, percent: usize) -> usize {
     let adaptive = 50usize.saturating_sub(nodes / 125).max(5);
     let percent = if percent == 0 { adaptive } else { percent };

@@ -17,7 +17,7 @@ impl SystemTaints {
     const NOT_READY: SystemTaints = SystemTaints(1);
     const UNREACHABLE: SystemTaints = SystemTaints(2);
     pub(super) const CORDONED: SystemTaints = SystemTaints(4);
-    /// The node is not registered, or closed for a reason not known yet. No pod tolerates this.
+    /// The node is not registered, or is closed for a reason that has not been looked up yet. No pod tolerates this.
     pub(super) const CLOSING: SystemTaints = SystemTaints(8);
     const MEMORY_PRESSURE: SystemTaints = SystemTaints(16);
     /// Any of the taints that close a node.
@@ -78,7 +78,7 @@ impl Placement {
         !self.nodes[node.index()].taints.intersects(SystemTaints::CLOSED)
     }
 
-    /// Looks up why the nodes that were closed since the last call are closed, since some pods tolerate some reasons.
+    /// Resolves the taints of the nodes that were closed since the last call, because pods may tolerate some of them.
     pub(crate) fn refresh_system_taints(&mut self, nodes: &[Node]) {
         while let Some(node) = self.stale_taints.pop() {
             if self.is_open(node) || !self.nodes[node.index()].exists {
@@ -112,7 +112,7 @@ impl Placement {
     /// Removes a taint, if the node has it.
     pub fn untaint(&mut self, node: NodeId, taint: &Taint) {
         let Some(taints) = self.taints.get_mut(&node.index()) else { return };
-        if let Some(at) = taints.iter().position(|own| own == taint) {
+        if let Some(at) = taints.iter().position(|existing| existing == taint) {
             taints.remove(at);
             self.search.node_changed(node.index());
         }
@@ -121,7 +121,7 @@ impl Placement {
         }
     }
 
-    /// Whether a node has got a `NoExecute` taint that a workload's pods do not tolerate for ever.
+    /// Returns whether a `NoExecute` taint added during the run is not tolerated indefinitely by a workload's pods.
     pub fn expels(&self, workload: WorkloadId, node: NodeId) -> bool {
         let template = &self.templates[workload.index()];
         let tolerations = &self.classes.profiles[template.profile].tolerations[..template.permanent_tolerations];

@@ -150,7 +150,7 @@ impl Members {
     }
 }
 
-/// What an affinity term does.
+/// The effect of an affinity term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Effect {
     Requires,

@@ -1,15 +1,13 @@
-//! A pod that finds no room where pods of lower priority have some:
+//! Preemption of lower-priority pods:
 //!
 //! ```text
-//! no node -> dry runs on a tenth of the nodes -> the best -> it is nominated there, its victims are deleted gracefully
-//!     -> parked, while the cycles of others go on -> a victim is gone -> back-off -> its nominated node, if it fits -> bound
+//! no feasible node -> dry runs -> the best candidate -> the pod is nominated, its victims are deleted gracefully
+//!     -> unschedulable, while other pods are scheduled -> a victim is removed -> backoff -> nominated node -> bound
 //! ```
 //!
-//! The room of its victims is kept for it from all pods but those of higher priority. Deletions and nominations are
-//! requests of the scheduler's client, and no cycle waits for them (asynchronous preemption, Kubernetes 1.33 and later).
-//!
-//! Dry runs use the scheduler's own filters. A nominated pod counts in all its topology domains; upstream counts it only
-//! while filtering the node that it is nominated for.
+//! The freed resources are reserved for the preemptor against all pods but those of higher priority. Deletions and
+//! nominations go through the scheduler's client, and no cycle waits for them (asynchronous preemption, Kubernetes 1.33
+//! and later).
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
@@ -24,13 +22,13 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// The pods that a workload creates from now on have this priority.
+    /// Sets the priority of the pods that a workload creates from now on.
     pub(crate) fn priority_changes(&mut self, now: SimTime, workload: WorkloadId, priority: i32) {
         self.faults.priorities.push((now, workload, priority));
         self.cluster.lowest_priority = self.cluster.lowest_priority.min(priority);
     }
 
-    /// The pod is nominated for a node, and its victims are deleted.
+    /// Nominates a pod for the candidate's node, and deletes the victims.
     pub(crate) fn preempt(&mut self, now: SimTime, pod: PodId, candidate: &Candidate, calendar: &mut Calendar) {
         self.scheduler_context().nominate(pod, candidate.node);
         let cause = self.note_preemption(now, pod, candidate);
@@ -49,10 +47,10 @@ impl World {
         let (deployment, cause) = (state.deployment, state.story);
         let victim = candidate.victims.first().map(|victim| self.cluster.pods[victim.index()].deployment);
         let name = |id: WorkloadId| self.model.workload_name(id.index());
-        let note =
+        let message =
             || format!("{} pod is preempted by a higher-priority {} pod", victim.map_or("?", name), name(deployment));
         let subject = Involved::from(deployment).with_key(victim.map_or(0, |victim| u64::from(victim.0)));
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodPreempted, subject, note).or(cause)
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodPreempted, subject, message).or(cause)
     }
 
     /// Returns the priority that admission gave a pod when it was created.

@@ -1,12 +1,12 @@
-//! A pod without a node:
+//! The scheduling loop:
 //!
 //! ```text
-//! created -> the scheduler hears -> queue -> one cycle: filter, score -> assumed -> BindPod -> bound
-//!                                     ^---- back-off <- something helps <- no node: parked
+//! created -> watch event -> active queue -> cycle: filter, score -> assumed -> BindPod -> bound
+//!                               ^---- backoff <- cluster event <- no feasible node: unschedulable
 //! ```
 //!
-//! One pod is in its cycle at a time; bindings go on beside it, behind the client's rate limit. A cycle looks at the
-//! cluster as it is when it begins, and takes the time that its work takes.
+//! One cycle runs at a time, and bindings proceed concurrently, behind the client's rate limit. A cycle sees the
+//! cluster as it is at its start, and its duration grows with the nodes that it evaluates.
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::pod::{Object, Owner, PodChange};
@@ -25,13 +25,13 @@ use sim_kernel::SimTime;
 const SCHEDULER: Component = Component::Scheduler;
 
 impl World {
-    /// The scheduler begins: it lists all pods without a node, and knows of no binding under way.
+    /// Starts a new leader, which lists all unscheduled pods and drops the previous leader's assumed pods.
     pub(crate) fn scheduler_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((server, generation)) = self.leader(SCHEDULER) else { return };
-        let round = self.model.parameters.scheduler.backoff_flush;
-        let phase = Clock::SchedulerQueue.first_tick(&self.model, self.key, now, round, generation);
-        let is_eager = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
-        self.cluster.scheduler.begins(phase, is_eager);
+        let flush_period = self.model.parameters.scheduler.backoff_flush;
+        let phase = Clock::SchedulerQueue.first_tick(&self.model, self.key, now, flush_period, generation);
+        let pops_backoff = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
+        self.cluster.scheduler.begins(phase, pops_backoff);
         for index in 0..self.cluster.pods.len() {
             let pod = PodId(index as u32);
             if self.cluster.pods[index].object() == Object::Pending && !self.is_for_fargate(pod) {
@@ -42,19 +42,19 @@ impl World {
         self.serve_next(now, calendar);
     }
 
-    /// A pod without a node is created: the scheduler will hear of it.
+    /// Sends the scheduler, or Fargate's scheduler, a watch event for an unscheduled pod.
     pub(crate) fn scheduler_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.observe_pod(now, pod);
         if self.is_for_fargate(pod) {
             return self.fargate_hears(now, pod, calendar);
         }
         if let Some((_, generation)) = self.leader(SCHEDULER) {
-            let heard = now + self.watch_delay(Watcher::Pod(pod));
-            calendar.schedule(heard, Event::SchedulerHears(pod, generation));
+            let observed_at = now + self.watch_delay(Watcher::Pod(pod));
+            calendar.schedule(observed_at, Event::SchedulerHears(pod, generation));
         }
     }
 
-    /// The scheduler has heard of a pod; one that began since then has listed it.
+    /// Queues a pod when its watch event arrives. A newer leader has already listed the pod.
     pub(crate) fn scheduler_learns(&mut self, now: SimTime, pod: PodId, generation: u32, calendar: &mut Calendar) {
         if self.acts(SCHEDULER, generation) && self.cluster.pods[pod.index()].object() == Object::Pending {
             self.enqueue(now, pod);
@@ -62,7 +62,7 @@ impl World {
         }
     }
 
-    /// A pod comes into the queue, unless it is gated.
+    /// Adds a pod to the active queue, unless it is gated.
     fn enqueue(&mut self, now: SimTime, pod: PodId) {
         match self.cluster.pods[pod.index()].is_gated {
             true => self.cluster.scheduler.gate(pod, true),
@@ -70,7 +70,7 @@ impl World {
         }
     }
 
-    /// A pod is created: it may be for Fargate, may claim a shared volume, and may bear a gate for a while, of which the scheduler hears with it.
+    /// Gives a new pod its Fargate profile, its shared volume and its scheduling gate, where these apply.
     pub(crate) fn gate_may_be_set(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.cluster.fargate.assign_profile(&mut self.cluster.pods[pod.index()]);
         let state = &mut self.cluster.pods[pod.index()];
@@ -81,7 +81,7 @@ impl World {
         calendar.schedule(now + time, Event::Pod(pod, state.life(), PodStep::Ungated));
     }
 
-    /// The gates of the pods that are there from the start are lifted later.
+    /// Gates the initial Pending pods of workloads with a scheduling gate, and schedules the removal of the gates.
     pub(crate) fn gates_at_start(&mut self, calendar: &mut Calendar) {
         let is_gated = |planned: &crate::plan::Deployment| planned.control.placing.gated_for.is_some();
         if self.model.deployments.iter().any(is_gated) {
@@ -93,7 +93,7 @@ impl World {
         }
     }
 
-    /// A pod's gate is gone: the scheduler will hear of it.
+    /// Removes a pod's scheduling gate, and notifies the scheduler.
     pub(crate) fn gate_is_lifted(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].object() == Object::Pending {
             self.gated_pod_goes(pod);
@@ -102,83 +102,83 @@ impl World {
         }
     }
 
-    /// A gated pod is no longer one of those that the scheduler keeps aside.
+    /// Removes a pod from the queue's gated pods.
     fn gated_pod_goes(&mut self, pod: PodId) {
         if self.cluster.pods[pod.index()].is_gated {
             self.cluster.scheduler.gate(pod, false);
         }
     }
 
-    /// A pod has left a node: room has appeared for pods that had found none.
+    /// Requeues the pods that lacked resources, after a pod has left a node.
     pub(crate) fn room_appears(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.scheduler_is_helped(now, Reasons::ROOM, calendar);
     }
 
-    /// A node is open to pods.
+    /// Requeues all unschedulable pods, after a node has become schedulable.
     pub(crate) fn node_opens(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.scheduler_is_helped(now, Reasons::ROOM.and(Reasons::NODE).and(Reasons::PODS), calendar);
     }
 
-    /// A pod or a Node is gone, which can lift a topology spread constraint or an anti-affinity on other nodes.
+    /// Requeues the pods that topology spread or anti-affinity blocked, after a pod or a Node was removed.
     pub(crate) fn topology_changes(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.scheduler_is_helped(now, Reasons::PODS, calendar);
     }
 
     fn scheduler_is_helped(&mut self, now: SimTime, change: Reasons, calendar: &mut Calendar) {
         if self.leader(SCHEDULER).is_some() {
-            let alarm = self.cluster.scheduler.may_help(now, change);
-            self.await_queues(alarm, calendar);
+            let flush_at = self.cluster.scheduler.may_help(now, change);
+            self.await_queues(flush_at, calendar);
             self.serve_next(now, calendar);
         }
     }
 
-    fn await_queues(&self, alarm: Option<SimTime>, calendar: &mut Calendar) {
-        if let (Some(at), Some((_, generation))) = (alarm, self.leader(SCHEDULER)) {
+    fn await_queues(&self, flush_at: Option<SimTime>, calendar: &mut Calendar) {
+        if let (Some(at), Some((_, generation))) = (flush_at, self.leader(SCHEDULER)) {
             calendar.schedule(at, Event::Scheduler(generation, SchedulerClock::Look));
         }
     }
 
-    /// A clock of the scheduler.
+    /// Handles the flush timer of the queues, or the end of a cycle.
     pub(crate) fn scheduler(&mut self, now: SimTime, generation: u32, clock: SchedulerClock, calendar: &mut Calendar) {
         if !self.acts(SCHEDULER, generation) {
             return;
         }
-        // A look that is due as a pod is done with comes before, whichever of the two is told first.
-        let alarm = self.cluster.scheduler.rings(now);
-        self.await_queues(alarm, calendar);
+        // Flush first, so that the order of two events at the same instant does not matter.
+        let flush_at = self.cluster.scheduler.rings(now);
+        self.await_queues(flush_at, calendar);
         if clock == SchedulerClock::Next {
             self.cycle_ends(now, calendar);
         }
         self.serve_next(now, calendar);
     }
 
-    /// The next pod's cycle begins, if none is under way.
+    /// Starts the next pod's cycle, unless one is in progress.
     fn serve_next(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(SCHEDULER) else { return };
-        while let Some(waiting) = self.cluster.scheduler.serve(now) {
-            let state = &self.cluster.pods[waiting.pod.index()];
+        while let Some(queued) = self.cluster.scheduler.serve(now) {
+            let state = &self.cluster.pods[queued.pod.index()];
             if state.object() != Object::Pending || state.node.is_some() {
-                self.cluster.scheduler.served(); // deleted meanwhile
+                self.cluster.scheduler.served(); // The pod was deleted while it was queued.
                 continue;
             }
-            let time = self.scheduler_context().run_cycle(waiting.pod);
+            let time = self.scheduler_context().run_cycle(queued.pod);
             self.cluster.scheduler.takes(time);
             calendar.schedule(now + time, Event::Scheduler(generation, SchedulerClock::Next));
         }
     }
 
     fn cycle_ends(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let waiting = self.cluster.scheduler.served().expect("the scheduler serves until it is done");
-        let pod = waiting.pod;
+        let queued = self.cluster.scheduler.served().expect("the scheduler serves until it is done");
+        let pod = queued.pod;
         let state = &self.cluster.pods[pod.index()];
         let deployment = state.deployment;
         if state.object() != Object::Pending || state.node.is_some() {
-            return; // deleted meanwhile
+            return; // The pod was deleted during its cycle.
         }
         let Some(node) = self.cluster.found.node else {
             let reasons = self.cluster.placement.keeps_away(deployment);
-            let alarm = self.cluster.scheduler.park(now, waiting, reasons);
-            self.await_queues(alarm, calendar);
+            let flush_at = self.cluster.scheduler.park(now, queued, reasons);
+            self.await_queues(flush_at, calendar);
             self.note_no_room(now, pod, deployment, calendar);
             self.observe_rejection(now, pod);
             if let Some(candidate) = self.cluster.candidate.take() {
@@ -194,8 +194,8 @@ impl World {
         if !self.creates_volume(now, pod, node, calendar) {
             self.order(now, ApiOp::BindPod(pod, node), cause, calendar);
         }
-        let alarm = self.cluster.scheduler.may_help(now, Reasons::PODS);
-        self.await_queues(alarm, calendar);
+        let flush_at = self.cluster.scheduler.may_help(now, Reasons::PODS);
+        self.await_queues(flush_at, calendar);
     }
 
     fn note_no_room(&mut self, now: SimTime, pod: PodId, deployment: WorkloadId, calendar: &mut Calendar) {
@@ -224,11 +224,11 @@ impl World {
         self.node_autoscaler_hears(now, pod, calendar);
     }
 
-    /// A pod is bound; its kubelet hears of it if its connection lives, and lists it later otherwise.
+    /// Applies a committed binding.
     pub(crate) fn pod_is_bound(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.object() != Object::Pending {
-            return; // Bound by the order of an earlier leader, or deleted meanwhile.
+            return; // An earlier leader has bound the pod, or it was deleted in the meantime.
         }
         if state.node != Some(node) {
             self.give_up_node(now, pod);
@@ -237,18 +237,18 @@ impl World {
         self.pod_changes(now, pod, PodChange::Bound(node), None, calendar);
     }
 
-    /// A binding failed: the scheduler forgets it and tries the pod again after its back-off.
+    /// Forgets the assumed node of a pod whose binding failed, and retries the pod after a backoff.
     pub(crate) fn binding_failed(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.object() == Object::Pending && state.node == Some(node) && self.leader(SCHEDULER).is_some() {
             self.give_up_node(now, pod);
-            let alarm =
+            let flush_at =
                 self.cluster.scheduler.back_off(now, pod, self.admitted_priority(&self.cluster.pods[pod.index()]));
-            self.await_queues(alarm, calendar);
+            self.await_queues(flush_at, calendar);
         }
     }
 
-    /// The room that was reserved for a pod without a binding is free.
+    /// Releases the resources of an assumed pod that is not bound (`ForgetPod`).
     pub(crate) fn give_up_node(&mut self, now: SimTime, pod: PodId) {
         let state = &mut self.cluster.pods[pod.index()];
         if let Some(node) = state.node.take() {
