@@ -3,18 +3,19 @@
 //! Dry runs use the scheduler's own filters. A nominated pod counts in all its topology domains; upstream counts it only
 //! while filtering the node that it is nominated for.
 
-use crate::engine::cluster::pod::{Object, Owner, Pod};
+use crate::engine::cluster::pod::{Object, Owner};
 use crate::engine::cluster::pod_table::Pods;
 use crate::engine::cluster::{ClusterState, Nomination};
 use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::controllers::daemon_set_view::DaemonSetView;
 use crate::engine::controllers::state::Controllers;
+use crate::engine::faults::state::Faults;
 use crate::engine::scheduler::framework::{Found, Placement, PodKey};
 use crate::engine::scheduler::preemption::{Candidate, DryRun, Resident, Search, covers};
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::ZoneId;
-use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+use sim_kernel::{Purpose, RunKey, SimDuration};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -46,16 +47,13 @@ impl DryRun for NodeDryRun<'_> {
     }
 }
 
-/// A change of the priority of a workload's new pods: its time, the workload and the new priority.
-type PriorityChange = (SimTime, WorkloadId, i32);
-
 /// The state that the scheduler's decisions read and change.
 pub(crate) struct SchedulerContext<'a> {
     pub(crate) model: &'a Model,
     pub(crate) key: RunKey,
     pub(crate) cluster: &'a mut ClusterState,
     pub(crate) controllers: &'a Controllers,
-    pub(crate) priority_changes: &'a [PriorityChange],
+    pub(crate) faults: &'a Faults,
 }
 
 impl SchedulerContext<'_> {
@@ -107,7 +105,7 @@ impl SchedulerContext<'_> {
 
     /// Returns the priority of a pod.
     fn priority_of(&self, pod: PodId) -> i32 {
-        admitted_priority(self.model, self.priority_changes, &self.cluster.pods[pod.index()])
+        self.faults.priority_of(self.model, &self.cluster.pods[pod.index()])
     }
 
     /// Runs a pod's scheduling cycle without its own nomination and those of pods with a lower priority.
@@ -252,10 +250,4 @@ impl SchedulerContext<'_> {
             }
         }
     }
-}
-
-/// Returns the priority that admission gave a pod when it was created.
-pub(crate) fn admitted_priority(model: &Model, changes: &[PriorityChange], pod: &Pod) -> i32 {
-    let changed = changes.iter().rfind(|(since, workload, _)| *workload == pod.deployment && *since < pod.created);
-    changed.map_or_else(|| model.priority(pod.deployment.index()), |(.., priority)| *priority)
 }

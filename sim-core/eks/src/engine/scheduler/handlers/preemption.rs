@@ -14,7 +14,6 @@ use crate::cause::Cause;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
-use crate::engine::scheduler::cycle::admitted_priority;
 use crate::engine::scheduler::preemption::Candidate;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, WorkloadId};
@@ -55,6 +54,6 @@ impl World {
 
     /// Returns the priority that admission gave a pod when it was created.
     pub(crate) fn admitted_priority(&self, pod: &Pod) -> i32 {
-        admitted_priority(&self.model, &self.faults.priorities, pod)
+        self.faults.priority_of(&self.model, pod)
     }
 }

@@ -66,7 +66,11 @@ impl World {
     fn enqueue(&mut self, now: SimTime, pod: PodId) {
         match self.cluster.pods[pod.index()].is_gated {
             true => self.cluster.scheduler.gate(pod, true),
-            false => self.cluster.scheduler.push(now, pod, self.admitted_priority(&self.cluster.pods[pod.index()])),
+            false => self.cluster.scheduler.push(
+                now,
+                pod,
+                self.faults.priority_of(&self.model, &self.cluster.pods[pod.index()]),
+            ),
         }
     }
 
@@ -242,8 +246,11 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         if state.object() == Object::Pending && state.node == Some(node) && self.leader(SCHEDULER).is_some() {
             self.give_up_node(now, pod);
-            let flush_at =
-                self.cluster.scheduler.back_off(now, pod, self.admitted_priority(&self.cluster.pods[pod.index()]));
+            let flush_at = self.cluster.scheduler.back_off(
+                now,
+                pod,
+                self.faults.priority_of(&self.model, &self.cluster.pods[pod.index()]),
+            );
             self.await_queues(flush_at, calendar);
         }
     }
@@ -271,7 +278,7 @@ impl World {
             key: self.key,
             cluster: &mut self.cluster,
             controllers: &self.controllers,
-            priority_changes: &self.faults.priorities,
+            faults: &self.faults,
         }
     }
 }
