@@ -9,6 +9,7 @@ use crate::api_op::Level;
 use crate::cause::Cause;
 use crate::control_plane_placement::Placement;
 use crate::engine::Engine;
+use crate::engine::api_server::memory::watch_cache_memory;
 use crate::engine::cluster::client_rate;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::costs::RunCost;
@@ -361,7 +362,7 @@ impl Run {
     /// The open connections of a class of clients: through the load balancer's public addresses, and through the
     /// interfaces of EKS in the VPC.
     pub fn open_connections(&self, class: &str) -> (usize, usize) {
-        self.simulation.model.0.open_connections(class)
+        self.simulation.model.0.connections.count_open(class)
     }
 }
 
@@ -412,7 +413,7 @@ impl World {
             let (rate, _) = client_rate(parameters.unwrap_or(&self.model.parameters), controller);
             add(resource, self.cluster.clients[controller.index()].wanted() as f64, rate);
         }
-        let cache = self.cache_memory();
+        let cache = watch_cache_memory(&self.model.parameters, &self.cluster);
         let living = self.api.servers.iter_mut().filter(|server| server.is_up());
         let used: Vec<_> = living.map(|server| (Resource::ApiServerMemory, server.memory.look(cache))).collect();
         self.metrics.limits.look(now, &wanted, &used, &mut self.metrics.timeline);
@@ -458,11 +459,11 @@ impl World {
             time("controllers.failover", failover),
             measure("etcd.database_gb", Some(self.etcd.database.largest_seen() as f64 / GIGABYTE)),
             time("etcd.alarm", self.etcd.database.alarmed(end)),
-            count("nodes.versions_behind", u64::from(self.versions_behind())),
+            count("nodes.versions_behind", u64::from(self.api.fleet.kubelet_version_skew(&self.cluster))),
             count("ci.jobs.failed", jobs_failed),
         ]
         .into_iter()
-        .chain(self.exec_measures())
+        .chain(self.clients.streams.metrics(&self.model))
         .collect()
     }
 

@@ -133,8 +133,8 @@ impl World {
                 fault.members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
             }
             (Target::EtcdDatabase, _) => self.runaway_begins(now, step, cause, calendar),
-            (Target::Sts, _) => self.sts_follows_faults(),
-            (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
+            (Target::Sts, _) => self.api.sts.sync_with_faults(&self.faults),
+            (&Target::Webhook(webhook), _) => self.api.webhooks.sync_with_faults(&self.faults, webhook),
 
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
                 self.vpc_part_fails(now, &fault.target, cause, calendar);
@@ -195,8 +195,8 @@ impl World {
                 fault.members().for_each(|member| self.etcd.apply_disk_faults(&self.model, &self.faults, member))
             }
             (Target::EtcdDatabase, _) => self.etcd.stop_runaway(step),
-            (Target::Sts, _) => self.sts_follows_faults(),
-            (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
+            (Target::Sts, _) => self.api.sts.sync_with_faults(&self.faults),
+            (&Target::Webhook(webhook), _) => self.api.webhooks.sync_with_faults(&self.faults, webhook),
 
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
                 self.vpc_part_recovers(now, &fault.target, fault.cause, calendar);

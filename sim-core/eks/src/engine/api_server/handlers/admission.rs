@@ -107,9 +107,4 @@ impl World {
             self.leave_server(now, slot, Outcome::NotAdmitted, calendar);
         }
     }
-
-    /// Updates a webhook's state from its active faults. A hang takes precedence over refusals.
-    pub(crate) fn webhook_follows_faults(&mut self, webhook: usize) {
-        self.api.webhooks.sync_with_faults(&self.faults, webhook)
-    }
 }

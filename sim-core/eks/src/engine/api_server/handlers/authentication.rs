@@ -89,10 +89,4 @@ impl World {
         request.trouble = request.trouble.or(cause);
         self.respond(now, slot, Outcome::Unauthorized, calendar);
     }
-
-    /// Updates STS from its active faults. A hang takes precedence over refusals, and refusals over delays, which add
-    /// up.
-    pub(crate) fn sts_follows_faults(&mut self) {
-        self.api.sts.sync_with_faults(&self.faults)
-    }
 }

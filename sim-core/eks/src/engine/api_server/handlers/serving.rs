@@ -158,11 +158,6 @@ impl World {
         }
     }
 
-    /// Returns the memory that an API server's watch cache uses, in bytes.
-    pub(crate) fn cache_memory(&self) -> u64 {
-        watch_cache_memory(&self.model.parameters, &self.cluster)
-    }
-
     /// Rejects a seated request with 429. The caller dispatches the requests that get its seats.
     fn refuse_seated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let wait = self.model.parameters.watch_cache.retry_after;
@@ -336,11 +331,6 @@ impl World {
             }
             _ => unreachable!("what runs on a core has seats"),
         }
-    }
-
-    /// Returns the bytes that etcd reads for a consistent LIST, unless the watch cache serves such LISTs.
-    pub(crate) fn listed_by_etcd(&self, slot: u32) -> Option<u64> {
-        self.request_costs().etcd_list_bytes(slot)
     }
 
     /// Finishes a seated request: passes its seats on and sends the response.

@@ -108,11 +108,6 @@ impl World {
         self.update_begins(now, Reason::Tier, kind, text, calendar);
     }
 
-    /// Returns the number of minor versions by which the oldest kubelet lags the API servers.
-    pub(crate) fn versions_behind(&self) -> u32 {
-        self.api.fleet.kubelet_version_skew(&self.cluster)
-    }
-
     /// Starts an update, unless EKS rejects it. Returns whether it has started.
     fn update_begins(
         &mut self,
@@ -153,11 +148,6 @@ impl World {
     pub(crate) fn note_update(&mut self, now: SimTime, text: String) -> Cause {
         let subject = u64::from(self.api.fleet.rolls()) + 1;
         self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
-    }
-
-    /// Draws the planned duration of the next rolling update.
-    pub(crate) fn roll_time(&self, reason: Reason) -> SimDuration {
-        self.api.fleet.update_duration(&self.model.parameters, self.key, reason)
     }
 
     /// Starts a rolling update by launching all new instances.

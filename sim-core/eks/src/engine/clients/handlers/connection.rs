@@ -565,12 +565,6 @@ impl World {
         calendar.schedule(now + timers.read_idle, Event::Connection(reference, ConnectionStep::ReadIdle));
     }
 
-    /// Returns the numbers of a client class's open connections through the load balancer and through network
-    /// interfaces.
-    pub(crate) fn open_connections(&self, class: &str) -> (usize, usize) {
-        self.connections.count_open(class)
-    }
-
     /// Closes the connection of a client that has died and abandons its requests, including those on a retired
     /// connection.
     pub(crate) fn abandon(&mut self, now: SimTime, slot: u32) {

@@ -181,11 +181,6 @@ impl World {
             }
         }
     }
-
-    /// Returns the metrics of `kubectl exec`, which have no value if no client runs it.
-    pub(crate) fn exec_measures(&self) -> [Measure; 3] {
-        self.clients.streams.metrics(&self.model)
-    }
 }
 
 /// Picks the node of a command's pod, at random among the registered nodes that have pods.

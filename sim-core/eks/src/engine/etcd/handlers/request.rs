@@ -107,7 +107,7 @@ impl World {
     pub(crate) fn etcd_pace(&self, slot: u32) -> Pace {
         let etcd = &self.model.parameters.etcd;
         let rate = if self.requests.at(slot).asks == Work::Write { etcd.write_mb_per_s } else { etcd.read_mb_per_s };
-        let bytes = self.listed_by_etcd(slot).unwrap_or_else(|| self.requests.at(slot).body_bytes);
+        let bytes = self.request_costs().etcd_list_bytes(slot).unwrap_or_else(|| self.requests.at(slot).body_bytes);
         let copying = SimDuration::from_secs_f64(bytes as f64 * 1e-6 / rate);
         self.etcd.machines.pace(&mut attempt_draw(self.key, self.requests.at(slot), PACE), copying)
     }

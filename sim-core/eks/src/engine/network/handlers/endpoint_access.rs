@@ -35,7 +35,7 @@ impl World {
         }
         let text = format!("endpoint access update from {before} to {target} begins");
         let cause = self.note_update(now, text);
-        let duration = self.roll_time(Reason::Access);
+        let duration = self.api.fleet.update_duration(&self.model.parameters, self.key, Reason::Access);
         let fraction = self.key.draw(NAMED, u64::from(self.api.fleet.rolls()), 0).uniform();
         if self.model.parameters.endpoint.update_replaces_servers {
             self.roll_begins(now, Reason::Access, self.api.fleet.kind(), cause, calendar);
