@@ -1,12 +1,12 @@
-//! The death of nodes: who is NotReady, tainted and evicted, when, and which setting decides it. The published rows of C5
-//! are in `validation/c5_node_failure.rs`.
+//! Node failures: when nodes become NotReady, are tainted and lose their pods, and the settings that decide it. The
+//! published validation cases (C5) are in `validation/c5_node_failure.rs`.
 
 use crate::story::{Story, at_minute, deployment, fact, loss_in_zone_a, measure, story, value};
 use sim_eks::plan::{Change, ZoneId};
 use sim_eks::record::Weight;
 use sim_kernel::SimDuration;
 
-/// Only what the normal rate allows before the threshold is crossed is tainted.
+/// Only the nodes that the normal rate allows before the unhealthy zone threshold is crossed are tainted.
 #[test]
 fn a_small_zone_that_is_partly_disrupted_is_not_tainted() {
     for record in loss_in_zone_a(40, 0.6).minutes(60).records(1..5) {
@@ -18,29 +18,29 @@ fn a_small_zone_that_is_partly_disrupted_is_not_tainted() {
 }
 
 #[test]
-fn when_all_zones_are_dark_evictions_stop() {
+fn evictions_stop_when_all_zones_are_down() {
     let mut all = loss_in_zone_a(30, 1.0).minutes(40);
     for zone in [1, 2] {
         all = all.at(10, Change::NodeLoss { zone: ZoneId(zone), share: 1.0, lasts: None });
     }
     for record in all.records(1..5) {
         assert_eq!(measure(&record, "nodes.not_ready"), 90.0);
-        let stop = fact(&record, "evictions/stop").expect("the last look says so").first;
+        let stop = fact(&record, "evictions/stop").expect("the last monitor pass stops evictions").first;
         let stop = stop.saturating_since(at_minute(10)).as_secs_f64();
         let first =
             fact(&record, "node/not-ready").expect("ninety").first.saturating_since(at_minute(10)).as_secs_f64();
         let last = measure(&record, "nodes.last_tainted");
-        assert!(last < stop + 1.0, "none but what was ordered by then: {last} s, {stop} s");
-        // In each zone one at once, and then one in ten seconds.
+        assert!(last < stop + 1.0, "only taints requested before the stop: {last} s, {stop} s");
+        // Each zone taints one node immediately, and then one every ten seconds.
         let allowed = 3.0 * (1.0 + ((stop - first) / 10.0).floor());
         let tainted = measure(&record, "nodes.tainted");
         assert!(tainted <= allowed && stop < 90.0, "{tainted} of {allowed} until {stop} s");
     }
 }
 
-/// The second node waits ten seconds for its token; 300 s after its taint its pods leave.
+/// The second node waits ten seconds for its token, and its pods are evicted 300 s after its taint.
 #[test]
-fn a_dark_zone_of_two_nodes_is_tainted_within_seventy_seconds() {
+fn failed_zone_of_two_nodes_is_tainted_within_seventy_seconds() {
     for record in loss_in_zone_a(2, 1.0).minutes(20).records(1..20) {
         let tainted = measure(&record, "nodes.last_tainted");
         assert!((50.0..70.0).contains(&tainted), "{tainted}");
@@ -49,9 +49,9 @@ fn a_dark_zone_of_two_nodes_is_tainted_within_seventy_seconds() {
     }
 }
 
-/// NotReady after the grace less the age of the last heartbeat, 0 to 10 s, and up to the next look, 0 to 5 s. Since
-/// Kubernetes 1.34 the look that finds a node dead queues it for its taint; before, the next one did, 5 s later
-/// (`kubernetes/kubernetes` pull 120816).
+/// A node is NotReady after the grace period, minus the age of its last heartbeat (0 to 10 s), plus the wait for the
+/// next monitor pass (0 to 5 s). Since Kubernetes 1.34 that pass also queues the taint; before, the next one did, 5 s
+/// later (`kubernetes/kubernetes` pull 120816).
 #[test]
 fn a_single_dead_node_is_not_ready_after_its_grace_and_evicted_five_minutes_later() {
     for (minor, grace, from, queued) in [(34, "50s", 40.0, 0.0), (33, "50s", 40.0, 5.0), (31, "40s", 30.0, 5.0)] {
@@ -71,43 +71,45 @@ fn a_single_dead_node_is_not_ready_after_its_grace_and_evicted_five_minutes_late
 }
 
 #[test]
-fn the_eviction_rate_and_the_toleration_move_what_they_should() {
+fn eviction_rate_shifts_taints_and_toleration_shifts_evictions() {
     let base = loss_in_zone_a(10, 1.0).minutes(40);
     let at = |story: Story, name: &str| measure(&story.record(), name);
     let tainted = at(base.clone(), "nodes.last_tainted");
     let fast = base.clone().set("node_lifecycle.eviction_rate", "1");
     assert!(at(fast, "nodes.last_tainted") < tainted - 80.0);
-    let patient = base.clone().set("node_lifecycle.toleration", "600s");
-    assert!((at(patient.clone(), "nodes.last_tainted") - tainted).abs() < 0.1);
-    assert!((at(patient, "pods.last_evicted") - tainted - 600.0).abs() < 0.1);
+    let long_toleration = base.clone().set("node_lifecycle.toleration", "600s");
+    assert!((at(long_toleration.clone(), "nodes.last_tainted") - tainted).abs() < 0.1);
+    assert!((at(long_toleration, "pods.last_evicted") - tainted - 600.0).abs() < 0.1);
     let strict = loss_in_zone_a(40, 0.6).set("node_lifecycle.large_zone_nodes", "30").minutes(60).record();
     assert!(measure(&strict, "nodes.tainted") > 20.0, "a zone of 40 nodes is a large one now");
 }
 
-/// A new leader has no memory: every node's grace begins at its first look.
+/// A new leader restarts every node's grace period at its first monitor pass.
 #[test]
 fn a_leader_lost_with_the_zone_delays_not_ready_by_its_failover() {
     for record in story(60).placed("a,b", "c", "a").zone_a_goes_dark().minutes(20).records(1..6) {
-        let not_ready = fact(&record, "node/not-ready eu-west-1a").expect("they are dead");
+        let not_ready = fact(&record, "node/not-ready eu-west-1a").expect("the nodes become NotReady");
         let after = not_ready.first.saturating_since(at_minute(10)).as_secs_f64();
         let failover = measure(&record, "controllers.failover");
         assert!((failover + 50.0..failover + 55.2).contains(&after), "{after} against {failover}");
     }
 }
 
-/// The node lifecycle controller sends 30 requests at once and then 20 a second, one for each node and one for each of
-/// its ten pods and kube-proxy; eight workers have a node each.
+/// The node lifecycle controller sends a burst of 30 requests and then 20 per second: one for each node, and one for
+/// each of its ten pods and kube-proxy. Eight workers handle one node each.
 #[test]
 fn not_ready_reaches_the_api_at_the_controllers_rate() {
     let spread = |story: Story| {
         let record = story.record();
-        let facts = record.timeline.iter().filter(|fact| fact.text == "node in eu-west-1a is NotReady");
-        let (first, last) = (facts.clone().map(|fact| fact.first).min(), facts.map(|fact| fact.last).max());
-        last.zip(first).map(|(last, first)| last.saturating_since(first).as_secs_f64()).expect("they are dead")
+        let events = record.timeline.iter().filter(|event| event.text == "node in eu-west-1a is NotReady");
+        let (first, last) = (events.clone().map(|event| event.first).min(), events.map(|event| event.last).max());
+        last.zip(first)
+            .map(|(last, first)| last.saturating_since(first).as_secs_f64())
+            .expect("the nodes become NotReady")
     };
     let lost = story(900).placed("a,b", "c", "a").zone_a_goes_dark().minutes(15);
     let seconds = spread(lost.clone());
-    assert!((173.7..178.6).contains(&seconds), "300 nodes found at one look, 3,600 requests: {seconds}");
+    assert!((173.7..178.6).contains(&seconds), "300 nodes found in one pass, 3,600 requests: {seconds}");
     assert!(spread(lost.clone().set("controllers.qps", "200")) < 17.9);
     let mut bare = lost;
     bare.plan.deployments[0].replicas = 0;
@@ -115,17 +117,17 @@ fn not_ready_reaches_the_api_at_the_controllers_rate() {
     assert!((27.9..28.6).contains(&seconds), "with kube-proxy alone, 600 requests: {seconds}");
 }
 
-/// Their pods leave the services, though they run, until the kubelet says that they are ready.
+/// The running pods of a node that is wrongly NotReady leave the endpoints until the kubelet reports them Ready again.
 #[test]
-fn pods_of_nodes_that_are_not_ready_falsely_leave_the_services_for_a_while() {
-    let dark = story(300).placed("a,b", "c", "b").zone_a_goes_dark().minutes(20);
-    // A seed in which the living controllers keep their lease, so that their clocks run on.
-    let dark = dark.set("controllers.qps", "10000").set("controllers.burst", "10000");
-    let records = dark.set("node_lifecycle.grace_period", "40s").records(0..9);
+fn false_not_ready_removes_endpoints_temporarily() {
+    let outage = story(300).placed("a,b", "c", "b").zone_a_goes_dark().minutes(20);
+    // Find a seed in which the controller manager keeps its lease, so that the grace periods do not restart.
+    let outage = outage.set("controllers.qps", "10000").set("controllers.burst", "10000");
+    let records = outage.set("node_lifecycle.grace_period", "40s").records(0..9);
     let kept = |record: &&sim_eks::Record| value(record, "controllers.failover").is_none();
     let record = records.iter().find(kept).expect("most keep it");
     let falsely = fact(record, "node/not-ready-falsely").expect("some");
-    assert!(falsely.cause.is_some(), "the dark zone is to blame");
+    assert!(falsely.cause.is_some(), "the zone outage is the cause");
     let back = fact(record, "node/ready-again eu-west-1b").expect("they report");
     assert!(back.last.saturating_since(falsely.last) < SimDuration::from_secs(60));
     let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
@@ -136,18 +138,18 @@ fn pods_of_nodes_that_are_not_ready_falsely_leave_the_services_for_a_while() {
 
 #[test]
 fn a_node_that_returns_in_time_keeps_its_pods() {
-    let quick = |lasts| {
+    let quick = |duration| {
         let mut story = loss_in_zone_a(10, 1.0).set("node_group.power_return_spread", "0s").minutes(30);
         story = story.set("node_group.boot_time", "20s");
         story.plan.steps.clear();
-        let lasts = Some(SimDuration::from_secs(lasts));
-        story.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts }).record()
+        let duration = Some(SimDuration::from_secs(duration));
+        story.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: duration }).record()
     };
     let back_in_time = quick(150);
     assert!(measure(&back_in_time, "nodes.tainted") > 3.0);
     assert_eq!([measure(&back_in_time, "pods.evicted"), measure(&back_in_time, "pods.recreated")], [0.0, 0.0]);
     assert!(measure(&back_in_time, "workload.recovery") < 150.0 + 20.0 + 40.0);
-    assert_eq!(measure(&quick(5), "nodes.not_ready"), 0.0, "nobody noticed");
+    assert_eq!(measure(&quick(5), "nodes.not_ready"), 0.0, "the outage is shorter than the grace period");
 }
 
 #[test]
@@ -160,7 +162,7 @@ fn pods_that_tolerate_an_unreachable_node_stay_on_it() {
 }
 
 #[test]
-fn pods_leave_a_lost_node_when_their_own_toleration_is_over() {
+fn pods_are_evicted_after_their_own_toleration_seconds() {
     let mut lost = loss_in_zone_a(2, 1.0).minutes(20);
     lost.plan.deployments[0].control.evicted_after = Some(SimDuration::from_secs(30));
     let record = lost.record();
@@ -174,24 +176,23 @@ fn pods_leave_a_lost_node_when_their_own_toleration_is_over() {
     assert!((300.0..300.1).contains(&later), "{later}");
 }
 
-/// The values of a series at a time, in seconds after its start.
+/// Returns the value of a series at a time in seconds.
 fn level(record: &sim_eks::Record, name: &str, seconds: usize) -> f64 {
     let series = record.series.iter().find(|series| series.name == name).expect("a series");
     series.values[seconds / series.window_s as usize].expect("a window")
 }
 
-/// Clients behind the cut serve no user, and do not count. The others lose one connection of three, until the API takes the
-/// pods that it does not hear of out of the services.
-/// Where the API servers sit changes nothing of that.
+/// Clients in the partitioned zone serve no users and do not count. The others lose one connection in three until the
+/// unreachable pods are removed from the endpoints, regardless of the API servers' zones.
 #[test]
-fn a_zone_that_is_cut_off_fails_connections_over_its_border_and_no_others() {
+fn zone_partition_fails_only_cross_zone_connections() {
     for api_servers in ["b,c", "a,b"] {
-        let lasts = Some(SimDuration::from_mins(20));
-        let cut = Change::ZoneCut { zone: ZoneId(0), internet: true, lasts };
+        let duration = Some(SimDuration::from_mins(20));
+        let cut = Change::ZoneCut { zone: ZoneId(0), internet: true, lasts: duration };
         let record = story(30).placed(api_servers, "b", "b").minutes(40).at(10, cut).record();
         let failing = |seconds| level(&record, "workload.connections.failed", seconds);
         assert_eq!(failing(590), 0.0);
-        // 30 of the 90 pods are behind the cut, and up to both replicas of CoreDNS.
+        // The partitioned zone has 30 of the 90 pods, and up to both CoreDNS replicas.
         let behind = failing(620) * 92.0;
         assert!((29.99..32.01).contains(&behind), "{behind} with API servers in {api_servers}");
         assert!(failing(720) < 0.01, "{} with API servers in {api_servers}", failing(720));
@@ -202,31 +203,31 @@ fn a_zone_that_is_cut_off_fails_connections_over_its_border_and_no_others() {
     }
 }
 
-/// Nine replicas of ten serve, though one Deployment of two has nothing.
+/// Nine in ten replicas serve, although one of the two Deployments has none.
 #[test]
-fn availability_is_that_of_replicas_and_each_deployment_has_its_own() {
+fn availability_counts_replicas_overall_and_per_workload() {
     let mut lacking = story(9).zone_a_goes_dark().set("node_group.replace_instances", "false").minutes(15);
     lacking.plan.deployments[0].replicas = 90;
     lacking.plan.deployments.push(deployment("huge", 10));
     lacking.plan.deployments[1].requests.milli_cpu = 5_000;
     lacking.plan.steps.clear();
-    let calm = lacking.record();
-    assert!((measure(&calm, "workload.availability") - 0.9).abs() < 1e-9);
-    let own = ["web", "huge"].map(|name| measure(&calm, &format!("workload.{name}.availability")));
-    assert_eq!(own, [1.0, 0.0]);
-    let pending = calm.series.iter().find(|series| series.name == "pods.pending").expect("a series");
-    assert_eq!(pending.values.last(), Some(&Some(measure(&calm, "pods.pending.end"))));
-    assert_eq!(measure(&calm, "pods.pending.end"), 10.0);
+    let baseline = lacking.record();
+    assert!((measure(&baseline, "workload.availability") - 0.9).abs() < 1e-9);
+    let per_workload = ["web", "huge"].map(|name| measure(&baseline, &format!("workload.{name}.availability")));
+    assert_eq!(per_workload, [1.0, 0.0]);
+    let pending = baseline.series.iter().find(|series| series.name == "pods.pending").expect("a series");
+    assert_eq!(pending.values.last(), Some(&Some(measure(&baseline, "pods.pending.end"))));
+    assert_eq!(measure(&baseline, "pods.pending.end"), 10.0);
 
-    let struck = lacking.zone_a_goes_dark().record();
-    let never = |name: &str| struck.unfinished.iter().any(|unfinished| unfinished == name);
-    assert!(never("workload.recovery") && never("workload.huge.recovery"));
-    assert!(measure(&struck, "workload.web.availability") < 1.0);
+    let with_outage = lacking.zone_a_goes_dark().record();
+    let is_unfinished = |name: &str| with_outage.unfinished.iter().any(|unfinished| unfinished == name);
+    assert!(is_unfinished("workload.recovery") && is_unfinished("workload.huge.recovery"));
+    assert!(measure(&with_outage, "workload.web.availability") < 1.0);
 }
 
-/// Pods that are added while a fault lasts, and never find room, have not recovered in no time.
+/// If pods that are added during a fault stay unschedulable, the recovery is unfinished and not instantaneous.
 #[test]
-fn a_fault_that_leaves_added_pods_without_room_is_not_recovered_from() {
+fn recovery_is_unfinished_while_added_pods_are_unschedulable() {
     let shortage = story(9).minutes(40).at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
     let mut full = shortage.set("node_group.replace_instances", "false");
     full.plan.deployments[0].replicas = 0;
@@ -236,9 +237,9 @@ fn a_fault_that_leaves_added_pods_without_room_is_not_recovered_from() {
     assert_eq!((value(&record, "workload.recovery"), record.unfinished.len()), (Some(0.0), 0));
 }
 
-/// Until its network is ready, every new node bears the taint not-ready: that is no turn of the story.
+/// Every new node is tainted not-ready until its network is up, which is only a detail in the timeline.
 #[test]
-fn an_ordinary_new_node_is_no_step_of_the_story() {
+fn startup_taint_of_a_new_node_is_a_timeline_detail() {
     let grown = story(9).minutes(25).at(10, Change::scaled_to(0, 12)).record();
     let new = fact(&grown, "node/new-not-ready").expect("three");
     assert_eq!(new.weight, Weight::Detail);

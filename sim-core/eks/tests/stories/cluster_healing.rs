@@ -1,4 +1,4 @@
-//! What heals a cluster after the loss of nodes: replacements, rescheduling, the return of power; and scaling.
+//! Recovery from node loss through replacement, rescheduling and the return of power, and manual scaling.
 
 use crate::story::{Story, at_minute, deployment, fact, measure, story, value};
 use sim_eks::Record;
@@ -10,14 +10,14 @@ fn dark(nodes: u32) -> Story {
     story(nodes).placed("b,c", "b", "b").zone_a_goes_dark()
 }
 
-/// Whether a fact goes back to another, through the causes between them.
-fn goes_back_to(record: &Record, fact: &TimelineEvent, root: &str) -> bool {
-    let mut fact = Some(fact);
-    while let Some(found) = fact {
+/// Returns whether the causal chain of an event includes one whose text contains `root`.
+fn goes_back_to(record: &Record, event: &TimelineEvent, root: &str) -> bool {
+    let mut event = Some(event);
+    while let Some(found) = event {
         if found.text.contains(root) {
             return true;
         }
-        fact = found.cause.map(|cause| &record.timeline[cause as usize]);
+        event = found.cause.map(|cause| &record.timeline[cause as usize]);
     }
     false
 }
@@ -32,9 +32,9 @@ fn without_a_fault_nothing_happens_and_every_pod_serves() {
     assert!(record.timeline.is_empty(), "{:?}", record.timeline);
 }
 
-/// With a zone lost, the controllers' leader lost amid orders, scaling up and down, and pods without room.
+/// Covers a zone outage, a leader failover with requests in flight, scaling in both directions, and unschedulable pods.
 #[test]
-fn everything_that_came_left_or_is_there() {
+fn conservation_checks_hold() {
     let lost = story(60).placed("a,b", "c", "a").set("controllers.qps", "2").zone_a_goes_dark();
     let lost = lost.at(14, Change::ScaleDeployment { deployment: 0, replicas: 1200 });
     let lost = lost.at(22, Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: Some(SimDuration::from_mins(5)) });
@@ -52,53 +52,53 @@ fn everything_that_came_left_or_is_there() {
     assert!(busy.iter().all(|station| seen.contains(*station)), "{seen:?}");
 }
 
-/// A fault that costs no pod, and scaling later: nothing was disturbed. Scaling does not end a recovery either.
+/// Scaling after a fault that affects no pod does not count as a disruption, nor does it change a recovery time.
 #[test]
-fn scaling_is_no_disturbance() {
-    let mut calm = story(9).minutes(55);
-    calm.plan.deployments[0].replicas = 60;
+fn scaling_does_not_count_as_disruption() {
+    let mut baseline = story(9).minutes(55);
+    baseline.plan.deployments[0].replicas = 60;
     let lasts = Some(SimDuration::from_mins(1));
-    let calm = calm.at(10, Change::EtcdMemberLoss { zone: Some(ZoneId(0)), lasts });
-    let lost = calm.clone().at(15, Change::NodeLoss { zone: ZoneId(1), share: 0.4, lasts });
-    let is_scaled = |story: Story| {
+    let baseline = baseline.at(10, Change::EtcdMemberLoss { zone: Some(ZoneId(0)), lasts });
+    let lost = baseline.clone().at(15, Change::NodeLoss { zone: ZoneId(1), share: 0.4, lasts });
+    let run_with_scaling = |story: Story| {
         let scaled = story.at(20, Change::ScaleDeployment { deployment: 0, replicas: 90 });
         let scaled = scaled.at(30, Change::scaled_to(0, 12));
         scaled.at(40, Change::scaled_to(0, 6)).record()
     };
-    let record = is_scaled(calm);
+    let record = run_with_scaling(baseline);
     assert_eq!(value(&record, "workload.recovery"), Some(0.0));
     let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     assert!(
         serving.values[240..].iter().flatten().any(|value| *value < 90.0),
         "drained pods did not serve for a while"
     );
-    let recovery = measure(&is_scaled(lost), "workload.recovery");
+    let recovery = measure(&run_with_scaling(lost), "workload.recovery");
     assert!((60.0..300.0).contains(&recovery), "from the loss of the nodes, not from the first fault: {recovery}");
 }
 
 #[test]
 fn planned_scale_in_makes_no_node_not_ready() {
-    let calm = story(9).minutes(50).at(15, Change::scaled_to(0, 3));
-    let record = calm.record();
+    let baseline = story(9).minutes(50).at(15, Change::scaled_to(0, 3));
+    let record = baseline.record();
     assert_eq!(measure(&record, "nodes.deleted"), 6.0);
     assert_eq!([measure(&record, "nodes.not_ready"), measure(&record, "nodes.tainted")], [0.0, 0.0]);
     assert_eq!(value(&record, "nodes.last_not_ready"), None);
-    let trouble =
-        |fact: &&TimelineEvent| ["NotReady", "tainted", "disrupted"].iter().any(|word| fact.text.contains(word));
-    let told: Vec<&TimelineEvent> = record.timeline.iter().filter(trouble).collect();
-    assert!(!told.is_empty() && told.iter().all(|fact| fact.weight == Weight::Detail), "{told:#?}");
+    let is_disruption =
+        |event: &&TimelineEvent| ["NotReady", "tainted", "disrupted"].iter().any(|word| event.text.contains(word));
+    let events: Vec<&TimelineEvent> = record.timeline.iter().filter(is_disruption).collect();
+    assert!(!events.is_empty() && events.iter().all(|event| event.weight == Weight::Detail), "{events:#?}");
     let drained = fact(&record, "node/drained").expect("six");
     assert!(goes_back_to(&record, drained, "is scaled from 9 to 3 instances"));
-    // Of nine nodes three live throughout; they are the share's denominator.
-    let dark = calm.placed("a,b", "c", "b").set("node_lifecycle.grace_period", "20s");
+    // Only nodes that run throughout count in the denominator of the fraction.
+    let dark = baseline.placed("a,b", "c", "b").set("node_lifecycle.grace_period", "20s");
     let dark = dark.at(25, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
     for record in dark.records(1..4) {
         let share = measure(&record, "nodes.not_ready_falsely.share") * 2.0;
-        assert_eq!(share, share.round(), "two nodes live throughout");
+        assert_eq!(share, share.round(), "two nodes run throughout");
     }
 }
 
-/// A node that was stopped alone comes back with its zone, if that is dark when its own fault ends.
+/// If a node's own fault ends during an outage of its zone, the node comes back with the zone.
 #[test]
 fn a_stopped_node_returns_with_its_zone() {
     let stopped = story(9).placed("a,b", "a", "b").set("node_group.replace_instances", "false").minutes(50);
@@ -109,9 +109,9 @@ fn a_stopped_node_returns_with_its_zone() {
     assert_eq!((ready.values[150], ready.values.last()), (Some(6.0), Some(&Some(9.0))));
 }
 
-/// Every fact but faults, changes and their ends has a cause.
+/// Every timeline event has a cause, except faults, scheduled changes and their ends.
 #[test]
-fn the_disruption_of_zones_has_a_cause() {
+fn zone_disruption_events_have_a_cause() {
     let mut all = story(30).placed("b,c", "b", "b").set("node_group.impaired_detection", "60s").minutes(45);
     all.plan.cluster.node_groups[0].zones.truncate(1);
     let all = all.zone_a_goes_dark().record();
@@ -124,18 +124,19 @@ fn the_disruption_of_zones_has_a_cause() {
         (&falsely.record(), vec!["to full disruption", "to partial disruption", "is marked NotReady"]),
     ] {
         for text in texts {
-            let facts: Vec<_> = record.timeline.iter().filter(|fact| fact.text.contains(text)).collect();
-            assert!(!facts.is_empty(), "{text}");
-            for fact in facts {
-                assert!(goes_back_to(record, fact, "zone eu-west-1a"), "{fact:?}");
+            let events: Vec<_> = record.timeline.iter().filter(|event| event.text.contains(text)).collect();
+            assert!(!events.is_empty(), "{text}");
+            for event in events {
+                assert!(goes_back_to(record, event, "zone eu-west-1a"), "{event:?}");
             }
         }
     }
 }
 
-/// With replacement on, Nodes go with their instances, so the long tail of tainting is cut short; the timeline says so.
+/// With instance replacement, Nodes are deleted before the rate-limited taints reach them, and the timeline reports
+/// that.
 #[test]
-fn replacement_cuts_the_tail_of_tainting_short_and_the_timeline_says_why() {
+fn instance_replacement_deletes_nodes_before_they_are_tainted() {
     let replaced = dark(180).record();
     let left_alone = dark(180).set("node_group.replace_instances", "false").record();
     assert_eq!([measure(&replaced, "nodes.replaced"), measure(&left_alone, "nodes.replaced")], [60.0, 0.0]);
@@ -144,35 +145,36 @@ fn replacement_cuts_the_tail_of_tainting_short_and_the_timeline_says_why() {
         tainted[0] < 30.0 && tainted[1] == 60.0,
         "one in ten seconds, while EC2 finds the instances dead: {tainted:?}"
     );
-    let is_early = |fact: &&TimelineEvent| fact.text.contains("before the node was tainted");
+    let is_early = |event: &&TimelineEvent| event.text.contains("before the node was tainted");
     let early: Vec<&TimelineEvent> = replaced.timeline.iter().filter(is_early).collect();
-    assert!(early.iter().map(|fact| fact.count).sum::<u64>() > 30, "most Nodes");
-    assert!(early.iter().all(|fact| goes_back_to(&replaced, fact, "zone eu-west-1a loses power")));
+    assert!(early.iter().map(|event| event.count).sum::<u64>() > 30, "most Nodes");
+    assert!(early.iter().all(|event| goes_back_to(&replaced, event, "zone eu-west-1a loses power")));
     let recoveries = [measure(&replaced, "workload.recovery"), measure(&left_alone, "workload.recovery")];
-    assert!(recoveries[0] < recoveries[1], "the second, faster clock: {recoveries:?}");
+    assert!(recoveries[0] < recoveries[1], "Node deletion is faster than taint eviction: {recoveries:?}");
 }
 
-/// The controllers' leader dies while its collector deletes pods: the next one finds what is left.
+/// If the leader fails while the pod garbage collector is deleting pods, the next leader deletes the rest.
 #[test]
-fn pods_of_deleted_nodes_go_though_the_collectors_leader_dies_on_the_way() {
+fn pod_gc_finishes_after_a_leader_failover() {
     let lost = story(60).placed("a,b", "c", "b").set("controllers.qps", "1").set("controllers.burst", "1");
     let lost = lost.set("node_group.impaired_detection", "60s").set("node_lifecycle.toleration", "1h");
     let lost = lost.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None }).minutes(50);
-    let dies = Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: Some(SimDuration::from_mins(5)) };
+    let leader_loss = Change::ApiServerLoss { zone: Some(ZoneId(1)), lasts: Some(SimDuration::from_mins(5)) };
     for minute in [14, 15] {
-        let record = lost.clone().at(minute, dies.clone()).record();
+        let record = lost.clone().at(minute, leader_loss.clone()).record();
         assert!(value(&record, "controllers.failover").is_some());
         let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
         assert_eq!(serving.values.last(), Some(&Some(600.0)));
     }
 }
 
-/// Launch 1 s, boot 19 s and more, CNI 3 to 5 s; in the surviving zones, evenly.
+/// The launch takes 1 s, the boot at least 19 s and the CNI 3 to 5 s. Replacements spread evenly over the surviving
+/// zones.
 #[test]
 fn replacements_boot_in_the_surviving_zones() {
     let record = dark(90).record();
     let count =
-        |text: &str| record.timeline.iter().filter(|fact| fact.text == text).map(|fact| fact.count).sum::<u64>();
+        |text: &str| record.timeline.iter().filter(|event| event.text == text).map(|event| event.count).sum::<u64>();
     assert_eq!(count("replacement instance launched in eu-west-1a"), 0);
     let launched =
         [count("replacement instance launched in eu-west-1b"), count("replacement instance launched in eu-west-1c")];
@@ -184,7 +186,7 @@ fn replacements_boot_in_the_surviving_zones() {
 }
 
 #[test]
-fn a_group_whose_only_zone_is_dark_waits_for_it() {
+fn single_zone_group_waits_for_its_zone_to_recover() {
     let mut lost = dark(3).set("node_group.impaired_detection", "60s").minutes(55);
     lost.plan.cluster.node_groups[0].zones = vec![ZoneId(0)];
     let record = lost.record();
@@ -195,14 +197,14 @@ fn a_group_whose_only_zone_is_dark_waits_for_it() {
     assert_eq!(measure(&record, "pods.pending.end"), 0.0);
 }
 
-/// The pods of three nodes ask for more than the room that six nodes have left.
+/// The pods of three nodes request more than the free capacity of the other six.
 #[test]
-fn pods_without_room_are_pending_until_power_returns() {
+fn unschedulable_pods_are_pending_until_power_returns() {
     let mut full = dark(9).set("node_group.replace_instances", "false");
     full.plan.deployments[0].replicas = 9 * 17;
     let record = full.record();
     let waiting = fact(&record, "pod/no-room web 6 Insufficient cpu").expect("45 of 51");
-    assert_eq!(waiting.count, 45, "six nodes have room for one more each: 18 pods of 100m in 1,830m");
+    assert_eq!(waiting.count, 45, "six nodes fit one more pod each: 18 pods of 100m in 1,830m");
     assert!(goes_back_to(&record, waiting, "zone eu-west-1a loses power"));
     let pending = record.series.iter().find(|series| series.name == "pods.pending").expect("a series");
     assert_eq!(pending.values[30 * 6], Some(45.0));
@@ -212,7 +214,8 @@ fn pods_without_room_are_pending_until_power_returns() {
     assert!(fact(&record, "workload/whole").is_some());
 }
 
-/// `DoNotSchedule` over zones: a dark zone counts until its Nodes are deleted, so its pods cannot go elsewhere.
+/// With `DoNotSchedule` over zones, a failed zone counts until its Nodes are deleted, so its pods cannot move
+/// elsewhere.
 #[test]
 fn a_strict_zone_spread_holds_pods_back_until_the_nodes_are_deleted() {
     let strict = |replace: &str| {
@@ -225,7 +228,7 @@ fn a_strict_zone_spread_holds_pods_back_until_the_nodes_are_deleted() {
     assert_eq!(measure(&strict("true"), "pods.pending.end"), 0.0);
 }
 
-/// A listed pod on a dead node is a dead endpoint until its node is NotReady and kube-proxies know.
+/// A pod on a dead node stays an endpoint until its node is NotReady and the kube-proxies have updated their rules.
 #[test]
 fn dead_endpoints_are_listed_until_their_nodes_are_not_ready() {
     let dead_for = |story: &Story| {
@@ -242,10 +245,10 @@ fn dead_endpoints_are_listed_until_their_nodes_are_not_ready() {
 
 #[test]
 fn a_deployment_is_scaled_up_and_down() {
-    let mut calm = story(9).minutes(30);
-    calm.plan.deployments = vec![deployment("web", 50), deployment("api", 20)];
-    let calm = calm.at(10, Change::ScaleDeployment { deployment: 0, replicas: 120 });
-    let record = calm.at(20, Change::ScaleDeployment { deployment: 0, replicas: 30 }).record();
+    let mut baseline = story(9).minutes(30);
+    baseline.plan.deployments = vec![deployment("web", 50), deployment("api", 20)];
+    let baseline = baseline.at(10, Change::ScaleDeployment { deployment: 0, replicas: 120 });
+    let record = baseline.at(20, Change::ScaleDeployment { deployment: 0, replicas: 30 }).record();
     let serving = record.series.iter().find(|series| series.name == "pods.serving").expect("a series");
     assert_eq!([serving.values[59], serving.values[80], serving.values[130]], [Some(70.0), Some(140.0), Some(50.0)]);
     // 70 creations: 30 at once and 20 a second, then up to 14.5 s for image, start and probe.
@@ -256,10 +259,10 @@ fn a_deployment_is_scaled_up_and_down() {
 
 #[test]
 fn a_node_group_is_scaled_within_its_bounds_and_evenly() {
-    let mut calm = story(9).minutes(50);
-    calm.plan.deployments[0].replicas = 50;
-    let calm = calm.at(10, Change::scaled_to(0, 12));
-    let record = calm.at(25, Change::scaled_to(0, 6)).record();
+    let mut baseline = story(9).minutes(50);
+    baseline.plan.deployments[0].replicas = 50;
+    let baseline = baseline.at(10, Change::scaled_to(0, 12));
+    let record = baseline.at(25, Change::scaled_to(0, 6)).record();
     let ready = record.series.iter().find(|series| series.name == "nodes.ready").expect("a series");
     assert_eq!([ready.values[59], ready.values[90], ready.values[200]], [Some(9.0), Some(12.0), Some(6.0)]);
     for zone in ["a", "b", "c"] {
@@ -275,9 +278,9 @@ fn a_node_group_is_scaled_within_its_bounds_and_evenly() {
     );
 }
 
-/// Nodes drained together, pods without room behind one back-off, and launches together: equal times do not decide.
+/// Simultaneous drains, backoff expiries and launches give the same results in any order.
 #[test]
-fn equal_times_in_another_order_give_the_same_facts() {
+fn results_do_not_depend_on_tie_order() {
     let mut story = story(6).minutes(45).at(11, Change::scaled_to(0, 0));
     story.plan.deployments = ["web", "api", "jobs", "cache"].map(|name| deployment(name, 15)).to_vec();
     let story = story.at(20, Change::scaled_to(0, 12));
@@ -290,9 +293,9 @@ fn equal_times_in_another_order_give_the_same_facts() {
     }
 }
 
-/// `eksctl scale nodegroup --nodes-max`: the group may grow further from then on.
+/// `eksctl scale nodegroup --nodes-max` lets the group grow further from then on.
 #[test]
-fn a_group_gets_other_bounds_in_a_run() {
+fn node_group_bounds_can_change_during_a_run() {
     let bound = Change::ScaleNodeGroup { node_group: 0, desired: Some(20), min: None, max: Some(25) };
     let ready = |record: &Record| {
         let series = record.series.iter().find(|series| series.name == "nodes.ready").expect("a series");
@@ -303,7 +306,7 @@ fn a_group_gets_other_bounds_in_a_run() {
 }
 
 #[test]
-fn a_node_with_windows_boots_for_minutes() {
+fn windows_node_takes_minutes_to_boot() {
     let grown = |mut story: Story, os: &str| {
         story.plan.cluster.node_groups[0].labels.insert("kubernetes.io/os".to_owned(), os.to_owned());
         let record = story.still().with_autoscaler().minutes(30).at(6, Change::scaled_to(0, 8)).record();

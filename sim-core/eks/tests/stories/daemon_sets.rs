@@ -1,4 +1,4 @@
-//! DaemonSets: one pod for each node, created when the node joins; a node is of use once its VPC CNI pod runs.
+//! DaemonSets: one pod per node, created when the node joins. A node becomes Ready once its VPC CNI pod runs.
 
 use crate::story::{Story, at_minute, fact, measure, story, value, verb};
 use sim_eks::plan::{Change, DaemonSet, NodeRequirement, Operator, Webhook, WebhookRules, WebhookTrouble, ZoneId};
@@ -16,12 +16,12 @@ fn with_cni(nodes: u32) -> Story {
     story
 }
 
-fn grown(nodes: u32, more: u32) -> Story {
-    with_cni(nodes).at(10, Change::scaled_to(0, nodes + more)).minutes(20)
+fn grown(nodes: u32, added: u32) -> Story {
+    with_cni(nodes).at(10, Change::scaled_to(0, nodes + added)).minutes(20)
 }
 
 #[test]
-fn a_new_node_gets_its_pods_by_requests_and_is_ready_once_its_network_runs() {
+fn new_node_gets_daemon_pods_through_api_requests() {
     let record = grown(6, 3).record();
     assert_eq!(measure(&record, "pods.daemons"), 6.0, "two for each of three nodes");
     assert_eq!(verb(&record, "controllers", "create pod").succeeded, 6);
@@ -49,23 +49,23 @@ fn no_node_joins_while_pods_cannot_be_created() {
     let record = blocked.record();
     let ready = fact(&record, "node/ready").expect("after the webhook is back");
     assert!(ready.first > at_minute(14), "{:?}", ready.first);
-    let at_once = grown(6, 3).record();
-    assert!(fact(&at_once, "node/ready").is_some_and(|ready| ready.first < at_minute(12)));
+    let unblocked = grown(6, 3).record();
+    assert!(fact(&unblocked, "node/ready").is_some_and(|ready| ready.first < at_minute(12)));
 }
 
 #[test]
-fn pods_of_daemon_sets_stay_on_dead_nodes_and_go_with_the_node() {
-    let dark = with_cni(9).at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
-    let kept = dark.clone().set("node_group.replace_instances", "false").minutes(40).record();
+fn daemon_pods_are_not_evicted_from_dead_nodes() {
+    let outage = with_cni(9).at(10, Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
+    let kept = outage.clone().set("node_group.replace_instances", "false").minutes(40).record();
     assert_eq!(measure(&kept, "pods.evicted"), 15.0, "five of each of three nodes, none of a DaemonSet");
     assert_eq!(measure(&kept, "pods.daemons"), 0.0);
-    let replaced = dark.set("node_group.impaired_detection", "2m").minutes(40).record();
+    let replaced = outage.set("node_group.impaired_detection", "2m").minutes(40).record();
     assert_eq!(measure(&replaced, "pods.daemons"), 6.0, "two for each of three new nodes");
     assert!(replaced.balances.iter().all(Balance::holds), "{:#?}", replaced.balances);
 }
 
 #[test]
-fn a_daemon_set_that_is_created_later_comes_to_every_node_at_the_rate_of_its_controller() {
+fn new_daemon_set_runs_on_every_eligible_node() {
     let mut rolled_out = with_cni(60).minutes(15);
     rolled_out.plan.cluster.daemon_sets.push(DaemonSet {
         name: "agent".to_owned(),
@@ -95,7 +95,7 @@ fn a_daemon_set_that_is_created_later_comes_to_every_node_at_the_rate_of_its_con
 }
 
 #[test]
-fn a_node_that_reboots_starts_its_own_pods_first() {
+fn rebooted_node_restarts_its_existing_daemon_pods() {
     let lasts = Some(SimDuration::from_mins(2));
     let record = with_cni(6)
         .set("node_group.replace_instances", "false")
@@ -107,15 +107,15 @@ fn a_node_that_reboots_starts_its_own_pods_first() {
     assert!(fact(&record, "node/ready-again").is_some());
 }
 
-/// One node after another is without the pod of an updated DaemonSet, unless it may be more; each pod's image is pulled anew.
+/// A rolling update replaces `maxUnavailable` pods at a time, and each new pod pulls its image.
 #[test]
-fn a_rolling_update_goes_from_node_to_node() {
-    let updated = |most: &str| {
+fn rolling_update_honors_max_unavailable() {
+    let updated = |max_unavailable: &str| {
         let updated = with_cni(9).at(10, Change::UpdateDaemonSet { daemon_set: 1 }).minutes(60);
-        updated.set("controllers.daemon_set_max_unavailable", most).record()
+        updated.set("controllers.daemon_set_max_unavailable", max_unavailable).record()
     };
-    let took = |record: &sim_eks::Record| {
-        let end = fact(record, "daemonset/rolled-out kube-proxy").expect("it ends");
+    let duration = |record: &sim_eks::Record| {
+        let end = fact(record, "daemonset/rolled-out kube-proxy").expect("the rollout completes");
         (end.first - at_minute(10)).as_secs_f64()
     };
     let (one, three) = (updated("1"), updated("3"));
@@ -124,16 +124,16 @@ fn a_rolling_update_goes_from_node_to_node() {
         assert_eq!(verb(record, "controllers", "delete pod").succeeded, 9);
         assert!(record.balances.iter().all(Balance::holds), "{:#?}", record.balances);
     }
-    assert!((9.0 * 31.0..9.0 * 60.0).contains(&took(&one)), "nine graces and more: {}", took(&one));
-    assert!(took(&three) * 2.0 < took(&one), "{} and {}", took(&three), took(&one));
+    assert!((9.0 * 31.0..9.0 * 60.0).contains(&duration(&one)), "at least nine grace periods: {}", duration(&one));
+    assert!(duration(&three) * 2.0 < duration(&one), "{} and {}", duration(&three), duration(&one));
 }
 
-/// A node that is not Ready counts as without its pod: the update waits for it.
+/// The pod of a NotReady node counts as unavailable, so the update waits for it.
 #[test]
-fn a_rolling_update_waits_while_a_node_is_away() {
-    let dark = with_cni(9).set("node_group.replace_instances", "false").minutes(30);
-    let dark = dark.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
-    let record = dark.at(15, Change::UpdateDaemonSet { daemon_set: 1 }).record();
+fn rolling_update_waits_for_not_ready_nodes() {
+    let outage = with_cni(9).set("node_group.replace_instances", "false").minutes(30);
+    let outage = outage.at(10, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
+    let record = outage.at(15, Change::UpdateDaemonSet { daemon_set: 1 }).record();
     assert!(fact(&record, "daemonset/rolled-out").is_none());
     let deleted = verb(&record, "controllers", "delete pod").succeeded;
     assert_eq!(deleted - measure(&record, "pods.evicted") as u64, 3, "only those that are not Ready");

@@ -1,4 +1,4 @@
-//! Jobs: their pods end by themselves, free their room, and are cleared away.
+//! Jobs: their pods run to completion, release their resources, and are garbage collected.
 
 use crate::story::{Story, at_minute, deployment, fact, measure, story, verb};
 use sim_eks::Record;
@@ -28,22 +28,22 @@ fn change(mut story: Story, change: impl FnOnce(&mut Job)) -> Story {
     story
 }
 
-/// Pods that controllers deleted.
+/// Returns the number of pods that controllers deleted.
 fn deleted(record: &Record) -> u64 {
     let controllers = record.clients.iter().filter(|client| client.class == "controllers");
     let verbs = controllers.flat_map(|client| &client.verbs).filter(|verb| verb.verb == "delete pod");
     verbs.map(|verb| verb.succeeded).sum()
 }
 
-/// Seconds until the Job is complete.
+/// Returns the seconds until the Job completed.
 fn took(record: &Record) -> f64 {
-    let fact = fact(record, "job/complete").unwrap_or_else(|| panic!("{:#?}", record.timeline));
-    (fact.first - at_minute(6)).as_secs_f64()
+    let event = fact(record, "job/complete").unwrap_or_else(|| panic!("{:#?}", record.timeline));
+    (event.first - at_minute(6)).as_secs_f64()
 }
 
-/// Twelve pods of a minute, four at a time: three minutes and three starts; all at once: one.
+/// Twelve one-minute pods take three minutes and three startups with a parallelism of 4, and one of each with 12.
 #[test]
-fn a_job_takes_as_many_rounds_as_its_parallelism_leaves() {
+fn parallelism_determines_job_duration() {
     let in_rounds = with_job(12, 4).record();
     let at_once = with_job(12, 12).record();
     assert!((180.0..240.0).contains(&took(&in_rounds)), "{}", took(&in_rounds));
@@ -58,9 +58,10 @@ fn a_job_takes_as_many_rounds_as_its_parallelism_leaves() {
     }
 }
 
-/// Pods that have ended keep their objects and take no room: two hundred pods of a core pass through nine nodes of two.
+/// Finished pods keep their objects but use no resources, so 100 pods of 1.5 cores can run in turn on nine two-core
+/// nodes.
 #[test]
-fn pods_that_have_ended_take_no_room() {
+fn finished_pods_use_no_resources() {
     let mut large = with_job(100, 100).minutes(60);
     large.plan.deployments[1].requests.milli_cpu = 1_500;
     let record = large.record();
@@ -69,7 +70,7 @@ fn pods_that_have_ended_take_no_room() {
 }
 
 #[test]
-fn failures_are_paid_with_pauses_and_too_many_end_the_job() {
+fn pod_failures_cause_backoff_and_eventually_fail_the_job() {
     let failing = |failures, limit| {
         change(with_job(6, 1).minutes(120), |job| {
             (job.failures, job.backoff_limit) = (failures, limit);
@@ -77,14 +78,17 @@ fn failures_are_paid_with_pauses_and_too_many_end_the_job() {
         })
         .record()
     };
-    let (calm, some) = (failing(0.0, 6), failing(0.4, 100));
+    let (baseline, some) = (failing(0.0, 6), failing(0.4, 100));
     let failures = measure(&some, "pods.recreated") - 6.0;
-    assert!(failures >= 1.0, "of some");
-    assert!(took(&some) > took(&calm) + 20.0 * failures, "a run and a pause of ten seconds at least for each");
+    assert!(failures >= 1.0, "at least one pod fails");
+    assert!(
+        took(&some) > took(&baseline) + 20.0 * failures,
+        "each failure costs a run and a backoff of at least ten seconds"
+    );
     let all = failing(1.0, 3);
-    let failed = fact(&all, "job/failed").expect("four of its pods have");
+    let failed = fact(&all, "job/failed").expect("four pods have failed");
     let seconds = (failed.first - at_minute(6)).as_secs_f64();
-    assert!((110.0..150.0).contains(&seconds), "four runs of 10 s, pauses of 10, 20 and 40 s: {seconds}");
+    assert!((110.0..150.0).contains(&seconds), "four runs of 10 s, backoffs of 10, 20 and 40 s: {seconds}");
     assert_eq!(measure(&all, "pods.recreated"), 4.0);
 }
 
@@ -95,30 +99,30 @@ fn a_pod_of_a_dead_node_is_replaced_after_its_eviction() {
     let lost = lost.at(8, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None });
     let record = lost.set("node_group.replace_instances", "false").record();
     assert!((770.0..900.0).contains(&took(&record)), "evicted 340 s after 120 s, 10 s, then 300 s: {}", took(&record));
-    let jobs_pods = measure(&record, "pods.recreated") - 3.0;
-    assert!((3.0..=5.0).contains(&(jobs_pods - 9.0)), "three of web are replaced beside: {jobs_pods}");
+    let job_pods = measure(&record, "pods.recreated") - 3.0;
+    assert!((3.0..=5.0).contains(&(job_pods - 9.0)), "three web pods are replaced as well: {job_pods}");
 }
 
 #[test]
-fn a_job_is_cleared_away_after_its_time_to_live() {
+fn job_is_deleted_after_its_ttl() {
     let cleared = change(with_job(12, 12), |job| job.ttl = Some(SimDuration::from_mins(2))).record();
     assert_eq!(verb(&cleared, "controllers", "delete Job").succeeded, 1);
     assert_eq!(deleted(&cleared), 12);
     assert_eq!(deleted(&with_job(12, 12).record()), 0);
 }
 
-/// The pod garbage collector keeps so many pods that have ended, and no more.
+/// The pod garbage collector keeps only `terminated_pod_threshold` finished pods.
 #[test]
-fn pods_that_have_ended_are_deleted_beyond_a_threshold() {
+fn finished_pods_beyond_the_threshold_are_deleted() {
     let record = with_job(40, 20).set("controllers.terminated_pod_threshold", "10").record();
     assert_eq!(deleted(&record), 30);
 }
 
 #[test]
-fn ties_change_nothing() {
+fn results_do_not_depend_on_tie_order() {
     let failing = change(with_job(30, 10).minutes(60), |job| (job.failures, job.backoff_limit) = (0.2, 100));
     let failing = failing.at(7, Change::NodeLoss { zone: ZoneId(0), share: 0.5, lasts: None });
-    let calm = failing.record();
+    let baseline = failing.record();
     let shuffled = failing.mode(|modes| modes.shuffle_ties = true).record();
-    assert_eq!((calm.measures, calm.timeline), (shuffled.measures, shuffled.timeline));
+    assert_eq!((baseline.measures, baseline.timeline), (shuffled.measures, shuffled.timeline));
 }

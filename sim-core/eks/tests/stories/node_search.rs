@@ -7,7 +7,7 @@ use sim_eks::plan::{Deployment, ZoneId};
 use sim_eks::quantity::Resources;
 use sim_kernel::{Purpose, RunKey};
 
-/// A search skips full blocks and reuses verdicts. Filtering each node afresh is its oracle.
+/// A search skips full blocks and caches filter results. The oracle filters every node from scratch.
 #[test]
 fn search_finds_the_nodes_that_pass_the_filters() {
     const NODES: u32 = 150;

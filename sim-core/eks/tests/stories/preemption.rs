@@ -1,11 +1,12 @@
-//! Priorities: who is scheduled first, and who has to make room for whom.
+//! Pod priority and preemption.
 
 use crate::story::{self, Story, deployment, fact, measure, story, verb};
 use sim_eks::plan::{Amount, Change, Control, DisruptionBudget, SYSTEM_NODE_CRITICAL};
 use sim_eks::quantity::Resources;
 use sim_eks::record::Balance;
 
-/// Three nodes of 1,830 free millicores, full of pods of 300 of two Deployments; at minute 10 two pods of 600 come.
+/// Returns three nodes with 1,830m free, filled with 300m pods of two Deployments. Two 600m pods are added at
+/// minute 10.
 fn crowded(priority: i32) -> Story {
     let mut crowded = story(3).minutes(20);
     let small = Resources { milli_cpu: 300, memory_mib: 64 };
@@ -21,10 +22,10 @@ fn crowded(priority: i32) -> Story {
 }
 
 #[test]
-fn pods_of_lower_priority_make_room_and_no_budget_is_violated_without_need() {
+fn preemption_evicts_lower_priority_pods_and_avoids_budget_violations() {
     let record = crowded(1_000).record();
     assert_eq!(measure(&record, "pods.preempted"), 4.0, "two small ones for each");
-    assert_eq!(measure(&record, "pods.pending.end"), 4.0, "those in their place, though there before, do not take it");
+    assert_eq!(measure(&record, "pods.pending.end"), 4.0, "the victims' replacements stay Pending");
     assert_eq!(verb(&record, "controllers", "nominate node").succeeded, 2);
     assert!(fact(&record, "pod/preempted web urgent").is_some());
     assert!(fact(&record, "guarded pod is preempted").is_none());
@@ -34,24 +35,24 @@ fn pods_of_lower_priority_make_room_and_no_budget_is_violated_without_need() {
 }
 
 #[test]
-fn nobody_makes_room_for_equals_or_for_those_who_never_ask() {
+fn equal_priority_and_policy_never_preempt_nothing() {
     let equal = crowded(0).record();
     assert_eq!((measure(&equal, "pods.preempted"), measure(&equal, "pods.pending.end")), (0.0, 2.0));
-    let mut patient = crowded(1_000);
-    patient.plan.deployments[2].control.never_preempts = true;
-    let patient = patient.record();
-    assert_eq!((measure(&patient, "pods.preempted"), measure(&patient, "pods.pending.end")), (0.0, 2.0));
+    let mut non_preempting = crowded(1_000);
+    non_preempting.plan.deployments[2].control.never_preempts = true;
+    let non_preempting = non_preempting.record();
+    assert_eq!((measure(&non_preempting, "pods.preempted"), measure(&non_preempting, "pods.pending.end")), (0.0, 2.0));
 }
 
 #[test]
-fn a_pod_that_fits_on_no_empty_node_evicts_nobody() {
+fn pod_that_fits_no_empty_node_preempts_nothing() {
     let mut large = crowded(1_000);
     large.plan.deployments[2].requests.milli_cpu = 2_000;
     assert_eq!(measure(&large.record(), "pods.preempted"), 0.0);
 }
 
 #[test]
-fn a_daemon_set_of_the_node_itself_finds_room_on_every_node() {
+fn node_critical_daemon_set_preempts_on_every_node() {
     let mut critical = crowded(0);
     critical.plan.cluster.daemon_sets.push(sim_eks::plan::DaemonSet {
         name: "agent".to_owned(),
@@ -65,7 +66,7 @@ fn a_daemon_set_of_the_node_itself_finds_room_on_every_node() {
 }
 
 #[test]
-fn preemption_is_the_same_whatever_the_order_of_ties() {
+fn preemption_does_not_depend_on_tie_order() {
     let many = || {
         let mut many = story(60).minutes(14);
         many.plan.deployments[0].requests.milli_cpu = 180;

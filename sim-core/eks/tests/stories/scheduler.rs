@@ -1,18 +1,19 @@
-//! Where pods go and how long that takes, the pods of a trace, and what the scheduler does when there is no room.
+//! Scheduling latency and throughput, pod traces, and unschedulable pods.
 
 use crate::story::{self, Story, deployment, measure, story, value, verb};
 use sim_eks::plan::{Change, PodTrace, TracePod, ZoneId};
 use sim_eks::quantity::Resources;
 use sim_kernel::{Digest, SimDuration, SimTime};
 
-/// So many pods of a trace a second, from one second on, each of which runs for `duration` seconds.
-fn with_pods(mut story: Story, pods: u32, a_second: u32, duration: u64, milli_cpu: u64) -> Story {
+/// Adds a trace of `pods` pods that arrive at `per_second` from one second on, and each run for `duration` seconds.
+fn with_pods(mut story: Story, pods: u32, per_second: u32, duration: u64, milli_cpu: u64) -> Story {
     let first_shape = story.plan.deployments.len() as u32;
     let mut shape = deployment("trace", 0);
     shape.requests = Resources { milli_cpu, memory_mib: 64 };
     story.plan.deployments.push(shape);
     let rows = (0..pods).map(|pod| TracePod {
-        arrival: SimTime::ZERO + SimDuration::from_micros(1_000_000 + u64::from(pod) * 1_000_000 / u64::from(a_second)),
+        arrival: SimTime::ZERO
+            + SimDuration::from_micros(1_000_000 + u64::from(pod) * 1_000_000 / u64::from(per_second)),
         duration: SimDuration::from_secs(duration),
         shape: 0,
     });
@@ -45,7 +46,7 @@ fn each_pod_of_a_trace_is_created_bound_started_finished_and_deleted_by_requests
 }
 
 #[test]
-fn room_that_finished_pods_leave_goes_to_those_that_wait() {
+fn pending_pods_get_the_resources_of_finished_pods() {
     // Three nodes of 1,830 free millicores hold three pods of 1,000; each batch of three runs for a minute.
     let record = with_pods(idle(3), 9, 1_000, 60, 1_000).minutes(10).record();
     assert_eq!(measure(&record, "pods.finished"), 9.0);
@@ -55,7 +56,7 @@ fn room_that_finished_pods_leave_goes_to_those_that_wait() {
 }
 
 #[test]
-fn bare_pods_of_a_dead_zone_are_lost_and_nobody_replaces_them() {
+fn bare_pods_of_a_failed_zone_are_not_replaced() {
     let lost = Change::ZonePowerLoss { zone: ZoneId(0), lasts: None };
     let record = with_pods(idle(6), 60, 10, 100_000, 100).at(1, lost).minutes(30).record();
     assert_eq!(measure(&record, "pods.recreated"), 60.0, "created once each, by the client");
@@ -64,7 +65,7 @@ fn bare_pods_of_a_dead_zone_are_lost_and_nobody_replaces_them() {
 }
 
 #[test]
-fn a_trace_is_the_same_whatever_the_order_of_ties() {
+fn trace_results_do_not_depend_on_tie_order() {
     let story = with_pods(idle(6), 400, 20, 20, 300).minutes(5);
     let shuffled = story.clone().mode(|modes| modes.shuffle_ties = true).record();
     let plain = story.record();
@@ -74,7 +75,8 @@ fn a_trace_is_the_same_whatever_the_order_of_ties() {
 
 #[test]
 fn a_thousand_pods_are_bound_at_the_rate_of_the_schedulers_client() {
-    // With cores for all creations at once: otherwise they are spread over seconds, in which bindings go on.
+    // Give the API server enough cores for all creations at once. Otherwise they spread over seconds and overlap the
+    // bindings.
     let burst = |qps: &str| {
         let burst = with_pods(idle(60), 1_000, 100_000, 3_600, 50).set("api_server.cores", "64");
         burst.set("flow_control.seats", "100000").set("scheduler.qps", qps).minutes(2).record()

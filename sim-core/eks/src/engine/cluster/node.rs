@@ -250,7 +250,7 @@ impl Node {
 
     /// Reboots a stopped instance, which keeps its disk.
     pub fn wakes(&mut self) {
-        debug_assert_eq!(self.instance, Instance::Dark, "only what is dark wakes");
+        debug_assert_eq!(self.instance, Instance::Dark, "only a stopped instance reboots");
         self.life += 1;
         self.story = self.returns_by.take().or(self.story);
         self.boots();
@@ -468,7 +468,7 @@ mod tests {
     #[test]
     fn a_new_node_is_ready_when_its_network_is() {
         let mut node = Node::ordered(LAUNCH, None, false);
-        assert_eq!(node.reports(), None, "nobody has registered it");
+        assert_eq!(node.reports(), None, "the node is not registered");
         node.boots();
         node.kubelet_runs();
         node.registers();

@@ -171,6 +171,6 @@ mod tests {
         assert_eq!((pods[0].object(), pods[0].node), (Object::Gone, None));
         pods[0].node = Some(NodeId(1));
         pods[0].reports = false;
-        assert_eq!(pods[0].node, None, "what is done to a pod that is over is forgotten");
+        assert_eq!(pods[0].node, None, "changes to a freed pod are discarded");
     }
 }

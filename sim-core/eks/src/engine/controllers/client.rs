@@ -91,7 +91,7 @@ impl<T> ControllerClient<T> {
 
     /// Counts a request that [could be sent](Self::could_send) and completed immediately.
     pub(crate) fn count_completed(&mut self, now: SimTime) {
-        self.bucket.take(now).expect("it has a token");
+        self.bucket.take(now).expect("the rate limiter has a token");
         (self.pushed, self.sent, self.not_before) = (self.pushed + 1, self.sent + 1, now + self.pace);
     }
 
@@ -178,7 +178,7 @@ mod tests {
         (0..4).for_each(|request| queue.push(request));
         let second = at(0) + PACE;
         assert_eq!([queue.next(at(0)), queue.next(at(0))], [Some(0), None]);
-        assert_eq!((queue.alarm(at(0)), queue.alarm(at(0))), (Some(second), None), "it is set");
+        assert_eq!((queue.alarm(at(0)), queue.alarm(at(0))), (Some(second), None), "the timer is already set");
         assert!(queue.rings(second));
         assert_eq!([queue.next(second), queue.next(at(10))], [Some(1), None]);
         assert_eq!(queue.alarm(at(10)), Some(at(50)));
@@ -193,7 +193,7 @@ mod tests {
         let mut client = ControllerClient::new(20.0, 9, SimDuration::from_secs(1), PACE).with_workers(2);
         (0..3).for_each(|request| client.push(request));
         assert_eq!([client.next(at(0)), client.next(at(1)), client.next(at(2))], [Some(0), Some(1), None]);
-        assert_eq!(client.alarm(at(2)), None, "the answer will wake it");
+        assert_eq!(client.alarm(at(2)), None, "the next response frees a worker");
         client.ended();
         assert_eq!(client.next(at(3)), Some(2));
     }

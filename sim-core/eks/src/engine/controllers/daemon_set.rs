@@ -299,17 +299,17 @@ mod tests {
         (0..3).for_each(|_| set.readiness_changes(true));
         set.wants_another_template(SimTime::ZERO);
         let is_ready = |pod: PodId| pod != PodId(3);
-        assert_eq!(set.next_outdated(1, is_ready), [PodId(3)], "it is not Ready, so none of the others may go");
+        assert_eq!(set.next_outdated(1, is_ready), [PodId(3)], "one pod is not Ready, so no other may be deleted");
         set.loses(NodeId(3));
         set.gains(NodeId(3), PodId(9));
         assert!(set.next_outdated(1, |_| true).is_empty(), "the new one is not Ready yet");
         set.readiness_changes(true);
         assert_eq!(set.next_outdated(1, |_| true), [PodId(0)]);
-        assert!(set.next_outdated(1, |_| true).is_empty(), "the order has not been carried out yet");
+        assert!(set.next_outdated(1, |_| true).is_empty(), "the deletion is not committed yet");
         set.readiness_changes(false);
         assert!(set.next_outdated(1, |_| true).is_empty());
         assert_eq!(set.next_outdated(3, |pod| pod != PodId(0)), [PodId(1), PodId(2)], "three may be unavailable");
-        assert_eq!(set.rollout_ends(), None, "it has not said so yet");
+        assert_eq!(set.rollout_ends(), None, "the status is not updated yet");
     }
 
     #[test]

@@ -291,8 +291,8 @@ pub(crate) fn scale_proportionally(parts: &mut [Part], replicas: u32, previous_m
     let is_growing = remaining > 0;
     for &index in &active {
         let size = parts[index].wanted;
-        let share =
-            (f64::from(size) * f64::from(max_total) / f64::from(previous_max_total.max(1))).round() as i64 - i64::from(size);
+        let share = (f64::from(size) * f64::from(max_total) / f64::from(previous_max_total.max(1))).round() as i64
+            - i64::from(size);
         let change = match remaining {
             0 => 0,
             _ if is_growing => share.min(remaining),
@@ -339,7 +339,7 @@ mod tests {
         assert_eq!(rolled(10, strategy, &[(10, 10), (0, 0)]), [(1, 3)], "13 in all");
         assert_eq!(rolled(10, strategy, &[(10, 10), (3, 0)]), [(0, 8)], "8 stay available");
         assert_eq!(rolled(10, strategy, &[(8, 8), (3, 0)]), [(1, 5)], "13 in all again");
-        assert_eq!(rolled(10, strategy, &[(8, 8), (5, 0)]), [], "8 available are the least");
+        assert_eq!(rolled(10, strategy, &[(8, 8), (5, 0)]), [], "8 pods must stay available");
         assert_eq!(rolled(10, strategy, &[(8, 8), (5, 2)]), [(0, 6)]);
         assert_eq!(rolled(10, strategy, &[(1, 1), (10, 9)]), [(0, 0)]);
     }

@@ -299,7 +299,7 @@ impl NodeLifecycle {
     /// Returns whether an expired node is still expired when a worker takes it. If a heartbeat has arrived since the
     /// pass started, the node is monitored again.
     pub fn is_given_up(&mut self, node: NodeId, now: SimTime) -> bool {
-        let (_, pass) = self.looks.last().expect("a row of looks begins with the leader");
+        let (_, pass) = self.looks.last().expect("a leader starts with one run of passes");
         let health = self.nodes[node.index()];
         let has_recovered = health.seen > *pass && health.seen <= now;
         if has_recovered {
@@ -316,7 +316,7 @@ impl NodeLifecycle {
     /// Starts a monitor pass. The caller acts on its findings, and then calls [`NodeLifecycle::judge_zones`].
     pub fn look(&mut self, now: SimTime, pass: &mut Look) {
         self.phase = Phase::Looks;
-        let (first, last) = self.looks.last_mut().expect("a row of looks begins with the leader");
+        let (first, last) = self.looks.last_mut().expect("a leader starts with one run of passes");
         if on_grid(*first, self.period, now) == now {
             *last = now;
         } else {
@@ -640,7 +640,7 @@ mod tests {
             controller.condition(node, Some(Ready::Unknown));
             controller.queue(node);
         }
-        assert_eq!(controller.next_taint(at(52_010)), Some(at(52_100)), "the next look at the queues");
+        assert_eq!(controller.next_taint(at(52_010)), Some(at(52_100)), "the next poll of the queues");
         let mut nodes = Vec::new();
         controller.taint(at(52_100), &mut nodes);
         assert_eq!(nodes, [NodeId(0)]);
@@ -648,7 +648,7 @@ mod tests {
         assert_eq!(controller.zone_state(ZoneId(0)), ZoneState::Partial);
         assert_eq!(controller.next_taint(at(52_200)), None, "a small zone that is partly disrupted");
         look_at(&mut controller, at(57_200));
-        assert_eq!(controller.taint_balance(ZoneId(0), "queue".to_owned()).arrived, 4, "nobody is queued twice");
+        assert_eq!(controller.taint_balance(ZoneId(0), "queue".to_owned()).arrived, 4, "no node is queued twice");
     }
 
     /// This is the behavior before Kubernetes 1.34.
@@ -658,7 +658,7 @@ mod tests {
         controller.heartbeat(NodeId(1), at(50_000), at(50_000));
         assert_eq!(look_at(&mut controller, at(52_000)).expired, [NodeId(0)]);
         controller.condition(NodeId(0), Some(Ready::Unknown));
-        assert_eq!(controller.next_taint(at(52_100)), None, "not queued before the next look");
+        assert_eq!(controller.next_taint(at(52_100)), None, "not queued before the next pass");
         look_at(&mut controller, at(57_000));
         assert_eq!(controller.next_taint(at(57_000)), Some(at(57_000)));
         let mut nodes = Vec::new();
@@ -693,8 +693,11 @@ mod tests {
         controller.heartbeat(NodeId(2), at(61_000), at(61_000));
         assert_eq!(look_at(&mut controller, at(67_000)).all_dark, Some(false));
         let due = controller.next_taint(at(67_000)).expect("nodes 0 and 1 are still Unknown");
-        assert_eq!(due, at(77_000), "the new limiter is drained, since the old one let nobody pass");
-        assert!(look_at(&mut controller, at(112_000)).expired.is_empty(), "61 s, but its clock began at 67 s");
+        assert_eq!(due, at(77_000), "the new limiter is drained, since the old one had a rate of 0");
+        assert!(
+            look_at(&mut controller, at(112_000)).expired.is_empty(),
+            "61 s, but its grace period restarted at 67 s"
+        );
         assert_eq!(look_at(&mut controller, at(117_000)).expired, [NodeId(2)]);
     }
 

@@ -289,7 +289,7 @@ mod tests {
         assert_eq!(set.sync(|_| HEALTHY), Action::Create(1));
         for waiting in [STARTING, TERMINATING] {
             assert_eq!(set.sync(but(0, waiting)), Action::Nothing);
-            assert_eq!(with_pods(2, 4, true).sync(but(0, waiting)), Action::Create(2), "in parallel nobody waits");
+            assert_eq!(with_pods(2, 4, true).sync(but(0, waiting)), Action::Create(2), "Parallel does not wait");
         }
     }
 
@@ -312,8 +312,12 @@ mod tests {
         assert_eq!(set.sync(but(4, TERMINATING)), Action::Nothing);
         set.loses(PodId(4));
         assert_eq!(set.sync(|_| HEALTHY), Action::Delete(vec![PodId(3)]));
-        assert_eq!(set.sync(but(2, STARTING)), Action::Nothing, "one below is not well");
-        assert_eq!(set.sync(but(3, STARTING)), Action::Delete(vec![PodId(3)]), "unless it is the one");
+        assert_eq!(set.sync(but(2, STARTING)), Action::Nothing, "a lower ordinal is unhealthy");
+        assert_eq!(
+            set.sync(but(3, STARTING)),
+            Action::Delete(vec![PodId(3)]),
+            "the unhealthy pod is the one to delete"
+        );
         let all = with_pods(5, 2, true).sync(|_| HEALTHY);
         assert_eq!(all, Action::Delete(vec![PodId(4), PodId(3), PodId(2)]));
     }
@@ -332,7 +336,7 @@ mod tests {
             assert_eq!(set.sync(but(7, new(true))), Action::Delete(vec![PodId(1)]));
             assert_eq!(set.rollout_ends(but(7, new(true))), None);
             assert_eq!(set.rollout_ends(|_| new(true)), Some(SimTime::ZERO));
-            assert_eq!(set.rollout_ends(|_| new(true)), None, "it is told once");
+            assert_eq!(set.rollout_ends(|_| new(true)), None, "the end is reported once");
         }
     }
 

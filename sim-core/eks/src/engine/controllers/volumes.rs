@@ -382,9 +382,17 @@ mod tests {
     fn volume_is_detached_once_its_node_reports_the_unmount() {
         let (mut volumes, id) = used();
         assert_eq!(reconcile(&mut volumes, id, 10, READY), Reconciliation::Wait(NodeId(1), at(370)));
-        assert_eq!(reconcile(&mut volumes, id, 900, READY), Reconciliation::Wait(NodeId(1), at(370)), "a living node");
+        assert_eq!(
+            reconcile(&mut volumes, id, 900, READY),
+            Reconciliation::Wait(NodeId(1), at(370)),
+            "the node is Ready"
+        );
         volumes.is_let_go(id);
-        assert_eq!(reconcile(&mut volumes, id, 901, READY), Reconciliation::Wait(NodeId(1), at(370)), "not told yet");
+        assert_eq!(
+            reconcile(&mut volumes, id, 901, READY),
+            Reconciliation::Wait(NodeId(1), at(370)),
+            "not reported yet"
+        );
         assert_eq!(volumes.are_told(NodeId(1)), [id]);
         assert_eq!(reconcile(&mut volumes, id, 902, READY), Reconciliation::Detach(NodeId(1), false));
     }
@@ -399,7 +407,11 @@ mod tests {
         assert_eq!(reconcile(&mut volumes, id, 11, OUT), Reconciliation::Detach(NodeId(1), true));
         volumes.is_wanted(id, NodeId(2));
         volumes.are_told(NodeId(2));
-        assert_eq!(reconcile(&mut volumes, id, 369, DEAD), Reconciliation::Wait(NodeId(1), at(370)), "another's word");
+        assert_eq!(
+            reconcile(&mut volumes, id, 369, DEAD),
+            Reconciliation::Wait(NodeId(1), at(370)),
+            "another node's report"
+        );
         volumes.begin();
         assert_eq!(reconcile(&mut volumes, id, 400, DEAD), Reconciliation::Wait(NodeId(1), at(760)), "a new leader");
     }
@@ -435,10 +447,10 @@ mod tests {
         volumes.at_mut(id).attachment = Attachment::Attached(NodeId(1));
         volumes.at_mut(id).is_told = true;
         assert!(volumes.is_wanted(id, NodeId(1)) && !volumes.is_wanted(id, NodeId(1)));
-        assert!(!volumes.at(id).may_be_mounted(NodeId(1)), "its status does not call it in use yet");
+        assert!(!volumes.at(id).may_be_mounted(NodeId(1)), "volumesInUse does not list it yet");
         volumes.are_told(NodeId(1));
         assert!(volumes.at(id).may_be_mounted(NodeId(1)));
         volumes.at_mut(id).is_told = false;
-        assert!(!volumes.at(id).may_be_mounted(NodeId(1)), "nor that it is attached");
+        assert!(!volumes.at(id).may_be_mounted(NodeId(1)), "volumesAttached does not list it");
     }
 }

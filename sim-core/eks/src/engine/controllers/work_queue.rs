@@ -155,9 +155,9 @@ mod tests {
         queue.add(7);
         assert_eq!([queue.take(), queue.take()], [Some(7), None]);
         queue.add(7);
-        assert_eq!(queue.take(), None, "its worker has it still");
+        assert_eq!(queue.take(), None, "the key is still being synced");
         assert_eq!(queue.done(7, true), None);
-        assert_eq!(queue.take(), Some(7), "it came while it was synced");
+        assert_eq!(queue.take(), Some(7), "the key was added during its sync");
     }
 
     #[test]

@@ -189,8 +189,8 @@ mod tests {
         let residents = vec![resident(0, 5, 0, 900), resident(1, 1, 0, 900), resident(2, 1, 9, 900)];
         assert_eq!(best(vec![residents.clone()], 1_000), Some((0, vec![1, 2])), "the least important");
         assert_eq!(best(vec![residents.clone()], 900), Some((0, vec![2])), "and of equals the youngest");
-        assert_eq!(best(vec![residents], 3_000), None, "not even all would do");
-        assert_eq!(best(vec![vec![]], 0), None, "nobody to go");
+        assert_eq!(best(vec![residents], 3_000), None, "evicting all pods is not enough");
+        assert_eq!(best(vec![vec![]], 0), None, "no lower-priority pods");
     }
 
     #[test]

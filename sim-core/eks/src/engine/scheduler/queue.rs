@@ -335,14 +335,14 @@ mod tests {
         let mut queue = queue();
         queue.begins(at(0), true);
         queue.push(at(0), PodId(0), 0);
-        let pod = serve(&mut queue).expect("it is tried");
+        let pod = serve(&mut queue).expect("the pod is popped");
         queue.park(at(1), pod, Reasons::ROOM);
         assert!(queue.serve(at(2)).is_none(), "nothing has changed");
         queue.back_off(at(2), PodId(1), 0);
         queue.push(at(3), PodId(2), 0);
         queue.may_help(at(3), Reasons::ROOM);
         let order: Vec<_> = std::iter::from_fn(|| serve(&mut queue)).map(|waiting| waiting.pod.0).collect();
-        assert_eq!(order, [2, 0], "who waits regularly comes first");
+        assert_eq!(order, [2, 0], "active pods come first");
         assert!(queue.balances().iter().all(Balance::holds));
     }
 
@@ -362,7 +362,7 @@ mod tests {
         queue.push(at(0), PodId(0), 0);
         let mut now = at(0);
         for seconds in [1, 2, 4, 8, 10, 10] {
-            let pod = serve(&mut queue).expect("it is tried");
+            let pod = serve(&mut queue).expect("the pod is popped");
             queue.park(now, pod, Reasons::ROOM);
             let due = now + SimDuration::from_secs(seconds);
             assert_eq!(queue.may_help(now, Reasons::NODE), None, "that does not help it");
@@ -377,19 +377,19 @@ mod tests {
     fn event_during_a_cycle_requeues_the_pod() {
         let mut queue = queue();
         queue.push(at(0), PodId(0), 0);
-        let pod = queue.serve(at(0)).expect("it is tried");
+        let pod = queue.serve(at(0)).expect("the pod is popped");
         queue.may_help(at(1), Reasons::ROOM);
         queue.served();
-        assert_eq!(queue.park(at(2), pod, Reasons::ROOM), Some(at(2_000)), "the look after its back-off");
+        assert_eq!(queue.park(at(2), pod, Reasons::ROOM), Some(at(2_000)), "the first flush after its backoff");
     }
 
     #[test]
     fn unschedulable_pod_is_retried_after_five_minutes_without_events() {
         let mut queue = queue();
         queue.push(at(0), PodId(0), 0);
-        let pod = serve(&mut queue).expect("it is tried");
+        let pod = serve(&mut queue).expect("the pod is popped");
         let due = queue.park(at(7_000), pod, Reasons::NODE);
-        assert_eq!(due, Some(at(330_000)), "the first look, each half minute, after 307 s");
+        assert_eq!(due, Some(at(330_000)), "the first 30 s flush after 307 s");
         queue.rings(at(330_000));
         assert!(serve(&mut queue).is_some());
         assert!(queue.balances().iter().all(Balance::holds));

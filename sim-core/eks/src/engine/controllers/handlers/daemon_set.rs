@@ -106,9 +106,11 @@ impl World {
             return;
         }
         // `UnavailableCount` rounds up, unlike a Deployment.
-        let max_unavailable = rollout.max_unavailable.map_or(1, |amount| amount.scaled(set.desired_pods(), f64::ceil).max(1));
+        let max_unavailable =
+            rollout.max_unavailable.map_or(1, |amount| amount.scaled(set.desired_pods(), f64::ceil).max(1));
         let list_pods = |cluster: &ClusterState| cluster.daemon_sets[index].pods().collect();
-        let max_unavailable = max_unavailable.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), list_pods, calendar));
+        let max_unavailable =
+            max_unavailable.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), list_pods, calendar));
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;
         let outdated = daemon_sets[index].next_outdated(max_unavailable, |pod| pods[pod.index()].is_ready());
         for pod in outdated {
@@ -152,7 +154,7 @@ impl World {
                 id
             }
             ApiOp::ReportDaemonSet(id) => id,
-            _ => unreachable!("only orders of a sync come here"),
+            _ => unreachable!("not a request of a DaemonSet sync"),
         };
         let index = self.cluster.daemon_set_index(id);
         if !self.cluster.daemon_sets[index].ended(succeeded) || self.create_daemons(now, id, calendar) {
@@ -195,7 +197,8 @@ impl World {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].tells();
         if let Some(since) = self.cluster.daemon_sets[index].rollout_ends() {
-            let (name, duration) = (&self.model.cluster.daemon_sets[index].name, show_elapsed(now.saturating_since(since)));
+            let (name, duration) =
+                (&self.model.cluster.daemon_sets[index].name, show_elapsed(now.saturating_since(since)));
             let message = || format!("rolling update of DaemonSet {name} completes after {duration}");
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, message);
         }

@@ -142,7 +142,7 @@ impl World {
         let (node, kind) = match op {
             ApiOp::MarkNotReady(node) | ApiOp::MarkPodNotReady(_, node) => (node, 0),
             ApiOp::RemoveTaints(node) => (node, REACHABLE),
-            _ => unreachable!("only orders of a look come here"),
+            _ => unreachable!("not a request of a monitor pass"),
         };
         let key = node.0 << 1 | kind;
         let continues = succeeded

@@ -172,7 +172,7 @@ impl World {
     }
 
     fn cycle_ends(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let queued = self.cluster.scheduler.served().expect("the scheduler serves until it is done");
+        let queued = self.cluster.scheduler.served().expect("a cycle is in progress");
         let pod = queued.pod;
         let state = &self.cluster.pods[pod.index()];
         let deployment = state.deployment;
