@@ -1,11 +1,11 @@
-//! What a cluster costs, and what an incident adds to it.
+//! The cost of a cluster, and the added cost of an incident.
 
 use crate::story::{Story, measure, story, value};
 use sim_eks::plan::{Change, NatMode, ZoneId};
 use sim_eks::quantity::Price;
 use sim_eks::record::Record;
 
-/// Twelve nodes at 0.1 USD an hour in us-east-1, for an hour of which 55 minutes count.
+/// Returns twelve nodes at 0.1 USD per hour in us-east-1, for one hour of which 55 minutes are counted.
 fn priced() -> Story {
     let mut story = story(12);
     story.plan.cluster.region = "us-east-1".to_owned();
@@ -18,44 +18,44 @@ fn usd(record: &Record, name: &str) -> f64 {
     measure(record, &format!("cost.{name}"))
 }
 
-/// A third of the nodes is gone for most of the hour and nothing replaces them: a month costs what it costs, and the incident
-/// saves what they would have cost.
+/// A third of the nodes is lost for most of the hour and is not replaced. The monthly cost is unchanged, and the
+/// incident saves the cost of those nodes.
 #[test]
-fn a_month_costs_what_the_cluster_costs_before_the_fault() {
-    let quiet = priced().record();
-    assert!((usd(&quiet, "month.instances.on_demand") - 12.0 * 0.1 * 730.0).abs() < 1e-6);
-    assert_eq!((usd(&quiet, "incident"), usd(&quiet, "incident.saved")), (0.0, 0.0));
-    let none_to_be_had =
+fn monthly_cost_is_based_on_the_time_before_the_fault() {
+    let baseline = priced().record();
+    assert!((usd(&baseline, "month.instances.on_demand") - 12.0 * 0.1 * 730.0).abs() < 1e-6);
+    assert_eq!((usd(&baseline, "incident"), usd(&baseline, "incident.saved")), (0.0, 0.0));
+    let no_capacity =
         Change::CapacityShortage { zone: None, node_group: None, instance_type: None, spot: false, lasts: None };
-    let dark = Change::ZonePowerLoss { zone: ZoneId(0), lasts: None };
-    let struck = priced().at(10, none_to_be_had).at(10, dark).record();
+    let power_loss = Change::ZonePowerLoss { zone: ZoneId(0), lasts: None };
+    let faulted = priced().at(10, no_capacity).at(10, power_loss).record();
     for part in ["total", "instances.on_demand", "volumes", "control_plane", "cross_zone"] {
-        let [before, after] = [&quiet, &struck].map(|record| usd(record, &format!("month.{part}")));
+        let [before, after] = [&baseline, &faulted].map(|record| usd(record, &format!("month.{part}")));
         assert!((before - after).abs() < 1e-6, "{part}: {before}, {after}");
     }
-    let added = usd(&struck, "total") - usd(&quiet, "total");
-    assert!(added < -0.05 && (usd(&struck, "incident.saved") + added).abs() < 1e-9, "{added}");
-    assert_eq!(usd(&struck, "incident"), 0.0);
+    let added = usd(&faulted, "total") - usd(&baseline, "total");
+    assert!(added < -0.05 && (usd(&faulted, "incident.saved") + added).abs() < 1e-9, "{added}");
+    assert_eq!(usd(&faulted, "incident"), 0.0);
 }
 
-/// The bill of a cluster that nothing happens to adds up to the month of that cluster, however the sums are rounded.
+/// Rounding differences between the run's bill and the baseline must not appear as incident cost.
 #[test]
-fn a_change_that_costs_nothing_costs_nothing() {
+fn rollout_has_no_incident_cost() {
     for minute in 7..20 {
         let record = priced().at(minute, Change::UpdateDeployment { deployment: 0 }).record();
         assert_eq!((usd(&record, "incident"), usd(&record, "incident.saved")), (0.0, 0.0), "minute {minute}");
     }
 }
 
-/// What strikes before anything counts leaves an hour of the cluster as it stood then.
+/// If a fault begins during the warm-up, the baseline is one hour of the cluster at that time.
 #[test]
-fn a_fault_in_the_warm_up_leaves_the_month_as_it_stood() {
+fn fault_during_warm_up_does_not_change_the_monthly_cost() {
     let early = priced().at(1, Change::NodeLoss { zone: ZoneId(0), share: 1.0, lasts: None }).record();
     assert!((usd(&early, "month.instances.on_demand") - 12.0 * 0.1 * 730.0).abs() < 1e-6);
 }
 
 #[test]
-fn a_cluster_in_oregon_costs_what_it_costs_in_virginia() {
+fn cost_is_equal_in_oregon_and_virginia_and_higher_in_sao_paulo() {
     let in_region = |region: &str| {
         let mut story = priced();
         story.plan.cluster.region = region.to_owned();
@@ -71,7 +71,7 @@ fn a_cluster_in_oregon_costs_what_it_costs_in_virginia() {
 }
 
 #[test]
-fn agreements_and_savings_plans_lower_the_price_of_on_demand_instances_alone() {
+fn discounts_and_savings_plans_apply_only_to_on_demand_instances() {
     let list = priced().record();
     let discounted = priced().set("cost.discount", "10%").record();
     let planned = priced().set("cost.discount", "10%").set("cost.savings_plans", "compute-1y 50%").record();
@@ -90,7 +90,7 @@ fn agreements_and_savings_plans_lower_the_price_of_on_demand_instances_alone() {
     assert!((paid(spot.set("cost.spot_share", "0.5")) - 0.5).abs() < 1e-9, "what a user sets wins");
 }
 
-/// Nodes in three zones behind one gateway: two thirds of what goes through it crosses zones, and both sides pay.
+/// With nodes in three zones behind one gateway, two thirds of its traffic crosses zones and is billed on both sides.
 #[test]
 fn traffic_to_a_nat_gateway_in_another_zone_is_billed() {
     let behind = |nat: NatMode| {

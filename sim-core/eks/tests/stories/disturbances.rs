@@ -1,4 +1,4 @@
-//! Faults of what a cluster depends on, and of single nodes and pods.
+//! Faults of a cluster's dependencies, and of individual nodes and pods.
 
 use crate::story::{Story, deployment, fact, measure, story};
 use sim_eks::Record;
@@ -15,15 +15,15 @@ const ONE_NODE: NodeChoice = NodeChoice { zone: Some(ZoneId(0)), node_group: Som
 const HALF: PodChoice = PodChoice { deployment: 0, zone: None, share: 0.5, count: None };
 const TWO_MINUTES: SimDuration = SimDuration::from_mins(2);
 
-/// Six nodes with sixty pods for 25 minutes; the fault lasts from minute 6 to 16.
-fn with(what: Disturbance) -> Story {
-    let lasts = (!what.is_momentary()).then_some(SimDuration::from_mins(10));
-    story(6).minutes(25).at(6, Change::Disturbance { what, lasts })
+/// Returns a 25-minute scenario of six nodes and sixty pods, with the fault from minute 6 to 16.
+fn with(fault: Disturbance) -> Story {
+    let lasts = (!fault.is_momentary()).then_some(SimDuration::from_mins(10));
+    story(6).minutes(25).at(6, Change::Disturbance { what: fault, lasts })
 }
 
-/// The same, and three more nodes are wanted at minute 7.
-fn growing(what: Disturbance) -> Record {
-    with(what).at(7, Change::scaled_to(0, 9)).record()
+/// Runs that scenario with a scale-up by three nodes at minute 7.
+fn growing(fault: Disturbance) -> Record {
+    with(fault).at(7, Change::scaled_to(0, 9)).record()
 }
 
 fn minute(record: &Record, kind: &str) -> f64 {
@@ -36,18 +36,18 @@ fn within(found: f64, range: Range<f64>) {
 }
 
 #[test]
-fn without_upstream_dns_outside_names_fail_and_no_image_comes() {
+fn upstream_dns_loss_fails_external_lookups_and_image_pulls() {
     let mut story = with(Disturbance::UpstreamDnsLoss);
     story.plan.deployments.push(deployment("coredns", 2));
     story.plan.deployments[1].namespace = "kube-system".to_owned();
-    // 60 pods ask for a name a second, a fifth of them outside, for 600 s.
+    // 60 pods make one lookup per second for 600 s, and a fifth of the names are external.
     within(measure(&story.record(), "dns.names.failed"), 7_080.0..7_321.0);
     let record = story.at(7, Change::UpdateDeployment { deployment: 0 }).record();
     within(minute(&record, "pod/no-service resolve"), 7.0..7.5);
 }
 
 #[test]
-fn an_outage_of_ec2_stops_launches_and_spares_what_runs() {
+fn ec2_outage_blocks_launches_but_spares_running_nodes() {
     let record = growing(Disturbance::AwsOutage(AwsService::Ec2));
     within(minute(&record, "group/no-capacity EC2"), 7.0..7.1);
     within(minute(&record, "instance/launched"), 16.0..17.1);
@@ -55,9 +55,9 @@ fn an_outage_of_ec2_stops_launches_and_spares_what_runs() {
 }
 
 #[test]
-fn an_outage_of_a_registry_holds_only_the_rollouts_that_pull_from_it() {
-    let rollout = |what, registry| {
-        let mut story = with(what).at(7, Change::UpdateDeployment { deployment: 0 });
+fn registry_outage_blocks_only_rollouts_that_pull_from_it() {
+    let rollout = |fault, registry| {
+        let mut story = with(fault).at(7, Change::UpdateDeployment { deployment: 0 });
         story.plan.deployments[0].control.start.image.registry = registry;
         minute(&story.record(), "deployment/rolled-out")
     };
@@ -67,33 +67,33 @@ fn an_outage_of_a_registry_holds_only_the_rollouts_that_pull_from_it() {
 }
 
 #[test]
-fn slow_launches_delay_new_nodes_by_as_much() {
+fn launch_delay_postpones_node_readiness_equally() {
     let ready = |by| minute(&growing(Disturbance::SlowLaunch(by)), "node/ready");
     within(ready(TWO_MINUTES) - ready(SimDuration::ZERO), 1.95..2.05);
 }
 
 #[test]
-fn nodes_that_fail_to_come_up_stay_so_and_later_ones_are_sound() {
-    for (what, kind, objects) in [
+fn bootstrap_failure_is_permanent_but_later_nodes_are_healthy() {
+    for (fault, kind, objects) in [
         (Disturbance::NeverJoins(ALL_NODES), "node/never-joins", 7),
         (Disturbance::NeverInitialises(ALL_NODES), "node/never-initialises", 10),
     ] {
-        let record = with(what).at(7, Change::scaled_to(0, 9)).at(18, Change::scaled_to(0, 10)).record();
-        assert_eq!((fact(&record, kind).map(|fact| fact.count), measure(&record, "nodes.end")), (Some(3), 7.0));
+        let record = with(fault).at(7, Change::scaled_to(0, 9)).at(18, Change::scaled_to(0, 10)).record();
+        assert_eq!((fact(&record, kind).map(|event| event.count), measure(&record, "nodes.end")), (Some(3), 7.0));
         let nodes = record.balances.iter().find(|balance| balance.station == "Nodes").expect("the Node objects");
         assert_eq!(nodes.inside, objects, "{kind}");
     }
 }
 
 #[test]
-fn a_terminated_instance_is_replaced_and_its_pods_wait_for_no_toleration() {
+fn terminated_instance_is_replaced_without_waiting_for_tolerations() {
     let record = with(Disturbance::Termination(ONE_NODE)).record();
     assert_eq!(["nodes.replaced", "nodes.deleted", "nodes.end"].map(|name| measure(&record, name)), [1.0, 1.0, 6.0]);
     within(measure(&record, "workload.recovery"), 1.0..200.0);
 }
 
 #[test]
-fn a_node_without_its_kubelet_loses_its_pods_but_is_not_replaced() {
+fn stopped_kubelet_causes_evictions_but_no_node_replacement() {
     let record = with(Disturbance::KubeletStop(ONE_NODE)).record();
     within(minute(&record, "pod/evicted"), 11.6..12.1);
     within(minute(&record, "node/ready-again"), 16.0..16.3);
@@ -104,7 +104,7 @@ fn a_node_without_its_kubelet_loses_its_pods_but_is_not_replaced() {
 }
 
 #[test]
-fn nodes_whose_credentials_expire_turn_not_ready_one_by_one() {
+fn nodes_become_not_ready_as_their_credentials_expire() {
     let last = |minutes| {
         let record = with(Disturbance::NodeCredentials(ALL_NODES, SimDuration::from_mins(minutes)))
             .set("authentication.cache_ttl", "10s")
@@ -117,46 +117,46 @@ fn nodes_whose_credentials_expire_turn_not_ready_one_by_one() {
 }
 
 #[test]
-fn a_revoked_role_locks_out_its_client_alone() {
+fn revoked_role_locks_out_only_its_client() {
     let record = with(Disturbance::RevokedRole(0)).with_externals().record();
     within(measure(&record, "api.outage.admin"), 560.0..660.0);
     assert_eq!((measure(&record, "api.availability.ci"), measure(&record, "api.availability.kubelet")), (1.0, 1.0));
 }
 
 #[test]
-fn a_pod_that_moves_waits_for_slow_or_stuck_volumes() {
-    let back = |what| {
-        let mut story = with(what).at(7, Change::DrainNodes { node_group: 0, nodes: 1 });
+fn rescheduled_pod_waits_for_slow_or_stuck_volumes() {
+    let recovered_at = |fault| {
+        let mut story = with(fault).at(7, Change::DrainNodes { node_group: 0, nodes: 1 });
         let database = &mut story.plan.deployments[0];
         (database.replicas, database.control.kind, database.control.volume_gib) =
             (6, WorkloadKind::StatefulSet, Some(20));
-        // One of six pods is missed, of twenty measured minutes.
+        // One of six pods is unavailable, within twenty measured minutes.
         7.0 + (1.0 - measure(&story.record(), "workload.availability")) * 6.0 * 20.0
     };
-    let usual = back(Disturbance::SlowVolumes(None, SimDuration::ZERO));
-    within(back(Disturbance::SlowVolumes(None, TWO_MINUTES)) - usual, 3.8..4.2); // a detach and an attach
-    within(back(Disturbance::StuckVolumes(None)), 16.0..17.0);
+    let baseline = recovered_at(Disturbance::SlowVolumes(None, SimDuration::ZERO));
+    within(recovered_at(Disturbance::SlowVolumes(None, TWO_MINUTES)) - baseline, 3.8..4.2); // a detach and an attach
+    within(recovered_at(Disturbance::StuckVolumes(None)), 16.0..17.0);
 }
 
 #[test]
 fn killed_pods_are_replaced_and_killed_containers_restart_in_place() {
-    for (what, created) in [(Disturbance::PodKill(HALF), 30.0), (Disturbance::ContainerKill(HALF), 0.0)] {
-        let record = with(what).record();
+    for (fault, created) in [(Disturbance::PodKill(HALF), 30.0), (Disturbance::ContainerKill(HALF), 0.0)] {
+        let record = with(fault).record();
         assert_eq!(measure(&record, "pods.recreated"), created);
         within(measure(&record, "workload.recovery"), 1.0..60.0);
     }
 }
 
 #[test]
-fn a_crash_loop_outlasts_its_cause_by_at_most_the_longest_back_off() {
+fn crash_loop_outlasts_its_fault_by_at_most_the_maximum_backoff() {
     let record = with(Disturbance::CrashLoop(HALF)).record();
     within(measure(&record, "workload.recovery"), 600.0..920.0);
-    // Pauses of 0, 10, 20, 40, 80 and 160 s fit into ten minutes.
-    assert_eq!(fact(&record, "pod/crash-loop").map(|fact| fact.count), Some(30 * 6));
+    // Backoffs of 0, 10, 20, 40, 80 and 160 s fit into ten minutes.
+    assert_eq!(fact(&record, "pod/crash-loop").map(|event| event.count), Some(30 * 6));
 }
 
 #[test]
-fn a_slow_webhook_delays_new_pods_and_beyond_its_timeout_refuses_them() {
+fn slow_webhook_delays_pod_creation_and_rejects_it_on_timeout() {
     let growth = |seconds| {
         let mut story = with(Disturbance::SlowWebhook(0, SimDuration::from_secs(seconds)));
         story.plan.webhooks.push(Webhook {
@@ -175,7 +175,7 @@ fn a_slow_webhook_delays_new_pods_and_beyond_its_timeout_refuses_them() {
 }
 
 fn count(record: &Record, kind: &str) -> u64 {
-    record.timeline.iter().filter(|fact| fact.kind == kind).map(|fact| fact.count).sum()
+    record.timeline.iter().filter(|event| event.kind == kind).map(|event| event.count).sum()
 }
 
 #[test]
@@ -186,14 +186,14 @@ fn instances_that_never_joined_can_be_terminated() {
 }
 
 #[test]
-fn a_rebooted_node_keeps_its_pods() {
+fn rebooted_node_keeps_its_pods() {
     let record = with(Disturbance::Reboot(ONE_NODE)).record();
     assert_eq!(["nodes.replaced", "pods.recreated"].map(|name| measure(&record, name)), [0.0, 0.0]);
     within(measure(&record, "workload.recovery"), 15.0..120.0);
 }
 
 #[test]
-fn a_number_of_nodes_stops_and_returns() {
+fn node_stop_by_count_recovers_when_the_fault_ends() {
     let two = NodeChoice { count: Some(2), ..ALL_NODES };
     let record = with(Disturbance::Stop(two)).set("node_group.replace_instances", "false").record();
     assert_eq!(["nodes.not_ready", "nodes.end"].map(|name| measure(&record, name)), [2.0, 6.0]);
@@ -201,7 +201,7 @@ fn a_number_of_nodes_stops_and_returns() {
 }
 
 #[test]
-fn a_partitioned_node_serves_nobody_loses_its_pods_and_comes_back() {
+fn partitioned_node_loses_its_pods_and_rejoins() {
     let record = with(Disturbance::Partition(Victims::Nodes(ONE_NODE))).record();
     within(minute(&record, "pod/evicted"), 11.6..12.1);
     within(minute(&record, "node/ready-again"), 16.0..17.0);
@@ -212,9 +212,9 @@ fn a_partitioned_node_serves_nobody_loses_its_pods_and_comes_back() {
 }
 
 #[test]
-fn partitioned_pods_are_missed_for_as_long_as_the_fault_lasts() {
+fn partitioned_pods_are_unavailable_until_the_fault_ends() {
     let record = with(Disturbance::Partition(Victims::Pods(HALF))).record();
-    // Half of the pods, for ten of twenty measured minutes.
+    // Half of the pods are unavailable for ten of twenty measured minutes.
     assert_eq!(["workload.availability", "workload.recovery"].map(|name| measure(&record, name)), [0.75, 600.0]);
 }
 
@@ -224,7 +224,7 @@ fn tainted(nodes: NodeChoice, effect: TaintEffect) -> Story {
 }
 
 #[test]
-fn no_schedule_holds_new_pods_back_until_it_is_removed() {
+fn no_schedule_taint_blocks_new_pods_until_removed() {
     let scale = Change::ScaleDeployment { deployment: 0, replicas: 61 };
     let record = tainted(ALL_NODES, TaintEffect::NoSchedule).at(7, scale).record();
     assert_eq!(measure(&record, "pods.evicted"), 0.0);
@@ -232,7 +232,7 @@ fn no_schedule_holds_new_pods_back_until_it_is_removed() {
 }
 
 #[test]
-fn no_execute_evicts_at_once_what_does_not_tolerate_it() {
+fn no_execute_taint_immediately_evicts_pods_without_a_toleration() {
     let mut story = tainted(ONE_NODE, TaintEffect::NoExecute);
     let record = story.record();
     assert_eq!(measure(&record, "pods.evicted"), 10.0);
@@ -242,7 +242,7 @@ fn no_execute_evicts_at_once_what_does_not_tolerate_it() {
 }
 
 #[test]
-fn full_disks_empty_their_nodes_until_five_minutes_after_the_fault() {
+fn disk_pressure_evicts_pods_and_lasts_five_minutes_beyond_the_fault() {
     assert_eq!(count(&with(Disturbance::DiskFill(ONE_NODE, 0.9)).record(), "disk/pressure"), 0);
     let record = with(Disturbance::DiskFill(ALL_NODES, 0.91)).record();
     assert_eq!(count(&record, "disk/pressure"), 6);
@@ -254,8 +254,8 @@ fn full_disks_empty_their_nodes_until_five_minutes_after_the_fault() {
 
 #[test]
 fn memory_stress_adds_up_and_ends_with_the_container_that_it_kills() {
-    let what = Disturbance::PodStress(PodChoice { share: 1.0, ..HALF }, Resources { milli_cpu: 0, memory_mib: 60 });
-    let mut story = with(what).at(8, Change::Disturbance { what, lasts: None });
+    let fault = Disturbance::PodStress(PodChoice { share: 1.0, ..HALF }, Resources { milli_cpu: 0, memory_mib: 60 });
+    let mut story = with(fault).at(8, Change::Disturbance { what: fault, lasts: None });
     let web = &mut story.plan.deployments[0];
     web.control.memory.limit_mib = Some(web.requests.memory_mib + 100);
     let record = story.record();
@@ -272,11 +272,11 @@ fn memory_stress_on_a_node_evicts_pods_only_while_they_do_not_fit() {
 }
 
 #[test]
-fn a_new_pod_is_no_cure_for_a_volume_that_hangs_or_is_detached() {
-    for (what, back) in
+fn replacement_pod_still_waits_for_a_paused_or_detached_volume() {
+    for (fault, recovered_at) in
         [(Disturbance::PausedVolumes(HALF), 600.0..620.0), (Disturbance::DetachedVolumes(HALF), 600.0..920.0)]
     {
-        let mut story = with(what).at(7, Change::DrainNodes { node_group: 0, nodes: 1 });
+        let mut story = with(fault).at(7, Change::DrainNodes { node_group: 0, nodes: 1 });
         // The pod starts on the only node, which is the one that is drained.
         story.plan.cluster.node_groups[0].desired = 1;
         story
@@ -288,34 +288,34 @@ fn a_new_pod_is_no_cure_for_a_volume_that_hangs_or_is_detached() {
             (1, WorkloadKind::StatefulSet, Some(20));
         let record = story.record();
         assert_eq!(measure(&record, "pods.recreated"), 1.0);
-        within(measure(&record, "workload.recovery"), back);
+        within(measure(&record, "workload.recovery"), recovered_at);
     }
 }
 
 #[test]
-fn a_look_up_fails_on_an_error_or_when_both_its_queries_are_lost_or_late() {
-    let with_coredns = |what| {
-        let mut story = with(what);
+fn dns_lookup_fails_on_an_error_or_when_both_attempts_time_out() {
+    let with_coredns = |fault| {
+        let mut story = with(fault);
         story.plan.deployments.push(deployment("coredns", 2));
         story.plan.deployments[1].namespace = "kube-system".to_owned();
         story.record()
     };
-    // 60 pods ask for a name a second, for 600 s.
+    // 60 pods make one lookup per second for 600 s.
     let one_replica = Victims::Pods(PodChoice { deployment: 1, ..HALF });
-    for (what, share) in [
+    for (fault, share) in [
         (Disturbance::DnsErrors(0.5), 0.5),
         (Disturbance::DnsLoss(0.5), 0.25),
         (Disturbance::PacketLoss(one_replica, 0.4), 0.04),
         (Disturbance::SlowDns(SimDuration::from_secs(6)), 1.0),
     ] {
-        within(measure(&with_coredns(what), "dns.names.failed") / 36_000.0 / share, 0.98..1.02);
+        within(measure(&with_coredns(fault), "dns.names.failed") / 36_000.0 / share, 0.98..1.02);
     }
     let slow = with_coredns(Disturbance::SlowDns(SimDuration::from_secs(2)));
     assert_eq!(["dns.names.failed", "dns.delay.worst"].map(|name| measure(&slow, name)), [0.0, 2.0]);
 }
 
 #[test]
-fn each_failed_launch_costs_its_group_one_pause() {
+fn each_failed_launch_delays_its_group_by_one_retry_interval() {
     let record = with(Disturbance::AwsErrors(AwsService::Ec2, 0.5)).at(7, Change::scaled_to(0, 12)).record();
     let failed = count(&record, "aws/no-instance");
     assert!(failed > 0);
@@ -324,7 +324,7 @@ fn each_failed_launch_costs_its_group_one_pause() {
 }
 
 #[test]
-fn a_group_grows_up_to_the_quota_of_its_purchase_option() {
+fn node_group_grows_up_to_the_vcpu_quota_of_its_purchase_option() {
     let vcpus = 7 * story(6).plan.cluster.node_groups[0].preferred().vcpu();
     let limited = |spot| with(Disturbance::VcpuQuota { spot, vcpus }).at(7, Change::scaled_to(0, 9));
     assert_eq!([false, true].map(|spot| measure(&limited(spot).minutes(15).record(), "nodes.end")), [7.0, 9.0]);
@@ -332,8 +332,8 @@ fn a_group_grows_up_to_the_quota_of_its_purchase_option() {
 }
 
 #[test]
-fn a_stop_condition_ends_faults_and_cancels_later_ones_but_no_change() {
-    let watched = |below| {
+fn stop_condition_cancels_faults_but_not_changes() {
+    let run_with_threshold = |below| {
         let mut story = with(Disturbance::Partition(Victims::Pods(HALF)))
             .at(10, Change::Disturbance { what: Disturbance::Termination(ONE_NODE), lasts: None })
             .at(12, Change::scaled_to(0, 7));
@@ -346,8 +346,8 @@ fn a_stop_condition_ends_faults_and_cancels_later_ones_but_no_change() {
         });
         story.record()
     };
-    let record = watched(0.9);
+    let record = run_with_threshold(0.9);
     within(measure(&record, "workload.recovery"), 110.0..120.0);
     assert_eq!((measure(&record, "nodes.replaced"), minute(&record, "group/scaled")), (0.0, 12.0));
-    assert_eq!(count(&watched(0.2), "fault/stopped"), 0);
+    assert_eq!(count(&run_with_threshold(0.2), "fault/stopped"), 0);
 }

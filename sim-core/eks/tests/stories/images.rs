@@ -1,4 +1,4 @@
-//! Images on their way to nodes: how long they take, who waits with them, and what refuses them.
+//! Image pulls and pod starts: their duration, queueing and rate limits.
 
 use crate::story::{Story, deployment, fact, measure, story, value};
 use sim_eks::Record;
@@ -11,7 +11,7 @@ const fn seconds(count: u64) -> SimDuration {
     SimDuration::from_secs(count)
 }
 
-/// The same story, with an image of so many MiB for its Deployment.
+/// Sets the image size of the scenario's Deployment, and applies `change` to its start settings.
 fn with_image(mut story: Story, size_mib: u64, change: impl FnOnce(&mut PodStart)) -> Story {
     let start = &mut story.plan.deployments[0].control.start;
     start.image.size_mib = Some(size_mib);
@@ -19,32 +19,32 @@ fn with_image(mut story: Story, size_mib: u64, change: impl FnOnce(&mut PodStart
     story
 }
 
-/// A new image is rolled out to nodes, half an hour long.
+/// Returns a 30-minute scenario that rolls out a new image to `nodes` nodes.
 fn rollout(nodes: u32) -> Story {
     story(nodes).minutes(30).at(6, Change::UpdateDeployment { deployment: 0 })
 }
 
-fn close(found: f64, wanted: f64, by: f64) {
-    assert!((found / wanted - 1.0).abs() <= by, "{found}, not {wanted}");
+fn close(found: f64, expected: f64, by: f64) {
+    assert!((found / expected - 1.0).abs() <= by, "{found}, not {expected}");
 }
 
-/// 3 GiB that are 9 GiB unpacked, through the 125 MiB a second of a gp3 volume.
+/// The 3 GiB image unpacks to 9 GiB, at the 125 MiB/s of a gp3 volume.
 #[test]
-fn a_large_image_takes_as_long_as_its_unpacking() {
+fn large_image_pull_is_limited_by_unpacking() {
     let record = with_image(rollout(1).still(), 3072, |_| {}).record();
     close(measure(&record, "pods.image.p99"), 9216.0 / 125.0, 0.03);
-    assert!(fact(&record, "image/pull web 3072").is_some_and(|fact| fact.count == 1));
+    assert!(fact(&record, "image/pull web 3072").is_some_and(|event| event.count == 1));
 }
 
 #[test]
-fn an_image_on_the_node_costs_no_time() {
+fn cached_image_needs_no_pull() {
     let record = story(2).at(6, Change::ScaleDeployment { deployment: 0, replicas: 30 }).record();
     assert_eq!(value(&record, "pods.image.p50"), None);
     assert_eq!(measure(&record, "pods.without_image.peak"), 0.0);
 }
 
-/// Six Deployments get new images at once on one node: together they take what they take one after another, as the disk
-/// is the same, but the first ones are there sooner if the others wait.
+/// Six Deployments pull new images on one node. The disk limits the total time in both modes, but serial pulls finish
+/// the first images sooner.
 #[test]
 fn parallel_pulls_share_and_serial_ones_queue() {
     let six = |serial: &str| {
@@ -65,7 +65,8 @@ fn parallel_pulls_share_and_serial_ones_queue() {
     assert!(serial < 0.7 * parallel, "{serial} {parallel}");
 }
 
-/// Twenty nodes in private subnets pull from a public registry through one NAT gateway that may pull five images.
+/// Returns a rollout in which nodes in private subnets pull from a public registry through one NAT gateway, with a
+/// limit of five pulls.
 fn behind_a_nat(nodes: u32) -> Story {
     let mut story = with_image(rollout(nodes), 50, |start| start.image.registry = Registry::Public);
     let zones = story.plan.cluster.zones.clone();
@@ -80,13 +81,13 @@ fn nodes_behind_one_nat_gateway_share_the_limit_of_a_public_registry() {
     let record = behind_a_nat(20).record();
     assert!(measure(&record, "registry.throttled") > 10.0);
     assert!(measure(&record, "pods.image_backoff") > 10.0);
-    let said = fact(&record, "rate-limits the IP address of the shared NAT gateway (429)").expect("a fact");
-    assert!(said.count > 10 && said.text.contains("ImagePullBackOff"), "{said:?}");
-    // Of twenty nodes, five pull at once; one image in two minutes comes through after that.
+    let event = fact(&record, "rate-limits the IP address of the shared NAT gateway (429)").expect("a timeline event");
+    assert!(event.count > 10 && event.text.contains("ImagePullBackOff"), "{event:?}");
+    // Five of the twenty nodes pull immediately. After that, one pull succeeds every two minutes.
     assert!(measure(&record, "pods.image.p99") > 600.0);
-    let free = behind_a_nat(20).set("image.public_pulls", "0").record();
-    assert_eq!(measure(&free, "registry.throttled"), 0.0);
-    assert!(measure(&free, "pods.image.p99") < 10.0);
+    let unlimited = behind_a_nat(20).set("image.public_pulls", "0").record();
+    assert_eq!(measure(&unlimited, "registry.throttled"), 0.0);
+    assert!(measure(&unlimited, "pods.image.p99") < 10.0);
     let mut elsewhere = behind_a_nat(20);
     elsewhere.plan.deployments[0].control.start.image.registry = Registry::Internet;
     assert_eq!(measure(&elsewhere.record(), "registry.throttled"), 0.0, "not every registry counts");
@@ -105,9 +106,10 @@ fn ecr_throttles_an_account_that_rolls_out_to_all_nodes_at_once() {
     assert!(fact(&many, "ECR throttles the account's image pulls").is_some());
 }
 
-/// Twenty images within seconds: three pulls begin at once, the kubelet refuses most others, and their pods back off.
+/// Twenty images are needed within seconds. Three pulls start immediately, the kubelet rejects most others, and their
+/// pods back off.
 #[test]
-fn a_kubelet_refuses_more_pulls_than_registry_qps_allows() {
+fn kubelet_rejects_pulls_above_registry_qps() {
     let mut story = story(1).still().minutes(20);
     story.plan.cluster.node_groups[0].offerings[0].max_pods = 110;
     story.plan.deployments[0].replicas = 0;
@@ -122,13 +124,13 @@ fn a_kubelet_refuses_more_pulls_than_registry_qps_allows() {
     let refused = measure(&record, "kubelet.pulls.refused");
     assert!((5.0..=60.0).contains(&refused), "{refused}");
     assert!(measure(&record, "pods.image.p99") > 10.0, "they wait for their back-off");
-    let free = story.record();
-    assert_eq!(measure(&free, "kubelet.pulls.refused"), 0.0);
+    let unlimited = story.record();
+    assert_eq!(measure(&unlimited, "kubelet.pulls.refused"), 0.0);
 }
 
-/// `Always` asks the registry for what is there: without a way to it, no pod starts.
+/// With `Always`, the kubelet contacts the registry even for a cached image, so no pod starts while it is unreachable.
 #[test]
-fn a_pull_policy_of_always_needs_the_registry_for_an_image_that_is_there() {
+fn pull_policy_always_needs_the_registry_for_cached_images() {
     let grown = |always| {
         let mut story = story(3).minutes(20);
         story.plan.cluster.network.vpc_endpoints = vec![AwsService::EcrApi];
@@ -140,34 +142,34 @@ fn a_pull_policy_of_always_needs_the_registry_for_an_image_that_is_there() {
     assert_eq!((grown(false), grown(true)), (0.0, 6.0));
 }
 
-/// Two init containers of 30 s, the second with an image of its own, before a container that answers after 25 s.
+/// Two init containers run for 30 s each, the second with its own image. The main container responds after 25 s.
 #[test]
-fn init_containers_run_one_after_another_and_then_the_probe_decides() {
+fn init_containers_run_in_sequence_before_the_readiness_probe() {
     let ready_after = |start: PodStart| {
         let mut story = story(1).still().minutes(20);
         story.plan.deployments[0].control.start = start;
         let story = story.at(6, Change::ScaleDeployment { deployment: 0, replicas: 11 });
         fell(&story.record())
     };
-    let bare = ready_after(PodStart::default());
+    let baseline = ready_after(PodStart::default());
     let image = Image { size_mib: Some(500), ..Image::default() };
     let init = |image| InitContainer { runs: seconds(30), image };
     let init_containers = vec![init(None), init(Some(image))];
     let readiness = Some(Readiness { answers_after: seconds(25), initial_delay: seconds(0), period: seconds(10) });
     let slow = ready_after(PodStart { init_containers, readiness, ..PodStart::default() });
-    // 60 s of work, two starts of 0.6 s (the second image is there from the start), 30 s in place of the usual 5 s.
-    close(slow - bare, 60.0 + 2.0 * 0.6 + 25.0, 0.01);
+    // 60 s of work, two starts of 0.6 s (the second image is already cached), and 30 s instead of the default 5 s.
+    close(slow - baseline, 60.0 + 2.0 * 0.6 + 25.0, 0.01);
 }
 
-/// How long the Deployment was not in full.
+/// Returns the Deployment's unavailable pod-seconds.
 fn fell(record: &Record) -> f64 {
     let missing: f64 = measure(record, "workload.availability");
     (1.0 - missing) * 15.0 * 60.0 * 11.0
 }
 
-/// A pod that ends two seconds after SIGTERM gives its room back sooner than one that takes its whole grace.
+/// A pod that exits two seconds after SIGTERM frees its resources sooner than one that uses its whole grace period.
 #[test]
-fn a_pod_ends_with_its_program() {
+fn pod_terminates_when_its_process_exits() {
     let rolled = |stop: PodStop| {
         let mut story = rollout(1).still();
         story.plan.deployments[0].control.start.stop = stop;
@@ -178,7 +180,7 @@ fn a_pod_ends_with_its_program() {
     assert!(slow >= fast, "{slow} {fast}");
 }
 
-/// Twenty pods that come at once to one node of two vCPUs take turns on them, a quarter of a second each.
+/// Twenty pods that start together on a node with two vCPUs queue for the CPU, a quarter of a second each.
 #[test]
 fn pods_that_start_together_share_the_cpu_of_their_node() {
     let grows = |cpu: &str| {

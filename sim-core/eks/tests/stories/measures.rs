@@ -1,28 +1,28 @@
-//! What a record measures is what the list says that objectives may bound.
+//! A record's metrics match the list of metrics that objectives may use.
 
 use crate::story::story;
 use sim_eks::record::{MEASURES, client_measures, service_measures_of, unit_of, workload_measures};
 use sim_study::Unit;
 
 #[test]
-fn a_record_has_exactly_the_listed_measures_in_their_order() {
-    for (told, nodes) in [("an empty cluster", 0), ("a cluster", 6)] {
+fn record_has_exactly_the_listed_metrics_in_order() {
+    for (label, nodes) in [("an empty cluster", 0), ("a cluster", 6)] {
         let mut story = story(nodes).zone_a_goes_dark();
-        // A StatefulSet has the measures of a quorum too.
+        // A StatefulSet also has quorum metrics.
         story.plan.deployments[0].control.kind = sim_eks::plan::WorkloadKind::StatefulSet;
-        let of_clients = client_measures(&story.plan.clients, &story.plan.workloads);
-        let of_workloads = workload_measures(&story.plan.deployments);
-        let of_services: Vec<String> =
+        let client_names = client_measures(&story.plan.clients, &story.plan.workloads);
+        let workload_names = workload_measures(&story.plan.deployments);
+        let service_names: Vec<String> =
             story.plan.deployments.iter().flat_map(|planned| service_measures_of(&planned.name)).collect();
-        let own = of_clients.iter().chain(&of_workloads).chain(&of_services).map(String::as_str);
-        let listed: Vec<&str> = MEASURES.iter().copied().chain(own).collect();
+        let per_object = client_names.iter().chain(&workload_names).chain(&service_names).map(String::as_str);
+        let listed: Vec<&str> = MEASURES.iter().copied().chain(per_object).collect();
         let record = story.record();
         let names: Vec<&str> = record.measures.iter().map(|measure| measure.name.as_str()).collect();
-        assert_eq!(names, listed, "{told}");
+        assert_eq!(names, listed, "{label}");
         for measure in &record.measures {
             let is_number = |unit| matches!(unit, Unit::Count | Unit::PerSecond | Unit::Usd);
-            let told = unit_of(&measure.name);
-            assert!(told == measure.unit || is_number(told) && is_number(measure.unit), "{}", measure.name);
+            let expected = unit_of(&measure.name);
+            assert!(expected == measure.unit || is_number(expected) && is_number(measure.unit), "{}", measure.name);
         }
     }
 }
