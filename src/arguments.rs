@@ -10,7 +10,7 @@ mod studies;
 
 pub use common::{CommonArgs, Format, Merged};
 pub use diff::Diff;
-pub use inputs::{EXACT, Given, Inputs, ScenarioArgs};
+pub use inputs::{EXACT, InputFiles, Inputs, ScenarioArgs};
 pub use printing::Printing;
 pub use snapshot::{Snapshot, aws_name};
 pub use studies::{Availability, Benchmark, Calibrate, Merge, Size, Sweep};
@@ -186,7 +186,7 @@ impl Command {
 pub struct Import {
     /// What is read.
     #[command(flatten)]
-    pub given: Given,
+    pub given: InputFiles,
 
     /// Substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
     #[arg(long)]
@@ -211,7 +211,7 @@ pub struct Run {
 
     /// For those who check the simulator.
     #[command(flatten)]
-    pub checking: Checking,
+    pub debug: DebugOptions,
 }
 
 /// How far the assumptions behind a verdict are tested.
@@ -228,7 +228,7 @@ pub enum Sensitivity {
 /// Ways to carry out one and the same run; none may change a fact. They are for those who check the simulator, and
 /// so are not in the help.
 #[derive(Args, Clone, Debug)]
-pub struct Checking {
+pub struct DebugOptions {
     /// `off` measures nothing; the digest must stay the same.
     #[arg(long, value_name = "ON|OFF", default_value = "on", hide = true)]
     pub probes: Switch,
@@ -360,7 +360,7 @@ pub struct Create {
 
     /// What is created.
     #[command(flatten)]
-    pub given: Given,
+    pub given: InputFiles,
 
     /// Substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
     #[arg(long)]

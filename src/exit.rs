@@ -6,9 +6,9 @@ use std::process::ExitCode;
 
 /// The outcome of a command that ran to completion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ended {
+pub enum Completion {
     /// Exit code 0.
-    Fine,
+    Success,
     /// The run is complete, but an objective was missed: exit code 99, as in k6.
     ObjectiveMissed,
 }
@@ -23,17 +23,17 @@ pub enum Failure {
     /// The program or the system failed: exit code 1.
     System(String),
     /// An internal error, regardless of the input: exit code 70, which is `EX_SOFTWARE` in sysexits.
-    Mistake(String),
+    Internal(String),
     /// The command was interrupted by a signal: exit code 128 plus its number.
     Interrupted(u8),
 }
 
-impl Ended {
+impl Completion {
     /// Returns the process exit code.
     pub fn code(self) -> ExitCode {
         match self {
-            Ended::Fine => ExitCode::SUCCESS,
-            Ended::ObjectiveMissed => ExitCode::from(99),
+            Completion::Success => ExitCode::SUCCESS,
+            Completion::ObjectiveMissed => ExitCode::from(99),
         }
     }
 }
@@ -43,7 +43,7 @@ impl Failure {
     pub fn code(&self) -> ExitCode {
         ExitCode::from(match self {
             Failure::System(_) => 1,
-            Failure::Mistake(_) => 70,
+            Failure::Internal(_) => 70,
             Failure::Input(_) | Failure::Usage(_) => 2,
             Failure::Interrupted(signal) => 128 + signal,
         })
@@ -67,7 +67,7 @@ impl fmt::Display for Failure {
         match self {
             Failure::Input(errors) => errors.fmt(f),
             Failure::Usage(problem) | Failure::System(problem) => f.write_str(problem),
-            Failure::Mistake(message) => {
+            Failure::Internal(message) => {
                 write!(
                     f,
                     "internal error: {message}. This is a bug in ekssim, not a problem with your input. Nothing was \

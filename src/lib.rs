@@ -18,18 +18,17 @@
 #![doc = include_str!("../docs/library.md")]
 
 mod compat;
-mod looks;
 mod replays;
 mod run_source;
 mod shard;
 mod simulation;
+mod stopping_rule;
 mod store;
 pub mod studies;
 mod trial;
 
 pub use compat::study;
-pub use looks::Runs;
-use reports::Tried;
+use reports::TrialSummary;
 pub use reports::{Document, Report};
 use run_source::RunSource;
 pub use shard::{Shard, Work};
@@ -38,8 +37,9 @@ use sim_study::StudyError;
 pub use simulation::{Simulation, SimulationError};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+pub use stopping_rule::Runs;
 pub use store::{Header, Store, StoreError};
-use trial::{Among, Executor, Rules, Trial, ZoneTrial, Zones};
+use trial::{Executor, Multiplicity, Rules, Trial, ZoneTrial, Zones};
 
 /// The program name, version and source fingerprint, as recorded in results and shards: `ekssim 0.2.0+5f0c2b7e91ad`.
 pub const PROGRAM: &str = concat!("ekssim ", env!("CARGO_PKG_VERSION"), "+", env!("EKSSIM_FINGERPRINT"));
@@ -80,7 +80,7 @@ impl Study<'_> {
 
     /// Returns the number of threads that the first batch of replications can keep busy.
     pub(crate) fn useful_threads(&self, plan: &Plan) -> usize {
-        let first = self.runs.looks(plan).iter().next().map_or(1, |analysis| analysis.runs);
+        let first = self.runs.interim_analyses(plan).iter().next().map_or(1, |analysis| analysis.runs);
         self.cores().min(first as usize)
     }
 
@@ -113,7 +113,7 @@ pub fn study_model_without_replays(model: Model, study: &Study<'_>) -> Result<Re
 }
 
 fn run_study(model: Model, study: &Study<'_>, has_replays: bool) -> Result<Report, StudyError> {
-    let analyses: Vec<_> = study.runs.looks(&model).iter().collect();
+    let analyses: Vec<_> = study.runs.interim_analyses(&model).iter().collect();
     let executor = Executor::new(study, study.useful_threads(&model));
     let variants: Vec<Arc<Model>> = model.variant_models().map(Arc::new).collect();
     let model = Arc::new(model);
@@ -125,7 +125,7 @@ fn run_study(model: Model, study: &Study<'_>, has_replays: bool) -> Result<Repor
     if has_replays {
         replays::prepare(&mut sources, &analyses, study);
     }
-    let rules = Rules { runs: study.runs, among: Among::ALONE, ends_at_miss: false };
+    let rules = Rules { runs: study.runs, multiplicity: Multiplicity::ALONE, ends_at_miss: false };
     let mut all: Vec<Zones<'_>> = sources.iter().map(|zones| Zones::new(zones, analyses.clone(), rules)).collect();
     let mut before = 0;
     for analysis in &analyses {
@@ -156,7 +156,7 @@ fn report_of(mut model: Model, mut trials: Vec<Trial>, seed: u64) -> Report {
     let mut report = Report::new(PROGRAM, seed, model, base.findings, base.records);
     (report.diagnoses, report.blast_radius) = (base.diagnoses, base.blast_radius);
     let zone_result =
-        |other: &ZoneTrial| Tried::diagnosed(&other.zone, &other.model, &other.findings, &other.diagnoses);
+        |other: &ZoneTrial| TrialSummary::diagnosed(&other.zone, &other.model, &other.findings, &other.diagnoses);
     report.document.follow_up.other_zones = base.other_zones.iter().map(zone_result).collect();
     for (at, other) in trials.into_iter().enumerate() {
         let name = report.plan.variants[at].name.clone();

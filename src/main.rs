@@ -6,8 +6,8 @@
 mod arguments;
 mod commands;
 mod exit;
-mod mistake;
 mod output;
+mod panics;
 mod progress;
 mod run_log;
 mod shell;
@@ -16,20 +16,20 @@ mod terminal;
 
 use arguments::{Arguments, Command, Printing};
 use clap::Parser;
-use exit::{Ended, Failure};
+use exit::{Completion, Failure};
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::parse();
     terminal::use_color(arguments.color);
     let checked = arguments.command.printing().map_or(Ok(()), Printing::check);
-    match checked.and_then(|()| mistake::caught(|| carry_out(&arguments.command))) {
+    match checked.and_then(|()| panics::catch_panics(|| dispatch(&arguments.command))) {
         Ok(completion) => completion.code(),
         Err(failure) => {
-            terminal::complain(&failure);
-            if let Failure::Mistake(_) = failure {
-                let details = mistake::to_report(arguments.command.seed());
-                terminal::tell(&terminal::harmless(&format!(
+            terminal::print_error(&failure);
+            if let Failure::Internal(_) = failure {
+                let details = panics::bug_report_details(arguments.command.seed());
+                terminal::print_stderr(&terminal::sanitize(&format!(
                     "Please report this bug, and include the error above and these details:\n{details}"
                 )));
             }
@@ -38,7 +38,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn carry_out(command: &Command) -> Result<Ended, Failure> {
+fn dispatch(command: &Command) -> Result<Completion, Failure> {
     match command {
         Command::Run(run) => commands::run(run),
         Command::Advise(advise) => commands::advise(advise),

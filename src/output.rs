@@ -1,10 +1,10 @@
 //! Writes the output files of a run or study, and prints its result.
 
 use crate::arguments::{Format, Printing};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::terminal;
-use reports::{Answer, Judged, Report, Style, View, WriteError, Writing};
+use reports::{Answer, Judged, Report, Style, View, WriteError, WriteOptions};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -19,7 +19,7 @@ pub fn check(out: &Path) -> Result<(), Failure> {
 }
 
 /// Returns a stamp of the directory's current record, for detecting concurrent writes.
-pub fn standing(out: &Path) -> impl PartialEq + use<> {
+pub fn record_stamp(out: &Path) -> impl PartialEq + use<> {
     fs::metadata(out.join("record.json")).and_then(|record| record.modified()).ok()
 }
 
@@ -28,7 +28,12 @@ pub fn standing(out: &Path) -> impl PartialEq + use<> {
 ///
 /// # Errors
 /// If I/O fails or [`Writing::stop`] was set. The previous files are then left intact.
-pub fn write(report: &Report, stored: Option<&str>, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, Failure> {
+pub fn write(
+    report: &Report,
+    stored: Option<&str>,
+    out: &Path,
+    writing: WriteOptions<'_>,
+) -> Result<Vec<PathBuf>, Failure> {
     let written = match stored {
         Some(record) => report.write_with_record(record, out, writing),
         None => report.write(out, writing),
@@ -52,7 +57,11 @@ pub fn earlier_log(out: &Path) -> Option<String> {
 ///
 /// # Errors
 /// If stdout cannot be written.
-pub fn print(report: &Report, printing: Printing, files: Option<(&PathBuf, &Vec<PathBuf>)>) -> Result<Ended, Failure> {
+pub fn print(
+    report: &Report,
+    printing: Printing,
+    files: Option<(&PathBuf, &Vec<PathBuf>)>,
+) -> Result<Completion, Failure> {
     let mut text = match printing.format {
         _ if printing.is_brief() => brief(&report.view(), files.map(|(out, _)| out.as_path())),
         Format::Json => report.to_json(),
@@ -64,7 +73,7 @@ pub fn print(report: &Report, printing: Printing, files: Option<(&PathBuf, &Vec<
     }
     terminal::print(&text)?;
     let missed = reports::verdict(report).missed;
-    Ok(if missed { Ended::ObjectiveMissed } else { Ended::Fine })
+    Ok(if missed { Completion::ObjectiveMissed } else { Completion::Success })
 }
 
 /// Prints a study's result, then writes its files to `out`. In this order, a full disk does not lose the result.
@@ -77,7 +86,7 @@ pub fn deliver(
     out: Option<&Path>,
     quiet: bool,
     signals: &Signals,
-) -> Result<Ended, Failure> {
+) -> Result<Completion, Failure> {
     deliver_stored(answer, &answer.to_json(), printing, out, quiet, signals)
 }
 
@@ -92,20 +101,20 @@ pub fn deliver_stored(
     out: Option<&Path>,
     quiet: bool,
     signals: &Signals,
-) -> Result<Ended, Failure> {
+) -> Result<Completion, Failure> {
     terminal::print(&match printing.is_brief() {
         true => brief(&answer.view(), out.filter(|_| !quiet)),
         false => formatted(answer, printing.format),
     })?;
     if let Some(out) = out {
-        signals.hold();
-        let files = answer.write_with_result(result, out, Writing { log: None, stop: Some(&signals.stop) });
+        signals.disable_forced_exit();
+        let files = answer.write_with_result(result, out, WriteOptions { log: None, stop: Some(&signals.stop) });
         let files = files.map_err(|error| signals.failure().unwrap_or_else(|| failure(error)))?;
         if !quiet && !printing.is_brief() {
-            terminal::tell(reports::where_the_files_are(out, &files).trim_end());
+            terminal::print_stderr(reports::where_the_files_are(out, &files).trim_end());
         }
     }
-    Ok(if answer.verdict == Some(Judged::Missed) { Ended::ObjectiveMissed } else { Ended::Fine })
+    Ok(if answer.verdict == Some(Judged::Missed) { Completion::ObjectiveMissed } else { Completion::Success })
 }
 
 /// Formats the short summary, with the path of the HTML report in `out`.

@@ -6,11 +6,11 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 /// A bar that counts replications; nothing is drawn for a single one.
 pub struct Progress {
     bar: ProgressBar,
-    is_watched: bool,
+    is_visible: bool,
 }
 
 /// The message that is shown once the first interim analysis is inconclusive.
-const CLOSE_CALL: &str = ", extended to decide";
+const EXTENDED: &str = ", extended to decide";
 
 impl Progress {
     /// Creates a bar without a length. It is hidden if `quiet` is set or stderr is not a terminal.
@@ -18,21 +18,21 @@ impl Progress {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
         let style = ProgressStyle::with_template("{pos}/{len} replications{msg} [{bar:30}] {eta} left");
         bar.set_style(style.expect("the template is valid").progress_chars("=> "));
-        Progress { bar, is_watched: !quiet && terminal::stderr_is_watched() }
+        Progress { bar, is_visible: !quiet && terminal::stderr_is_terminal() }
     }
 
     /// Sets the finished and total numbers of replications. The total grows while objectives are inconclusive.
-    pub fn done(&self, replications: u32, total: u32) {
+    pub fn update(&self, replications: u32, total: u32) {
         let (done, total) = (u64::from(replications), u64::from(total));
         match self.bar.length() {
-            None if total > 1 && self.is_watched => {
+            None if total > 1 && self.is_visible => {
                 self.bar.set_length(total);
                 self.bar.set_draw_target(ProgressDrawTarget::stderr());
             }
             None => self.bar.set_length(total),
             Some(before) if before < total => {
                 self.bar.set_length(total);
-                self.bar.set_message(CLOSE_CALL);
+                self.bar.set_message(EXTENDED);
             }
             Some(_) => {}
         }

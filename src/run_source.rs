@@ -2,7 +2,7 @@
 
 use crate::Study;
 use crate::replays::Recorder;
-use crate::store::OfPlan;
+use crate::store::PlanRuns;
 use reports::blast_radius::Impacts;
 use reports::diagnosis::{Diagnoses, Diagnosis};
 use sim_eks::record::DetailedRecord;
@@ -18,7 +18,7 @@ pub(crate) struct RunSource<'a> {
     pub seed: u64,
     /// The replay recorder; `None` if no replay is needed.
     pub recorder: Option<Recorder<'a>>,
-    stored: Option<OfPlan<'a>>,
+    stored: Option<PlanRuns<'a>>,
     diagnoses: Mutex<Diagnoses>,
     impacts: Mutex<Impacts>,
 }
@@ -28,7 +28,7 @@ impl<'a> RunSource<'a> {
     pub fn for_each_zone(model: &Arc<Model>, seed: u64, collection: Collection, study: &Study<'a>) -> Vec<Self> {
         let source = |model: Arc<Model>| RunSource {
             zone: model.struck_zone().and_then(|zone| Some(model.cluster.zones.get(zone.index())?.name.clone())),
-            stored: study.finished.map(|store| store.of(&model, seed)),
+            stored: study.finished.map(|store| store.runs_of(&model, seed)),
             model,
             seed,
             recorder: None,
@@ -62,11 +62,11 @@ impl<'a> RunSource<'a> {
 pub(crate) fn zone_models(model: &Arc<Model>, collection: Collection) -> Vec<Arc<Model>> {
     let moved: Vec<_> = model.in_every_zone().into_iter().map(|(_, model)| Arc::new(model)).collect();
     let models = if moved.is_empty() { vec![Arc::clone(model)] } else { moved };
-    models.into_iter().map(|model| collecting(model, collection)).collect()
+    models.into_iter().map(|model| with_collection(model, collection)).collect()
 }
 
 /// Returns the model with its collection level set to `collection`.
-pub(crate) fn collecting(mut model: Arc<Model>, collection: Collection) -> Arc<Model> {
+pub(crate) fn with_collection(mut model: Arc<Model>, collection: Collection) -> Arc<Model> {
     if model.collection != collection {
         Arc::make_mut(&mut model).collection = collection;
     }

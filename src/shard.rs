@@ -41,13 +41,13 @@ impl Work {
     /// Returns the work for a model and its variants. They continue together until all are decided, which no shard can
     /// know, so each is run up to the first model's limit.
     pub fn of_models(models: &[Arc<Model>], study: &Study<'_>) -> Work {
-        let runs = models.first().map_or(0, |first| Task::new(first, study).last_look());
+        let runs = models.first().map_or(0, |first| Task::new(first, study).max_runs());
         let task = |model: &Arc<Model>| Task { collection: model.collection, ..Task::new(model, study).exactly(runs) };
         Work { tasks: models.iter().map(task).collect() }
     }
 
     /// Returns the work for plans that are decided independently.
-    pub(crate) fn apart(tasks: Vec<Task>) -> Work {
+    pub(crate) fn independent(tasks: Vec<Task>) -> Work {
         Work { tasks }
     }
 
@@ -68,15 +68,15 @@ impl Work {
     pub fn run(&self, shard: Shard, store: &Store, study: &Study<'_>) -> Result<(), StudyError> {
         let study = Study { finished: Some(store), ..*study };
         let runner = Runner::new(&study)?;
-        let is_fixed = |task: &&Task| !task.is_screened && task.first_look() == task.last_look();
+        let is_fixed = |task: &&Task| !task.is_screened && task.first_batch_runs() == task.max_runs();
         let (fixed, open): (Vec<&Task>, Vec<&Task>) = self.tasks.iter().partition(is_fixed);
         runner.all(&shard.part(open.into_iter().cloned()), |_, _| ())?;
         let in_zones = |task: &Task| -> Vec<Task> {
             zone_models(&task.plan, task.collection).into_iter().map(|plan| Task { plan, ..task.clone() }).collect()
         };
         let fixed: Vec<Task> = fixed.into_iter().flat_map(in_zones).collect();
-        let stored: Vec<_> = fixed.iter().map(|task| (task, store.of(&task.plan, task.seed))).collect();
-        let runs = shard.part(stored.iter().flat_map(|entry| (0..entry.0.last_look()).map(move |run| (entry, run))));
+        let stored: Vec<_> = fixed.iter().map(|task| (task, store.runs_of(&task.plan, task.seed))).collect();
+        let runs = shard.part(stored.iter().flat_map(|entry| (0..entry.0.max_runs()).map(move |run| (entry, run))));
         let done = AtomicU32::new(0);
         runner.each(&runs, |((task, stored), run)| {
             recorded::<ModelRun>((&task.plan, task.seed), *run, Some(stored), study.stop)?;

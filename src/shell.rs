@@ -6,7 +6,7 @@ pub fn line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
 }
 
 /// Returns the command line of this process, without the options that can contain credentials.
-pub fn typed() -> String {
+pub fn current_command() -> String {
     let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     let mut words = without(&words, &["--prometheus", "--header", "-H"], &[]);
     words.retain(|word| !word.starts_with("-H"));
@@ -14,9 +14,9 @@ pub fn typed() -> String {
 }
 
 /// The options with a value that control execution and output but do not affect the result.
-const HOW: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
+const EXECUTION_OPTIONS: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
 /// The flags without a value that do not affect the result.
-const QUIET: [&str; 7] = ["--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief"];
+const VERBOSITY_FLAGS: [&str; 7] = ["--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief"];
 
 /// Older names of options, each with its current name.
 const RENAMED: [(&str, &str); 3] = [("--still", "--no-jitter"), ("--measure", "--metric"), ("--keep", "--target")];
@@ -25,7 +25,7 @@ const RENAMED: [(&str, &str); 3] = [("--still", "--no-jitter"), ("--measure", "-
 /// output.
 pub fn arguments() -> Vec<String> {
     let typed: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    without(&typed, &HOW, &QUIET).into_iter().map(with_current_name).collect()
+    without(&typed, &EXECUTION_OPTIONS, &VERBOSITY_FLAGS).into_iter().map(with_current_name).collect()
 }
 
 fn with_current_name(word: String) -> String {
@@ -37,7 +37,7 @@ fn with_current_name(word: String) -> String {
 }
 
 /// Returns the command line that reproduces a result, independent of the program's path.
-pub fn again(arguments: &[String]) -> String {
+pub fn reproduction_command(arguments: &[String]) -> String {
     line(std::iter::once("ekssim").chain(arguments.iter().map(String::as_str)))
 }
 
@@ -79,6 +79,6 @@ mod tests {
     #[test]
     fn execution_options_are_removed() {
         let words = ["size", "--out", "a", "b.toml", "--shard=3/4", "-q", "--nodes", "1..3"].map(str::to_owned);
-        assert_eq!(without(&words, &HOW, &QUIET), ["size", "b.toml", "--nodes", "1..3"]);
+        assert_eq!(without(&words, &EXECUTION_OPTIONS, &VERBOSITY_FLAGS), ["size", "b.toml", "--nodes", "1..3"]);
     }
 }

@@ -35,7 +35,7 @@ impl Signals {
 
     /// Disables immediate termination while files are being written. Writing stops soon after [`Signals::stop`] is set,
     /// and leaves no partial files.
-    pub fn hold(&self) {
+    pub fn disable_forced_exit(&self) {
         for &shutdown in &self.shutdowns {
             low_level::unregister(shutdown);
         }

@@ -26,7 +26,7 @@ use std::time::Duration;
 /// Finished runs, keyed by plan and replication.
 #[derive(Debug)]
 pub struct Store {
-    runs: Mutex<BTreeMap<(String, u32), Kept>>,
+    runs: Mutex<BTreeMap<(String, u32), StoredRecord>>,
     /// Bytes of the runs that were added by this process.
     added: AtomicUsize,
     /// The limit for `added`, beyond which new runs are not stored.
@@ -37,16 +37,16 @@ pub struct Store {
 
 /// The compressed record of a run.
 #[derive(Clone, Debug)]
-enum Kept {
+enum StoredRecord {
     InMemory(Vec<u8>),
     InJournal(Position),
 }
 
-impl Kept {
+impl StoredRecord {
     fn into_bytes(self) -> io::Result<Vec<u8>> {
         match self {
-            Kept::InMemory(record) => Ok(record),
-            Kept::InJournal(position) => position.read(),
+            StoredRecord::InMemory(record) => Ok(record),
+            StoredRecord::InJournal(position) => position.read(),
         }
     }
 }
@@ -125,7 +125,7 @@ impl Store {
     /// are appended to such a file as they finish. Runs that finish within `delay` are not stored at all.
     pub fn open_journal(&self, stem: &Path, delay: Duration) -> usize {
         let before = self.len();
-        self.runs().extend(journal::read(stem).into_iter().map(|(run, record)| (run, Kept::InMemory(record))));
+        self.runs().extend(journal::read(stem).into_iter().map(|(run, record)| (run, StoredRecord::InMemory(record))));
         *self.journal() = Some(Journal::new(stem, delay));
         self.len() - before
     }
@@ -149,15 +149,15 @@ impl Store {
     }
 
     /// Returns the runs of one model and seed.
-    pub(crate) fn of(&self, model: &Model, seed: u64) -> OfPlan<'_> {
+    pub(crate) fn runs_of(&self, model: &Model, seed: u64) -> PlanRuns<'_> {
         let key = match model.collection {
             Collection::Everything => format!("{}-{seed}", model.hash()),
             partial => format!("{}-{seed}-{partial:?}", model.hash()),
         };
-        OfPlan { store: self, key }
+        PlanRuns { store: self, key }
     }
 
-    fn runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), Kept>> {
+    fn runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), StoredRecord>> {
         self.runs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -220,7 +220,7 @@ impl Store {
             let mut record = Vec::new();
             (&mut file).take(length).read_to_end(&mut record).map_err(failed)?;
             sum.add(plan, replication, &record);
-            runs.push(((plan.to_owned(), replication), Kept::InMemory(record)));
+            runs.push(((plan.to_owned(), replication), StoredRecord::InMemory(record)));
         }
         Err(damaged("is corrupt or truncated. Run this shard again"))
     }
@@ -250,12 +250,12 @@ fn line(file: &mut BufReader<File>) -> io::Result<Option<String>> {
 }
 
 /// The runs of one plan in a store.
-pub(crate) struct OfPlan<'s> {
+pub(crate) struct PlanRuns<'s> {
     store: &'s Store,
     key: String,
 }
 
-impl Finished<DetailedRecord> for OfPlan<'_> {
+impl Finished<DetailedRecord> for PlanRuns<'_> {
     /// Returns `None` for an unreadable record, so that it is run again with the same result.
     fn find(&self, replication: u32) -> Option<DetailedRecord> {
         let stored = self.store.runs().get(&(self.key.clone(), replication)).cloned()?;
@@ -278,7 +278,7 @@ impl Finished<DetailedRecord> for OfPlan<'_> {
         added.fetch_add(compressed.len(), Ordering::Relaxed);
         let position =
             self.store.journal().as_mut().and_then(|journal| journal.append(&self.key, replication, &compressed));
-        let stored = position.map_or(Kept::InMemory(compressed), Kept::InJournal);
+        let stored = position.map_or(StoredRecord::InMemory(compressed), StoredRecord::InJournal);
         self.store.runs().insert((self.key.clone(), replication), stored);
     }
 }

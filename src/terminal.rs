@@ -28,28 +28,28 @@ pub fn print(text: &str) -> Result<(), Failure> {
 }
 
 /// Prints a line to stderr, ignoring write errors.
-pub fn tell(line: &str) {
+pub fn print_stderr(line: &str) {
     let _ = writeln!(anstream::stderr(), "{line}");
 }
 
 /// Removes terminal control characters from multi-line text that contains user-supplied names.
-pub fn harmless(text: &str) -> String {
+pub fn sanitize(text: &str) -> String {
     text.split('\n').map(reports::harmless).collect::<Vec<_>>().join("\n")
 }
 
 /// Prints a failure to stderr, one line per error, with control characters removed.
-pub fn complain(failure: &Failure) {
+pub fn print_error(failure: &Failure) {
     let lines = match failure {
         Failure::Input(errors) => errors.0.iter().map(ToString::to_string).collect(),
         other => vec![other.to_string()],
     };
-    for line in lines.iter().map(|line| legible(&reports::harmless(line))) {
-        tell(&format!("\u{1b}[1m\u{1b}[31merror\u{1b}[0m: {line}"));
+    for line in lines.iter().map(|line| shorten(&reports::harmless(line))) {
+        print_stderr(&format!("\u{1b}[1m\u{1b}[31merror\u{1b}[0m: {line}"));
     }
 }
 
 /// Shortens a very long line to its beginning, which has the location, and its end, which has the expected value.
-fn legible(line: &str) -> String {
+fn shorten(line: &str) -> String {
     const ENDS: usize = 600;
     let count = line.chars().count();
     if count <= 2 * ENDS + 100 {
@@ -82,6 +82,6 @@ pub fn stdout_is_terminal() -> bool {
 }
 
 /// Returns whether stderr is a terminal.
-pub fn stderr_is_watched() -> bool {
+pub fn stderr_is_terminal() -> bool {
     std::io::stderr().is_terminal()
 }

@@ -1,10 +1,10 @@
 //! Runs one plan as often as its objectives need, in every zone that it is judged in.
 
-mod column;
 mod comparison;
+mod sampler;
 mod zones;
 
-pub(crate) use column::Executor;
+pub(crate) use sampler::Executor;
 pub(crate) use zones::{Rules, Zones};
 
 use crate::run_source::RunSource;
@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 /// The numbers of plans that share a verdict's error probability, for the multiple comparison correction.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Among {
+pub(crate) struct Multiplicity {
     /// The number of plans among which any one that meets its objectives is accepted.
     pub met: u32,
     /// The number of plans of which none may be wrongly judged as missed.
@@ -28,9 +28,9 @@ pub(crate) struct Among {
     pub settings: u32,
 }
 
-impl Among {
+impl Multiplicity {
     /// No correction, for a plan that is judged on its own.
-    pub const ALONE: Among = Among { met: 1, missed: 1, settings: 1 };
+    pub const ALONE: Multiplicity = Multiplicity { met: 1, missed: 1, settings: 1 };
 
     /// Returns the number of independent chances for an objective to be met by luck. Plans that differ only in their
     /// nodes give external clients the same runs, so they count as one.
@@ -87,7 +87,7 @@ impl Trial {
     fn of_zones(mut zones: Vec<ZoneTrial>, blast_radius: BlastRadius) -> Trial {
         let mut worst = zones.remove(0);
         let adopted = zones::adopt_worse_verdicts(&mut worst, &zones);
-        let (zone, outcome) = (worst.name().map(str::to_owned), column::outcome(&worst.findings.decisions));
+        let (zone, outcome) = (worst.name().map(str::to_owned), sampler::outcome(&worst.findings.decisions));
         let ZoneTrial { model, findings, records, diagnoses, .. } = worst;
         Trial { outcome, findings, records, diagnoses, model, zone, other_zones: zones, blast_radius, adopted }
     }
@@ -113,8 +113,12 @@ impl Trial {
 }
 
 /// Runs a plan until it is known whether it meets its objectives.
-pub(crate) fn ask(plan: &Arc<Model>, study: &Study<'_>, multiplicity: Among) -> Result<Trial, StudyError> {
-    Task { among: multiplicity, ..Task::new(plan, study) }.run(study, study.useful_threads(plan))
+pub(crate) fn run_to_verdict(
+    plan: &Arc<Model>,
+    study: &Study<'_>,
+    multiplicity: Multiplicity,
+) -> Result<Trial, StudyError> {
+    Task { multiplicity, ..Task::new(plan, study) }.run(study, study.useful_threads(plan))
 }
 
 /// A plan and its stopping rule. The runs end when all objectives are met or one is missed.
@@ -123,7 +127,7 @@ pub(crate) struct Task {
     pub plan: Arc<Model>,
     pub seed: u64,
     pub runs: Runs,
-    pub among: Among,
+    pub multiplicity: Multiplicity,
     /// Whether a clear miss ends the runs before the first interim analysis.
     pub is_screened: bool,
     /// The data that the runs collect; by default, what the objectives need.
@@ -145,7 +149,7 @@ impl Task {
             plan: Arc::clone(plan),
             seed: study.seed,
             runs: study.runs,
-            among: Among::ALONE,
+            multiplicity: Multiplicity::ALONE,
             is_screened: false,
             collection,
         }
@@ -161,8 +165,8 @@ impl Task {
     }
 
     /// Limits the task to its first batch of runs.
-    pub fn briefly(self) -> Task {
-        Task { runs: Runs::Exactly(self.first_look()), ..self }
+    pub fn first_batch_only(self) -> Task {
+        Task { runs: Runs::Exactly(self.first_batch_runs()), ..self }
     }
 
     /// Enables screening, unless the user has requested a number of runs or a precision.
@@ -170,28 +174,26 @@ impl Task {
         Task { is_screened: matches!(self.runs, Runs::UntilDecided { .. }), ..self }
     }
 
-    pub fn first_look(&self) -> u32 {
-        self.runs.looks(&self.plan).iter().next().map_or(0, |analysis| analysis.runs)
+    pub fn first_batch_runs(&self) -> u32 {
+        self.runs.interim_analyses(&self.plan).iter().next().map_or(0, |analysis| analysis.runs)
     }
 
-    pub fn last_look(&self) -> u32 {
-        self.runs.looks(&self.plan).iter().last().map_or(0, |analysis| analysis.runs)
+    pub fn max_runs(&self) -> u32 {
+        self.runs.interim_analyses(&self.plan).iter().last().map_or(0, |analysis| analysis.runs)
     }
 
     /// Runs the task on `threads` threads, or on the caller's pool if that is 0.
     pub fn run(&self, study: &Study<'_>, threads: usize) -> Result<Trial, StudyError> {
         let sources = RunSource::for_each_zone(&self.plan, self.seed, self.collection, study);
         let executor = Executor::new(study, threads);
-        let analyses: Vec<_> = self.runs.looks(&self.plan).iter().collect();
-        let chances = self.among.missed.saturating_mul(self.plan.objectives.len().max(1) as u32);
-        let multiplicity = Among { missed: chances.saturating_mul(1 + u32::from(self.is_screened)), ..self.among };
-        let rules = Rules {
-            runs: self.runs,
-            among: multiplicity,
-            ends_at_miss: matches!(self.runs, Runs::UntilDecided { .. }),
-        };
+        let analyses: Vec<_> = self.runs.interim_analyses(&self.plan).iter().collect();
+        let chances = self.multiplicity.missed.saturating_mul(self.plan.objectives.len().max(1) as u32);
+        let multiplicity =
+            Multiplicity { missed: chances.saturating_mul(1 + u32::from(self.is_screened)), ..self.multiplicity };
+        let rules =
+            Rules { runs: self.runs, multiplicity, ends_at_miss: matches!(self.runs, Runs::UntilDecided { .. }) };
         let mut zones = Zones::new(&sources, analyses.clone(), rules);
-        for runs in SCREENINGS.into_iter().filter(|runs| self.is_screened && *runs < self.first_look()) {
+        for runs in SCREENINGS.into_iter().filter(|runs| self.is_screened && *runs < self.first_batch_runs()) {
             if zones.reject(runs, SCREENING_ERROR / f64::from(chances), &executor)? {
                 return Ok(zones.into_trial());
             }

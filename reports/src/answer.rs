@@ -9,7 +9,7 @@ mod json;
 mod junit;
 pub(crate) mod label;
 mod markdown;
-mod of_run;
+mod run;
 mod sentence;
 
 pub use cell::{Cell, Difference};
@@ -107,7 +107,7 @@ pub struct Row {
 
 /// A borrowed view of the main table or of an additional one, for the renderers.
 #[derive(Clone, Copy)]
-pub(crate) struct Sheet<'a> {
+pub(crate) struct TableRef<'a> {
     pub heading: &'a str,
     pub columns: &'a [Column],
     pub rows: &'a [Row],
@@ -115,9 +115,9 @@ pub(crate) struct Sheet<'a> {
 
 impl Answer {
     /// Returns the non-empty tables, the main one first.
-    pub(crate) fn sheets(&self) -> impl Iterator<Item = Sheet<'_>> {
-        let main = Sheet { heading: &self.heading, columns: &self.columns, rows: &self.rows };
-        let others = self.details.iter().map(|detail| Sheet {
+    pub(crate) fn tables(&self) -> impl Iterator<Item = TableRef<'_>> {
+        let main = TableRef { heading: &self.heading, columns: &self.columns, rows: &self.rows };
+        let others = self.details.iter().map(|detail| TableRef {
             heading: &detail.heading,
             columns: &detail.columns,
             rows: &detail.rows,
@@ -126,32 +126,32 @@ impl Answer {
     }
 }
 
-impl<'a> Sheet<'a> {
+impl<'a> TableRef<'a> {
     /// Returns the rows that short formats show.
-    pub fn major(self) -> impl Iterator<Item = &'a Row> {
+    pub fn major_rows(self) -> impl Iterator<Item = &'a Row> {
         self.rows.iter().filter(|row| !row.is_minor)
     }
 
     /// Returns whether any row has its own verdict.
-    pub fn is_judged(self) -> bool {
+    pub fn has_verdicts(self) -> bool {
         self.rows.iter().any(|row| row.outcome.is_some())
     }
 
     /// Returns whether a column holds text, which is left-aligned, rather than numbers.
-    pub fn has_words(self, column: usize) -> bool {
+    pub fn is_text_column(self, column: usize) -> bool {
         let mut cells = self.rows.iter().filter_map(|row| row.cells.get(column));
         cells.all(|cell| cell.value.is_none() && cell.unit.is_none())
     }
 
     /// Returns the distinct explanations of the major rows, each prefixed with the names of the rows that share it.
     pub fn reasons(self) -> Vec<String> {
-        shared(self.major().filter_map(|row| Some((row.name.as_str(), row.why.clone()?))))
+        group_by_text(self.major_rows().filter_map(|row| Some((row.name.as_str(), row.why.clone()?))))
     }
 
     /// Returns the distinct explanations and fixes of a row's cells, each prefixed with the columns that share it.
     pub fn remarks(self, row: &Row) -> Vec<String> {
         let cells = self.columns.iter().zip(&row.cells);
-        shared(cells.filter_map(|(column, cell)| Some((column.heading.as_str(), cell.remark()?))))
+        group_by_text(cells.filter_map(|(column, cell)| Some((column.heading.as_str(), cell.remark()?))))
     }
 }
 
@@ -159,7 +159,7 @@ impl<'a> Sheet<'a> {
 const NAMES_MAX: usize = 160;
 
 /// Groups names by equal text, and formats each group as `a, b: text`.
-fn shared<'n>(texts: impl Iterator<Item = (&'n str, String)>) -> Vec<String> {
+fn group_by_text<'n>(texts: impl Iterator<Item = (&'n str, String)>) -> Vec<String> {
     let mut groups: Vec<(Vec<&str>, String)> = Vec::new();
     for (name, text) in texts {
         match groups.iter_mut().find(|(_, other)| *other == text) {
@@ -182,7 +182,7 @@ impl Column {
 
     /// Creates the column for a metric.
     pub fn of_measure(name: &str) -> Column {
-        let heading = crate::story::heading(name);
+        let heading = crate::summary::heading(name);
         Column::new(name, if heading.is_empty() { name } else { &heading })
     }
 }

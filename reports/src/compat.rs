@@ -2,7 +2,7 @@
 //! which also holds the Kubernetes objects and the details of timeline events.
 
 use crate::diagnosis::Diagnosis;
-use crate::{Answer, Document, Report, Row, Sentence, Style, Tried, WriteError, Writing, diagnosed_row};
+use crate::{Answer, Document, Report, Row, Sentence, Style, TrialSummary, WriteError, WriteOptions, diagnosed_row};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Plan, Record};
 use sim_study::{Findings, Objective};
@@ -59,7 +59,7 @@ pub fn row(plan: &Plan, findings: &Findings, records: &[Record], measures: &[Str
 ///
 /// # Errors
 /// `WriteError` if the output cannot be written. Existing files are then unchanged.
-pub fn write_all(document: &Document, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+pub fn write_all(document: &Document, out: &Path, writing: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
     report(document).write(out, writing)
 }
 
@@ -70,10 +70,10 @@ impl Answer {
     }
 }
 
-impl Tried {
-    /// [`Tried::diagnosed`] with the diagnosis of some stored records.
-    pub fn new(name: &str, plan: &Plan, findings: &Findings, records: &[Record]) -> Tried {
-        Tried::diagnosed(name, plan, findings, &diagnoses(plan, records))
+impl TrialSummary {
+    /// [`TrialSummary::diagnosed`] with the diagnosis of some stored records.
+    pub fn new(name: &str, plan: &Plan, findings: &Findings, records: &[Record]) -> TrialSummary {
+        TrialSummary::diagnosed(name, plan, findings, &diagnoses(plan, records))
     }
 }
 

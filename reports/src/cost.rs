@@ -2,7 +2,7 @@
 
 use crate::Document;
 use crate::numbers::{NONE, fixed, show, show_estimate};
-use crate::story;
+use crate::summary;
 use sim_eks::Plan;
 use sim_eks::plan::Support;
 use sim_study::{Estimate, Findings, Unit};
@@ -10,7 +10,7 @@ use sim_study::{Estimate, Findings, Unit};
 /// The maximum number of cost items that the summary names.
 const NAMED: usize = 3;
 /// The amount in dollars from which the summary omits cents.
-const WHOLE: f64 = 10.0;
+const WHOLE_DOLLARS_FROM: f64 = 10.0;
 /// A cent in dollars.
 const CENT: f64 = 0.01;
 
@@ -23,7 +23,7 @@ pub fn heading(part: &str) -> String {
 /// the run's faults and changes. Returns `None` if the model reports no cost.
 pub fn line(document: &Document) -> Option<String> {
     let findings = &document.findings;
-    let total = story::measure(&findings.total, "cost.month.total")?;
+    let total = summary::find_estimate(&findings.total, "cost.month.total")?;
     let mut parts: Vec<(&str, &Estimate)> = parts(findings).filter(|(part, _)| *part != "idle").collect();
     if parts.iter().all(|(_, month)| month.mean.is_none()) {
         return None; // the cluster was created during the run
@@ -32,10 +32,11 @@ pub fn line(document: &Document) -> Option<String> {
         parts.iter().filter(|(_, month)| month.mean.is_none()).map(|(part, _)| heading(part)).collect();
     parts.retain(|(_, month)| month.mean.is_some_and(|usd| usd > 0.0));
     parts.sort_by(|a, b| b.1.mean.unwrap_or(0.0).total_cmp(&a.1.mean.unwrap_or(0.0)));
-    let usd = |estimate: &Estimate| estimate.mean.map_or_else(|| NONE.to_owned(), whole);
+    let usd = |estimate: &Estimate| estimate.mean.map_or_else(|| NONE.to_owned(), format_usd);
     let named: Vec<String> =
         parts.iter().take(NAMED).map(|(part, month)| format!("{} {}", heading(part), usd(month))).collect();
-    let idle = story::measure(&findings.total, "cost.month.idle").filter(|idle| idle.mean.is_some_and(|usd| usd > 0.0));
+    let idle = summary::find_estimate(&findings.total, "cost.month.idle")
+        .filter(|idle| idle.mean.is_some_and(|usd| usd > 0.0));
     let idle = idle.map_or_else(String::new, |idle| format!(", including idle {}", usd(idle)));
     let sum = match (total.mean, unpriced.is_empty()) {
         (Some(_), _) => with_interval(total),
@@ -57,16 +58,16 @@ fn billed_as(plan: &Plan) -> String {
 
 /// Describes the cost that the run's faults and changes add or save, if it is at least a cent.
 fn incident(findings: &Findings) -> Option<String> {
-    let mean = |name| story::measure(&findings.total, name)?.mean;
+    let mean = |name| summary::find_estimate(&findings.total, name)?.mean;
     let usd = mean("cost.incident")? - mean("cost.incident.saved").unwrap_or(0.0);
     let usd = Some(usd).filter(|usd| usd.abs() >= CENT)?;
     let less = if usd < 0.0 { " less" } else { " more" };
-    Some(format!(" With its faults and changes, the run costs {} USD{less}.", whole(usd.abs())))
+    Some(format!(" With its faults and changes, the run costs {} USD{less}.", format_usd(usd.abs())))
 }
 
 /// Formats dollars, with cents only for small amounts.
-fn whole(usd: f64) -> String {
-    fixed(usd, if usd < WHOLE { 2 } else { 0 })
+fn format_usd(usd: f64) -> String {
+    fixed(usd, if usd < WHOLE_DOLLARS_FROM { 2 } else { 0 })
 }
 
 /// Formats a cost, with its interval only if replications differ by at least a cent.
@@ -106,7 +107,7 @@ mod tests {
 
     #[test]
     fn costs_show_cents_and_intervals_only_when_significant() {
-        assert_eq!((whole(1234.5), whole(9.03)), ("1,234".to_owned(), "9.03".to_owned()));
+        assert_eq!((format_usd(1234.5), format_usd(9.03)), ("1,234".to_owned(), "9.03".to_owned()));
         assert_eq!(with_interval(&usd(438.0, 0.0)), "438.00 USD");
         assert_eq!(with_interval(&usd(0.305, 0.001)), "0.30 USD");
         assert_eq!(with_interval(&usd(1063.2, 1.1)), "1,063 USD ±1");

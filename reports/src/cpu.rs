@@ -2,7 +2,7 @@
 
 use crate::Report;
 use crate::numbers::{NONE, show, significant};
-use crate::story::counted;
+use crate::summary::counted;
 use crate::text::harmless;
 use sim_eks::Plan;
 use sim_eks::record::{CpuRecord, NodeLoad, WorkloadLoad};
@@ -15,14 +15,14 @@ pub(crate) type Rows = (Vec<String>, Vec<Vec<String>>);
 type Finding<'f> = &'f dyn Fn(&CpuRecord) -> Option<String>;
 
 /// The minimum fraction of time for which a workload must be throttled or starved for that to count as a cause.
-const TELLING: f64 = 0.01;
+const SIGNIFICANT_SHARE: f64 = 0.01;
 /// The mean utilization of a node or a limit above which no CPU is left to work off a backlog.
 const EXHAUSTED: f64 = 0.95;
 /// The maximum number of a node's CPU consumers that a sentence names.
 const NAMED_USERS: usize = 3;
 
 /// Returns the CPU record of the stored run with the worst CPU shortage.
-pub(crate) fn of_report(report: &Report) -> Option<&CpuRecord> {
+pub(crate) fn worst_run(report: &Report) -> Option<&CpuRecord> {
     let severity = |cpu: &&CpuRecord| cpu.nodes.first().map(|node| (node.saturated, node.peak_utilization));
     runs(report).max_by(|one, other| severity(one).partial_cmp(&severity(other)).unwrap_or(std::cmp::Ordering::Equal))
 }
@@ -32,8 +32,8 @@ fn runs(report: &Report) -> impl Iterator<Item = &CpuRecord> + Clone {
 }
 
 /// Returns whether a node was saturated, or a workload was throttled at its limit.
-pub(crate) fn was_short(cpu: &CpuRecord) -> bool {
-    cpu.saturated_nodes > 0 || cpu.workloads.iter().any(|workload| workload.throttled >= 5.0 * TELLING)
+pub(crate) fn had_shortage(cpu: &CpuRecord) -> bool {
+    cpu.saturated_nodes > 0 || cpu.workloads.iter().any(|workload| workload.throttled >= 5.0 * SIGNIFICANT_SHARE)
 }
 
 fn milli(amount: f64) -> String {
@@ -62,14 +62,14 @@ fn users(node: &NodeLoad) -> String {
 }
 
 /// Returns a burstable node's baseline in millicores, if it was saturated mostly for lack of CPU credits.
-pub(crate) fn held_at(node: &NodeLoad) -> Option<u64> {
+pub(crate) fn throttled_baseline(node: &NodeLoad) -> Option<u64> {
     node.baseline_milli.filter(|_| node.out_of_credits * 2 > node.saturated)
 }
 
 /// Describes a node's CPU utilization, as a clause.
-pub(crate) fn state_of(node: &NodeLoad) -> String {
+pub(crate) fn describe_node(node: &NodeLoad) -> String {
     let (name, time) = (node_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()));
-    match held_at(node) {
+    match throttled_baseline(node) {
         Some(baseline) => {
             format!(
                 "{name} has no CPU credits and is throttled to its baseline of {baseline}m for {time}, shared by {}",
@@ -84,12 +84,12 @@ pub(crate) fn state_of(node: &NodeLoad) -> String {
 /// Describes the node or CPU limit that came closest to its capacity, as a sentence with a trailing space. Returns
 /// `None` if a control plane resource came closer.
 pub(crate) fn closest_to_limit(report: &Report) -> Option<String> {
-    let cpu = of_report(report)?;
+    let cpu = worst_run(report)?;
     let node = cpu.nodes.first()?;
     let limits = report.findings.total.iter().filter(|estimate| estimate.name.starts_with("limit."));
     let control_plane_peak = limits.filter_map(|estimate| estimate.mean).fold(0.0, f64::max);
     let throttled =
-        cpu.workloads.iter().filter(|entry| entry.limit_milli.is_some() && entry.throttled >= 5.0 * TELLING);
+        cpu.workloads.iter().filter(|entry| entry.limit_milli.is_some() && entry.throttled >= 5.0 * SIGNIFICANT_SHARE);
     let subject = match throttled.max_by(|one, other| one.throttled.total_cmp(&other.throttled)) {
         _ if node.was_saturated() => {
             let others =
@@ -128,11 +128,11 @@ impl<'r> Shortage<'r> {
             true => (workload.limit_wait_s, workload.node_wait_s),
             false => (workload.throttled, workload.starved),
         };
-        let has_waited = workload.node_wait_s >= TELLING * workload.cpu_seconds;
+        let has_waited = workload.node_wait_s >= SIGNIFICANT_SHARE * workload.cpu_seconds;
         if by_node > by_limit {
-            return node.filter(|_| has_waited || workload.starved >= TELLING).map(Shortage::Node);
+            return node.filter(|_| has_waited || workload.starved >= SIGNIFICANT_SHARE).map(Shortage::Node);
         }
-        if workload.throttled.max(workload.starved) < TELLING {
+        if workload.throttled.max(workload.starved) < SIGNIFICANT_SHARE {
             return None;
         }
         let size = node.filter(|node| node.instance_type.is_none()).map(|node| node.milli_cpu);
@@ -145,7 +145,7 @@ impl<'r> Shortage<'r> {
     /// Describes the shortage as a clause, for the workload with this name and CPU request.
     pub(crate) fn describe(self, name: &str, request_milli: u64) -> String {
         match self {
-            Shortage::Node(node) => format!("{}, and {name} requests {request_milli}m per pod", state_of(node)),
+            Shortage::Node(node) => format!("{}, and {name} requests {request_milli}m per pod", describe_node(node)),
             Shortage::Limit(limit) => format!("{name} is throttled at its CPU limit of {limit}m"),
             Shortage::Fargate(size) => format!("{name} is throttled at its Fargate pod size of {size}m"),
         }
@@ -203,7 +203,7 @@ pub(crate) fn warnings(plan: &Plan, runs: &[&CpuRecord], is_missed: bool) -> Vec
         workload.requests_per_s == 0.0 && loaded.any(|(index, _)| plan.workload_full_name(index) == workload.workload)
     };
     let unserved_load = |cpu: &CpuRecord| {
-        let is_short = |workload: &&WorkloadLoad| workload.throttled.max(workload.starved) >= 5.0 * TELLING;
+        let is_short = |workload: &&WorkloadLoad| workload.throttled.max(workload.starved) >= 5.0 * SIGNIFICANT_SHARE;
         let workload = cpu.workloads.iter().filter(is_short).find(|workload| has_load(workload))?;
         let time = percent(workload.throttled + workload.starved);
         Some(format!(

@@ -1,8 +1,8 @@
 //! Renders a cluster creation as text and JSON: a timeline of eksctl's tasks, and the output of `kubectl get` at the
 //! end.
 
-use crate::story::counted;
-use crate::table::{Side, Table, Tone};
+use crate::summary::counted;
+use crate::table::{Align, Table, Tone};
 use crate::terminal::Style;
 use crate::text::{harmless, wrap};
 use serde::Serialize;
@@ -13,7 +13,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// The result of one simulated cluster creation.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Created {
+pub struct CreationRun {
     /// The replication number.
     pub replication: u32,
     /// The recorded tasks and final state.
@@ -25,7 +25,7 @@ const LISTED: usize = 40;
 
 /// Renders the timeline and final state of the first creation, and the task durations over all of them. Lines end with
 /// `\n`.
-pub fn creation_text(plan: &Plan, seed: u64, created: &[Created], style: Style) -> String {
+pub fn creation_text(plan: &Plan, seed: u64, created: &[CreationRun], style: Style) -> String {
     let style = Style { width: style.width.max(60), ..style };
     let Some(first) = created.first() else { return String::new() };
     let mut lines = title(plan, seed, first, style);
@@ -38,7 +38,7 @@ pub fn creation_text(plan: &Plan, seed: u64, created: &[Created], style: Style) 
     }
     if created.len() > 1 {
         lines.push(String::new());
-        lines.extend(spread(created, style));
+        lines.extend(duration_statistics(created, style));
     }
     lines.extend(warnings(plan, style));
     lines.join("\n") + "\n"
@@ -59,7 +59,7 @@ fn warnings(plan: &Plan, style: Style) -> Vec<String> {
     lines
 }
 
-fn title(plan: &Plan, seed: u64, first: &Created, style: Style) -> Vec<String> {
+fn title(plan: &Plan, seed: u64, first: &CreationRun, style: Style) -> Vec<String> {
     let (cluster, version) = (&plan.cluster, plan.cluster.version);
     let head = format!(
         "eksctl create cluster: {} in {}, Kubernetes {}.{}, {}; seed {seed}, replication {}",
@@ -74,7 +74,7 @@ fn title(plan: &Plan, seed: u64, first: &Created, style: Style) -> Vec<String> {
 }
 
 fn timeline(record: &CreationRecord, style: Style) -> Vec<String> {
-    let mut table = Table::new(&[Side::Right, Side::Right, Side::Right, Side::Left]);
+    let mut table = Table::new(&[Align::Right, Align::Right, Align::Right, Align::Left]);
     table.head(["Start", "End", "Took", "What"].map(str::to_owned).to_vec());
     table.wrap(3);
     for task in record.tasks.iter().filter(|task| task.begun.is_some()) {
@@ -153,7 +153,7 @@ fn section(command: &str, headings: &[&str], style: Style, rows: Vec<Vec<String>
         lines.push(Tone::Quiet.paint("No resources found", style.colour));
         return lines;
     }
-    let mut table = Table::new(&vec![Side::Left; headings.len()]);
+    let mut table = Table::new(&vec![Align::Left; headings.len()]);
     table.head(headings.iter().map(|head| (*head).to_owned()).collect());
     let more = rows.len().saturating_sub(LISTED);
     for row in rows.into_iter().take(LISTED) {
@@ -180,26 +180,26 @@ fn age(seconds: f64) -> String {
 }
 
 /// Renders the shortest, median and longest duration of each task over all creations, and the number of failures.
-fn spread(created: &[Created], style: Style) -> Vec<String> {
+fn duration_statistics(created: &[CreationRun], style: Style) -> Vec<String> {
     let failed = created.iter().filter(|run| !run.record.failure.is_empty() || run.record.ended.is_none()).count();
     let head = format!("{} cluster creations, {failed} failed", created.len());
-    let mut table = Table::new(&[Side::Right, Side::Right, Side::Right, Side::Left]);
+    let mut table = Table::new(&[Align::Right, Align::Right, Align::Right, Align::Left]);
     table.head(["Shortest", "Median", "Longest", "What"].map(str::to_owned).to_vec());
     table.wrap(3);
     let tasks = created[0].record.tasks.len();
     for task in 0..tasks {
-        let duration_in = |run: &Created| run.record.tasks.get(task).and_then(took);
+        let duration_in = |run: &CreationRun| run.record.tasks.get(task).and_then(task_duration);
         let description = created[0].record.tasks[task].what.clone();
         add_spread(&mut table, created.iter().filter_map(duration_in).collect(), description);
     }
-    let whole = |run: &Created| Some(run.record.ended?.since_start());
+    let whole = |run: &CreationRun| Some(run.record.ended?.since_start());
     add_spread(&mut table, created.iter().filter_map(whole).collect(), "all".to_owned());
     let mut lines = vec![Tone::Strong.paint(&head, style.colour)];
     lines.extend(table.rows(style).into_iter().flatten());
     lines
 }
 
-fn took(task: &TaskRecord) -> Option<SimDuration> {
+fn task_duration(task: &TaskRecord) -> Option<SimDuration> {
     Some(task.ended?.saturating_since(task.begun?))
 }
 
@@ -211,8 +211,8 @@ fn add_spread(table: &mut Table, mut times: Vec<SimDuration>, description: Strin
 }
 
 /// Renders the creations as JSON.
-pub fn creation_json(plan: &Plan, seed: u64, created: &[Created]) -> String {
-    let creation = |run: &'_ Created| CreationJson {
+pub fn creation_json(plan: &Plan, seed: u64, created: &[CreationRun]) -> String {
+    let creation = |run: &'_ CreationRun| CreationJson {
         replication: run.replication,
         ready: run.record.ended.is_some() && run.record.failure.is_empty(),
         ended_s: run.record.ended.map(SimTime::as_secs_f64),

@@ -8,10 +8,10 @@ mod api;
 pub(crate) mod baseline;
 mod bill;
 mod cause;
-mod counted;
 mod cpu;
 pub(crate) mod dependencies;
 pub(crate) mod events;
+mod fallback;
 mod faults;
 mod mean;
 mod metrics;
@@ -37,9 +37,9 @@ use sim_study::Findings;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of metrics that are diagnosed in a run without objectives.
-const EFFECTS: usize = 4;
+const EFFECT_METRICS_MAX: usize = 4;
 /// The minimum fraction of an outage that a cause must account for to be named in addition to the precondition.
-const PROLONGS: f64 = 0.3;
+const PROLONGING_SHARE_MIN: f64 = 0.3;
 
 /// The causes of one metric's value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -70,7 +70,7 @@ impl Diagnosis {
     pub fn of_run(model: &Model, record: &DetailedRecord) -> Vec<Diagnosis> {
         let objective_metrics = model.objectives.iter().map(|objective| objective.measure.as_str());
         let effects = if model.objectives.is_empty() { crate::headline::effect_metrics(model) } else { Vec::new() };
-        let main_effects = effects.iter().take(EFFECTS).map(String::as_str);
+        let main_effects = effects.iter().take(EFFECT_METRICS_MAX).map(String::as_str);
         let mut metrics: Vec<&str> = objective_metrics.chain(main_effects).chain([DOWNTIME]).collect();
         metrics.sort_unstable();
         metrics.dedup();
@@ -89,7 +89,7 @@ impl Diagnosis {
         let parts = mean::merged(parts(model, record, metric));
         let is_unusual = |part: &&Part| part.impact > 0.0 && !part.is_ordinary;
         let runs_by_cause = parts.iter().filter(is_unusual).map(|part| (part.cause, 1)).collect();
-        let remark = parts.is_empty().then(|| metrics::spared(model, record, metric)).flatten();
+        let remark = parts.is_empty().then(|| metrics::best_value_reason(model, record, metric)).flatten();
         Some(Diagnosis { metric: metric.to_owned(), runs: 1, loss, allowed_loss, parts, runs_by_cause, remark })
     }
 
@@ -125,7 +125,9 @@ pub fn outage_cause(diagnoses: &[Diagnosis], workload: &str) -> Option<String> {
     let diagnosis = Diagnosis::find(diagnoses, DOWNTIME)?.of_workload(workload);
     let causes = diagnosis.causes();
     let precondition = causes.iter().find(|cause| cause.is_precondition());
-    let prolongs = |cause: &&RankedCause<'_>| !cause.is_precondition() && !cause.is_ordinary && cause.share >= PROLONGS;
+    let prolongs = |cause: &&RankedCause<'_>| {
+        !cause.is_precondition() && !cause.is_ordinary && cause.share >= PROLONGING_SHARE_MIN
+    };
     let named: Vec<String> =
         precondition.into_iter().chain(causes.iter().find(prolongs)).map(|ranked| ranked.cause.label()).collect();
     if named.is_empty() { Some(causes.first()?.cause.label()) } else { Some(named.join(", ")) }

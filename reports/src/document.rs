@@ -1,12 +1,12 @@
 //! The stored results of a run, from which any report can be rendered again. As JSON it is `record.json`.
 
 mod follow_up;
-mod written_plan;
+mod stored_plan;
 
-pub use follow_up::{Figure, Fix, FollowUp, Tried};
+pub use follow_up::{Figure, Fix, FollowUp, TrialSummary};
 
 use crate::diagnosis::Diagnosis;
-use crate::story;
+use crate::summary;
 use crate::text::json_problem;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::{DetailedRecord, Fact, Weight};
@@ -29,7 +29,7 @@ pub struct Document {
     /// The random seed.
     pub seed: u64,
     /// The plan that was run.
-    #[serde(with = "written_plan")]
+    #[serde(with = "stored_plan")]
     pub plan: Plan,
     /// The aggregated results of all replications.
     pub findings: Findings,
@@ -111,7 +111,7 @@ impl Document {
         Document {
             schema: Self::SCHEMA,
             program: program.into(),
-            command: story::command(&plan, seed, asked(&plan, &findings)),
+            command: summary::command(&plan, seed, requested_replications(&plan, &findings)),
             plan_hash: plan.hash().to_string(),
             seed,
             plan,
@@ -135,13 +135,14 @@ impl Document {
         let plan = planned.map_or(&self.plan, |variant| &variant.plan);
         let why = Diagnosis::of_verdict(diagnoses, plan, &findings).and_then(Diagnosis::summary);
         let variant_objective = plan.objectives.iter().filter(|objective| objective.variant.is_some());
-        let explain = |metric| Diagnosis::find(diagnoses, metric)?.sentence(story::measure(&findings.total, metric));
+        let explain =
+            |metric| Diagnosis::find(diagnoses, metric)?.sentence(summary::find_estimate(&findings.total, metric));
         let reasons = variant_objective
             .filter_map(|variant_objective| {
                 Some((variant_objective.measure.clone(), explain(&variant_objective.measure)?))
             })
             .collect();
-        let worst = records.into_iter().nth(story::telling_case(&findings));
+        let worst = records.into_iter().nth(summary::worst_case_index(&findings));
         let mut timeline = worst.map(|worst| worst.record.timeline).unwrap_or_default();
         timeline.retain(|event| event.weight >= Weight::Turn);
         // Each variant is tested on each objective's metric, so divide the 5 % error rate among all these comparisons.
@@ -170,7 +171,7 @@ impl Document {
         }
         let mut reduced = self.clone();
         let (whole, mut json) = (json.clone(), json);
-        for reduce in THINNING {
+        for reduce in REDUCTIONS {
             if let Some(description) = reduce(&mut reduced) {
                 reduced.left_out.push(description);
                 json = reduced.json();
@@ -189,7 +190,7 @@ impl Document {
     fn json(&self) -> String {
         #[derive(Serialize)]
         #[serde(transparent)]
-        struct Written<'a>(#[serde(serialize_with = "written_plan::serialize")] &'a Plan);
+        struct Written<'a>(#[serde(serialize_with = "stored_plan::serialize")] &'a Plan);
         fn value<T: Serialize>(value: &T) -> String {
             serde_json::to_string(value).expect("a document is plain data")
         }
@@ -226,14 +227,14 @@ impl Document {
             return Err(ReadError::OtherSchema { found: head.schema, program: head.program });
         }
         let document: Document = serde_json::from_str(text).map_err(ReadError::Damaged)?;
-        match document.lacks() {
+        match document.missing_data() {
             Some(problem) => Err(ReadError::Damaged(serde::de::Error::custom(problem))),
             None => Ok(document),
         }
     }
 
     /// Describes the required data that the document lacks, if any.
-    fn lacks(&self) -> Option<&'static str> {
+    fn missing_data(&self) -> Option<&'static str> {
         match () {
             () if self.plan.cluster.zones.is_empty() => Some("its plan has no zones"),
             () if self.records.is_empty() => Some("it has no records"),
@@ -246,20 +247,20 @@ impl Document {
 }
 
 /// Returns the number of replications that were requested, excluding those added to settle a close call.
-fn asked(plan: &Plan, findings: &Findings) -> u32 {
+fn requested_replications(plan: &Plan, findings: &Findings) -> u32 {
     let was_extended = findings.decisions.iter().any(|decision| decision.looks > 1);
     if was_extended { plan.replications } else { findings.replications }
 }
 
 /// The reduction steps, applied in order until a document fits. Each describes what it dropped, or returns `None` if
 /// there was nothing to drop.
-const THINNING: [fn(&mut Document) -> Option<String>; 8] = [
+const REDUCTIONS: [fn(&mut Document) -> Option<String>; 8] = [
     drop_run_rows,
     halve_windows,
     halve_windows,
     drop_details,
     halve_windows,
-    keep_turning_points,
+    keep_milestones,
     drop_single_runs,
     drop_most_notes,
 ];
@@ -294,11 +295,11 @@ fn halve(series: &mut Series) {
 }
 
 fn drop_details(document: &mut Document) -> Option<String> {
-    keep_facts(document, Weight::Step).map(|dropped| format!("{dropped} minor timeline events"))
+    keep_events(document, Weight::Step).map(|dropped| format!("{dropped} minor timeline events"))
 }
 
-fn keep_turning_points(document: &mut Document) -> Option<String> {
-    keep_facts(document, Weight::Turn).map(|dropped| format!("{dropped} intermediate timeline events"))
+fn keep_milestones(document: &mut Document) -> Option<String> {
+    keep_events(document, Weight::Turn).map(|dropped| format!("{dropped} intermediate timeline events"))
 }
 
 /// Drops the series and timelines of single runs, keeping their metrics, placements and request counts.
@@ -318,7 +319,7 @@ fn drop_most_notes(document: &mut Document) -> Option<String> {
     (dropped > 0).then(|| format!("{dropped} input notes"))
 }
 
-fn keep_facts(document: &mut Document, min_weight: Weight) -> Option<u64> {
+fn keep_events(document: &mut Document, min_weight: Weight) -> Option<u64> {
     let mut dropped = 0;
     for record in &mut document.records {
         let before = record.timeline.len();

@@ -8,7 +8,7 @@ pub(crate) use outages::outages;
 pub(crate) use stages::stages;
 
 use crate::chart::{Band, Chart, Figure, Line, Mark, MarkKind};
-use crate::{Report, story, variants};
+use crate::{Report, summary, variants};
 use sim_eks::Record;
 use sim_study::{Findings, Unit};
 
@@ -21,7 +21,7 @@ struct Curve<'a> {
 }
 
 /// Returns the figures over all replications, with bands unless there is only one replication.
-pub fn of_all(report: &Report, findings: &Findings) -> Vec<Figure> {
+pub fn for_all_runs(report: &Report, findings: &Findings) -> Vec<Figure> {
     let with_values = findings.bands.iter().filter(|band| band.mean.iter().any(Option::is_some));
     let curves = with_values.map(|band| Curve {
         name: &band.name,
@@ -38,7 +38,7 @@ pub fn of_all(report: &Report, findings: &Findings) -> Vec<Figure> {
 }
 
 /// Returns the figures of one run.
-pub fn of_run(report: &Report, record: &Record) -> Vec<Figure> {
+pub fn for_run(report: &Report, record: &Record) -> Vec<Figure> {
     let with_values = record.series.iter().filter(|series| series.values.iter().any(Option::is_some));
     let curves = with_values.map(|series| Curve {
         name: &series.name,
@@ -76,7 +76,7 @@ pub fn side_by_side(document: &Report) -> Vec<Figure> {
             figure.add(empty.clone(), Line { label, window_s: candidate.window_s, values, band: None });
         }
     }
-    figure.in_parts()
+    figure.paginate()
 }
 
 fn variant_title(curve: &Curve<'_>) -> String {
@@ -142,7 +142,7 @@ fn figures(report: &Report, curves: Vec<Curve<'_>>) -> Vec<Figure> {
         figure.add(chart(title, curve.unit, log, Vec::new()), line);
     }
     let all = [traffic, availability, latency, nodes, pods, others];
-    all.into_iter().map(Figure::named_lines).flat_map(Figure::in_parts).collect()
+    all.into_iter().map(Figure::with_labels_in_titles).flat_map(Figure::paginate).collect()
 }
 
 /// Chart titles for the series that are not also metrics.
@@ -158,7 +158,7 @@ fn title_of(curve: &Curve<'_>) -> String {
     if let Some((_, title)) = TITLES.iter().find(|(name, _)| *name == curve.name) {
         return (*title).to_owned();
     }
-    match story::heading(curve.name) {
+    match summary::heading(curve.name) {
         heading if heading != curve.name => heading,
         name if curve.definition.is_empty() || curve.definition.len() > 80 => name,
         name => format!("{name}: {}", curve.definition.trim_end_matches('.')),
@@ -187,7 +187,7 @@ impl Figure {
     }
 
     /// Moves the label of each chart's only line into the chart's title.
-    fn named_lines(mut self) -> Figure {
+    fn with_labels_in_titles(mut self) -> Figure {
         for chart in self.charts.iter_mut().filter(|chart| chart.lines.len() == 1) {
             let label = std::mem::take(&mut chart.lines[0].label);
             if !label.is_empty() {
@@ -198,7 +198,7 @@ impl Figure {
     }
 
     /// Splits the figure into page-sized figures with the same title. An empty figure yields none.
-    fn in_parts(self) -> Vec<Figure> {
+    fn paginate(self) -> Vec<Figure> {
         let part = |(n, charts): (usize, &[Chart])| Figure {
             name: if n == 0 { self.name.clone() } else { format!("{}-{}", self.name, n + 1) },
             title: self.title.clone(),
@@ -228,7 +228,7 @@ fn marks(report: &Report) -> Vec<Mark> {
         };
         steps.push(Mark { from_s, to_s, label: step.description, kind: MarkKind::Fault });
     }
-    marks.extend(if steps.len() > MARKS_MAX { joined(steps, end / MARKS_MAX as f64) } else { steps });
+    marks.extend(if steps.len() > MARKS_MAX { merge_marks(steps, end / MARKS_MAX as f64) } else { steps });
     marks
 }
 
@@ -238,7 +238,7 @@ const MARKS_MAX: usize = 24;
 
 /// Merges marks that are less than `gap_s` apart into one span, labeled after the first. `marks` must be sorted by
 /// time.
-fn joined(marks: Vec<Mark>, gap_s: f64) -> Vec<Mark> {
+fn merge_marks(marks: Vec<Mark>, gap_s: f64) -> Vec<Mark> {
     let mut spans: Vec<(Mark, usize)> = Vec::new();
     for mark in marks {
         match spans.last_mut() {

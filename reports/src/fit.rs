@@ -7,7 +7,7 @@ mod table;
 pub(crate) use table::{FitRow, FitTable};
 
 use crate::RunWarning;
-use crate::story::counted;
+use crate::summary::counted;
 use rule::Spread;
 use serde::{Deserialize, Serialize};
 use sim_eks::objects::{CpuBasis, LatencyObserver, MeasuredWorkload};
@@ -154,7 +154,7 @@ impl Fit {
     /// Returns only the first sentence of that warning, for output that includes the whole table.
     pub fn brief_warning(&self) -> Option<RunWarning> {
         let worst = self.poor().next()?;
-        let example = worst.worst_value().map(|(quantity, value)| format!(" ({})", table::in_words(quantity, value)));
+        let example = worst.worst_value().map(|(quantity, value)| format!(" ({})", table::describe(quantity, value)));
         let others = match self.poor().count() - 1 {
             0 => String::new(),
             others => format!(" and {}", counted(others as u64, "more workload")),

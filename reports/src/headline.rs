@@ -8,13 +8,13 @@ mod fix;
 mod why;
 mod zones;
 
-pub(crate) use effects::{client_of_outage, measures as effect_metrics, touched as main_effects};
+pub(crate) use effects::{affected_metrics as main_effects, client_of_outage, effect_metric_names as effect_metrics};
 pub use fix::set_flags;
 pub(crate) use why::deciding_run;
 pub(crate) use zones::scope as zone_scope;
 
 use crate::numbers::{show, show_compact_estimate};
-use crate::{Judgement, Report, Sentence, story, verdict, warnings};
+use crate::{Judgement, Report, Sentence, summary, verdict, warnings};
 use sim_study::{Estimate, Objective, Unit};
 
 impl Report {
@@ -47,15 +47,15 @@ impl Report {
             let added = why::unhealthy_baseline(self, None).into_iter().chain(self.down_sentences());
             sentences
                 .splice(after_answer..after_answer, added.chain(dependencies::sentences(self, None)).chain(warnings));
-            sentences.extend(zones::of_every_zone(self, &verdict));
+            sentences.extend(zones::all_zones_sentences(self, &verdict));
             return sentences;
         };
-        let count = story::objectives(deciding.len(), verdict.objectives.len());
+        let count = summary::objectives(deciding.len(), verdict.objectives.len());
         let caveat = match warnings::has_only_example_pods(&self.plan) {
             true => ", for example pods only, because no workload was read from your files",
             false => "",
         };
-        let line = format!("{}: {count}{caveat}; {}", first.outcome.word().to_uppercase(), against_threshold(first));
+        let line = format!("{}: {count}{caveat}; {}", first.outcome.word().to_uppercase(), result_with_target(first));
         let mut sentences =
             vec![Sentence::answer(Some(first.outcome), line + &zones::scope(self, first, " in every zone"))];
         sentences.extend(why::unhealthy_baseline(self, Some(&first.objective)));
@@ -65,7 +65,7 @@ impl Report {
         let (in_other_zones, similar_zones): (Vec<_>, Vec<_>) =
             zones::sentences(self, &verdict).into_iter().partition(|sentence| sentence.outcome.is_some());
         worse.extend(in_other_zones);
-        let reasons = [why::of_objectives(self, &deciding), self.down_sentences()].concat();
+        let reasons = [why::objective_sentences(self, &deciding), self.down_sentences()].concat();
         sentences.extend(if verdict.missed { [reasons, warnings, worse] } else { [worse, reasons, warnings] }.concat());
         sentences.extend(outages);
         sentences.extend(fix::sentence(self));
@@ -77,7 +77,7 @@ impl Report {
 }
 
 /// Formats a result with its target: `recovery time: 5m44s (5m28s to 5m58s), target <= 10m`.
-fn against_threshold(judgement: &Judgement) -> String {
+fn result_with_target(judgement: &Judgement) -> String {
     let Objective { measure, text, .. } = &judgement.objective;
     format!("{}: {}, target {text}", heading(measure), judgement.figure())
 }
@@ -87,12 +87,12 @@ pub(crate) fn heading(measure: &str) -> String {
     match measure {
         "cost.total" => "cost of the run".to_owned(),
         "cost.month.total" => "monthly cost".to_owned(),
-        _ => story::heading(measure),
+        _ => summary::heading(measure),
     }
 }
 
 /// Formats an estimate, omitting the interval if all runs are equal.
-fn figure(estimate: &Estimate) -> String {
+fn format_estimate(estimate: &Estimate) -> String {
     show_compact_estimate(estimate)
 }
 

@@ -5,10 +5,11 @@
 //! plots and the record to a directory. [`verdict`] evaluates the objectives. An [`Answer`] is the format-independent
 //! result of a run or of a study of several plans. This crate never runs a model, reads a clock or prints.
 
+mod alternatives;
 mod answer;
 pub mod blast_radius;
 pub mod chart;
-mod choices;
+mod client_locations;
 mod compat;
 mod cost;
 mod cpu;
@@ -23,10 +24,9 @@ mod html;
 pub mod internal;
 mod numbers;
 mod paths;
-mod places;
 mod report;
 pub mod sensitivity;
-mod story;
+mod summary;
 mod table;
 mod terminal;
 mod text;
@@ -37,11 +37,15 @@ mod view;
 mod warnings;
 mod write;
 
+pub use alternatives::{by_interest, columns, diagnosed_row, frontiers, month, pairs, price, summary_cells};
 pub use answer::{Answer, Cell, Column, Detail, Difference, NotComparable, RESULT_SCHEMA, ResultError, Row, Sentence};
-pub use choices::{by_interest, columns, diagnosed_row, frontiers, month, pairs, price, summary_cells};
 pub use compat::{choices, compared, headline, html, row, terminal, why, write_all};
-pub use creation::{Created, creation_json, creation_text};
-pub use document::{Document, Figure, Fix, FollowUp, ReadError, Tried, VariantFindings};
+#[doc(hidden)]
+pub use creation::CreationRun as Created;
+pub use creation::{CreationRun, creation_json, creation_text};
+#[doc(hidden)]
+pub use document::TrialSummary as Tried;
+pub use document::{Document, Figure, Fix, FollowUp, ReadError, TrialSummary, VariantFindings};
 pub use headline::set_flags;
 pub use numbers::{show as show_value, show_estimate, significant};
 pub use paths::{PathsAt, network_line, paths_json, paths_table};
@@ -51,4 +55,6 @@ pub use text::harmless;
 pub use verdict::{Judged, Judgement, Verdict, judge_all, verdict};
 pub use view::View;
 pub use warnings::RunWarning;
-pub use write::{WriteError, Writing, check_place, write_answer};
+#[doc(hidden)]
+pub use write::WriteOptions as Writing;
+pub use write::{WriteError, WriteOptions, check_place, write_answer};

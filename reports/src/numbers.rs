@@ -91,7 +91,7 @@ pub fn never_in(estimate: &Estimate) -> Option<String> {
 }
 
 /// Strips the interval or range from a formatted value.
-pub(crate) fn amount(shown: &str) -> &str {
+pub(crate) fn without_interval(shown: &str) -> &str {
     shown.split(['±', '(', '[']).next().unwrap_or_default().trim_end()
 }
 
@@ -128,7 +128,7 @@ pub fn show_between(unit: Unit, value: f64, [low, high]: [f64; 2]) -> (String, O
         }
         _ => scale(unit, high),
     };
-    let decimals = deserved((high - low) / 2.0 * scale).min(6);
+    let decimals = interval_decimals((high - low) / 2.0 * scale).min(6);
     let [value, low, high] = [value, low, high].map(|number| fixed(number * scale, decimals));
     (format!("{value}{suffix}"), Some(format!("({low} to {high}{suffix})")))
 }
@@ -161,7 +161,7 @@ pub(crate) fn with_interval(unit: Unit, mean: f64, half: f64) -> String {
     // Use enough digits that a nonzero mean does not round to zero. Four significant digits are enough, except for
     // fractions close to 100 %.
     let enough = if unit == Unit::Share { 4 } else { decimals_of(mean, 3).min(4) };
-    let decimals = deserved(half).max(decimals_of(mean, 0).min(1)).min(enough);
+    let decimals = interval_decimals(half).max(decimals_of(mean, 0).min(1)).min(enough);
     let unit_of_last_place = libm::pow(10.0, -(decimals as f64));
     format!("{}{suffix} ±{}", fixed(mean, decimals), fixed(half.max(unit_of_last_place), decimals))
 }
@@ -233,11 +233,11 @@ fn decimals_of(value: f64, extra_digits: i32) -> usize {
 
 /// Formats the half-width of an interval around a value in minutes or hours: `31s`, `2m10s`.
 fn coarse(half: f64) -> String {
-    if half < 60.0 { format!("{}s", fixed(half, deserved(half))) } else { minutes(half) }
+    if half < 60.0 { format!("{}s", fixed(half, interval_decimals(half))) } else { minutes(half) }
 }
 
 /// Returns the number of decimals for an interval's half-width: one significant digit, or two if it starts with 1.
-fn deserved(half: f64) -> usize {
+fn interval_decimals(half: f64) -> usize {
     let one = decimals_of(half, 0);
     let leading = format!("{half:.1e}");
     if leading.starts_with('1') { decimals_of(half, 1).max(one) } else { one }

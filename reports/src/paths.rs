@@ -2,8 +2,8 @@
 //! service share a row. The JSON lists every flow.
 
 use crate::numbers;
-use crate::story::{clock, counted};
-use crate::table::{Side, Table, Tone};
+use crate::summary::{clock, counted};
+use crate::table::{Align, Table, Tone};
 use crate::terminal::Style;
 use crate::text::{harmless, wrap};
 use serde::Serialize;
@@ -54,7 +54,7 @@ pub fn network_line(cluster: &Cluster) -> String {
 }
 
 /// Returns the key properties of the cluster's network, each as a heading and a text.
-pub(crate) fn network_facts(plan: &Plan) -> Vec<(&'static str, String)> {
+pub(crate) fn network_properties(plan: &Plan) -> Vec<(&'static str, String)> {
     let network = &plan.cluster.network;
     let on = |on: bool| if on { "on" } else { "off" };
     let endpoints: Vec<&str> = network.vpc_endpoints.iter().map(|service| service.name()).collect();
@@ -133,15 +133,15 @@ fn section(plan: &Plan, moment: &PathsAt, style: Style) -> Vec<String> {
     if rows.is_empty() {
         return lines;
     }
-    let mut table = Table::new(&[Side::Left, Side::Left, Side::Left, Side::Left, Side::Left, Side::Right]);
+    let mut table = Table::new(&[Align::Left, Align::Left, Align::Left, Align::Left, Align::Left, Align::Right]);
     table.head(["From", "To", "IP", "State", "Reachable", "Round trip"].map(str::to_owned).to_vec());
     table.wrap(1);
     for row in &rows {
         let state = if row.path.open { (Tone::Good, "open") } else { (Tone::Bad, "closed") };
         let reachable = row.path.addresses.map(|(all, open)| format!("{open} of {all}")).unwrap_or_default();
         table.row(vec![
-            (Tone::Strong, row.named(plan, &row.path.from)),
-            (Tone::Plain, row.named(plan, &row.path.to)),
+            (Tone::Strong, row.fill_placeholders(plan, &row.path.from)),
+            (Tone::Plain, row.fill_placeholders(plan, &row.path.to)),
             (Tone::Quiet, format!("{:?}", row.path.family)),
             (state.0, state.1.to_owned()),
             (Tone::Plain, reachable),
@@ -194,7 +194,7 @@ impl Row {
         let is_same_zone = |zone: Option<ZoneId>| zone.is_some() && zones.first().copied() == zone;
         // A path names its AWS service only in its text.
         let service = path.to.strip_prefix("AWS ").filter(|_| path.flow == Flow::Aws).map(str::to_owned);
-        let bare = |text: &str| without_names(plan, path, service.as_deref(), text);
+        let bare = |text: &str| with_placeholders(plan, path, service.as_deref(), text);
         let route = path.way.iter().map(|hop| Hop { name: bare(&hop.name), ..hop.clone() });
         Row {
             groups: path.nodes.iter().map(|nodes| nodes.group.clone()).collect(),
@@ -261,7 +261,7 @@ impl Row {
     }
 
     /// Replaces the placeholders in `text` with the names of the row's flows.
-    fn named(&self, plan: &Plan, text: &str) -> String {
+    fn fill_placeholders(&self, plan: &Plan, text: &str) -> String {
         let zone = match self.zones[..] {
             [zone] => zone_name(plan, zone),
             _ => "<zone>",
@@ -301,21 +301,21 @@ impl Row {
                 lines.push(format!("    {label:LABEL$}{}", tone.paint(part, style.colour)));
             }
         };
-        add_line("path", self.way(plan), Tone::Quiet);
+        add_line("path", self.route(plan), Tone::Quiet);
         let word = if self.path.open { "via" } else { "because" };
-        add_line(word, self.named(plan, &self.path.decided_by), Tone::Quiet);
-        add_line("fix", self.named(plan, &self.path.opened_by), Tone::Plain);
+        add_line(word, self.fill_placeholders(plan, &self.path.decided_by), Tone::Quiet);
+        add_line("fix", self.fill_placeholders(plan, &self.path.opened_by), Tone::Plain);
         lines
     }
 
     /// Formats the hops after the source, joined by arrows.
-    fn way(&self, plan: &Plan) -> String {
+    fn route(&self, plan: &Plan) -> String {
         let is_source = |at: usize| at == 0 && !matches!(self.path.flow, Flow::Kubelet | Flow::Webhook);
         let hop = |(at, hop): (usize, &Hop)| {
             if hop.name.contains(NODES) {
                 return "node".to_owned();
             }
-            let name = self.named(plan, &hop.name);
+            let name = self.fill_placeholders(plan, &hop.name);
             let (zones, is_same_zone) = &self.hops[at];
             match zones.len() {
                 0 => name,
@@ -332,7 +332,7 @@ impl Row {
 }
 
 /// Replaces the names of a flow's nodes and AWS service in `text` with placeholders.
-fn without_names(plan: &Plan, path: &Path, service: Option<&str>, text: &str) -> String {
+fn with_placeholders(plan: &Plan, path: &Path, service: Option<&str>, text: &str) -> String {
     let mut text = text.to_owned();
     if let Some(nodes) = &path.nodes {
         let zone = zone_name(plan, nodes.zone);

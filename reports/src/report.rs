@@ -6,7 +6,7 @@ use crate::blast_radius::BlastRadius;
 use crate::diagnosis::Diagnosis;
 use crate::fit::Fit;
 use crate::sensitivity::Sensitivity;
-use crate::{Document, ReadError, story};
+use crate::{Document, ReadError, summary};
 use serde::Deserialize;
 use serde_json::Value;
 use sim_eks::objects::{Objects, ScheduledStep};
@@ -135,7 +135,7 @@ impl Report {
 
     /// Describes the cluster in one line, with the pods per zone in the run that the summary shows.
     pub(crate) fn cluster_line(&self) -> String {
-        let cluster = story::cluster_line(&self.plan, &self.objects);
+        let cluster = summary::cluster_line(&self.plan, &self.objects);
         let run = crate::headline::deciding_run(self);
         let baseline = run.and_then(|(record, _)| self.details_of(record)?.baseline.as_ref());
         let Some(baseline) = baseline.filter(|baseline| baseline.pods_by_zone.values().any(|pods| *pods > 0)) else {

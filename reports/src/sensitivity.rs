@@ -10,7 +10,7 @@ mod table;
 pub use effect::{Effect, Pair, Reading};
 
 use crate::numbers::{NONE, show};
-use crate::{Judged, Judgement, story};
+use crate::{Judged, Judgement, summary};
 use serde::{Deserialize, Serialize};
 use sim_study::{Objective, Unit};
 
@@ -149,7 +149,7 @@ impl Sensitivity {
 
     /// Returns whether the point estimates at an end meet all objectives.
     fn estimates_meet(&self, end: &TestedEnd) -> bool {
-        self.objectives.iter().zip(&end.effects).all(|(reference, effect)| reference.is_kept_by(effect))
+        self.objectives.iter().zip(&end.effects).all(|(reference, effect)| reference.is_met_by(effect))
     }
 
     /// Returns whether an end made an objective inconclusive by significantly moving its value.
@@ -186,12 +186,12 @@ impl Reference {
     }
 
     /// Returns whether `value` meets the objective.
-    fn keeps(&self, value: f64) -> bool {
+    fn is_met_at(&self, value: f64) -> bool {
         self.objective.share_of_runs.map_or_else(|| self.objective.keeps(value), |share| value >= share)
     }
 
-    fn is_kept_by(&self, effect: &Effect) -> bool {
-        effect.value.is_some_and(|value| self.keeps(value)) && !(effect.is_unfinished && self.objective.is_upper())
+    fn is_met_by(&self, effect: &Effect) -> bool {
+        effect.value.is_some_and(|value| self.is_met_at(value)) && !(effect.is_unfinished && self.objective.is_upper())
     }
 
     /// Returns whether an effect's interval includes the original value.
@@ -201,7 +201,7 @@ impl Reference {
 
     /// Returns the display name of the objective's values: `failed requests`.
     pub(crate) fn heading(&self) -> String {
-        let metric = story::heading(&self.objective.measure);
+        let metric = summary::heading(&self.objective.measure);
         if self.objective.share_of_runs.is_some() { format!("runs that meet the target for {metric}") } else { metric }
     }
 
@@ -215,7 +215,7 @@ impl Reference {
     /// allowed loss.
     pub(crate) fn relative_change(&self, effect: &Effect) -> f64 {
         let (Some(original), Some(value)) = (self.result.value, effect.value) else { return 0.0 };
-        let is_availability = self.unit == Unit::Share && self.keeps(1.0);
+        let is_availability = self.unit == Unit::Share && self.is_met_at(1.0);
         let loss = |amount: f64| if is_availability { 1.0 - amount } else { amount.abs() };
         (value - original).abs() / loss(original).max(loss(self.threshold())).max(1e-9)
     }

@@ -2,7 +2,7 @@
 
 use crate::Style;
 use crate::numbers::without_range;
-use crate::text::{cut, width, wrap, wrap_within};
+use crate::text::{truncate, width, wrap, wrap_within};
 
 /// The emphasis or color of a piece of text.
 #[derive(Clone, Copy)]
@@ -39,7 +39,7 @@ impl Tone {
 
 /// The alignment of a column.
 #[derive(Clone, Copy)]
-pub enum Side {
+pub enum Align {
     /// For text.
     Left,
     /// For numbers.
@@ -48,9 +48,9 @@ pub enum Side {
 
 /// A table with aligned columns.
 pub struct Table {
-    sides: Vec<Side>,
+    sides: Vec<Align>,
     rows: Vec<Vec<(Tone, String)>>,
-    headed: bool,
+    has_header: bool,
     wrapped: Vec<usize>,
     /// The wrapped columns in which words are never truncated.
     uncut: Vec<usize>,
@@ -63,8 +63,8 @@ const GAP: usize = 2;
 
 impl Table {
     /// Creates an empty table with one column for each alignment in `sides`.
-    pub fn new(sides: &[Side]) -> Table {
-        Table { sides: sides.to_vec(), rows: Vec::new(), headed: false, wrapped: Vec::new(), uncut: Vec::new() }
+    pub fn new(sides: &[Align]) -> Table {
+        Table { sides: sides.to_vec(), rows: Vec::new(), has_header: false, wrapped: Vec::new(), uncut: Vec::new() }
     }
 
     /// Enables line wrapping for a column.
@@ -81,7 +81,7 @@ impl Table {
 
     /// Adds the header, which must come before any row. It also enables wrapping for the first column.
     pub fn head(&mut self, cells: Vec<String>) {
-        self.headed = true;
+        self.has_header = true;
         self.wrapped.push(0);
         self.rows.push(cells.into_iter().map(|cell| (Tone::Strong, cell)).collect());
     }
@@ -101,7 +101,7 @@ impl Table {
     pub fn rows(&self, style: Style) -> Vec<Vec<String>> {
         let widths = self.widths(style.width);
         let rows = self.rows.iter().enumerate();
-        rows.map(|(n, row)| self.lines_of(row, self.headed && n == 0, &widths, style.colour)).collect()
+        rows.map(|(n, row)| self.lines_of(row, self.has_header && n == 0, &widths, style.colour)).collect()
     }
 
     fn lines_of(&self, row: &[(Tone, String)], heading: bool, widths: &[usize], colour: bool) -> Vec<String> {
@@ -130,13 +130,13 @@ impl Table {
     }
 
     fn cell(&self, text: &str, tone: Tone, column: usize, available: usize, colour: bool) -> String {
-        let text = if width(text) > available { cut(&without_range(text), available) } else { text.to_owned() };
+        let text = if width(text) > available { truncate(&without_range(text), available) } else { text.to_owned() };
         let pad = " ".repeat(available.saturating_sub(width(&text)));
         let shown = if text.is_empty() { text } else { tone.paint(&text, colour) };
         let gap = " ".repeat(GAP);
         match self.sides[column] {
-            Side::Left => format!("{shown}{pad}{gap}"),
-            Side::Right => format!("{pad}{shown}{gap}"),
+            Align::Left => format!("{shown}{pad}{gap}"),
+            Align::Right => format!("{pad}{shown}{gap}"),
         }
     }
 
@@ -144,9 +144,9 @@ impl Table {
     /// wrapping column shrinks, and then any column.
     fn widths(&self, screen: usize) -> Vec<usize> {
         let available = screen.saturating_sub(INDENT + GAP * self.sides.len().saturating_sub(1));
-        let mut widths = self.wanted(widest_line);
+        let mut widths = self.natural_widths(widest_line);
         if widths.iter().sum::<usize>() > available {
-            widths = self.wanted(|heading| heading.split_whitespace().map(width).max().unwrap_or(0));
+            widths = self.natural_widths(|heading| heading.split_whitespace().map(width).max().unwrap_or(0));
         }
         let whole_words: Vec<usize> = (0..widths.len()).map(|column| self.longest_uncut_word(column)).collect();
         while widths.iter().sum::<usize>() > available {
@@ -168,11 +168,11 @@ impl Table {
     }
 
     /// Returns the natural width of each column, with headings measured by `heading`.
-    fn wanted(&self, heading: impl Fn(&str) -> usize) -> Vec<usize> {
+    fn natural_widths(&self, heading: impl Fn(&str) -> usize) -> Vec<usize> {
         let mut widths = vec![0; self.sides.len()];
         for (n, row) in self.rows.iter().enumerate() {
             for (column, (_, cell)) in row.iter().enumerate() {
-                let natural = match self.headed && n == 0 {
+                let natural = match self.has_header && n == 0 {
                     true if column == 0 => heading(cell).saturating_sub(INDENT),
                     true => heading(cell),
                     false => widest_line(cell),

@@ -8,12 +8,12 @@ mod services;
 mod study;
 
 use crate::answer::label::Label;
+use crate::client_locations;
 use crate::headline::deciding_run;
 use crate::numbers::{NONE, never_in, no_interval, probability, show_estimate};
-use crate::places;
-use crate::story::{self, CLASS_FAMILIES};
-use crate::table::{Side, Table, Tone};
-use crate::text::{cut, harmless, width, wrap};
+use crate::summary::{self, CLASS_FAMILIES};
+use crate::table::{Align, Table, Tone};
+use crate::text::{harmless, truncate, width, wrap};
 use crate::variants::{self, Change, survivors};
 use crate::{Document, Judged, Judgement, Report, cost, verdict};
 use screen::{Screen, tone_of};
@@ -36,27 +36,27 @@ pub struct Style {
 /// The line budget below the title and headline at a width of 100 columns, excluding the line that lists the files.
 const LINES: usize = 42;
 /// The minimum and maximum number of timeline milestones to show.
-const TURNING_POINTS: [usize; 2] = [4, 12];
+const MILESTONES: [usize; 2] = [4, 12];
 /// The maximum number of verdict-deciding events that are shown even if the screen is full.
 const DECIDING: usize = 7;
 /// The maximum number of cases to list.
 const CASES: usize = 6;
 /// The maximum number of metrics per case. The HTML report has all of them.
-const CASE_MEASURES: usize = 3;
+const CASE_METRICS: usize = 3;
 /// Cluster metrics that are shown only if there is a node autoscaler.
-const OF_SCALING: [&str; 2] = ["nodes.peak", "nodes.start.p50"];
+const AUTOSCALER_METRICS: [&str; 2] = ["nodes.peak", "nodes.start.p50"];
 /// Cluster metrics that are omitted at 0, to leave more lines for the timeline.
-const QUIET_AT_ZERO: [&str; 5] =
+const OMITTED_AT_ZERO: [&str; 5] =
     ["nodes.deleted", "nodes.not_ready_falsely.share", "nodes.replaced", "pods.drained", "pods.restarts.max"];
 /// The maximum width of a case's name, in columns.
 const CASE_NAME: usize = 48;
 /// The maximum width of an event's text, in columns. This is usually two lines.
-const FACT: usize = 110;
+const EVENT_WIDTH: usize = 110;
 /// The maximum number of metrics in the comparison of a plan with its variants.
 const VARIANT_ROWS: usize = 18;
 /// The maximum number of client locations, and of blocked network paths, to list.
 const PLACES: usize = 6;
-const CLOSED_WAYS: usize = 3;
+const BLOCKED_PATHS: usize = 3;
 /// The maximum number of lines for the scenario's question, and for a warning.
 const QUESTION: usize = 3;
 const WARNING: usize = 2;
@@ -101,8 +101,8 @@ impl Report {
             screen.side_by_side(self);
         }
         let mut notes = Screen::new(style);
-        notes.notes(&fine_print(self));
-        screen.turning_points(self, notes.text.lines().count());
+        notes.notes(&footnotes(self));
+        screen.milestones(self, notes.text.lines().count());
         screen.text + &notes.text
     }
 }
@@ -141,7 +141,7 @@ pub(crate) fn first_lines(text: &str, width: usize, max_lines: usize) -> Vec<Str
     if lines.len() > max_lines {
         lines.truncate(max_lines);
         let last = lines.pop().unwrap_or_default();
-        lines.push(format!("{} …", cut(&last, width.saturating_sub(2)).trim_end()));
+        lines.push(format!("{} …", truncate(&last, width.saturating_sub(2)).trim_end()));
     }
     lines
 }
@@ -155,7 +155,7 @@ pub fn where_the_files_are(out: &Path, written: &[PathBuf]) -> String {
         .map(|name| (*name).to_owned())
         .collect();
     if plots > 0 {
-        named.push(format!("plots/ ({})", story::counted(plots as u64, "chart")));
+        named.push(format!("plots/ ({})", summary::counted(plots as u64, "chart")));
     }
     format!("Files: {}: {}\n", harmless(&out.to_string_lossy()), named.join(", "))
 }
@@ -165,7 +165,7 @@ impl Screen {
         let plan = &document.plan;
         let title = harmless(&plan.title);
         let seed = format!("{}, seed {}", harmless(&plan.scenario), document.seed);
-        let title = cut(&title, self.style.width.saturating_sub(width(&seed) + 2));
+        let title = truncate(&title, self.style.width.saturating_sub(width(&seed) + 2));
         let gap = self.style.width.saturating_sub(width(&title) + width(&seed)).max(2);
         let line = format!(
             "{}{}{}",
@@ -185,14 +185,14 @@ impl Screen {
         for line in first_lines(&harmless(&document.cluster_line()), self.style.width, 2) {
             self.line(Tone::Quiet, &line);
         }
-        let replications = story::counted(u64::from(document.findings.replications), "replication");
+        let replications = summary::counted(u64::from(document.findings.replications), "replication");
         let length = format!("{} simulated, {replications}", sim_eks::quantity::show_duration(plan.duration));
         let schedule = document.schedule();
-        let step = |step: &ScheduledStep| format!("; at {} {}", story::clock(step.at), step.description);
+        let step = |step: &ScheduledStep| format!("; at {} {}", summary::clock(step.at), step.description);
         let steps: String = schedule.iter().take(3).map(step).collect();
         let more = match schedule.len().saturating_sub(3) {
             0 => String::new(),
-            more => format!("; {}", story::counted(more as u64, "more step")),
+            more => format!("; {}", summary::counted(more as u64, "more step")),
         };
         for line in wrap(&harmless(&format!("{length}{steps}{more}")), self.style.width).iter().take(3) {
             self.line(Tone::Quiet, line);
@@ -207,7 +207,7 @@ impl Screen {
             self.line(Tone::Plain, "No objectives were set.");
             return self.blank();
         }
-        let mut table = Table::new(&[Side::Left; 5]);
+        let mut table = Table::new(&[Align::Left; 5]);
         table.wrap(4);
         // If not all objectives fit, show those that are not met first.
         let mut listed: Vec<&Judgement> = verdict.objectives.iter().collect();
@@ -232,14 +232,14 @@ impl Screen {
 
     /// Writes the warnings about the run itself. Warnings about the input appear next to the verdict.
     fn warnings(&mut self, document: &Document) {
-        let all = story::warnings(document);
+        let all = summary::warnings(document);
         for warning in all.iter().take(WARNINGS) {
             for line in first_lines(&harmless(&Label::Warning.sentence(warning).told()), self.style.width, WARNING) {
                 self.line(Tone::Doubtful, &line);
             }
         }
         if all.len() > WARNINGS {
-            let more = story::counted((all.len() - WARNINGS) as u64, "more warning");
+            let more = summary::counted((all.len() - WARNINGS) as u64, "more warning");
             self.line(Tone::Quiet, &format!("and {more}: see the report"));
         }
         if !all.is_empty() {
@@ -248,13 +248,13 @@ impl Screen {
     }
 
     fn clients(&mut self, plan: &Plan, findings: &Findings) {
-        let rows = story::client_rows(plan, &findings.total);
+        let rows = summary::client_rows(plan, &findings.total);
         let is_about_requests = plan.has_traffic()
             && plan.objectives.iter().all(|entry| sim_eks::record::is_about_requests(&entry.measure));
         if rows.is_empty() || is_about_requests {
             return;
         }
-        let mut table = Table::new(&[Side::Left, Side::Right, Side::Right, Side::Right, Side::Right]);
+        let mut table = Table::new(&[Align::Left, Align::Right, Align::Right, Align::Right, Align::Right]);
         let mut head = vec![format!("API clients {}", interval_note(findings))];
         head.extend(CLASS_FAMILIES.iter().map(|(_, heading)| (*heading).to_owned()));
         table.head(head);
@@ -279,11 +279,11 @@ impl Screen {
 
     /// Writes the busiest nodes and pods, if CPU was short.
     fn cpu(&mut self, report: &Report) {
-        let Some(cpu) = crate::cpu::of_report(report).filter(|cpu| crate::cpu::was_short(cpu)) else { return };
+        let Some(cpu) = crate::cpu::worst_run(report).filter(|cpu| crate::cpu::had_shortage(cpu)) else { return };
         let tables =
-            [(crate::cpu::node_rows(cpu, CPU_ROWS), Side::Left), (crate::cpu::pod_rows(cpu, CPU_ROWS), Side::Right)];
+            [(crate::cpu::node_rows(cpu, CPU_ROWS), Align::Left), (crate::cpu::pod_rows(cpu, CPU_ROWS), Align::Right)];
         for ((heads, rows), last) in tables {
-            let mut table = Table::new(&[vec![Side::Left], vec![Side::Right; heads.len() - 2], vec![last]].concat());
+            let mut table = Table::new(&[vec![Align::Left], vec![Align::Right; heads.len() - 2], vec![last]].concat());
             table.head(heads);
             rows.into_iter().for_each(|row| table.row(row.into_iter().map(|cell| (Tone::Plain, cell)).collect()));
             self.table(&table);
@@ -295,17 +295,17 @@ impl Screen {
     /// blocked.
     fn places(&mut self, document: &Report) {
         let Some((record, _)) = deciding_run(document) else { return };
-        if !places::are_telling(&document.plan, record) {
+        if !client_locations::is_worth_showing(&document.plan, record) {
             return;
         }
-        let mut table = Table::new(&[Side::Left, Side::Left, Side::Right, Side::Right, Side::Right]);
+        let mut table = Table::new(&[Align::Left, Align::Left, Align::Right, Align::Right, Align::Right]);
         table.head(
             ["Clients by location (one run)", "path at the end", "available", "p50, p99", "outage"]
                 .map(str::to_owned)
                 .to_vec(),
         );
         for (index, client) in record.places.iter().enumerate().take(PLACES) {
-            let [name, place, _, _, _, availability, latency, outage] = places::cells(client);
+            let [name, place, _, _, _, availability, latency, outage] = client_locations::cells(client);
             let is_private = document.details_of(record).map(|details| details.private_clients.contains(&index));
             let (tone, path) = match (client.way_at_end.open, is_private) {
                 (false, _) => (Tone::Bad, "closed"),
@@ -318,7 +318,7 @@ impl Screen {
             table.row(client_name.into_iter().chain(values).collect());
         }
         self.table(&table);
-        for line in places::closed_ways(&document.plan, record).iter().take(CLOSED_WAYS) {
+        for line in client_locations::blocked_paths(&document.plan, record).iter().take(BLOCKED_PATHS) {
             for part in wrap(line, self.style.width - 2).iter().take(2) {
                 self.line(Tone::Quiet, &format!("  {part}"));
             }
@@ -329,12 +329,12 @@ impl Screen {
     /// Writes the node, control plane and workload metrics in two columns.
     fn cluster(&mut self, Document { plan, findings, .. }: &Document) {
         let usual = |estimate: &&Estimate| {
-            story::is_told(plan, &estimate.name)
-                && !story::is_of_a_class(&estimate.name)
+            summary::is_summary_metric(plan, &estimate.name)
+                && !summary::is_client_class_metric(&estimate.name)
                 && !estimate.name.starts_with("cost.")
                 && (!estimate.name.starts_with("traffic.") || estimate.name == "traffic.error_burst")
-                && (plan.autoscaler.is_some() || !OF_SCALING.contains(&estimate.name.as_str()))
-                && (estimate.mean != Some(0.0) || !QUIET_AT_ZERO.contains(&estimate.name.as_str()))
+                && (plan.autoscaler.is_some() || !AUTOSCALER_METRICS.contains(&estimate.name.as_str()))
+                && (estimate.mean != Some(0.0) || !OMITTED_AT_ZERO.contains(&estimate.name.as_str()))
                 && estimate.mean.is_some()
         };
         let listed: Vec<&Estimate> = findings.total.iter().filter(usual).collect();
@@ -342,14 +342,14 @@ impl Screen {
             return;
         }
         self.line(Tone::Strong, "Cluster and workloads");
-        let mut table = Table::new(&[Side::Left, Side::Left, Side::Left, Side::Left]);
+        let mut table = Table::new(&[Align::Left, Align::Left, Align::Left, Align::Left]);
         [0, 2].into_iter().for_each(|column| table.wrap(column));
         let half = listed.len().div_ceil(2);
         let cell = |estimate: Option<&&Estimate>| match estimate {
             Some(estimate) => {
                 let never = never_in(estimate).map_or_else(String::new, |never| format!(", {never}"));
                 let shown = format!("{}{never}", show_estimate(estimate));
-                [(Tone::Plain, story::heading(&estimate.name)), (Tone::Strong, shown)]
+                [(Tone::Plain, summary::heading(&estimate.name)), (Tone::Strong, shown)]
             }
             None => [(Tone::Plain, String::new()), (Tone::Plain, String::new())],
         };
@@ -365,8 +365,8 @@ impl Screen {
     /// Writes a table with a column for the plan and for each variant.
     fn side_by_side(&mut self, document: &Document) {
         let names = variants::names(document);
-        let mut sides = vec![Side::Right; names.len() + 1];
-        sides[0] = Side::Left;
+        let mut sides = vec![Align::Right; names.len() + 1];
+        sides[0] = Align::Left;
         let mut table = Table::new(&sides);
         let heading = format!("Side by side {}", interval_note(&document.findings));
         table.head(std::iter::once(heading).chain(names.iter().cloned()).collect());
@@ -375,7 +375,7 @@ impl Screen {
             table.row(std::iter::once((Tone::Strong, "objectives met".to_owned())).chain(cells).collect());
         }
         let mut has_bias = false;
-        for row in variants::telling_rows(document, VARIANT_ROWS) {
+        for row in variants::key_rows(document, VARIANT_ROWS) {
             let is_biased = |variant: &crate::VariantFindings| {
                 survivors::is_biased(&row.name, &document.findings, &variant.findings)
             };
@@ -383,7 +383,7 @@ impl Screen {
             has_bias |= biases.contains(&true);
             let cells = row.cells.into_iter().zip(biases).map(|((shown, change, _), is_biased)| match change {
                 _ if is_biased => (Tone::Doubtful, format!("{shown} †")),
-                Change::Unsure => (Tone::Plain, format!("{shown}  ")),
+                Change::Insignificant => (Tone::Plain, format!("{shown}  ")),
                 Change::Better => (Tone::Good, format!("{shown} *")),
                 Change::Worse => (Tone::Bad, format!("{shown} *")),
                 Change::Different => (Tone::Doubtful, format!("{shown} *")),
@@ -417,25 +417,26 @@ impl Screen {
             _ => self.table(&case_table(findings)),
         }
         if findings.cases.len() > CASES {
-            let rarer = story::counted((findings.cases.len() - CASES) as u64, "rarer case");
+            let rarer = summary::counted((findings.cases.len() - CASES) as u64, "rarer case");
             self.line(Tone::Quiet, &format!("  and {rarer}: see the report"));
         }
         self.blank();
     }
 
     /// Writes as many timeline milestones as fit while leaving `below` lines free.
-    fn turning_points(&mut self, document: &Report, below: usize) {
+    fn milestones(&mut self, document: &Report, below: usize) {
         let Some((record, deciding)) = deciding_run(document) else { return };
-        let points =
-            |max_count| story::turning_points_with(&record.timeline, document.details_of(record), &deciding, max_count);
+        let points = |max_count| {
+            summary::prioritized_milestones(&record.timeline, document.details_of(record), &deciding, max_count)
+        };
         let free_lines =
             LINES.saturating_sub(self.text.lines().skip_while(|line| !line.is_empty()).count() + 2 + below);
-        let [min_count, max_count] = TURNING_POINTS;
+        let [min_count, max_count] = MILESTONES;
         let min_count = deciding.len().clamp(min_count, DECIDING);
         let count_milestones = |events: &[Fact]| events.iter().filter(|event| event.weight >= Weight::Turn).count();
         let milestone_count = count_milestones(&points(usize::MAX));
         let rendered = |max_count: usize| {
-            Some((max_count, turning_point_table(document, record, &points(max_count))?.lines(self.style)))
+            Some((max_count, milestone_table(document, record, &points(max_count))?.lines(self.style)))
         };
         let fits = |rendered: &Option<(usize, Vec<String>)>| {
             rendered.as_ref().is_none_or(|(_, lines)| lines.len() <= free_lines)
@@ -458,7 +459,7 @@ impl Screen {
         } else {
             caption
         };
-        self.line(Tone::Strong, &cut(&harmless(&caption), self.style.width));
+        self.line(Tone::Strong, &truncate(&harmless(&caption), self.style.width));
         for line in lines {
             self.text.push_str(&line);
             self.blank();
@@ -468,40 +469,43 @@ impl Screen {
 }
 
 /// Returns the footnotes: the cost, the resource closest to its limit, and the assumptions.
-fn fine_print(report: &Report) -> Vec<String> {
+fn footnotes(report: &Report) -> Vec<String> {
     let plan = &report.plan;
     let changed = match plan.settings.len() {
         0 => "all default".to_owned(),
         count => format!("{count} set"),
     };
-    let (omissions, _) = story::omissions(report);
-    let not_modeled = omissions.len() + story::notes(plan, NoteKind::NotModelled);
+    let (omissions, _) = summary::omissions(report);
+    let not_modeled = omissions.len() + summary::notes(plan, NoteKind::NotModelled);
     let assumed = format!(
         "{}Assumed: {} parameters, {changed}. Defaults applied: {}. Not modeled: {not_modeled}. Warnings: {}.",
-        crate::cpu::closest_to_limit(report).unwrap_or_else(|| story::busiest(&report.findings)),
+        crate::cpu::closest_to_limit(report).unwrap_or_else(|| summary::busiest_resource(&report.findings)),
         sim_eks::DECLARATIONS.len(),
-        story::notes(plan, NoteKind::Filled),
-        story::notes(plan, NoteKind::Warning) + story::warnings(report).len(),
+        summary::notes(plan, NoteKind::Filled),
+        summary::notes(plan, NoteKind::Warning) + summary::warnings(report).len(),
     );
     cost::line(report).into_iter().chain([assumed]).collect()
 }
 
 /// Returns a table of timeline milestones, each with a reference to its cause if that is shown too; `None` if there are
 /// none.
-fn turning_point_table(document: &Report, record: &Record, points: &[Fact]) -> Option<Table> {
-    let mut table = Table::new(&[Side::Right, Side::Left, Side::Right, Side::Left, Side::Right, Side::Left]);
+fn milestone_table(document: &Report, record: &Record, points: &[Fact]) -> Option<Table> {
+    let mut table = Table::new(&[Align::Right, Align::Left, Align::Right, Align::Left, Align::Right, Align::Left]);
     table.wrap(5);
     for (at, event) in points.iter().enumerate() {
         let shown = |other: &Fact| points.iter().any(|point| point.id == other.id);
-        let cause = story::shown_cause(&record.timeline, event, shown);
+        let cause = summary::shown_cause(&record.timeline, event, shown);
         let cause = cause.and_then(|cause| points.iter().position(|point| point.id == cause.id));
         table.row(vec![
             (Tone::Strong, (at + 1).to_string()),
             (Tone::Quiet, cause.map_or_else(String::new, |cause| format!("<- {}", cause + 1))),
-            (Tone::Quiet, story::clock(event.first)),
-            (Tone::Plain, story::since_the_first_step(&document.plan, document.objects(), event)),
+            (Tone::Quiet, summary::clock(event.first)),
+            (Tone::Plain, summary::relative_time(&document.plan, document.objects(), event)),
             (Tone::Plain, if event.count > 1 { format!("{}×", event.count) } else { String::new() }),
-            (if event.weight >= Weight::Turn { Tone::Strong } else { Tone::Plain }, cut(&harmless(&event.text), FACT)),
+            (
+                if event.weight >= Weight::Turn { Tone::Strong } else { Tone::Plain },
+                truncate(&harmless(&event.text), EVENT_WIDTH),
+            ),
         ]);
     }
     (!points.is_empty()).then_some(table)
@@ -509,7 +513,7 @@ fn turning_point_table(document: &Report, record: &Record, points: &[Fact]) -> O
 
 /// Shortens a case's label by removing articles and "and": `an API server and the etcd leader` becomes `API server,
 /// etcd leader`.
-fn brief(label: &str) -> String {
+fn shorten_case_label(label: &str) -> String {
     // A record stores a case only as its label.
     let label = label.replace(", and ", ", ").replace(" and ", ", ");
     let articles = ["an ", "a ", "the "];
@@ -519,8 +523,8 @@ fn brief(label: &str) -> String {
 
 /// Returns a table of the cases by probability, then the total. A prefix that all labels share moves to the heading.
 fn case_table(findings: &Findings) -> Table {
-    let keys: Vec<_> = story::key_measures(findings).into_iter().take(CASE_MEASURES).collect();
-    let mut table = Table::new(&[&[Side::Left, Side::Right][..], &vec![Side::Right; keys.len()]].concat());
+    let keys: Vec<_> = summary::key_metrics(findings).into_iter().take(CASE_METRICS).collect();
+    let mut table = Table::new(&[&[Align::Left, Align::Right][..], &vec![Align::Right; keys.len()]].concat());
     let labels: Vec<String> = findings.cases.iter().map(|case| harmless(&case.case.label)).collect();
     let common = common_words(&labels);
     let heading = if common.is_empty() { "Case".to_owned() } else { format!("Case: {common} ...") };
@@ -529,12 +533,15 @@ fn case_table(findings: &Findings) -> Table {
     table.head(head);
     let mut row = |name: (Tone, String), probability_of: f64, estimates: &[Estimate]| {
         let mut row = vec![name, (Tone::Plain, probability(probability_of))];
-        let cell = |name: &str| story::measure(estimates, name).map_or_else(|| NONE.to_owned(), show_estimate);
+        let cell = |name: &str| summary::find_estimate(estimates, name).map_or_else(|| NONE.to_owned(), show_estimate);
         row.extend(keys.iter().map(|(name, _)| (Tone::Plain, cell(name))));
         table.row(row);
     };
     for (at, case) in findings.cases.iter().take(CASES).enumerate() {
-        let name = cut(&format!("{}: {}", at + 1, brief(labels[at][common.len()..].trim_start())), CASE_NAME);
+        let name = truncate(
+            &format!("{}: {}", at + 1, shorten_case_label(labels[at][common.len()..].trim_start())),
+            CASE_NAME,
+        );
         row((Tone::Plain, name), case.case.probability, &case.measures);
     }
     let drawn: f64 = findings.cases.iter().map(|case| case.case.probability).sum();

@@ -47,7 +47,7 @@ pub fn width(text: &str) -> usize {
 }
 
 /// Truncates `text` to `columns`, ending with `…` if it was shortened.
-pub fn cut(text: &str, columns: usize) -> String {
+pub fn truncate(text: &str, columns: usize) -> String {
     if width(text) <= columns {
         return text.to_owned();
     }
@@ -137,8 +137,8 @@ mod tests {
     #[test]
     fn width_is_measured_in_terminal_columns() {
         assert_eq!(width("東京"), 4);
-        assert_eq!(cut("東京 node", 6), "東京…");
-        assert_eq!(cut("short", 5), "short");
+        assert_eq!(truncate("東京 node", 6), "東京…");
+        assert_eq!(truncate("short", 5), "short");
         assert_eq!(wrap("one two three", 7), ["one two", "three"]);
     }
 }

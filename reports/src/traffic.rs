@@ -4,8 +4,8 @@ pub(crate) mod proxies;
 
 use crate::Document;
 use crate::numbers::{NONE, show};
-use crate::story;
-use crate::table::{Side, Table, Tone};
+use crate::summary;
+use crate::table::{Align, Table, Tone};
 use crate::text::harmless;
 use std::cmp::Reverse;
 
@@ -26,7 +26,7 @@ pub(crate) const ROWS: usize = 3;
 pub(crate) fn rows(document: &Document, limit: usize) -> (Vec<String>, Vec<Vec<String>>) {
     let traffic = &document.plan.traffic;
     let mean = |name: String| {
-        story::measure(&document.findings.total, &name).and_then(|found| Some((found.unit, found.mean?)))
+        summary::find_estimate(&document.findings.total, &name).and_then(|found| Some((found.unit, found.mean?)))
     };
     let row = |label: String, prefix: &str, phase: &str| {
         mean(format!("{prefix}.failed{phase}"))?;
@@ -61,7 +61,7 @@ pub(crate) fn rows(document: &Document, limit: usize) -> (Vec<String>, Vec<Vec<S
 /// Returns the table for the terminal summary; `None` without traffic.
 pub(crate) fn table(document: &Document) -> Option<Table> {
     let (headings, rows) = Some(rows(document, ROWS)).filter(|(_, rows)| !rows.is_empty())?;
-    let mut table = Table::new(&[&[Side::Left][..], &[Side::Right; COLUMNS.len()]].concat());
+    let mut table = Table::new(&[&[Align::Left][..], &[Align::Right; COLUMNS.len()]].concat());
     table.head(headings);
     rows.into_iter().for_each(|row| table.row(row.into_iter().map(|cell| (Tone::Plain, cell)).collect()));
     Some(table)

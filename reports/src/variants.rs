@@ -3,8 +3,8 @@
 pub(crate) mod survivors;
 
 use crate::document::VariantFindings;
-use crate::numbers::{NONE, amount, show, show_estimate, with_interval};
-use crate::story;
+use crate::numbers::{NONE, show, show_estimate, with_interval, without_interval};
+use crate::summary;
 use crate::text::harmless;
 use crate::{Document, Judged, Verdict};
 use sim_eks::Plan;
@@ -15,7 +15,7 @@ use sim_study::{Better, Estimate, Findings};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     /// The confidence interval of the difference includes zero, or there is no interval.
-    Unsure,
+    Insignificant,
     /// Significantly better.
     Better,
     /// Significantly worse.
@@ -37,7 +37,7 @@ pub struct Row {
     /// A cell for each variant: its value, the comparison result, and the difference with its interval.
     pub cells: Vec<(String, Change, String)>,
     /// Whether comparisons show this metric.
-    pub is_told: bool,
+    pub is_shown: bool,
     /// Whether any variant differs significantly, or has a different value without an interval.
     pub differs: bool,
 }
@@ -71,13 +71,13 @@ pub fn all_rows(document: &Document) -> Vec<Row> {
 
 /// Returns the `limit` most relevant rows. The objectives' metrics and API availability rank first, then differing
 /// availability and tail latency by client class, then other differences.
-pub fn telling_rows(document: &Document, limit: usize) -> Vec<Row> {
+pub fn key_rows(document: &Document, limit: usize) -> Vec<Row> {
     let bounded = |name: &str| document.plan.objectives.iter().any(|objective| objective.measure == name);
     let is_per_class =
         |name: &str| ["api.availability.", "api.latency.p99.", "client."].iter().any(|family| name.starts_with(family));
     let rank = |row: &Row| match row.name.as_str() {
         name if bounded(name) || name == "api.availability" => Some(0),
-        name if !row.differs || !row.is_told || name.starts_with("api.latency.p50.") => None,
+        name if !row.differs || !row.is_shown || name.starts_with("api.latency.p50.") => None,
         name if is_per_class(name) => Some(1),
         _ => Some(2),
     };
@@ -94,15 +94,16 @@ fn row(document: &Document, column: usize) -> Option<Row> {
     let cells: Vec<_> = document.variants.iter().map(|variant| cell(variant, &document.findings, column)).collect();
     let has_value = base.mean.is_some() || cells.iter().any(|cell| cell.0 != NONE);
     let has_other_value = |variant: &VariantFindings| {
-        let value = story::measure(&variant.findings.total, &base.name);
+        let value = summary::find_estimate(&variant.findings.total, &base.name);
         let is_point = |estimate: &Estimate| estimate.half_width.is_none();
         value.is_some_and(|value| (is_point(base) || is_point(value)) && value.mean != base.mean)
     };
     has_value.then(|| Row {
-        differs: cells.iter().any(|cell| cell.1 != Change::Unsure) || document.variants.iter().any(has_other_value),
-        is_told: is_told(&document.plan, &base.name),
+        differs: cells.iter().any(|cell| cell.1 != Change::Insignificant)
+            || document.variants.iter().any(has_other_value),
+        is_shown: is_compared(&document.plan, &base.name),
         name: harmless(&base.name),
-        heading: harmless(&story::heading(&base.name)),
+        heading: harmless(&summary::heading(&base.name)),
         definition: harmless(&base.definition),
         base: show_estimate(base),
         cells,
@@ -111,14 +112,14 @@ fn row(document: &Document, column: usize) -> Option<Row> {
 
 fn cell(variant: &VariantFindings, findings: &Findings, column: usize) -> (String, Change, String) {
     let base = &findings.total[column];
-    let value = story::measure(&variant.findings.total, &base.name);
+    let value = summary::find_estimate(&variant.findings.total, &base.name);
     let difference = variant.differences.get(column).filter(|difference| difference.mean.is_some());
     let shown = value.map_or_else(|| NONE.to_owned(), show_estimate);
     // Ignore a difference that disappears after rounding.
-    let is_visible = amount(&shown) != amount(&show_estimate(base));
-    let change = difference.filter(|_| is_visible).map_or(Change::Unsure, change);
+    let is_visible = without_interval(&shown) != without_interval(&show_estimate(base));
+    let change = difference.filter(|_| is_visible).map_or(Change::Insignificant, change);
     let difference = difference.map_or_else(String::new, show_difference);
-    match change != Change::Unsure && survivors::is_biased(&base.name, findings, &variant.findings) {
+    match change != Change::Insignificant && survivors::is_biased(&base.name, findings, &variant.findings) {
         true => (shown, Change::Different, format!("{difference}, {}", survivors::REMARK)),
         false => (shown, change, difference),
     }
@@ -126,18 +127,18 @@ fn cell(variant: &VariantFindings, findings: &Findings, column: usize) -> (Strin
 
 /// Returns whether comparisons show a metric: those of the summary, those of each client class, and those of each API
 /// workload client if there are several.
-pub(crate) fn is_told(plan: &Plan, name: &str) -> bool {
+pub(crate) fn is_compared(plan: &Plan, name: &str) -> bool {
     let is_of_client =
         |workload: &WorkloadClient| name.strip_prefix("client.").is_some_and(|rest| rest.starts_with(&workload.name));
-    story::is_told(plan, name)
-        || story::CLASS_FAMILIES.iter().any(|(family, _)| name.starts_with(family))
+    summary::is_summary_metric(plan, name)
+        || summary::CLASS_FAMILIES.iter().any(|(family, _)| name.starts_with(family))
         || plan.workloads.len() > 1 && plan.workloads.iter().any(is_of_client)
 }
 
 fn change(difference: &Estimate) -> Change {
-    let (Some(mean), Some(half)) = (difference.mean, difference.half_width) else { return Change::Unsure };
+    let (Some(mean), Some(half)) = (difference.mean, difference.half_width) else { return Change::Insignificant };
     match difference.better {
-        _ if mean.abs() <= half || mean == 0.0 => Change::Unsure,
+        _ if mean.abs() <= half || mean == 0.0 => Change::Insignificant,
         Better::Neither => Change::Different,
         Better::Up if mean > 0.0 => Change::Better,
         Better::Down if mean < 0.0 => Change::Better,

@@ -95,7 +95,7 @@ fn judge(findings: &Findings, objective: &Objective) -> Judgement {
     let column = findings.total.iter().position(|estimate| estimate.name == objective.measure);
     let missed_in = |measures: &[Estimate]| {
         let found = measures.iter().find(|estimate| estimate.name == objective.measure);
-        found.and_then(|found| is_kept(objective, found)) == Some(false)
+        found.and_then(|found| is_met(objective, found)) == Some(false)
     };
     let misses = |run: &RunRow| {
         let (column, value) = (column?, run.values.get(column?).copied()??);
@@ -116,7 +116,7 @@ fn judge(findings: &Findings, objective: &Objective) -> Judgement {
 
 /// Returns whether a case's mean meets the threshold; `None` without a value. An unfinished wait never meets an upper
 /// bound.
-fn is_kept(objective: &Objective, estimate: &Estimate) -> Option<bool> {
+fn is_met(objective: &Objective, estimate: &Estimate) -> Option<bool> {
     Some(objective.keeps(estimate.mean?) && !(objective.is_upper() && estimate.unfinished > 0))
 }
 
@@ -164,14 +164,17 @@ impl Judgement {
             (Some(value), _) if self.deciding_range().is_some() => {
                 let [low, high] = self.deciding_range().unwrap_or([value; 2]).map(|end| show(unit, end));
                 let low = low.strip_suffix(" %").unwrap_or(&low);
-                (format!("{at_least}{}", self.against_threshold(unit, value)), Some(format!("(range {low} to {high})")))
+                (
+                    format!("{at_least}{}", self.format_near_threshold(unit, value)),
+                    Some(format!("(range {low} to {high})")),
+                )
             }
             (Some(value), Some([low, high])) if low < high => {
                 let (value, interval) = show_between(unit, value, [low, high]);
                 (format!("{at_least}{value}{suffix}"), interval)
             }
             (Some(value), _) if is_share_of_runs => (format!("{}{suffix}", show(unit, value)), None),
-            (Some(value), _) => (format!("{at_least}{}", self.against_threshold(unit, value)), None),
+            (Some(value), _) => (format!("{at_least}{}", self.format_near_threshold(unit, value)), None),
         }
     }
 
@@ -189,7 +192,7 @@ impl Judgement {
     }
 
     /// Formats a value, adding "just over" or "just under" if it misses the threshold but rounds to it.
-    fn against_threshold(&self, unit: Unit, value: f64) -> String {
+    fn format_near_threshold(&self, unit: Unit, value: f64) -> String {
         let (shown, threshold) = (show(unit, value), self.objective.threshold);
         let side = if value < threshold { "under" } else { "over" };
         let is_hidden = !self.objective.keeps(value) && value != threshold && shown == show(unit, threshold);
@@ -216,7 +219,7 @@ impl Judgement {
         match (self.outcome, runs_needed) {
             (Judged::Unknown, _) => {}
             (Judged::Open, Some(needed)) => {
-                let needed = show(Unit::Count, f64::from(roughly(needed)));
+                let needed = show(Unit::Count, f64::from(round_up(needed)));
                 caveats.push(format!("too close to call in {}; about {needed} runs are needed", number_of_runs(runs)));
             }
             (Judged::Open, None) => caveats.push(format!("inconclusive after {}", number_of_runs(runs))),
@@ -229,7 +232,7 @@ impl Judgement {
 }
 
 /// Rounds a number up to two significant digits.
-fn roughly(number: u32) -> u32 {
+fn round_up(number: u32) -> u32 {
     let last_digit = 10_u32.pow(number.max(1).ilog10().saturating_sub(1));
     number.div_ceil(last_digit).saturating_mul(last_digit)
 }

@@ -4,12 +4,12 @@
 //! width. The short summary and the top of both HTML reports are rendered from it. Its texts are raw, so each renderer
 //! must escape them.
 
-mod answer;
+mod headline_sentence;
 mod notes;
-mod of_run;
-mod of_study;
 pub(crate) mod prose;
 mod question;
+mod run;
+mod study;
 mod tables;
 
 pub(crate) use notes::importance_of;
@@ -106,11 +106,11 @@ pub(crate) struct Note {
 }
 
 impl ViewColumn {
-    fn words(heading: impl Into<String>, rank: usize) -> ViewColumn {
+    fn text(heading: impl Into<String>, rank: usize) -> ViewColumn {
         ViewColumn { heading: heading.into(), is_numeric: false, rank }
     }
 
-    fn numbers(heading: impl Into<String>, rank: usize) -> ViewColumn {
+    fn numeric(heading: impl Into<String>, rank: usize) -> ViewColumn {
         ViewColumn { heading: heading.into(), is_numeric: true, rank }
     }
 }

@@ -1,12 +1,12 @@
 //! Warnings from the input and from the runs that could change a verdict. Every format shows them next to the verdict.
 
-mod of_runs;
+mod from_runs;
 
-pub use of_runs::RunWarning;
+pub use from_runs::RunWarning;
 
 use crate::answer::label::Label;
 use crate::fit::Fit;
-use crate::story::counted;
+use crate::summary::counted;
 use crate::{Answer, Report, Sentence};
 use serde_json::{Value, json};
 use sim_eks::Plan;
@@ -51,13 +51,13 @@ pub(crate) fn has_only_example_pods(plan: &Plan) -> bool {
     warnings_of(plan).any(|note| note.field == NO_WORKLOADS)
 }
 
-/// Returns the text of the sentence that counts the hidden warnings. [`counted_in`] reverses it.
+/// Returns the text of the sentence that counts the hidden warnings. [`parse_hidden_count`] reverses it.
 fn hidden_count_text(count: u64) -> String {
     counted(count, "more warning") + ALL_LISTED
 }
 
 /// Returns the count if `text` is a [`hidden_count_text`]. Neither [`Sentence`] nor `result.json` has a field for it.
-pub(crate) fn counted_in(text: &str) -> Option<usize> {
+pub(crate) fn parse_hidden_count(text: &str) -> Option<usize> {
     text.strip_suffix(ALL_LISTED)?.split(' ').next()?.replace(',', "").parse().ok()
 }
 
@@ -76,7 +76,7 @@ struct Warning<'p> {
     note: &'p Note,
     plans: usize,
     /// Whether the warning can change its plan's verdict, and so is shown next to it.
-    matters: bool,
+    affects_verdict: bool,
 }
 
 /// Returns whether a warning can change the verdict. Warnings about version support, which have no source location,
@@ -103,7 +103,7 @@ fn distinct<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<Warning<'p>> {
             *occurrence += 1;
             let position = *positions.entry((place, field, *occurrence)).or_insert(warnings.len());
             if position == warnings.len() {
-                warnings.push(Warning { note, plans: 0, matters: can_change_verdict(note, plan) });
+                warnings.push(Warning { note, plans: 0, affects_verdict: can_change_verdict(note, plan) });
             }
             warnings[position].plans += 1;
         }
@@ -128,7 +128,7 @@ fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
     let is_about_measurements = |warning: &Warning<'_>| warning.note.field.starts_with(MEASURED);
     let mut groups: Vec<(&Warning<'_>, usize)> = Vec::new();
     let mut not_shown = 0;
-    for warning in warnings.iter().filter(|warning| warning.matters) {
+    for warning in warnings.iter().filter(|warning| warning.affects_verdict) {
         let is_same_kind = |other: &Warning<'_>| {
             !is_about_measurements(other) && is_about_requests(other) == is_about_requests(warning)
         };
@@ -161,7 +161,7 @@ fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
 
 /// Returns a sentence for each run warning of a single plan, or one per kind of warning if there are several
 /// configurations.
-fn sentences_of_runs(warnings: &[RunWarning]) -> Vec<Sentence> {
+fn run_warning_sentences(warnings: &[RunWarning]) -> Vec<Sentence> {
     let mut sentences = Vec::new();
     for (at, warning) in warnings.iter().enumerate() {
         let is_same_kind = |other: &&RunWarning| other.kind == warning.kind && other.configuration.is_some();
@@ -208,7 +208,7 @@ impl Report {
 
     /// Returns the warnings that are shown next to a run's verdict. A scenario's notes include those of its variants.
     pub(crate) fn warning_sentences(&self) -> Vec<Sentence> {
-        [sentences_of_runs(&self.run_warnings()), sentences(&distinct(&[&self.plan], false), 1)].concat()
+        [run_warning_sentences(&self.run_warnings()), sentences(&distinct(&[&self.plan], false), 1)].concat()
     }
 }
 
@@ -225,8 +225,8 @@ impl Answer {
     /// Adds the warnings from the runs on which a study's result is based.
     #[must_use]
     pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> Answer {
-        self.sentences.extend(sentences_of_runs(warnings));
-        self.list(warnings.iter().map(entry_of_run));
+        self.sentences.extend(run_warning_sentences(warnings));
+        self.list(warnings.iter().map(run_warning_entry));
         self
     }
 
@@ -236,8 +236,8 @@ impl Answer {
         let warning = Vec::from_iter(fit.warning());
         let is_warning = |sentence: &Sentence| sentence.label == Some(Label::Warning.name());
         let first = self.sentences.iter().position(is_warning).unwrap_or(self.sentences.len());
-        self.sentences.splice(first..first, sentences_of_runs(&warning));
-        self.list(warning.iter().map(entry_of_run));
+        self.sentences.splice(first..first, run_warning_sentences(&warning));
+        self.list(warning.iter().map(run_warning_entry));
         self
     }
 
@@ -252,7 +252,7 @@ impl Answer {
     /// Lists all warnings of a run in the JSON.
     pub(crate) fn list_warnings_of(&mut self, report: &Report) {
         self.list(distinct(&[&report.plan], false).iter().map(entry));
-        self.list(report.run_warnings().iter().map(entry_of_run));
+        self.list(report.run_warnings().iter().map(run_warning_entry));
     }
 
     /// Adds the warnings of a stored result on which this one is based, skipping duplicates.
@@ -305,7 +305,7 @@ fn entry(Warning { note, .. }: &Warning<'_>) -> Value {
     json!({ "place": note.place, "field": note.field, "text": note.text })
 }
 
-fn entry_of_run(warning: &RunWarning) -> Value {
+fn run_warning_entry(warning: &RunWarning) -> Value {
     let place = warning.configuration.as_deref().unwrap_or_default();
     json!({ "place": place, "field": warning.kind, "text": warning.text })
 }

@@ -1,12 +1,12 @@
 //! Writes the output directory of a run or study atomically.
 
-mod place;
+mod directory;
 mod plots;
 
 use crate::chart::PngError;
 use crate::{Answer, Document, Report, Style};
-pub use place::check_place;
-use place::replace_directory;
+pub use directory::check_place;
+use directory::replace_directory;
 use plots::Plot;
 use std::fs;
 use std::io::{self, Write};
@@ -64,7 +64,7 @@ impl WriteError {
     }
 
     /// Rewrites the error's path from the staging directory `staging` to the user-visible `out`.
-    fn seen_from(self, staging: &Path, out: &Path) -> WriteError {
+    fn relocated(self, staging: &Path, out: &Path) -> WriteError {
         match self {
             WriteError::File { path, problem } => {
                 let path = match path.strip_prefix(staging) {
@@ -81,7 +81,7 @@ impl WriteError {
 
 /// Options for writing an output directory.
 #[derive(Clone, Copy, Default)]
-pub struct Writing<'a> {
+pub struct WriteOptions<'a> {
     /// Returns the text of `run.log`, and is called after all other files are written. If `None`, there is no
     /// `run.log`.
     pub log: Option<&'a dyn Fn() -> String>,
@@ -89,8 +89,8 @@ pub struct Writing<'a> {
     pub stop: Option<&'a AtomicBool>,
 }
 
-impl Writing<'_> {
-    fn go_on(&self) -> Result<(), WriteError> {
+impl WriteOptions<'_> {
+    fn check_cancelled(&self) -> Result<(), WriteError> {
         match self.stop.is_some_and(|stop| stop.load(Ordering::SeqCst)) {
             true => Err(WriteError::Stopped),
             false => Ok(()),
@@ -107,7 +107,7 @@ impl Report {
     ///
     /// # Errors
     /// `WriteError` if the output cannot be written. Existing files are then unchanged.
-    pub fn write(&self, out: &Path, options: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+    pub fn write(&self, out: &Path, options: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
         let (report, record) = self.fitted();
         report.write_with_record(&record, out, options)
     }
@@ -121,11 +121,11 @@ impl Report {
         &self,
         record: &str,
         out: &Path,
-        options: Writing<'_>,
+        options: WriteOptions<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
         replace_directory(out, |directory| {
             let mut files = Files { directory, writing: options, written: Vec::new() };
-            files.with_plots(plots::of_report(self), |files| {
+            files.with_plots(plots::report_plots(self), |files| {
                 files.write("record.json", record.as_bytes())?;
                 files.write("result.json", self.answer().abridged().to_json().as_bytes())?;
                 files.write("report.html", self.to_html().as_bytes())?;
@@ -144,7 +144,7 @@ impl Report {
 ///
 /// # Errors
 /// `WriteError` if the output cannot be written. Existing files are then unchanged.
-pub fn write_answer(answer: &Answer, out: &Path, options: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+pub fn write_answer(answer: &Answer, out: &Path, options: WriteOptions<'_>) -> Result<Vec<PathBuf>, WriteError> {
     answer.write_with_result(&answer.to_json(), out, options)
 }
 
@@ -157,16 +157,21 @@ impl Answer {
         &self,
         result: &str,
         out: &Path,
-        options: Writing<'_>,
+        options: WriteOptions<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
         write_study(self, result, out, options)
     }
 }
 
-fn write_study(answer: &Answer, result: &str, out: &Path, options: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+fn write_study(
+    answer: &Answer,
+    result: &str,
+    out: &Path,
+    options: WriteOptions<'_>,
+) -> Result<Vec<PathBuf>, WriteError> {
     replace_directory(out, |directory| {
         let mut files = Files { directory, writing: options, written: Vec::new() };
-        files.with_plots(plots::of_study(answer), |files| {
+        files.with_plots(plots::study_plots(answer), |files| {
             files.write("result.json", result.as_bytes())?;
             files.write("report.html", answer.to_html().as_bytes())?;
             files.write("summary.txt", answer.to_text(SUMMARY_STYLE).as_bytes())
@@ -178,7 +183,7 @@ fn write_study(answer: &Answer, result: &str, out: &Path, options: Writing<'_>) 
 /// The files of one output directory.
 struct Files<'a> {
     directory: &'a Path,
-    writing: Writing<'a>,
+    writing: WriteOptions<'a>,
     written: Vec<PathBuf>,
 }
 
@@ -189,7 +194,7 @@ impl Files<'_> {
         plots: Vec<Plot<'_>>,
         write_others: impl FnOnce(&mut Self) -> Result<(), WriteError>,
     ) -> Result<(), WriteError> {
-        plots::draw_beside(&plots, self.writing.stop, || write_others(self))?;
+        plots::draw_concurrently(&plots, self.writing.stop, || write_others(self))?;
         let path = self.directory.join("plots");
         fs::create_dir(&path).map_err(|problem| WriteError::File { path, problem })?;
         for mut plot in plots {
@@ -201,7 +206,7 @@ impl Files<'_> {
     }
 
     fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), WriteError> {
-        self.writing.go_on()?;
+        self.writing.check_cancelled()?;
         let path = self.directory.join(name);
         if name.ends_with(".json") && bytes.len() as u64 > Document::FILE_MIB_MAX << 20 {
             let problem = format!("it would exceed {} MiB; run fewer variants at a time", Document::FILE_MIB_MAX);

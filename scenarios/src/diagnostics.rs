@@ -16,14 +16,14 @@ pub(crate) struct Diagnostics {
     /// The fields and kinds that no importer has read, by path.
     pub unread: BTreeMap<String, Unread>,
     /// The entries of `not_modelled` that can change a verdict.
-    pub classes: BTreeMap<String, Class>,
+    pub classes: BTreeMap<String, Impact>,
     /// Warnings that are dropped once a scenario lists enough dependencies. Maps the warning to its `[[notes]]` key and
     /// the required count.
-    pub lapses: BTreeMap<String, (&'static str, u64)>,
+    pub dependency_warnings: BTreeMap<String, (&'static str, u64)>,
     /// The first file without any object, such as an empty kubectl list.
     pub empty_file: Option<u32>,
     /// Invalid values, each with its field path. Any entry makes the import fail.
-    pub refused: Vec<Remark>,
+    pub errors: Vec<Remark>,
     /// Complete copies of the Kubernetes objects, if patches are to be generated.
     pub manifests: Option<Vec<Manifest>>,
 }
@@ -44,8 +44,8 @@ impl Diagnostics {
         self.not_modelled.entry(name.into()).or_insert((0, line)).0 += 1;
     }
 
-    /// Like [`Self::leave_out`], for a feature that can change a verdict.
-    pub fn leave_out_as(&mut self, class: Class, name: impl Into<String>, line: Line) {
+    /// Like [`Self::exclude_files`], for a feature that can change a verdict.
+    pub fn leave_out_as(&mut self, class: Impact, name: impl Into<String>, line: Line) {
         let name = name.into();
         self.classes.insert(name.clone(), class);
         self.leave_out(name, line);
@@ -57,10 +57,10 @@ impl Diagnostics {
     }
 
     /// Merges other diagnostics into these.
-    pub fn join(&mut self, others: Diagnostics) {
+    pub fn merge(&mut self, others: Diagnostics) {
         self.assumed.extend(others.assumed);
         self.warnings.extend(others.warnings);
-        self.refused.extend(others.refused);
+        self.errors.extend(others.errors);
         self.empty_file = self.empty_file.or(others.empty_file);
         self.classes.extend(others.classes);
         for (path, unread) in others.unread {
@@ -74,7 +74,7 @@ impl Diagnostics {
 
 /// The impact of ignoring a field or a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Class {
+pub(crate) enum Impact {
     /// No effect on the simulation.
     Ignore,
     /// Unlikely to change a verdict.
@@ -88,7 +88,7 @@ pub(crate) enum Class {
 /// A field or a kind that was not read, with all its occurrences.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Unread {
-    pub class: Class,
+    pub class: Impact,
     /// The message, without a final period.
     pub text: String,
     pub count: u64,
@@ -99,11 +99,11 @@ pub(crate) struct Unread {
 impl Unread {
     /// Creates the entry for a valid field or kind that is not modeled. A warning repeats `name` in its text, because
     /// warnings with equal texts are merged.
-    pub(crate) fn not_modelled(name: &str, class: Class, line: Line) -> Unread {
+    pub(crate) fn not_modelled(name: &str, class: Impact, line: Line) -> Unread {
         let text = match class {
-            Class::Ignore | Class::Note => "not modeled".to_owned(),
-            Class::Traffic => format!("not modeled, and {name} can change the result if traffic is simulated"),
-            Class::Warn => format!("not modeled, and {name} can change the result"),
+            Impact::Ignore | Impact::Note => "not modeled".to_owned(),
+            Impact::Traffic => format!("not modeled, and {name} can change the result if traffic is simulated"),
+            Impact::Warn => format!("not modeled, and {name} can change the result"),
         };
         Unread { class, text, count: 1, line }
     }

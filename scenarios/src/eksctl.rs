@@ -20,7 +20,7 @@ mod instances;
 mod lint;
 mod max_pods;
 mod network;
-mod refusals;
+mod rejections;
 mod security;
 mod sets;
 mod vpc;
@@ -77,7 +77,7 @@ pub fn read_with(path: &Path, variables: Option<Variables>) -> Result<ClusterFil
 /// # Errors
 /// Returns all errors in the text.
 pub fn parse(file: &Path, text: &str) -> Result<ClusterFile, InputErrors> {
-    parse_changed(file, text, &[])
+    parse_with_overrides(file, text, &[])
 }
 
 /// Reads a file's text and substitutes its placeholders.
@@ -95,10 +95,10 @@ pub(crate) fn text_of(path: &Path, variables: Option<Variables>) -> Result<Strin
 }
 
 /// Like [`parse`], but applies `--set` overrides first.
-pub(crate) fn parse_changed(file: &Path, text: &str, sets: &[Set]) -> Result<ClusterFile, InputErrors> {
+pub(crate) fn parse_with_overrides(file: &Path, text: &str, sets: &[Set]) -> Result<ClusterFile, InputErrors> {
     let mut findings = Findings::new(file);
     let documents = documents(file, text.strip_prefix('\u{feff}').unwrap_or(text))?;
-    findings.errors(documents.repeated);
+    findings.errors(documents.duplicate_keys);
     let mut root = cluster_config(file, &documents.roots, &mut findings)?.clone();
     for set in sets {
         let invalid = |problem| InputError::new(Path::new("--set"), 0, shortened(&set.path), problem);
@@ -116,10 +116,10 @@ pub(crate) fn parse_changed(file: &Path, text: &str, sets: &[Set]) -> Result<Clu
             true => "the cluster starts without nodes, so pods are unschedulable",
             false => "the cluster starts without nodes, so pods that no Fargate profile selects are unschedulable",
         };
-        findings.filled(0, "nodeGroups", text);
+        findings.default_applied(0, "nodeGroups", text);
     }
     checks::check(root, network.as_ref(), &mut findings);
-    refusals::check(root, version, &node_groups, &mut findings);
+    rejections::check(root, version, &node_groups, &mut findings);
     if let Some(network) = &network {
         lint::check(root, network, &node_groups, &fargate_profiles, &mut findings);
     }
@@ -138,7 +138,7 @@ pub(crate) fn parse_changed(file: &Path, text: &str, sets: &[Set]) -> Result<Clu
         zonal_shift: is_enabled(root, "zonalShiftConfig"),
         network: network.vpc,
     };
-    let mut wishes = creation::wishes(root);
+    let mut wishes = creation::options(root);
     wishes.parameters.extend(control_plane);
     Ok(ClusterFile { cluster, wishes, notes })
 }
@@ -210,7 +210,7 @@ fn wrong_kind(file: &Path, object: &Node, expected: &str) -> InputErrors {
 
 /// Whether a feature is enabled, as in `zonalShiftConfig: {enabled: true}`.
 fn is_enabled(node: &Node, part: &str) -> bool {
-    node.get(part).and_then(|part| part.node.get("enabled")).and_then(|enabled| enabled.node.truth()) == Some(true)
+    node.get(part).and_then(|part| part.node.get("enabled")).and_then(|enabled| enabled.node.boolean()) == Some(true)
 }
 
 fn name(root: &Node, findings: &mut Findings<'_>) -> String {
@@ -253,13 +253,13 @@ fn version(root: &Node, findings: &mut Findings<'_>) -> KubernetesVersion {
     let text = entry.and_then(|entry| entry.node.text()).unwrap_or("auto");
     let line = entry.or(root.get("metadata")).map_or(0, |entry| entry.line);
     if text == "auto" {
-        findings.filled(line, field, "1.34 (eksctl's default, which depends on the eksctl version)");
+        findings.default_applied(line, field, "1.34 (eksctl's default, which depends on the eksctl version)");
         return VERSION_DEFAULT;
     }
     if text == "latest" {
         // eksctl asks EKS for it (eksctl-io/eksctl, pkg/eks/versions_manager.go).
         let newest = KubernetesVersion { major: 1, minor: *VERSIONS_OF_EKS.end() };
-        findings.filled(line, field, format!("1.{} (the newest EKS version that ekssim knows)", newest.minor));
+        findings.default_applied(line, field, format!("1.{} (the newest EKS version that ekssim knows)", newest.minor));
         return newest;
     }
     match parsed_version(text) {

@@ -30,7 +30,7 @@ pub fn explain(path: &str, plan: Option<&Plan>) -> Result<String, InputError> {
 }
 
 /// Returns the display name of a confidence level.
-pub(crate) fn in_words(confidence: Confidence) -> &'static str {
+pub(crate) fn confidence_name(confidence: Confidence) -> &'static str {
     match confidence {
         Confidence::Documented => "documented",
         Confidence::Measured => "measured",
@@ -62,7 +62,7 @@ fn explain_one(declared: &Declaration, plan: Option<&Plan>) -> String {
         Some((low, high)) => format!("{low} to {high}"),
         None => "any value of this kind".to_owned(),
     };
-    let (name, confidence) = (declared.path, in_words(declared.confidence));
+    let (name, confidence) = (declared.path, confidence_name(declared.confidence));
     let quotes = if matches!(declared.kind, "count" | "number" | "flag") { "" } else { "\"" };
     let mut text = format!("{name}\n  {}\n\n", declared.governs);
     let mut pages: Vec<String> = declared.source_parts().into_iter().filter_map(|part| part.address).collect();

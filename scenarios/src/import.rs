@@ -14,7 +14,7 @@ mod terraform;
 mod text;
 mod workloads;
 
-use crate::diagnostics::{Class, Diagnostics, Remark, Unread};
+use crate::diagnostics::{Diagnostics, Impact, Remark, Unread};
 use crate::eksctl;
 use crate::environment::{Variables, filled_in};
 use crate::imported::{ClusterText, Imported};
@@ -24,7 +24,7 @@ use crate::problem::{InputError, InputErrors};
 use crate::scenario::addresses::Addresses;
 use crate::scenario::table::Table;
 use crate::scenario::tree::{self, Item, Line};
-use crate::scenario::{given, told};
+use crate::scenario::{import_notes, user_input};
 use crate::telemetry::Telemetry;
 use crate::yaml::{Node, Quoting};
 pub use comparison::{Change, Comparison, Course, Transition, Unsimulated};
@@ -57,7 +57,7 @@ pub struct Filenames<'a> {
 /// # Errors
 /// Returns every unreadable file and invalid value, each with its file and line.
 pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
-    import_telling(filenames, Diagnostics::default()).map(|(imported, _)| imported)
+    import_with(filenames, Diagnostics::default()).map(|(imported, _)| imported)
 }
 
 /// Like [`import`], but also keeps the Kubernetes objects for [`crate::patch`].
@@ -65,18 +65,15 @@ pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
 /// # Errors
 /// See [`import`].
 pub fn import_with_manifests(filenames: &Filenames<'_>) -> Result<(Imported, Manifests), InputErrors> {
-    import_telling(filenames, Diagnostics { manifests: Some(Vec::new()), ..Diagnostics::default() })
+    import_with(filenames, Diagnostics { manifests: Some(Vec::new()), ..Diagnostics::default() })
 }
 
-fn import_telling(
-    filenames: &Filenames<'_>,
-    mut diagnostics: Diagnostics,
-) -> Result<(Imported, Manifests), InputErrors> {
-    let mut reading = Reading::default();
+fn import_with(filenames: &Filenames<'_>, mut diagnostics: Diagnostics) -> Result<(Imported, Manifests), InputErrors> {
+    let mut reading = Importer::default();
     let mut take = |file, piece| reading.take(file, piece);
     let files = files::read(filenames.paths, filenames.recursive, &mut diagnostics, &mut take)?;
     let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
-    reading.diagnostics.join(diagnostics);
+    reading.diagnostics.merge(diagnostics);
     Ok((reading.finish(files, filenames.variables)?, manifests))
 }
 
@@ -85,7 +82,7 @@ fn import_telling(
 /// # Errors
 /// See [`import`].
 pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
-    let mut reading = Reading::default();
+    let mut reading = Importer::default();
     let mut diagnostics = Diagnostics::default();
     let mut take = |file, piece| reading.take(file, piece);
     let mut files = match filenames.paths {
@@ -94,39 +91,39 @@ pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Re
     };
     files.push(PathBuf::from(format!("{}.toml", architecture.name)));
     reading.take(files.len() as u32, Piece::Scenario(architecture.text.to_owned()));
-    reading.diagnostics.join(diagnostics);
+    reading.diagnostics.merge(diagnostics);
     reading.finish(files, filenames.variables)
 }
 
 /// The state of an import in progress.
 #[derive(Default)]
-struct Reading {
+struct Importer {
     nodes: cluster::Cluster,
     workloads: workloads::Workloads,
     terraform: terraform::Terraform,
     telemetry: Telemetry,
-    eksctl: Vec<Written>,
-    scenarios: Vec<Written>,
+    eksctl: Vec<FileText>,
+    scenarios: Vec<FileText>,
     diagnostics: Diagnostics,
     objects: BTreeMap<String, u64>,
     workload_hint: Option<Hint>,
 }
 
 /// The text of a file that a separate parser reads as a whole.
-struct Written {
+struct FileText {
     file: u32,
     text: String,
 }
 
-impl Reading {
+impl Importer {
     fn take(&mut self, file: u32, piece: Piece) {
         let object = match piece {
             Piece::Eksctl(text) => {
                 self.nodes.take_eksctl(&text);
                 self.workloads.take_eksctl(&text);
-                return self.eksctl.push(Written { file, text });
+                return self.eksctl.push(FileText { file, text });
             }
-            Piece::Scenario(text) => return self.scenarios.push(Written { file, text }),
+            Piece::Scenario(text) => return self.scenarios.push(FileText { file, text }),
             Piece::Terraform(document) => return self.terraform.take(file, *document),
             Piece::Traces(traces) => {
                 self.objects.insert("trace".to_owned(), traces.counts.traces as u64);
@@ -141,7 +138,7 @@ impl Reading {
         };
         if let Some(noun) = self.telemetry.metrics.take(file, &object) {
             Hint::update_with_load(&mut self.workload_hint, file);
-            fields::report_refused(file, &object, Quoting::Verbatim, &mut self.diagnostics);
+            fields::report_invalid(file, &object, Quoting::Verbatim, &mut self.diagnostics);
             return *self.objects.entry(noun.to_owned()).or_default() += 1;
         }
         self.terraform.observe(&object);
@@ -149,10 +146,10 @@ impl Reading {
         if self.take_object(file, &object) {
             fields::report_unread(file, &object, &mut self.diagnostics);
         } else {
-            fields::report_untaken(file, &object, &mut self.diagnostics);
+            fields::report_unsupported(file, &object, &mut self.diagnostics);
         }
         Hint::update(&mut self.workload_hint, file, &object);
-        fields::report_refused(file, &object, Quoting::Verbatim, &mut self.diagnostics);
+        fields::report_invalid(file, &object, Quoting::Verbatim, &mut self.diagnostics);
         *self.objects.entry(kind).or_default() += 1;
     }
 
@@ -172,9 +169,9 @@ impl Reading {
             match (self.take_object(file, &object), object.peek("kind")) {
                 (true, None) => {}
                 (true, Some(_)) => fields::report_unread(file, &object, &mut self.diagnostics),
-                (false, _) => fields::report_untaken(file, &object, &mut self.diagnostics),
+                (false, _) => fields::report_unsupported(file, &object, &mut self.diagnostics),
             }
-            fields::report_refused(file, &object, Quoting::Redacted, &mut self.diagnostics);
+            fields::report_invalid(file, &object, Quoting::Redacted, &mut self.diagnostics);
         }
         addresses
     }
@@ -184,31 +181,31 @@ impl Reading {
         let mut table = Table::new(Line { file: 1, number: 1 });
         let databases = self.nodes.finish(&mut table, &mut self.diagnostics);
         let hosts = self.workloads.finish(&mut table, &mut self.diagnostics);
-        if !self.diagnostics.refused.is_empty() {
-            return Err(refusals(self.diagnostics.refused, &files, &addresses));
+        if !self.diagnostics.errors.is_empty() {
+            return Err(invalid_value_errors(self.diagnostics.errors, &files, &addresses));
         }
         let mut cluster = cluster_file(self.eksctl, &files, variables)?;
         let mut tables = Item::from(table);
         let dependencies = databases.tables(&hosts, &tables, &mut self.diagnostics);
-        tables = given::together(&tables, &dependencies.into());
+        tables = user_input::merge_files(&tables, &dependencies.into());
         let scenario_files = self.scenarios.iter().map(|written| written.file).collect();
-        for Written { file, text } in self.scenarios {
+        for FileText { file, text } in self.scenarios {
             let path = &files[file as usize - 1];
             let read = tree::parse_file(&text, file)
                 .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.why)))?;
-            let (mut scenario, ignored) = given::of_scenario(read);
+            let (mut scenario, ignored) = user_input::extract_user_keys(read);
             for (key, line) in ignored {
                 let text =
                     "ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned();
                 self.diagnostics.warnings.push(Remark { line, about: key, text });
             }
-            if let Some(named) = given::resolve_paths(&mut scenario, path.parent().unwrap_or(Path::new(""))) {
+            if let Some(named) = user_input::resolve_paths(&mut scenario, path.parent().unwrap_or(Path::new(""))) {
                 cluster = Some(ClusterText { text: eksctl::text_of(&named, variables)?, path: named });
             }
-            tables = given::together(&tables, &scenario);
+            tables = user_input::merge_files(&tables, &scenario);
         }
         tables = self.telemetry.complete(tables, scenario_files, &mut self.diagnostics);
-        if let Some(line) = cluster.as_ref().and_then(|_| given::leave_to_file(&mut tables)) {
+        if let Some(line) = cluster.as_ref().and_then(|_| user_input::remove_cluster(&mut tables)) {
             let text =
                 "ignored, because the eksctl file sets the version, zones and node groups, including their sizes and \
                  update settings. Omit the eksctl file to use the values of the running cluster"
@@ -229,13 +226,13 @@ impl Reading {
         let (notes, note_tables) = notes(self.diagnostics, &files, &addresses);
         let mut notes_table = Table::new(Line { file: 1, number: 1 });
         notes_table.tables("notes", Line { file: 1, number: 1 }, note_tables);
-        let tables = given::together(&tables, &notes_table.into());
+        let tables = user_input::merge_files(&tables, &notes_table.into());
         Ok(Imported { files, cluster, tables, notes, objects: self.objects, no_workload, addresses })
     }
 }
 
 /// Converts invalid values into input errors, up to [`ERRORS_MAX`].
-fn refusals(refused: Vec<Remark>, files: &[PathBuf], addresses: &Addresses) -> InputErrors {
+fn invalid_value_errors(refused: Vec<Remark>, files: &[PathBuf], addresses: &Addresses) -> InputErrors {
     let error = |Remark { line, about, text }| match addresses.get(line) {
         Some(address) => error_at(files, Line { number: 0, ..line }, &format!("{address}: {about}"), text),
         None => error_at(files, line, &about, text),
@@ -255,11 +252,11 @@ fn error_at(files: &[PathBuf], line: Line, field: &str, problem: String) -> Inpu
 
 /// Returns the eksctl file with its placeholders substituted. More than one is an error.
 fn cluster_file(
-    found: Vec<Written>,
+    found: Vec<FileText>,
     files: &[PathBuf],
     variables: Option<Variables>,
 ) -> Result<Option<ClusterText>, InputErrors> {
-    let path = |file: &Written| files[file.file as usize - 1].clone();
+    let path = |file: &FileText| files[file.file as usize - 1].clone();
     if let [first, second, ..] = &found[..] {
         let problem = format!("describes a second cluster, in addition to {}; pass only one", path(first).display());
         return Err(InputError::new(&path(second), 0, "", problem).into());
@@ -297,17 +294,21 @@ fn notes(mut diagnostics: Diagnostics, files: &[PathBuf], addresses: &Addresses)
         .chain(to_notes(NoteKind::Filled, diagnostics.assumed))
         .chain(ignored)
         .collect();
-    let mut tables: Vec<Table> = notes.iter().map(told::table).collect();
+    let mut tables: Vec<Table> = notes.iter().map(import_notes::table).collect();
     for (note, table) in notes.iter().zip(&mut tables) {
-        if let Some(&(key, count)) = diagnostics.lapses.get(&note.text) {
+        if let Some(&(key, count)) = diagnostics.dependency_warnings.get(&note.text) {
             table.count(key, Line::default(), count);
         }
     }
     for (field, Unread { class, text, count, line }) in diagnostics.unread {
-        let kind = if class == Class::Warn { NoteKind::Warning } else { NoteKind::NotModelled };
+        let kind = if class == Impact::Warn { NoteKind::Warning } else { NoteKind::NotModelled };
         let text = if count == 1 { text } else { format!("{text} ({count} times)") };
         let note = Note { kind, place: place(line), field, text };
-        tables.push(if class == Class::Traffic { told::table_for_traffic(&note) } else { told::table(&note) });
+        tables.push(if class == Impact::Traffic {
+            import_notes::table_for_traffic(&note)
+        } else {
+            import_notes::table(&note)
+        });
         notes.push(note);
     }
     (notes, tables)
@@ -342,8 +343,8 @@ impl Imported {
         if let Some(cluster) = &self.cluster {
             let mut table = Table::new(Line::default());
             table.text("cluster", Line::default(), cluster.path.to_string_lossy());
-            text.push_str(&text::written(&table.into()));
+            text.push_str(&text::to_toml(&table.into()));
         }
-        text + &text::written(&self.tables)
+        text + &text::to_toml(&self.tables)
     }
 }

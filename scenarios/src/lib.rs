@@ -54,8 +54,8 @@ pub mod scenario;
 mod schema;
 mod show;
 pub mod source;
+mod source_values;
 mod telemetry;
-mod written;
 mod yaml;
 
 pub use explain::explain;
@@ -78,4 +78,4 @@ pub use reference::{Page, reference};
 pub use scenario::{TraceRequest, share_default_warm_up};
 pub use schema::schema;
 pub use show::{show, show_model};
-pub use written::{Written, place_of_pool_key, size_of_group};
+pub use source_values::{Written, place_of_pool_key, size_of_group};

@@ -2,7 +2,7 @@
 
 mod studies;
 
-pub(crate) use studies::OF_THE_CLUSTER;
+pub(crate) use studies::ADD_ON_NAMESPACES;
 pub use studies::{ARCHITECTURES, Architecture, SUITE, Suite, applications, change_of, fitted, is_application};
 
 /// A built-in scenario.

@@ -13,7 +13,7 @@ use crate::problem::{InputError, InputErrors, did_you_mean};
 use crate::scenario::sets::{self, Set};
 use crate::scenario::specified::Specified;
 use crate::scenario::{
-    self, EksctlCluster, Hooks, ImportedTables, Overrides, Source, TraceRequest, warning_of_support,
+    self, EksctlCluster, Hooks, ImportedTables, Overrides, Source, TraceRequest, version_support_warning,
 };
 use crate::source;
 pub use check::{check_at_rest, check_scenario};
@@ -101,14 +101,14 @@ fn load_named(request: &Request<'_>, extras: Extras<'_>, depth: Depth) -> Result
         extras.imported.filter(|imported| imported.has_cluster()).and_then(|imported| imported.files().first());
     let user_cluster = request.cluster.or(imported.map(PathBuf::as_path));
     match user_cluster.filter(|_| built_in(request.scenario).is_some()) {
-        Some(cluster) => loaded.map_err(|errors| of_cluster(errors, &source, cluster)),
+        Some(cluster) => loaded.map_err(|errors| attribute_to_cluster(errors, &source, cluster)),
         None => loaded,
     }
 }
 
 /// Attributes errors in a built-in scenario to the user's cluster file. The user cannot edit the scenario, and the
 /// cause is something that the cluster lacks.
-fn of_cluster(errors: InputErrors, source: &Source, cluster: &Path) -> InputErrors {
+fn attribute_to_cluster(errors: InputErrors, source: &Source, cluster: &Path) -> InputErrors {
     let translated = errors.0.into_iter().map(|error| {
         if error.file != source.file {
             return error;
@@ -156,7 +156,7 @@ pub fn load_creation_of(request: &Request<'_>, extras: Extras<'_>) -> Result<Pla
 /// # Errors
 /// As [`load_creation`].
 pub fn load_creation_model(request: &Request<'_>, extras: Extras<'_>) -> Result<Model, InputErrors> {
-    load_source(&Source::made("create", CREATION), request, extras, Depth::Quick)
+    load_source(&Source::internal("create", CREATION), request, extras, Depth::Quick)
 }
 
 /// Loads a plan that runs the imported cluster and workloads for an hour without faults or changes.
@@ -178,7 +178,7 @@ pub fn load_model_at_rest(
 ) -> Result<Model, InputErrors> {
     let request = Request { scenario: "at-rest", cluster: None, sets, still: false };
     let extras = Extras { variables, imported: Some(imported), ..Extras::default() };
-    load_source(&Source::made(request.scenario, check::AT_REST), &request, extras, Depth::Quick)
+    load_source(&Source::internal(request.scenario, check::AT_REST), &request, extras, Depth::Quick)
 }
 
 fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth: Depth) -> Result<Model, InputErrors> {
@@ -200,7 +200,7 @@ fn overrides<'a>(request: &Request<'a>, extras: Extras<'a>) -> Overrides<'a> {
     let cluster = request.cluster.or(imported_cluster.map(|file| file.path.as_path()));
     Overrides {
         cluster,
-        brings_cluster: cluster.is_some() || extras.imported.is_some_and(Imported::has_cluster),
+        replaces_cluster: cluster.is_some() || extras.imported.is_some_and(Imported::has_cluster),
         keys,
         eksctl_keys: Vec::new(),
         parameters,
@@ -220,7 +220,7 @@ fn read_eksctl(path: &Path, sets: &[Set], extras: Extras<'_>) -> Result<EksctlCl
         Some(file) => file.text.clone(),
         None => eksctl::text_of(path, extras.variables)?,
     };
-    let file = eksctl::parse_changed(path, &text, sets)?;
+    let file = eksctl::parse_with_overrides(path, &text, sets)?;
     Ok(EksctlCluster { cluster: file.cluster, wishes: file.wishes, notes: file.notes })
 }
 
@@ -267,5 +267,5 @@ pub fn support_warning(file: &ClusterFile) -> Option<Note> {
     for (path, value) in &file.wishes.parameters {
         parameters.set(path, value).expect("the eksctl reader has validated the parameters");
     }
-    warning_of_support(&file.cluster, &parameters)
+    version_support_warning(&file.cluster, &parameters)
 }

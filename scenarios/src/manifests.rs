@@ -48,7 +48,10 @@ impl Manifests {
         let is_kept = |(index, manifest): &(usize, Manifest)| {
             manifest.object.name().is_empty() || last[&identity(manifest)] == *index
         };
-        Manifests { objects: all.into_iter().enumerate().filter(is_kept).map(|(_, manifest)| manifest).collect(), files }
+        Manifests {
+            objects: all.into_iter().enumerate().filter(is_kept).map(|(_, manifest)| manifest).collect(),
+            files,
+        }
     }
 
     /// Whether the file with this index in [`crate::Imported::files`] holds a Kubernetes object.

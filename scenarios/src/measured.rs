@@ -23,11 +23,11 @@ pub const AT_PEAK: &str = "measured_load=peak";
 pub const AS_WRITTEN: &str = "measured_load=as-written";
 
 /// Returns the measurements of the workload with this index.
-fn of_workload(model: &Model, workload: usize) -> Option<&MeasuredWorkload> {
+fn workload_measurements(model: &Model, workload: usize) -> Option<&MeasuredWorkload> {
     model.objects.measured.workloads.get(&model.workload_full_name(workload))
 }
 
 /// Returns the index and measurements of each measured workload.
 fn workloads(model: &Model) -> impl Iterator<Item = (usize, &MeasuredWorkload)> {
-    (0..model.workload_count()).filter_map(|workload| Some((workload, of_workload(model, workload)?)))
+    (0..model.workload_count()).filter_map(|workload| Some((workload, workload_measurements(model, workload)?)))
 }

@@ -91,12 +91,12 @@ impl Patches {
         for (change, set) in changes.iter().flat_map(|(name, sets)| sets.iter().map(move |set| (*name, set))) {
             let setting = editor::Setting::parse(set);
             let step = || terraform::with_address(manual::step(change, &setting, after), &setting, extras.imported);
-            if eksctl::is_about_cluster(&setting) {
+            if eksctl::is_cluster_setting(&setting) {
                 let is_edited = cluster_file.as_mut().is_some_and(|file| file.edit(&setting, after).is_some());
                 add_step(if is_edited { &mut patches.cluster_steps } else { &mut patches.manual_steps }, step());
             } else if let Err(reason) = editor.edit(&setting) {
                 let step = step();
-                add_step(&mut patches.manual_steps, ManualStep { text: reason.after(step.text), ..step });
+                add_step(&mut patches.manual_steps, ManualStep { text: reason.append_to(step.text), ..step });
             }
         }
         let edited = editor.finish();

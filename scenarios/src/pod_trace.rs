@@ -52,7 +52,7 @@ pub struct Window {
 
 /// A parsed trace, with its pod shapes as Deployments of zero replicas.
 #[derive(Debug)]
-pub struct Read {
+pub struct ParsedTrace {
     /// The pods.
     pub trace: PodTrace,
     /// The pod shapes, to be appended to the plan's Deployments.
@@ -61,12 +61,15 @@ pub struct Read {
     pub notes: Vec<Note>,
 }
 
+#[doc(hidden)]
+pub use ParsedTrace as Read;
+
 /// Reads the pods of a trace that arrive before `end`. `first_shape` is the index that the first pod shape will have
 /// among the plan's Deployments.
 ///
 /// # Errors
 /// Returns all errors in the file, up to a limit, each with its line and column.
-pub fn read(path: &Path, end: SimTime, first_shape: u32) -> Result<Read, InputErrors> {
+pub fn read(path: &Path, end: SimTime, first_shape: u32) -> Result<ParsedTrace, InputErrors> {
     read_window(path, Window { from: SimDuration::ZERO, length: None }, end, first_shape)
 }
 
@@ -74,7 +77,7 @@ pub fn read(path: &Path, end: SimTime, first_shape: u32) -> Result<Read, InputEr
 ///
 /// # Errors
 /// As [`read`].
-pub fn read_window(path: &Path, window: Window, end: SimTime, first_shape: u32) -> Result<Read, InputErrors> {
+pub fn read_window(path: &Path, window: Window, end: SimTime, first_shape: u32) -> Result<ParsedTrace, InputErrors> {
     let file_error = |line: usize, why: String| InputErrors::from(InputError::new(path, line, "", why));
     let text = source::read(path, MIB_MAX, "a pod trace in CSV format")
         .map_err(|problem| file_error(problem.line, problem.why))?;
@@ -84,7 +87,7 @@ pub fn read_window(path: &Path, window: Window, end: SimTime, first_shape: u32) 
     let until = window.length.map_or(end, |length| end.min(SimTime::ZERO + length));
     let mut reader = Reader::new(&table, columns, window, until)?;
     table.each_row(|row| {
-        reader.row(row);
+        reader.read_row(row);
         reader.errors.len() < ERRORS_MAX
     });
     if !reader.errors.is_empty() {
@@ -103,7 +106,7 @@ fn is_known(name: &str) -> bool {
 /// A recognized column: its index, and the name that matched.
 #[derive(Clone, Copy, Debug, Default)]
 struct Column {
-    place: usize,
+    index: usize,
     name: &'static str,
 }
 
@@ -122,7 +125,7 @@ impl Columns {
     fn of(path: &Path, table: &Table<'_>) -> Result<Columns, InputErrors> {
         let mut errors = Vec::new();
         let mut find = |aliases: &[&'static str]| match table.column(aliases) {
-            Ok(found) => found.map(|(place, name)| Column { place, name }),
+            Ok(found) => found.map(|(index, name)| Column { index, name }),
             Err(error) => {
                 errors.push(error);
                 Some(Column::default())
@@ -145,9 +148,9 @@ impl Columns {
     }
 
     /// Returns the indices of the columns that hold numbers or times.
-    fn places(&self) -> Vec<usize> {
+    fn numeric_indices(&self) -> Vec<usize> {
         let needed = [self.cpu, self.memory, self.arrival, self.duration];
-        needed.into_iter().chain(self.scheduled).chain(self.gpus).map(|column| column.place).collect()
+        needed.into_iter().chain(self.scheduled).chain(self.gpus).map(|column| column.index).collect()
     }
 
     fn has_deletion_time(&self) -> bool {
@@ -157,15 +160,15 @@ impl Columns {
     /// Whether `row` is a totals row. A pod name in an ignored column may look like a total, so such a row must also
     /// lack a time.
     fn is_totals(&self, row: &Row<'_>) -> bool {
-        let has_arrival = row.get(self.arrival.place).starts_with(|letter: char| letter.is_ascii_digit());
-        self.name.is_some_and(|name| is_total(row.get(name.place))) || !has_arrival && row.is_totals()
+        let has_arrival = row.get(self.arrival.index).starts_with(|letter: char| letter.is_ascii_digit());
+        self.name.is_some_and(|name| is_total(row.get(name.index))) || !has_arrival && row.is_totals()
     }
 
     /// Detects the file's number and time formats.
     fn survey(&self, table: &Table<'_>) -> Result<(Numbers, Clock), InputError> {
-        let (mut numbers, mut survey, places) = (Numbers::new(table), TimeSurvey::default(), self.places());
+        let (mut numbers, mut survey, places) = (Numbers::new(table), TimeSurvey::default(), self.numeric_indices());
         let ends = [self.scheduled, Some(self.duration)].into_iter().flatten().filter(|_| self.has_deletion_time());
-        let times: Vec<usize> = [self.arrival].into_iter().chain(ends).map(|column| column.place).collect();
+        let times: Vec<usize> = [self.arrival].into_iter().chain(ends).map(|column| column.index).collect();
         table.each_row(|row| {
             if !self.is_totals(row) {
                 places.iter().for_each(|place| numbers.observe(row, *place));
@@ -180,12 +183,12 @@ impl Columns {
 struct Reader<'a> {
     table: &'a Table<'a>,
     columns: Columns,
-    places: Vec<usize>,
+    numeric_indices: Vec<usize>,
     numbers: Numbers,
     clock: Clock,
     /// The clock's time at the start of the trace.
     origin_nanos: u64,
-    asked: Window,
+    window: Window,
     /// Pods that arrive at or after this time are skipped.
     until: SimTime,
     errors: Vec<InputError>,
@@ -196,9 +199,9 @@ struct Reader<'a> {
     /// The number of pods that end before the window starts.
     early: usize,
     /// The number of pods that are running when the window starts.
-    there: usize,
+    already_running: usize,
     /// The line numbers of totals rows.
-    sums: Vec<usize>,
+    totals_lines: Vec<usize>,
 }
 
 /// A pod's requests: millicores, MiB and GPUs.
@@ -210,35 +213,35 @@ impl<'a> Reader<'a> {
         let mut earliest = None;
         if clock.is_absolute() {
             table.each_row(|row| {
-                let arrival = clock.nanos(row.get(columns.arrival.place), &numbers).filter(|_| !columns.is_totals(row));
+                let arrival = clock.nanos(row.get(columns.arrival.index), &numbers).filter(|_| !columns.is_totals(row));
                 earliest = earliest.into_iter().chain(arrival).min();
                 true
             });
         }
         Ok(Reader {
             table,
-            places: columns.places(),
+            numeric_indices: columns.numeric_indices(),
             columns,
             numbers,
             clock,
             origin_nanos: earliest.unwrap_or(0),
-            asked: window,
+            window,
             until,
             errors: Vec::new(),
             shapes: BTreeMap::new(),
             rows: Vec::new(),
             late: 0,
             early: 0,
-            there: 0,
-            sums: Vec::new(),
+            already_running: 0,
+            totals_lines: Vec::new(),
         })
     }
 
-    fn row(&mut self, row: &Row<'_>) {
+    fn read_row(&mut self, row: &Row<'_>) {
         if self.columns.is_totals(row) {
-            return self.sums.push(row.line);
+            return self.totals_lines.push(row.line);
         }
-        if let Err(error) = self.table.check(row, &self.places) {
+        if let Err(error) = self.table.check(row, &self.numeric_indices) {
             return self.errors.push(error);
         }
         let Columns { cpu, memory, arrival, duration, gpus, .. } = self.columns;
@@ -249,20 +252,20 @@ impl<'a> Reader<'a> {
         let runs = match self.columns.has_deletion_time() {
             true => self.run_time(row, arrives),
             false => {
-                let nanos = elapsed_nanos(row.get(duration.place), &self.numbers);
+                let nanos = elapsed_nanos(row.get(duration.index), &self.numbers);
                 self.within_limit(row, duration, nanos)
             }
         };
         if let (Some(cpu), Some(memory), Some(gpus), Some(arrives), Some(runs)) =
             (milli_cpu, memory_mib, gpus, arrives, runs)
         {
-            self.pod((cpu, memory, gpus), SimDuration::from_nanos(arrives), SimDuration::from_nanos(runs));
+            self.add_pod((cpu, memory, gpus), SimDuration::from_nanos(arrives), SimDuration::from_nanos(runs));
         }
     }
 
     /// Adds a pod if it overlaps the window.
-    fn pod(&mut self, size: Size, arrives: SimDuration, runs: SimDuration) {
-        let from = self.asked.from;
+    fn add_pod(&mut self, size: Size, arrives: SimDuration, runs: SimDuration) {
+        let from = self.window.from;
         let ends = arrives + runs;
         if arrives < from && ends <= from {
             self.early += 1;
@@ -274,7 +277,7 @@ impl<'a> Reader<'a> {
             self.late += 1;
             return;
         }
-        self.there += usize::from(was_running);
+        self.already_running += usize::from(was_running);
         let duration = if was_running { ends - from } else { runs };
         let next = self.shapes.len() as u32;
         let shape = *self.shapes.entry(size).or_insert(next);
@@ -284,11 +287,11 @@ impl<'a> Reader<'a> {
     /// Returns the nanoseconds from a pod's scheduling, or its arrival if that is unknown, to its deletion.
     fn run_time(&mut self, row: &Row<'_>, arrival: Option<u64>) -> Option<u64> {
         let from = match self.columns.scheduled {
-            Some(column) if !is_null(row.get(column.place)) => self.time(row, column),
+            Some(column) if !is_null(row.get(column.index)) => self.time(row, column),
             _ => arrival,
         }?;
         let deletion = self.columns.duration;
-        if is_null(row.get(deletion.place)) {
+        if is_null(row.get(deletion.index)) {
             return Some(NANOS_MAX);
         }
         let runs = self.time(row, deletion)?.checked_sub(from);
@@ -297,7 +300,7 @@ impl<'a> Reader<'a> {
 
     /// Parses a resource request. Fractions round up, as in Kubernetes.
     fn amount(&mut self, row: &Row<'_>, column: Column, max: u64) -> Option<u64> {
-        let read = self.numbers.read(row.get(column.place)).and_then(|(number, unit)| match column.name {
+        let read = self.numbers.read(row.get(column.index)).and_then(|(number, unit)| match column.name {
             "cpu" => parse_cpu(&format!("{number}{unit}")).ok(),
             // Grafana writes `Gi` as `GiB`.
             "memory" => parse_memory(&format!("{number}{}", unit.replace("iB", "i"))).ok(),
@@ -313,8 +316,8 @@ impl<'a> Reader<'a> {
 
     /// Parses a time as nanoseconds since the start of the trace.
     fn time(&mut self, row: &Row<'_>, column: Column) -> Option<u64> {
-        let Some(nanos) = self.clock.nanos(row.get(column.place), &self.numbers) else {
-            self.errors.push(self.clock.error(self.table, row, column.place));
+        let Some(nanos) = self.clock.nanos(row.get(column.index), &self.numbers) else {
+            self.errors.push(self.clock.error(self.table, row, column.index));
             return None;
         };
         let since_start = nanos.checked_sub(self.origin_nanos);
@@ -339,12 +342,12 @@ impl<'a> Reader<'a> {
         allowed: impl Fn() -> String,
     ) -> Option<u64> {
         if read.is_none() {
-            self.errors.push(self.table.unexpected(row, column.place, &allowed()));
+            self.errors.push(self.table.unexpected(row, column.index, &allowed()));
         }
         read
     }
 
-    fn into_read(mut self, text: &str, end: SimTime, first_shape: u32) -> Read {
+    fn into_read(mut self, text: &str, end: SimTime, first_shape: u32) -> ParsedTrace {
         self.rows.sort_by_key(|row| row.arrival); // stable, so ties keep the file's order
         let file = self.table.file_name();
         let note = |(kind, text)| Note { kind, place: file.clone(), field: "pods".to_owned(), text };
@@ -352,22 +355,23 @@ impl<'a> Reader<'a> {
         let mut shapes: Vec<(Size, u32)> = self.shapes.into_iter().collect();
         shapes.sort_by_key(|(_, shape)| *shape);
         let shapes = shapes.into_iter().map(|(size, _)| shape(size)).collect();
-        let trace = PodTrace { file, digest: digest(text, self.asked), first_shape, rows: self.rows };
-        Read { trace, shapes, notes }
+        let trace = PodTrace { file, digest: digest(text, self.window), first_shape, rows: self.rows };
+        ParsedTrace { trace, shapes, notes }
     }
 
     /// Returns notes on the columns and pods that were used or skipped.
     fn notes(&self, end: SimTime) -> Vec<Remark> {
-        let read: Vec<usize> = self.places.iter().copied().chain(self.columns.name.map(|name| name.place)).collect();
+        let read: Vec<usize> =
+            self.numeric_indices.iter().copied().chain(self.columns.name.map(|name| name.index)).collect();
         let mut notes = Vec::from_iter(self.table.ignored(&read));
-        notes.extend(self.sums.first().copied().map(skipped_totals));
+        notes.extend(self.totals_lines.first().copied().map(skipped_totals));
         notes.extend(self.numbers.warning());
         notes.extend(self.clock.warning.clone());
         let (pods, late) = (self.rows.len(), self.late);
         let all = pods + late + self.early;
-        let from = show_duration(self.asked.from);
-        if self.there > 0 {
-            let running = counted(self.there, "pod");
+        let from = show_duration(self.window.from);
+        if self.already_running > 0 {
+            let running = counted(self.already_running, "pod");
             notes.push((
                 NoteKind::Filled,
                 format!("running in the trace at {from}, and so created at the start of the run: {running}"),
@@ -383,7 +387,7 @@ impl<'a> Reader<'a> {
                 NoteKind::Filled,
                 format!("{}; the last one arrives {left} s before the end of the run", counted(pods, "pod")),
             ),
-            _ if self.asked.from > SimDuration::ZERO => (
+            _ if self.window.from > SimDuration::ZERO => (
                 NoteKind::Filled,
                 format!("{late} of {all} pods arrive after the selected part of the trace and are skipped"),
             ),

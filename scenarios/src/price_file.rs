@@ -55,7 +55,7 @@ pub fn read(path: &Path) -> Result<OwnPrices, InputErrors> {
     let mut reader = Reader::new(&table, places);
     let mut errors = Vec::new();
     table.each_row(|row| {
-        errors.extend(reader.row(row).err());
+        errors.extend(reader.read_row(row).err());
         errors.len() < ERRORS_MAX
     });
     if !errors.is_empty() {
@@ -104,7 +104,7 @@ impl<'a> Reader<'a> {
         Reader { table, places, numbers: Numbers::small(table), instances, services, remarks }
     }
 
-    fn row(&mut self, row: &Row<'_>) -> Result<(), InputError> {
+    fn read_row(&mut self, row: &Row<'_>) -> Result<(), InputError> {
         let (table, [name_place, price_place]) = (self.table, self.places);
         if row.is_totals() {
             self.remarks.push(skipped_totals(row.line));

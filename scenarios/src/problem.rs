@@ -113,7 +113,7 @@ pub(crate) fn expected(what: impl fmt::Display, found: impl fmt::Display) -> Str
 }
 
 /// Returns a message suffix if the line has an artifact of copying from a web page, such as a code fence.
-pub(crate) fn hint_of_copy(line: &str) -> &'static str {
+pub(crate) fn copy_paste_hint(line: &str) -> &'static str {
     match line {
         _ if line.trim_start().starts_with("```") => "; this line is a Markdown code fence, so remove it",
         _ if line.contains('\u{a0}') => {
@@ -124,7 +124,7 @@ pub(crate) fn hint_of_copy(line: &str) -> &'static str {
 }
 
 /// Abbreviates a message: truncates words over 80 characters, and elides the middle of a text over 1,500.
-pub(crate) fn legible(text: &str) -> String {
+pub(crate) fn abbreviated(text: &str) -> String {
     const WORD: usize = 80;
     const ENDS: usize = 700;
     let word = |word: &str| match word.char_indices().nth(WORD) {
@@ -172,16 +172,19 @@ mod tests {
     #[test]
     fn copy_paste_artifacts_get_a_hint() {
         for (line, hint) in [("```toml", "remove it"), ("a =\u{a0}1", "no-break space"), ("a = 1", "")] {
-            assert!(hint_of_copy(line).contains(hint) && hint.is_empty() == hint_of_copy(line).is_empty(), "{line}");
+            assert!(
+                copy_paste_hint(line).contains(hint) && hint.is_empty() == copy_paste_hint(line).is_empty(),
+                "{line}"
+            );
         }
     }
 
     #[test]
     fn long_messages_are_abbreviated() {
-        assert_eq!(legible("found a; allowed are b, c"), "found a; allowed are b, c");
+        assert_eq!(abbreviated("found a; allowed are b, c"), "found a; allowed are b, c");
         let (word, words) = ("ä".repeat(20_000), "ä ".repeat(20_000));
-        assert_eq!(legible(&format!("found {word}; b is")), format!("found {}... b is", "ä".repeat(77)));
-        let message = legible(&format!("found {words}; b is"));
+        assert_eq!(abbreviated(&format!("found {word}; b is")), format!("found {}... b is", "ä".repeat(77)));
+        let message = abbreviated(&format!("found {words}; b is"));
         assert!(
             message.starts_with("found ä") && message.ends_with("ä ; b is") && message.chars().count() == 1_405,
             "{message}"

@@ -3,7 +3,7 @@
 
 mod scenario;
 
-use crate::explain::in_words;
+use crate::explain::confidence_name;
 use crate::scenario::settings::{group_of, groups};
 use sim_eks::DECLARATIONS;
 use sim_eks::measures::{self, Exists, Unit};
@@ -51,7 +51,7 @@ from their source. *Inferred* values are assumed or derived from it.
                 declared.source_parts().iter().map(|part| link(&part.text, part.address.as_deref())).collect();
             let (name, default) = (declared.path, declared.default);
             let range = declared.range.replace("..", " to ");
-            let confidence = in_words(declared.confidence);
+            let confidence = confidence_name(declared.confidence);
             writeln!(
                 page,
                 "| `{name}` | `{}` | {range} | {} | {confidence}: {source} |",

@@ -13,7 +13,7 @@ mod dependencies;
 mod fargate;
 mod fields;
 pub(crate) mod format;
-pub(crate) mod given;
+pub(crate) mod import_notes;
 mod jobs;
 mod measured;
 pub(crate) mod network;
@@ -23,18 +23,18 @@ mod objects;
 mod observed_nodes;
 mod overlay;
 mod places;
-mod placing;
 mod pod_start;
 mod prices;
+mod scheduling;
 pub(crate) mod sets;
 pub(crate) mod settings;
 pub(crate) mod specified;
 mod steps;
 pub(crate) mod table;
 mod times;
-pub(crate) mod told;
 mod traffic;
 pub(crate) mod tree;
+pub(crate) mod user_input;
 mod variants;
 mod warm_up;
 mod webhooks;
@@ -58,7 +58,7 @@ use sim_eks::{Model, Parameters, Plan};
 use sim_kernel::{SimDuration, SimTime};
 use std::path::{Path, PathBuf};
 use tree::{Item, Line};
-use variants::Column;
+use variants::PlanRole;
 pub use warm_up::share_default_warm_up;
 
 /// Kubernetes CPU and memory quantities, such as `500m`, `0.5` and `2Gi`, as exact integers.
@@ -89,16 +89,16 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
     );
     let user_tables =
         overrides.imported.map(|it| traffic::measured::without_replaced(it.tables, &base, &overrides.keys));
-    let mut tree = user_tables.map_or_else(|| base.clone(), |user_tables| given::under(&base, &user_tables));
-    overrides.sort_keys(&tree);
+    let mut tree = user_tables.map_or_else(|| base.clone(), |user_tables| user_input::merge_into(&base, &user_tables));
+    overrides.split_eksctl_keys(&tree);
     apply_sets(&mut tree, &overrides.keys, set_line, &mut notes, &mut errors);
     let file = fields::check(&tree, &format::SCENARIO, "", &mut errors);
-    let mut variant_sources = variants::read(&file, &tree, overrides.brings_cluster, &mut notes, &mut errors);
+    let mut variant_sources = variants::read(&file, &tree, overrides.replaces_cluster, &mut notes, &mut errors);
     // `--set` overrides also apply to each variant, and take precedence over its keys.
     variant_sources.iter_mut().for_each(|variant| variant.set(&overrides.keys, set_line));
-    let resolve_and_lint = |file: &Fields, role: &Column<'_>, errors: &mut Errors| {
+    let resolve_and_lint = |file: &Fields, role: &PlanRole<'_>, errors: &mut Errors| {
         let mut model = resolve(file, role, source, &overrides, hooks, errors)?;
-        if errors.are_none() {
+        if errors.is_empty() {
             (hooks.lint)(&mut model, &Places { file, errors, is_cluster_replaced: overrides.cluster.is_some() });
         }
         Some(model)
@@ -110,15 +110,15 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
         let try_with = |tree| {
             let mut errors = errors.scratch();
             let file = fields::check(tree, &format::SCENARIO, "", &mut errors);
-            let plan = resolve_and_lint(&file, &Column::Variant(variant), &mut errors);
+            let plan = resolve_and_lint(&file, &PlanRole::Variant(variant), &mut errors);
             (plan, errors)
         };
         let (mut plan, mut errors) = try_with(&variant.tree);
-        if let Some(unmerged) = variant.alone.as_ref().filter(|_| !errors.are_none()) {
+        if let Some(unmerged) = variant.unmerged.as_ref().filter(|_| !errors.is_empty()) {
             // Fall back to replacing the lists, which released scenario files may rely on.
             let (other, other_errors) = try_with(unmerged);
-            if other_errors.are_none() {
-                notes.extend(errors.first().map(|error| variant.stands_alone(error)));
+            if other_errors.is_empty() {
+                notes.extend(errors.first().map(|error| variant.unmerged_warning(error)));
                 (plan, errors) = (other, other_errors);
             }
         }
@@ -128,11 +128,11 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
         }
         variant_errors.push((variant, errors));
     }
-    let plan = resolve_and_lint(&file, &Column::Scenario(&variants), &mut errors);
-    variant_errors.into_iter().for_each(|(variant, other_errors)| errors.adopt_of_variant(&variant.name, other_errors));
+    let plan = resolve_and_lint(&file, &PlanRole::Scenario(&variants), &mut errors);
+    variant_errors.into_iter().for_each(|(variant, other_errors)| errors.merge_variant(&variant.name, other_errors));
     let plan = errors.into_result(plan)?;
     let mut plan = plan.expect("resolving fails only after reporting an error");
-    notes.extend(overrides.note_of_example(&plan).filter(|_| source.is_built_in()));
+    notes.extend(overrides.example_note(&plan).filter(|_| source.is_built_in()));
     plan.notes.extend(notes);
     plan.variant_objects = variant_objects;
     share_default_warm_up(variants.iter_mut().map(|variant| &mut variant.plan).chain([&mut plan.plan]));
@@ -143,14 +143,14 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
 /// Applies the command-line overrides to a scenario, and updates its duration, title and conditional objectives.
 fn apply_sets(tree: &mut Item, keys: &[Set], line: Line, notes: &mut Vec<Note>, errors: &mut Errors) {
     for (set, problem) in sets::apply(tree, keys, line) {
-        match set.addition.filter(|_| set.is_of_flag()) {
+        match set.addition.filter(|_| set.is_addition()) {
             Some(addition) => errors.add(addition.line, "", problem),
             None => errors.add(line, shortened(&set.path), problem),
         }
     }
-    notes.extend(sets::additions::fit_duration(tree, keys));
-    sets::additions::fit_title(tree, keys);
-    objectives::settle_conditions(tree);
+    notes.extend(sets::additions::extend_duration(tree, keys));
+    sets::additions::extend_title(tree, keys);
+    objectives::resolve_conditional(tree);
 }
 
 /// A pod trace and the window of it to replay. Fields that are `None` are taken from the scenario.
@@ -195,7 +195,7 @@ pub(crate) struct Overrides<'a> {
     /// The eksctl file that replaces the scenario's cluster.
     pub cluster: Option<&'a Path>,
     /// Whether any input replaces the scenario's cluster.
-    pub brings_cluster: bool,
+    pub replaces_cluster: bool,
     /// The `--set` overrides of scenario keys.
     pub keys: Vec<Set>,
     /// The `--set` overrides of the eksctl file, if there is one.
@@ -208,15 +208,15 @@ pub(crate) struct Overrides<'a> {
 }
 
 impl Overrides<'_> {
-    fn brings_workloads(&self) -> bool {
+    fn has_workloads(&self) -> bool {
         self.imported.is_some_and(|imported| imported.tables.get("deployments").is_some())
     }
 
     /// Notes that the scenario's example is used, if the user provides only a cluster or only workloads.
-    fn note_of_example(&self, plan: &Plan) -> Option<Note> {
-        let has_pods = self.brings_workloads() || plan.pod_trace.is_some();
+    fn example_note(&self, plan: &Plan) -> Option<Note> {
+        let has_pods = self.has_workloads() || plan.pod_trace.is_some();
         let is_warned = plan.notes.iter().any(|note| note.kind == NoteKind::Warning && note.field == "workloads");
-        let text = match (self.brings_cluster, has_pods) {
+        let text = match (self.replaces_cluster, has_pods) {
             (false, true) => {
                 "no input file describes a cluster, so the scenario's example cluster is used; add your cluster with -f"
             }
@@ -229,18 +229,18 @@ impl Overrides<'_> {
     }
 
     /// Returns whether the node group sizes come from an eksctl file, or from the scenario or `--set`.
-    fn node_groups(&self, file: &Fields) -> observed_nodes::Groups {
+    fn node_groups(&self, file: &Fields) -> observed_nodes::GroupSource {
         let sizes = [sets::NODES, "desired", "desiredCapacity", "min", "minSize", "max", "maxSize"];
         let is_size = |set: &Set| set.segments.last().is_some_and(|key| sizes.contains(&key.as_str()));
         let is_file = self.cluster.is_some() || file.text("cluster").is_some();
         match is_file && !self.eksctl_keys.iter().any(is_size) {
-            true => observed_nodes::Groups::Declared,
-            false => observed_nodes::Groups::Chosen,
+            true => observed_nodes::GroupSource::Eksctl,
+            false => observed_nodes::GroupSource::Scenario,
         }
     }
 
     /// Moves the cluster overrides to `eksctl_keys` if the cluster comes from an eksctl file.
-    fn sort_keys(&mut self, scenario: &Item) {
+    fn split_eksctl_keys(&mut self, scenario: &Item) {
         if self.cluster.is_some() || scenario.text("cluster").is_some() {
             let targets_cluster = |set: &Set| ["cluster", sets::NODES].contains(&set.segments[0].as_str());
             let is_other_file = |set: &Set| set.segments.len() == 1 && set.segments[0] == "cluster";
@@ -266,7 +266,7 @@ impl Source {
     }
 
     /// Creates an internal scenario that is not listed among the built-in ones.
-    pub fn made(name: &str, text: &str) -> Source {
+    pub fn internal(name: &str, text: &str) -> Source {
         let (file, text) = (PathBuf::from(format!("{name}.toml")), text.to_owned());
         Source { name: name.to_owned(), file, folder: PathBuf::new(), text }
     }
@@ -275,13 +275,13 @@ impl Source {
 /// Resolves validated fields into a model. Returns `None` only after reporting an error.
 fn resolve(
     file: &Fields,
-    role: &Column<'_>,
+    role: &PlanRole<'_>,
     source: &Source,
     overrides: &Overrides<'_>,
     hooks: &Hooks<'_>,
     errors: &mut Errors,
 ) -> Option<Model> {
-    let mut notes = told::notes(file);
+    let mut notes = import_notes::notes(file);
     let (duration, warm_up) = times(file, &mut notes, errors);
     let mut clients = workload::clients(file, &mut notes, errors);
     let workloads = workload::workloads(file, errors);
@@ -293,19 +293,19 @@ fn resolve(
     network::apply(file, &mut clients, &mut cluster, &mut notes, errors);
     let autoscaler_kind = autoscaler::kind(file, &wishes, overrides.cluster.is_some());
     node_pools::resolve(file, autoscaler_kind, &mut cluster, &mut notes, errors);
-    network::settle(file, overrides.cluster.is_some(), &mut cluster, &mut notes, errors);
+    network::finish(file, overrides.cluster.is_some(), &mut cluster, &mut notes, errors);
     let nodes = observed_nodes::resolve(file, overrides.node_groups(file), &mut cluster, &mut notes, errors);
-    prices::of_region(&mut cluster, &mut notes);
+    prices::apply(&mut cluster, &mut notes);
     cluster.settle_max_pods(&settings.parameters.vpc_cni);
     let creation = creation(file, &mut cluster, &wishes, &mut clients, errors);
     settings.check(&cluster, errors);
-    notes.extend(warning_of_support(&cluster, &settings.parameters));
+    notes.extend(version_support_warning(&cluster, &settings.parameters));
     if overrides.still {
-        settings.still(&mut notes);
+        settings.remove_jitter(&mut notes);
     }
     let pods = traced_pods(file, source, &overrides.pods, errors);
     let mut deployments = workload::deployments(file, &cluster, pods.is_some(), &mut notes, errors);
-    if source.is_built_in() && !overrides.brings_workloads() || !file.has("deployments") {
+    if source.is_built_in() && !overrides.has_workloads() || !file.has("deployments") {
         traffic::stand_in::add_deployments(file, &mut deployments, &mut notes);
     }
     jobs::jobs(file, &mut deployments, duration, &mut notes, errors);
@@ -315,7 +315,7 @@ fn resolve(
     let capacity_buffers = capacity_buffers::resolve(file, autoscaler_kind, &deployments, errors);
     objectives::check_workloads(leaves_of(file, "objectives"), &deployments, errors);
     let webhooks = webhooks::resolve(file, &deployments, errors);
-    let context = steps::Stage {
+    let context = steps::StepContext {
         file,
         cluster: &cluster,
         deployments: &deployments,
@@ -395,7 +395,7 @@ fn read_trace(
     errors: &mut Errors,
 ) -> Option<PodTrace> {
     let read = pod_trace::read_window(path, *window, SimTime::ZERO + duration, deployments.len() as u32);
-    let read = read.map_err(|others| errors.adopt(others)).ok()?;
+    let read = read.map_err(|others| errors.merge(others)).ok()?;
     notes.extend(read.notes);
     deployments.extend(read.shapes);
     Some(read.trace)
@@ -427,14 +427,14 @@ fn creation(
     Some(Creation::of(cluster, wishes))
 }
 
-pub(crate) fn warning_of_support(cluster: &Cluster, parameters: &Parameters) -> Option<Note> {
+pub(crate) fn version_support_warning(cluster: &Cluster, parameters: &Parameters) -> Option<Note> {
     let (version, day) = (cluster.version, parameters.cost.date);
     let known = VERSIONS_OF_EKS.contains(&version.minor);
     let text = match parameters.control_plane.extended_support {
         true => Support::of(version, day).warning(version, day),
         false => Support::warning_without_extended(version, day),
     };
-    text.filter(|_| known).map(warning_of_version)
+    text.filter(|_| known).map(version_warning)
 }
 
 /// Warns about upgrades beyond the newest EKS version.
@@ -445,11 +445,11 @@ fn note_upgrades(cluster: &Cluster, steps: &[Step], notes: &mut Vec<Note>) {
         let text = format!(
             "the latest EKS version known to this release is 1.{newest}; the upgrade to 1.{last} is simulated anyway"
         );
-        notes.push(warning_of_version(text));
+        notes.push(version_warning(text));
     }
 }
 
-fn warning_of_version(text: String) -> Note {
+fn version_warning(text: String) -> Note {
     Note { kind: NoteKind::Warning, place: String::new(), field: "version".to_owned(), text }
 }
 
@@ -483,7 +483,7 @@ fn times(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> (SimDurat
     }
     let Some(&warm_up) = file.duration("warm_up") else {
         let (tenth, note) = warm_up::default_of(duration);
-        notes.extend((!file.is_spoilt("warm_up")).then_some(note));
+        notes.extend((!file.is_invalid("warm_up")).then_some(note));
         return (duration, tenth);
     };
     if warm_up >= duration {
@@ -511,7 +511,7 @@ fn cluster(
             return Some((cluster, Wishes::default()));
         }
         (None, None, None) => {
-            if !file.is_spoilt("cluster") {
+            if !file.is_invalid("cluster") {
                 let problem =
                     "missing required key; add a [cluster] table or the path of an eksctl file, or use --cluster FILE";
                 errors.add(0, "cluster", problem);
@@ -523,7 +523,7 @@ fn cluster(
         Ok(read) => {
             notes.extend(read.notes.into_iter().map(|note| by_file_name(note, &path)));
             let mut cluster = read.cluster;
-            network::note_of_file(file.table("network"), notes, errors);
+            network::warn_of_ignored_keys(file.table("network"), notes, errors);
             network::declare_groups(file.table("network"), &mut cluster.network, errors);
             Some((cluster, read.wishes))
         }
@@ -532,7 +532,7 @@ fn cluster(
                 let problem = format!("the file {} does not exist", quoted(&path.to_string_lossy()));
                 errors.add(file.line_of("cluster"), "cluster", problem);
             } else {
-                errors.adopt(others);
+                errors.merge(others);
             }
             None
         }

@@ -1,7 +1,7 @@
 //! The JSON schema of the scenario format, for editors: `ekssim schema`. It derives from the format's and the
 //! parameters' declarations.
 
-use crate::explain::in_words;
+use crate::explain::confidence_name;
 use crate::scenario::format::{Absent, Key, Kind, SCENARIO, STEP, Shape};
 use crate::scenario::settings::{group_of, groups};
 use serde_json::{Map, Value, json};
@@ -30,7 +30,7 @@ pub fn schema() -> Value {
 
 fn table(shape: &Shape) -> Value {
     let properties: Map<String, Value> = shape.keys.iter().flat_map(properties).collect();
-    let required = shape.keys.iter().filter(|key| matches!(key.absent, Absent::Refused));
+    let required = shape.keys.iter().filter(|key| matches!(key.absent, Absent::Required));
     let (aliased, required): (Vec<&Key>, Vec<&Key>) = required.partition(|key| key.alias.is_some());
     let mut table = json!({
         "type": "object",
@@ -59,8 +59,8 @@ fn properties(key: &Key) -> impl Iterator<Item = (String, Value)> + use<> {
 fn property(key: &Key) -> Value {
     let mut property = kind(&key.kind);
     let about = match key.absent {
-        Absent::Then(what) => format!("{} Default: {what}.", key.about),
-        Absent::Refused | Absent::Default(_) => key.about.to_owned(),
+        Absent::Derived(what) => format!("{} Default: {what}.", key.about),
+        Absent::Required | Absent::Default(_) => key.about.to_owned(),
     };
     property["description"] = json!(about);
     if let Absent::Default(text) = key.absent {
@@ -212,7 +212,7 @@ fn parameter(declared: &Declaration) -> Value {
     let default = serde_json::from_str(declared.default).ok().filter(|_| plain);
     schema["default"] = default.unwrap_or_else(|| json!(declared.default));
     let range = if declared.range.is_empty() { String::new() } else { format!(" Range: {}.", declared.range) };
-    let confidence = in_words(declared.confidence);
+    let confidence = confidence_name(declared.confidence);
     schema["description"] = json!(format!("{}{range} Source ({confidence}): {}.", declared.governs, declared.source));
     schema
 }

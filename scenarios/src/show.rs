@@ -6,7 +6,7 @@ mod dependencies;
 mod proxies;
 mod traffic;
 
-use crate::explain::{in_words, origin};
+use crate::explain::{confidence_name, origin};
 use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::network::show_rule;
 use crate::scenario::settings::group_of;
@@ -389,7 +389,7 @@ fn show_parameters(page: &mut Page, plan: &Plan) {
             declared.path.to_owned(),
             plan.parameters.get(declared.path).expect("declared"),
             provenance,
-            format!("{}: {}", in_words(declared.confidence), declared.source),
+            format!("{}: {}", confidence_name(declared.confidence), declared.source),
         ]);
     }
     page.rows(&rows);

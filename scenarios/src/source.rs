@@ -28,7 +28,7 @@ pub struct Unreadable {
 /// Fails if the file is unreadable, too large, or not text.
 pub fn read(path: &Path, mib_max: u64, expected: &str) -> Result<String, Unreadable> {
     let file_error = |why: String| Unreadable { line: 0, why };
-    let io_error = |error: io::Error| file_error(why_unreadable(&error));
+    let io_error = |error: io::Error| file_error(describe_io_error(&error));
     let metadata = fs::metadata(path).map_err(io_error)?;
     if metadata.is_dir() {
         return Err(file_error(format!("expected {expected}, found a directory")));
@@ -61,7 +61,7 @@ pub(crate) fn needs_escape(letter: char) -> bool {
 }
 
 /// Formats an I/O error for the user.
-pub(crate) fn why_unreadable(error: &io::Error) -> String {
+pub(crate) fn describe_io_error(error: &io::Error) -> String {
     match error.kind() {
         ErrorKind::NotFound => "no such file".to_owned(),
         ErrorKind::PermissionDenied => "permission denied".to_owned(),
@@ -72,31 +72,31 @@ pub(crate) fn why_unreadable(error: &io::Error) -> String {
 
 /// Decodes UTF-8, or the encoding of a byte order mark. The error is the line of the first invalid byte.
 pub(crate) fn decoded(bytes: &[u8]) -> Result<String, usize> {
-    text_of(bytes).map(with_lines)
+    decode(bytes).map(normalize_line_endings)
 }
 
 /// Converts bare carriage returns, as some spreadsheets on macOS write them, to newlines.
-fn with_lines(text: String) -> String {
+fn normalize_line_endings(text: String) -> String {
     if text.contains('\n') { text } else { text.replace('\r', "\n") }
 }
 
 /// Decodes bytes without changing line endings, and drops the byte order mark.
-fn text_of(bytes: &[u8]) -> Result<String, usize> {
+fn decode(bytes: &[u8]) -> Result<String, usize> {
     match bytes {
-        [0xff, 0xfe, rest @ ..] => of_utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => of_utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] => of_utf8(rest),
-        _ => of_utf8(bytes),
+        [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] => decode_utf8(rest),
+        _ => decode_utf8(bytes),
     }
 }
 
-fn of_utf8(bytes: &[u8]) -> Result<String, usize> {
+fn decode_utf8(bytes: &[u8]) -> Result<String, usize> {
     let text = str::from_utf8(bytes);
     let line = |until: usize| bytes[..until].iter().filter(|byte| **byte == b'\n').count() + 1;
     text.map(str::to_owned).map_err(|error| line(error.valid_up_to()))
 }
 
-fn of_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, usize> {
+fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, usize> {
     let (units, rest) = bytes.as_chunks::<2>();
     let mut text = String::with_capacity(units.len());
     let line = |text: &str| text.matches('\n').count() + 1;
@@ -112,8 +112,8 @@ mod tests {
 
     #[test]
     fn lines_may_end_with_a_carriage_return_alone() {
-        assert_eq!(with_lines("a\rb\r".to_owned()), "a\nb\n");
-        assert_eq!(with_lines("a\r\nb\r\n".to_owned()), "a\r\nb\r\n");
+        assert_eq!(normalize_line_endings("a\rb\r".to_owned()), "a\nb\n");
+        assert_eq!(normalize_line_endings("a\r\nb\r\n".to_owned()), "a\r\nb\r\n");
     }
 
     #[test]
@@ -125,9 +125,9 @@ mod tests {
         let marked = [b"\xef\xbb\xbf", text.as_bytes()].concat();
         let little = in_units([0xff, 0xfe], u16::to_le_bytes);
         for bytes in [text.as_bytes(), &marked, &little, &in_units([0xfe, 0xff], u16::to_be_bytes)] {
-            assert_eq!(text_of(bytes).as_deref(), Ok(text));
+            assert_eq!(decode(bytes).as_deref(), Ok(text));
         }
-        assert_eq!(text_of(&little[..little.len() - 1]), Err(2), "half a letter at the end, where line 2 would end");
-        assert_eq!(text_of(b"a: 1\nname: Zo\xeb\n"), Err(2), "a code page says nothing of itself");
+        assert_eq!(decode(&little[..little.len() - 1]), Err(2), "half a letter at the end, where line 2 would end");
+        assert_eq!(decode(b"a: 1\nname: Zo\xeb\n"), Err(2), "a code page says nothing of itself");
     }
 }

@@ -3,7 +3,7 @@
 
 mod checked;
 
-use crate::problem::{InputError, InputErrors, hint_of_copy};
+use crate::problem::{InputError, InputErrors, copy_paste_hint};
 use checked::Mark;
 pub(crate) use checked::{IntOrPercent, Quoting, Usage};
 use granit_parser::{Event, Parser, ScalarStyle, Span};
@@ -131,14 +131,14 @@ impl Node {
     /// Converts a scalar to a string as eksctl does: an unquoted `yes` is parsed as a boolean first, and becomes
     /// `true`.
     pub fn as_string(&self) -> String {
-        match self.truth() {
+        match self.boolean() {
             Some(truth) => truth.to_string(),
             None => self.text().unwrap_or_default().to_owned(),
         }
     }
 
     /// Parses a boolean in any YAML 1.1 spelling, as eksctl does.
-    pub fn truth(&self) -> Option<bool> {
+    pub fn boolean(&self) -> Option<bool> {
         let Value::Scalar { text, plain: true } = &self.value else { return None };
         match text.as_str() {
             "true" | "True" | "TRUE" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" | "y" | "Y" => Some(true),
@@ -210,7 +210,7 @@ pub(crate) fn shortened(text: &str) -> String {
 /// The non-empty documents of a file, and an error for every duplicate key.
 pub(crate) struct Documents {
     pub roots: Vec<Node>,
-    pub repeated: Vec<InputError>,
+    pub duplicate_keys: Vec<InputError>,
 }
 
 /// Reads all documents of a text.
@@ -226,7 +226,7 @@ pub(crate) fn documents(file: &Path, text: &str) -> Result<Documents, InputError
 ///
 /// # Errors
 /// Fails on the first syntax error.
-pub(crate) fn documents_of_part(file: &Path, text: &str, lines_before: usize) -> Result<Documents, InputError> {
+pub(crate) fn parse_fragment(file: &Path, text: &str, lines_before: usize) -> Result<Documents, InputError> {
     read(text, Builder { takes_any_tag: true, ..Builder::new(file, lines_before, text.len().max(NODES_MAX)) })
 }
 
@@ -234,10 +234,10 @@ fn read(text: &str, mut builder: Builder<'_>) -> Result<Documents, InputError> {
     let mut options = granit_parser::Options::default();
     options.set_emit_comments(false);
     for event in Parser::new_from_str_with_options(text, options) {
-        let (event, span) = event.map_err(|error| builder.not_yaml(text, error.marker().line(), &error.info()))?;
+        let (event, span) = event.map_err(|error| builder.syntax_error(text, error.marker().line(), &error.info()))?;
         builder.take(event, span)?;
     }
-    Ok(Documents { roots: builder.roots, repeated: builder.repeated })
+    Ok(Documents { roots: builder.roots, duplicate_keys: builder.duplicate_keys })
 }
 
 /// The first `{{ ... }}` or `{% ... %}` of a line, up to its first string. Strings and the rest of the line are never quoted, since
@@ -295,12 +295,12 @@ struct Builder<'a> {
     anchors: BTreeMap<usize, Anchored>,
     nodes: usize,
     roots: Vec<Node>,
-    repeated: Vec<InputError>,
+    duplicate_keys: Vec<InputError>,
 }
 
 impl<'a> Builder<'a> {
     fn new(file: &'a Path, lines_before: usize, nodes_max: usize) -> Self {
-        let (open, roots, repeated) = (Vec::new(), Vec::new(), Vec::new());
+        let (open, roots, duplicate_keys) = (Vec::new(), Vec::new(), Vec::new());
         Builder {
             file,
             lines_before,
@@ -310,12 +310,12 @@ impl<'a> Builder<'a> {
             anchors: BTreeMap::new(),
             nodes: 0,
             roots,
-            repeated,
+            duplicate_keys,
         }
     }
 
     /// Creates the error for a syntax error at a line of `text`.
-    fn not_yaml(&self, text: &str, line: usize, reason: &str) -> InputError {
+    fn syntax_error(&self, text: &str, line: usize, reason: &str) -> InputError {
         let at = line.max(1) - 1;
         let source = text.lines().nth(at).unwrap_or_default();
         let line = at + 1 + self.lines_before;
@@ -328,7 +328,7 @@ impl<'a> Builder<'a> {
         let hint = match source.trim_start_matches(' ').starts_with('\t') {
             true => "; this line starts with a tab, but YAML is indented with spaces",
             false => {
-                sources.find_map(|line| Some(hint_of_copy(line)).filter(|hint| !hint.is_empty())).unwrap_or_default()
+                sources.find_map(|line| Some(copy_paste_hint(line)).filter(|hint| !hint.is_empty())).unwrap_or_default()
             }
         };
         self.error(line, format!("invalid YAML: {reason}{hint}"))
@@ -425,7 +425,7 @@ impl<'a> Builder<'a> {
                 Some((key, line)) => {
                     if let Some(earlier) = map.lines.insert(key.clone(), line) {
                         let problem = format!("duplicate key, first defined on line {earlier}");
-                        self.repeated.push(InputError::new(self.file, line, key.as_str(), problem));
+                        self.duplicate_keys.push(InputError::new(self.file, line, key.as_str(), problem));
                         map.entries.retain(|entry| entry.key != key);
                     }
                     map.entries.push(Entry { key, line, node });
@@ -507,7 +507,7 @@ mod tests {
 
     fn read(text: &str) -> Result<Vec<Node>, String> {
         let documents = documents(Path::new("f.yaml"), text).map_err(|errors| errors.to_string())?;
-        match documents.repeated.first() {
+        match documents.duplicate_keys.first() {
             Some(repeated) => Err(repeated.to_string()),
             None => Ok(documents.roots),
         }
@@ -527,7 +527,7 @@ mod tests {
         let items: Vec<_> = node.get("b").expect("given").node.items().collect();
         assert_eq!(items.len(), 2, "null stands for nothing");
         assert_eq!((items[0].0, items[0].1.line, items[0].1.integer()), (0, 3, None));
-        assert_eq!((items[1].0, items[1].1.truth()), (2, Some(true)));
+        assert_eq!((items[1].0, items[1].1.boolean()), (2, Some(true)));
     }
 
     #[test]

@@ -90,7 +90,7 @@ pub enum Format {
 
 impl CommonArgs {
     /// Combines the inputs with a scenario.
-    pub fn of(&self, scenario: &str) -> ScenarioArgs {
+    pub fn with_scenario(&self, scenario: &str) -> ScenarioArgs {
         ScenarioArgs { scenario: scenario.to_owned(), inputs: self.inputs.clone() }
     }
 
@@ -108,7 +108,7 @@ impl CommonArgs {
     ///
     /// # Errors
     /// If an option asks to run until objectives are decided or precise.
-    pub fn refuse_verdict_options(&self, study: &str) -> Result<(), Failure> {
+    pub fn reject_verdict_options(&self, study: &str) -> Result<(), Failure> {
         if !self.inputs.additions.objectives.is_empty() {
             return Err(Failure::Usage(format!("{study} does not evaluate objectives, so --objective has no effect")));
         }
@@ -121,7 +121,7 @@ impl CommonArgs {
     }
 }
 
-/// Hides the options that [`CommonArgs::refuse_verdict_options`] rejects from a command's help.
+/// Hides the options that [`CommonArgs::reject_verdict_options`] rejects from a command's help.
 pub(super) fn hide_verdict_option(option: Arg) -> Arg {
     match option.get_id().as_str() {
         "objectives" | "precision" | "max_replications" => option.hide(true),

@@ -26,7 +26,7 @@ pub struct ScenarioArgs {
 pub struct Inputs {
     /// What people have.
     #[command(flatten)]
-    pub given: Given,
+    pub given: InputFiles,
 
     /// An eksctl ClusterConfig to use instead of the scenario's cluster
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -151,14 +151,14 @@ impl Additions {
     }
 
     /// Returns the flags as command-line arguments.
-    pub fn words(&self) -> impl Iterator<Item = &str> {
+    pub fn to_args(&self) -> impl Iterator<Item = &str> {
         self.each().flat_map(|(flag, _, value)| [flag, value])
     }
 }
 
 /// What people have, and what a scenario is to be asked about.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Given {
+pub struct InputFiles {
     /// Your cluster and workloads: manifests, output of kubectl, helm, the AWS CLI or terraform show -json, an eksctl
     /// file, metrics, traces, a scenario, a directory of these, or - for standard input (repeatable)
     #[arg(long = "filename", short = 'f', value_name = "FILE|DIR|-", value_hint = ValueHint::AnyPath)]
@@ -171,7 +171,7 @@ pub struct Given {
     pub recursive: bool,
 }
 
-impl Given {
+impl InputFiles {
     /// Returns whether any input comes from stdin, which can be read only once.
     pub fn reads_stdin(&self) -> bool {
         self.filenames.iter().any(|name| name.as_os_str() == "-")

@@ -1,10 +1,10 @@
 //! `ekssim advise SCENARIO`: recommends changes that make a cluster meet its objectives.
 
+use super::execution::execute_with;
 use super::loader::ModelLoader;
 use super::patch::Patcher;
-use super::studying::report;
 use crate::arguments::Advise;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies::{self, Advice, Advisor, Answer, AssumptionCheck, Baseline, Depth, Inquiry};
 use ekssim::{Report, Runs, Study};
 use sim_study::StudyError;
@@ -13,8 +13,8 @@ use sim_study::StudyError;
 ///
 /// # Errors
 /// If the input is invalid or has no objective, the command is interrupted, or stdout cannot be written.
-pub fn advise(arguments: &Advise) -> Result<Ended, Failure> {
-    let scenario_args = arguments.common.of(&arguments.scenario);
+pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
+    let scenario_args = arguments.common.with_scenario(&arguments.scenario);
     let (patcher, loader) = match &arguments.patch {
         Some(folder) => {
             Patcher::open(folder, &scenario_args, &arguments.common).map(|(patcher, loader)| (Some(patcher), loader))?
@@ -32,7 +32,7 @@ pub fn advise(arguments: &Advise) -> Result<Ended, Failure> {
     let search = |study: &Study<'_>| {
         with_assumptions(advice.insert(advisor.advise(study)?), &loader, &arguments.scenario, study)
     };
-    let outcome = report(&arguments.common, &fit, Runs::default(), |study| advisor.work(study), search)?;
+    let outcome = execute_with(&arguments.common, &fit, Runs::default(), |study| advisor.work(study), search)?;
     // A shard has no advice.
     if let Some((patcher, advice)) = patcher.zip(advice) {
         patcher.write(&loader, &advice, &arguments.common)?;

@@ -1,9 +1,9 @@
 //! `ekssim compare SCENARIO --try PATH=VALUE`: compares a scenario with alternatives that each change one setting.
 
+use super::execution::execute_variants;
 use super::loader::ModelLoader;
-use super::studying::carry_out;
 use crate::arguments::Compare;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies::Source;
 use ekssim::{Runs, study_model_without_replays};
 use reports::pairs;
@@ -18,7 +18,7 @@ const ALTERNATIVES_MAX: usize = 50;
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or stdout cannot be written.
-pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
+pub(super) fn alternatives(arguments: &Compare) -> Result<Completion, Failure> {
     let first = arguments.first.to_string_lossy();
     if arguments.tries.is_empty() && arguments.others.is_empty() {
         let problem = "nothing to compare it with. Add --try PATH=VALUE, another scenario or an eksctl file";
@@ -30,7 +30,7 @@ pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
             "expected at most {ALTERNATIVES_MAX} alternatives, found {count}. For more, use `ekssim sweep`"
         )));
     }
-    let base = arguments.common.of(&first);
+    let base = arguments.common.with_scenario(&first);
     let mut loader = ModelLoader::new(&base)?;
     let tries = arguments.tries.iter().map(|setting| vec![setting.clone()]);
     loader.share_duration(&tries.chain([Vec::new()]).collect::<Vec<_>>())?;
@@ -51,9 +51,9 @@ pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
         };
         others.push((name, plan));
     }
-    put_beside(&mut plan, others)?;
+    set_variants(&mut plan, others)?;
     let plans = plans(&plan);
-    carry_out(&arguments.common, &fit, Runs::default(), &plans, |settings| {
+    execute_variants(&arguments.common, &fit, Runs::default(), &plans, |settings| {
         let report = study_model_without_replays(plan, settings)?;
         let mut answer = report.compared();
         answer.details.splice(..0, arguments.pairs.then(|| pairs(&report)));
@@ -67,7 +67,7 @@ pub(super) fn plans(model: &Model) -> Vec<Arc<Model>> {
 }
 
 /// Replaces the variants of `plan` with `others`.
-pub(super) fn put_beside(plan: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), Failure> {
+pub(super) fn set_variants(plan: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), Failure> {
     scenarios::share_default_warm_up(others.iter_mut().map(|(_, other)| &mut other.plan).chain([&mut plan.plan]));
     plan.base = "as it is".to_owned();
     plan.variants.clear();

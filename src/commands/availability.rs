@@ -1,10 +1,10 @@
 //! `ekssim availability`: estimates a cluster's yearly downtime and its causes.
 
+use super::execution::execute_study;
+use super::known_metrics::KnownMetrics;
 use super::loader::{ModelLoader, NO_INCIDENT};
-use super::measured::Measures;
-use super::studying::inquire;
 use crate::arguments::Availability;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies::{self, incidents_with_objects};
 use sim_study::years::Rate;
 
@@ -15,11 +15,11 @@ const CONNECTIONS: &str = "workload.connections.failed";
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or I/O fails.
-pub fn availability(arguments: &Availability) -> Result<Ended, Failure> {
-    arguments.common.refuse_verdict_options("availability")?;
-    let scenario_args = arguments.common.of(NO_INCIDENT);
+pub fn availability(arguments: &Availability) -> Result<Completion, Failure> {
+    arguments.common.reject_verdict_options("availability")?;
+    let scenario_args = arguments.common.with_scenario(NO_INCIDENT);
     let loader = ModelLoader::new(&scenario_args)?;
-    let baseline = Measures::of(&loader.load(&[])?)?;
+    let baseline = KnownMetrics::of(&loader.load(&[])?)?;
     let metric = match &arguments.measure {
         Some(name) => baseline.named(name)?,
         None => baseline.named("traffic.availability").or_else(|_| baseline.named(CONNECTIONS))?,
@@ -37,5 +37,5 @@ pub fn availability(arguments: &Availability) -> Result<Ended, Failure> {
     let (incidents, objects) =
         incidents_with_objects(&loader.source(), baseline.named("nodes.end")?.value.unwrap_or(0.0), &custom_rates)?;
     let year = studies::Availability { keep: arguments.keep, measure: name.clone(), incidents };
-    inquire(&arguments.common, &loader.fit(), &year.with_objects(objects))
+    execute_study(&arguments.common, &loader.fit(), &year.with_objects(objects))
 }

@@ -44,7 +44,7 @@ impl Axis {
 fn values_of(text: &str) -> Result<Vec<String>, String> {
     let values = match text.split_once("..") {
         Some((from, rest)) if !text.contains([',', '"', '{', '[', '(']) => range(from, rest)?,
-        _ => listed(text),
+        _ => split_list(text),
     };
     if values.len() > VALUES_MAX {
         return Err(format!("expected at most {VALUES_MAX} values"));
@@ -58,7 +58,7 @@ fn values_of(text: &str) -> Result<Vec<String>, String> {
     }
 }
 
-fn listed(text: &str) -> Vec<String> {
+fn split_list(text: &str) -> Vec<String> {
     let (mut values, mut depth, mut is_quoted) = (vec![String::new()], 0, false);
     for c in text.chars() {
         match c {
@@ -78,11 +78,11 @@ fn listed(text: &str) -> Vec<String> {
 /// Expands an inclusive range such as `6..12`, `10s..60s:10s` or `0.5..2:0.5`.
 fn range(from: &str, rest: &str) -> Result<Vec<String>, String> {
     let (to, step) = rest.split_once(':').unwrap_or((rest, "1"));
-    in_one_unit(from, to, step).or_else(|problem| of_times([from, to, step]).unwrap_or(Err(problem)))
+    in_one_unit(from, to, step).or_else(|problem| duration_range([from, to, step]).unwrap_or(Err(problem)))
 }
 
 /// Expands a range of durations such as `30s..5m:30s`. Returns `None` unless all three parts are durations.
-fn of_times(parts: [&str; 3]) -> Option<Result<Vec<String>, String>> {
+fn duration_range(parts: [&str; 3]) -> Option<Result<Vec<String>, String>> {
     let [from, to, step] = parts.map(|part| Some(parse_duration(part.trim()).ok()?.as_nanos().to_string()));
     let shown = |nanos: String| show_duration(SimDuration::from_nanos(nanos.parse().expect("a whole number")));
     Some(in_one_unit(&from?, &to?, &step?).map(|all| all.into_iter().map(shown).collect()))
@@ -112,7 +112,7 @@ fn in_one_unit(from: &str, to: &str, step: &str) -> Result<Vec<String>, String> 
         return Err(format!("expected at most {VALUES_MAX} values. Use a larger step"));
     }
     let values = (0..=(to - from) / step).map(|at| from + at * step);
-    Ok(values.map(|value| format!("{}{unit}", written(value, decimals))).collect())
+    Ok(values.map(|value| format!("{}{unit}", format_decimal(value, decimals))).collect())
 }
 
 /// A fixed-point number, which avoids rounding errors when stepping from 0.1 to 0.3.
@@ -139,7 +139,7 @@ fn amount(text: &str) -> Option<(Decimal, &str)> {
     (is_unit && fraction.len() <= 9).then_some((Decimal { scaled, decimals: fraction.len() as u32 }, unit))
 }
 
-fn written(value: i64, decimals: u32) -> String {
+fn format_decimal(value: i64, decimals: u32) -> String {
     if decimals == 0 {
         return value.to_string();
     }

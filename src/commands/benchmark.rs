@@ -1,9 +1,9 @@
 //! `ekssim benchmark FILE...`: compares architectures over a fixed suite of scenarios.
 
+use super::execution::execute_study;
 use super::loader::ModelLoader;
-use super::studying::inquire;
 use crate::arguments::{Benchmark, Inputs, variables};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies;
 use scenarios::problem::did_you_mean;
 use scenarios::{Filenames, Imported, Suite, import, import_into};
@@ -16,8 +16,8 @@ const ARCHITECTURES_MAX: usize = 24;
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or I/O fails.
-pub fn benchmark(arguments: &Benchmark) -> Result<Ended, Failure> {
-    let scenario_args = arguments.common.of("");
+pub fn benchmark(arguments: &Benchmark) -> Result<Completion, Failure> {
+    let scenario_args = arguments.common.with_scenario("");
     let suite = Suite::numbered(arguments.suite)
         .ok_or_else(|| Failure::Usage(format!("--suite: expected 1 or 2, found {}", arguments.suite)))?;
     let columns = match &arguments.architectures[..] {
@@ -32,7 +32,7 @@ pub fn benchmark(arguments: &Benchmark) -> Result<Ended, Failure> {
     let architectures: Vec<_> = names(&columns).into_iter().zip(loaders.iter().map(ModelLoader::source)).collect();
     // The workloads and their measurements are the same on every architecture.
     let fit = loaders.first().map(ModelLoader::fit).unwrap_or_default();
-    inquire(&arguments.common, &fit, &studies::Benchmark::of_suite(suite, &architectures)?)
+    execute_study(&arguments.common, &fit, &studies::Benchmark::of_suite(suite, &architectures)?)
 }
 
 fn check(columns: &[PathBuf], inputs: &Inputs) -> Result<(), Failure> {

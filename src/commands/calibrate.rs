@@ -1,10 +1,10 @@
 //! `ekssim calibrate SCENARIO [METRIC=]VALUE`: compares a drill's measurement with the simulation.
 
+use super::execution::execute_study;
+use super::known_metrics::KnownMetrics;
 use super::loader::ModelLoader;
-use super::measured::Measures;
-use super::studying::inquire;
 use crate::arguments::Calibrate;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies::Calibration;
 use std::sync::Arc;
 
@@ -12,16 +12,16 @@ use std::sync::Arc;
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or I/O fails.
-pub fn calibrate(arguments: &Calibrate) -> Result<Ended, Failure> {
+pub fn calibrate(arguments: &Calibrate) -> Result<Completion, Failure> {
     let Calibrate { scenario, measured: argument, common } = arguments;
-    common.refuse_verdict_options("calibrate")?;
-    let mut scenario_args = common.of(scenario);
+    common.reject_verdict_options("calibrate")?;
+    let mut scenario_args = common.with_scenario(scenario);
     // Sampling error must not be mistaken for a wrong parameter.
     scenario_args.inputs.exact = true;
     let loader = ModelLoader::new(&scenario_args)?;
     let model = loader.variation(&[])?;
     let (measure, value) = argument.split_once('=').unwrap_or(("workload.recovery", argument));
-    let measure = Measures::of(&model)?.named(measure.trim())?.name.clone();
+    let measure = KnownMetrics::of(&model)?.named(measure.trim())?.name.clone();
     // Parse the value as an objective's threshold, which is read in the metric's unit.
     let bounded = loader.load(&["objectives=null".to_owned(), format!("objectives.{measure}=<= {}", value.trim())]);
     let measured = bounded
@@ -29,7 +29,7 @@ pub fn calibrate(arguments: &Calibrate) -> Result<Ended, Failure> {
         .and_then(|plan| Some(plan.objectives.iter().find(|objective| objective.measure == measure)?.threshold));
     let expected = "expected a value in the metric's unit, such as 7m30s, 99.5% or 12";
     let measured = measured.ok_or_else(|| Failure::Usage(format!("{measure}: {expected}, found {value:?}")))?;
-    inquire(
+    execute_study(
         common,
         &loader.fit(),
         &Calibration { source: loader.source(), scenario, plan: Arc::new(model.plan), measure, measured },

@@ -1,9 +1,9 @@
 //! `ekssim check`: reads the input, runs the lint pass, and prints its findings by importance.
 
+use super::execution::failure;
 use super::loader::ModelLoader;
-use super::studying::failure;
 use crate::arguments::{Check, CheckFormat, Inputs, ScenarioArgs, variables};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::terminal;
 use ekssim::Study;
@@ -50,7 +50,7 @@ struct Checked {
 ///
 /// # Errors
 /// If the input is invalid, or stdout cannot be written.
-pub fn check(arguments: &Check) -> Result<Ended, Failure> {
+pub fn check(arguments: &Check) -> Result<Completion, Failure> {
     let inputs = &arguments.inputs;
     let checked = match &arguments.input {
         Some(input) if is_eksctl(Path::new(input)) => eksctl_file(input, inputs)?,
@@ -65,7 +65,7 @@ pub fn check(arguments: &Check) -> Result<Ended, Failure> {
     })?;
     let has_warnings = checked.notes.iter().any(|note| note.kind == NoteKind::Warning);
     // A pipeline treats a failed strict check like a missed objective.
-    Ok(if arguments.strict && has_warnings { Ended::ObjectiveMissed } else { Ended::Fine })
+    Ok(if arguments.strict && has_warnings { Completion::ObjectiveMissed } else { Completion::Success })
 }
 
 fn is_eksctl(path: &Path) -> bool {

@@ -4,7 +4,7 @@
 use super::alternatives::alternatives;
 use super::report::{read, read_result, result_file};
 use crate::arguments::{Compare, Format};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use reports::{Answer, Document, Style};
@@ -16,7 +16,7 @@ use std::path::Path;
 ///
 /// # Errors
 /// If a record is not readable by this version, or stdout cannot be written.
-pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
+pub fn compare(arguments: &Compare) -> Result<Completion, Failure> {
     if !arguments.tries.is_empty() || is_scenario(&arguments.first) {
         return alternatives(arguments);
     }
@@ -25,7 +25,7 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
         return Err(Failure::Usage(format!("{first}: nothing to compare it with. Add the directory of another run")));
     }
     if result_file(&arguments.first).is_some() {
-        return deliver(of_studies(arguments)?, arguments);
+        return deliver(compare_studies(arguments)?, arguments);
     }
     let paths: Vec<&Path> =
         std::iter::once(&arguments.first).chain(&arguments.others).map(|path| path.as_path()).collect();
@@ -40,7 +40,7 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
     for (name, other) in names.iter().zip(&paths).skip(1) {
         let report = read(other)?.report;
         have_same_objectives &= objectives(&base) == objectives(&report);
-        differences.push(around(&base, &report).chain(model.differences(&report.model())).collect());
+        differences.push(metadata_differences(&base, &report).chain(model.differences(&report.model())).collect());
         let plan = Plan { variants: Vec::new(), ..report.plan.clone() };
         base.document.plan.variants.push(Variant { name: name.clone(), plan });
         base.add_variant(name, report.findings.clone(), report.detailed_records(), &report.diagnoses_of_objectives());
@@ -61,11 +61,11 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
     let style = Style { colour: terminal::stdout_has_color(), width: terminal::width() };
     let warnings = reports::warning_lines(&base.compared(), style);
     terminal::print(&(reports::comparison(&base, &differences, style) + &warnings))?;
-    Ok(Ended::Fine)
+    Ok(Completion::Success)
 }
 
 /// Compares the stored results of two studies, such as two benchmarks.
-fn of_studies(arguments: &Compare) -> Result<Answer, Failure> {
+fn compare_studies(arguments: &Compare) -> Result<Answer, Failure> {
     let (first, [second]) = (&arguments.first, &arguments.others[..]) else {
         return Err(Failure::Usage("study results can only be compared two at a time".to_owned()));
     };
@@ -76,8 +76,12 @@ fn of_studies(arguments: &Compare) -> Result<Answer, Failure> {
 }
 
 /// Prints the result. Comparing is fast, so files are only written if `--out` is given.
-fn deliver(answer: Answer, Compare { common, .. }: &Compare) -> Result<Ended, Failure> {
-    let answer = Answer { program: ekssim::PROGRAM.to_owned(), command: shell::again(&shell::arguments()), ..answer };
+fn deliver(answer: Answer, Compare { common, .. }: &Compare) -> Result<Completion, Failure> {
+    let answer = Answer {
+        program: ekssim::PROGRAM.to_owned(),
+        command: shell::reproduction_command(&shell::arguments()),
+        ..answer
+    };
     output::deliver(&answer, common.printing, common.out.as_deref(), common.quiet, &Signals::listen()?)
 }
 
@@ -89,7 +93,7 @@ fn is_scenario(first: &Path) -> bool {
 }
 
 /// Lists the differences in run metadata: the program version, seed, number of runs and objectives.
-fn around(base: &Document, other: &Document) -> impl Iterator<Item = String> {
+fn metadata_differences(base: &Document, other: &Document) -> impl Iterator<Item = String> {
     let metadata = |document: &Document| {
         let runs = document.findings.replications.to_string();
         [document.program.clone(), document.seed.to_string(), runs, objectives(document)]

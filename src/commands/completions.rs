@@ -1,7 +1,7 @@
 //! `ekssim completions SHELL`.
 
 use crate::arguments::Arguments;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::terminal;
 use clap::CommandFactory;
 use clap_complete::Shell;
@@ -10,9 +10,9 @@ use clap_complete::Shell;
 ///
 /// # Errors
 /// If stdout cannot be written.
-pub fn completions(shell: Shell) -> Result<Ended, Failure> {
+pub fn completions(shell: Shell) -> Result<Completion, Failure> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Arguments::command(), "ekssim", &mut script);
     terminal::print(&String::from_utf8_lossy(&script))?;
-    Ok(Ended::Fine)
+    Ok(Completion::Success)
 }

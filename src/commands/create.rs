@@ -1,10 +1,10 @@
 //! `ekssim create --cluster FILE`: simulates `eksctl create cluster` and prints its timeline.
 
 use crate::arguments::{Create, EXACT, PathsFormat, variables};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::terminal;
-use reports::{Created, Style, creation_json, creation_text};
+use reports::{CreationRun, Style, creation_json, creation_text};
 use scenarios::{Extras, Request};
 use sim_eks::{Model, Run};
 use sim_kernel::SimTime;
@@ -12,14 +12,14 @@ use sim_study::Subject;
 use std::sync::Arc;
 
 /// The number of time slices of a run. After each, the run stops if eksctl has finished.
-const LOOKS: u64 = 120;
+const SLICES: u64 = 120;
 
 /// Simulates the creation of a cluster, and prints the duration of each task and the resulting resources.
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or stdout cannot be written. A failed creation is a result, not
 /// an error, and has the exit code of a missed objective.
-pub fn create(arguments: &Create) -> Result<Ended, Failure> {
+pub fn create(arguments: &Create) -> Result<Completion, Failure> {
     let signals = Signals::listen()?;
     let variables = variables(arguments.env);
     let imported = arguments.given.read(variables)?;
@@ -32,7 +32,7 @@ pub fn create(arguments: &Create) -> Result<Ended, Failure> {
     let plan = Arc::new(scenarios::load_creation_model(&request, extras)?);
     let mut created = Vec::new();
     for replication in 0..arguments.replications {
-        created.push(one(&plan, arguments.seed, replication)?);
+        created.push(simulate_creation(&plan, arguments.seed, replication)?);
         if let Some(interrupted) = signals.failure() {
             return Err(interrupted);
         }
@@ -45,22 +45,22 @@ pub fn create(arguments: &Create) -> Result<Ended, Failure> {
         }
     };
     terminal::print(&text)?;
-    let is_ready = |one: &Created| one.record.ended.is_some() && one.record.failure.is_empty();
-    Ok(if created.iter().all(is_ready) { Ended::Fine } else { Ended::ObjectiveMissed })
+    let is_ready = |one: &CreationRun| one.record.ended.is_some() && one.record.failure.is_empty();
+    Ok(if created.iter().all(is_ready) { Completion::Success } else { Completion::ObjectiveMissed })
 }
 
 /// Simulates one creation until eksctl finishes.
-fn one(plan: &Arc<Model>, seed: u64, replication: u32) -> Result<Created, Failure> {
+fn simulate_creation(plan: &Arc<Model>, seed: u64, replication: u32) -> Result<CreationRun, Failure> {
     let mut run = Run::of_model(plan, seed, replication);
     let mut record = run.creation();
-    for slice in 1..=LOOKS {
+    for slice in 1..=SLICES {
         if record.as_ref().is_some_and(|record| record.ended.is_some()) {
             break;
         }
-        let until = SimTime::from_nanos(plan.duration.as_nanos() / LOOKS * slice);
-        run.run_until(until).map_err(|stuck| Failure::Mistake(stuck.to_string()))?;
+        let until = SimTime::from_nanos(plan.duration.as_nanos() / SLICES * slice);
+        run.run_until(until).map_err(|stuck| Failure::Internal(stuck.to_string()))?;
         record = run.creation();
     }
-    let record = record.ok_or_else(|| Failure::Mistake("a plan without a creation was created".to_owned()))?;
-    Ok(Created { replication, record })
+    let record = record.ok_or_else(|| Failure::Internal("a plan without a creation was created".to_owned()))?;
+    Ok(CreationRun { replication, record })
 }

@@ -1,9 +1,9 @@
 //! `ekssim diff`: the effect of a change on the cost and on the outcome of incidents.
 
+use super::execution::execute_study;
 use super::loader::ModelLoader;
-use super::studying::inquire;
 use crate::arguments::{Diff, variables};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies::{self, DiffScenarios, FitCheck, Limits};
 use scenarios::{Comparison, Filenames, Suite};
 use std::path::{Path, PathBuf};
@@ -17,10 +17,10 @@ const SCENARIOS_MAX: usize = 100;
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or I/O fails.
-pub fn diff(arguments: &Diff) -> Result<Ended, Failure> {
+pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
     check(arguments)?;
     let scenarios = scenarios(arguments)?;
-    let scenario_args = arguments.common.of("");
+    let scenario_args = arguments.common.with_scenario("");
     let given = &scenario_args.inputs.given;
     let shared = Filenames {
         paths: &given.filenames,
@@ -38,7 +38,7 @@ pub fn diff(arguments: &Diff) -> Result<Ended, Failure> {
     let loader = ModelLoader::with_imported(&scenario_args, comparison.before().cloned())?;
     let diff = studies::Diff::new(&comparison, loader.source(), &scenarios, limits)?;
     let fit = if diff.needs_runs() { loader.fit() } else { FitCheck::default() };
-    inquire(&arguments.common, &fit, &diff)
+    execute_study(&arguments.common, &fit, &diff)
 }
 
 fn check(Diff { sides, before, after, scenarios, common, .. }: &Diff) -> Result<(), Failure> {

@@ -1,7 +1,7 @@
 //! `ekssim explain [NAME]`.
 
 use crate::arguments::Explain;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::terminal;
 use sim_eks::measures::{self, Declared, Unit};
 use sim_study::Better;
@@ -10,18 +10,18 @@ use sim_study::Better;
 ///
 /// # Errors
 /// If the name is unknown, or stdout cannot be written.
-pub fn explain(arguments: &Explain) -> Result<Ended, Failure> {
+pub fn explain(arguments: &Explain) -> Result<Completion, Failure> {
     let name = arguments.name.as_deref().unwrap_or_default();
     let text = match (scenarios::explain(name, None), measures::find(name.trim())) {
         (Ok(text), _) => text,
-        (Err(_), Some(row)) => told(name.trim(), row),
+        (Err(_), Some(row)) => describe_metric(name.trim(), row),
         (Err(error), None) => return Err(error.into()),
     };
     terminal::print(&text)?;
-    Ok(Ended::Fine)
+    Ok(Completion::Success)
 }
 
-fn told(name: &str, metric: &Declared) -> String {
+fn describe_metric(name: &str, metric: &Declared) -> String {
     let better = match metric.better {
         Better::Up => ", higher is better",
         Better::Down => ", lower is better",

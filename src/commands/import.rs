@@ -1,25 +1,25 @@
 //! `ekssim import -f FILE`: converts the user's files into a scenario file.
 
 use crate::arguments::{Import, variables};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::terminal;
 use scenarios::Imported;
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
 
 /// The maximum number of notes of each kind that are printed. The scenario file has all of them.
-const TOLD: usize = 12;
+const MAX_NOTES: usize = 12;
 
 /// Prints the imported scenario, and reports on stderr what was read, assumed and ignored.
 ///
 /// # Errors
 /// If a file cannot be read, or stdout cannot be written.
-pub fn import(arguments: &Import) -> Result<Ended, Failure> {
+pub fn import(arguments: &Import) -> Result<Completion, Failure> {
     let imported = arguments.given.read(variables(arguments.env))?.expect("clap asks for a file");
     imported.check_writable()?;
     terminal::print(&imported.scenario())?;
-    terminal::tell(&terminal::harmless(&report(&imported)));
-    Ok(Ended::Fine)
+    terminal::print_stderr(&terminal::sanitize(&report(&imported)));
+    Ok(Completion::Success)
 }
 
 /// Summarizes the import and its notes.
@@ -29,10 +29,10 @@ fn report(imported: &Imported) -> String {
         [(NoteKind::Warning, "warning"), (NoteKind::Filled, "assumed"), (NoteKind::NotModelled, "not modeled")]
     {
         let notes: Vec<&Note> = imported.notes().iter().filter(|note| note.kind == kind).collect();
-        let line = |note: &&Note| format!("{word:<13} {}", told(note));
-        lines.extend(notes.iter().take(TOLD).map(line));
-        if notes.len() > TOLD {
-            let more = counted(notes.len() - TOLD, "more note");
+        let line = |note: &&Note| format!("{word:<13} {}", format_note(note));
+        lines.extend(notes.iter().take(MAX_NOTES).map(line));
+        if notes.len() > MAX_NOTES {
+            let more = counted(notes.len() - MAX_NOTES, "more note");
             lines.push(format!("{word:<13} and {more}, listed at the end of the scenario"));
         }
     }
@@ -43,7 +43,7 @@ fn report(imported: &Imported) -> String {
     lines.join("\n")
 }
 
-fn told(note: &Note) -> String {
+fn format_note(note: &Note) -> String {
     let place = if note.place.is_empty() { String::new() } else { format!("  {}", note.place) };
     format!("{}: {}{place}", note.field, note.text)
 }

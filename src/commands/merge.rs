@@ -1,35 +1,35 @@
 //! `ekssim merge`: combines the runs of a study's shards into the result that a single process would produce.
 
 use crate::arguments::{Arguments, Merge, Merged};
-use crate::exit::{Ended, Failure};
-use crate::{carry_out, shell};
+use crate::exit::{Completion, Failure};
+use crate::{dispatch, shell};
 use clap::Parser;
 use ekssim::{Header, PROGRAM, Store};
 use std::fs;
 use std::path::PathBuf;
 
 /// The maximum number of missing shards that are listed.
-const NAMED: usize = 100;
+const MAX_LISTED: usize = 100;
 
 /// Checks that all shards of one study are present, and executes its command with their runs.
 ///
 /// # Errors
 /// If a shard is missing, corrupt or from another study, or the command's input has changed.
-pub fn merge(arguments: &Merge) -> Result<Ended, Failure> {
+pub fn merge(arguments: &Merge) -> Result<Completion, Failure> {
     let store = Store::default();
     let mut found: Vec<(PathBuf, Header)> = Vec::new();
     for path in files(&arguments.shards)? {
         let header = store.read(&path).map_err(|error| Failure::Usage(error.to_string()))?;
         found.push((path, header));
     }
-    let header = one_study(&found).map_err(Failure::Usage)?.clone();
+    let header = validate_shards(&found).map_err(Failure::Usage)?.clone();
     let no_study = || Failure::Usage(format!("{}: the recorded command is not a study", found[0].0.display()));
     let words = std::iter::once("ekssim").chain(header.arguments.iter().map(String::as_str));
     let mut command = Arguments::try_parse_from(words).map_err(|_| no_study())?.command;
     let common = command.common().ok_or_else(no_study)?;
     (common.out, common.printing, common.quiet) = (arguments.out.clone(), arguments.printing, arguments.quiet);
     (common.shard, common.merged) = (None, Some(Merged { header, store }));
-    carry_out(&command)
+    dispatch(&command)
 }
 
 /// Returns the given files, and the shard files in the given directories.
@@ -56,10 +56,11 @@ fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Returns the study's header if all shards belong to it and each is present exactly once.
-fn one_study(found: &[(PathBuf, Header)]) -> Result<&Header, String> {
+fn validate_shards(found: &[(PathBuf, Header)]) -> Result<&Header, String> {
     let Some((first, expected)) = found.first() else { return Err("no shards were specified".to_owned()) };
     let all = expected.shard[1];
-    let describe = |header: &Header| format!("`{}` in {} shards", shell::again(&header.arguments), header.shard[1]);
+    let describe =
+        |header: &Header| format!("`{}` in {} shards", shell::reproduction_command(&header.arguments), header.shard[1]);
     for (path, header) in found {
         let problem = if header.program != PROGRAM {
             format!("was written by {}, but this is {PROGRAM}", header.program)
@@ -88,10 +89,12 @@ fn one_study(found: &[(PathBuf, Header)]) -> Result<&Header, String> {
         return Err(format!("shard {} was specified twice", duplicate[0]));
     }
     let missing = (1..=all).filter(|number| numbers.binary_search(number).is_err());
-    let listed = missing.take(NAMED).map(|number| number.to_string()).collect::<Vec<_>>().join(",");
+    let listed = missing.take(MAX_LISTED).map(|number| number.to_string()).collect::<Vec<_>>().join(",");
     match all as usize - numbers.len() {
         0 => Ok(expected),
         1 => Err(format!("1 of {all} shards is missing: {listed}")),
-        more => Err(format!("{more} of {all} shards are missing: {listed}{}", if more > NAMED { ",..." } else { "" })),
+        more => {
+            Err(format!("{more} of {all} shards are missing: {listed}{}", if more > MAX_LISTED { ",..." } else { "" }))
+        }
     }
 }

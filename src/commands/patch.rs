@@ -4,8 +4,8 @@ mod folder;
 mod guide;
 
 use super::loader::ModelLoader;
-use super::run::command_about;
-use crate::arguments::{CommonArgs, Format, Given, Inputs, ScenarioArgs, variables};
+use super::run::command_for_inputs;
+use crate::arguments::{CommonArgs, Format, InputFiles, Inputs, ScenarioArgs, variables};
 use crate::exit::Failure;
 use crate::terminal;
 use ekssim::studies::Advice;
@@ -28,9 +28,9 @@ impl<'a> Patcher<'a> {
         scenario_args: &'a ScenarioArgs,
         common: &CommonArgs,
     ) -> Result<(Self, ModelLoader<'a>), Failure> {
-        folder::check_place(folder, scenario_args, common.out.as_deref())?;
+        folder::check_location(folder, scenario_args, common.out.as_deref())?;
         folder::earlier_files(folder)?;
-        let Given { filenames, recursive } = &scenario_args.inputs.given;
+        let InputFiles { filenames, recursive } = &scenario_args.inputs.given;
         let files =
             Filenames { paths: filenames, recursive: *recursive, variables: variables(scenario_args.inputs.env) };
         let (imported, manifests) =
@@ -59,14 +59,14 @@ impl<'a> Patcher<'a> {
             );
         }
         let inputs = self.patched_inputs(source.extras.imported, &patches, &changes);
-        let run = format!("{} --seed {}", command_about(scenario, &inputs), common.seed.wrapping_add(1));
+        let run = format!("{} --seed {}", command_for_inputs(scenario, &inputs), common.seed.wrapping_add(1));
         let guide = Guide { folder: self.folder, patches: &patches, changes: &changes, run };
         folder::write(self.folder, &[&patches.files[..], &[("README.md".to_owned(), guide.to_markdown())]].concat())?;
         match common.printing.format {
             // The short summary fills the screen, and the directory's README has the full guide.
-            _ if common.printing.is_brief() => terminal::tell(&guide.to_line()),
+            _ if common.printing.is_brief() => terminal::print_stderr(&guide.to_line()),
             Format::Text => terminal::print(&guide.to_text())?,
-            _ => terminal::tell(guide.to_text().trim()),
+            _ => terminal::print_stderr(guide.to_text().trim()),
         }
         Ok(())
     }
@@ -84,7 +84,7 @@ impl<'a> Patcher<'a> {
             }
         }
         filenames.extend(patches.files.iter().any(|(name, _)| name == COPY).then(|| PathBuf::from("-")));
-        inputs.given = Given { filenames, recursive: false };
+        inputs.given = InputFiles { filenames, recursive: false };
         let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
         inputs.sets.retain(|existing| sets().all(|set| path(set) != path(existing)));

@@ -2,7 +2,7 @@
 
 use super::show::load;
 use crate::arguments::{Paths, PathsFormat};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::terminal;
 use reports::{PathsAt, Style, paths_json, paths_table};
 use scenarios::problem::did_you_mean;
@@ -17,16 +17,16 @@ use std::sync::Arc;
 /// # Errors
 /// If the input is invalid, a time is after the end of the run, no source matches `--from`, or stdout cannot be
 /// written.
-pub fn paths(arguments: &Paths) -> Result<Ended, Failure> {
+pub fn paths(arguments: &Paths) -> Result<Completion, Failure> {
     let plan = Arc::new(variant(load(&arguments.scenario_args)?, arguments.variant.as_deref())?);
     let moments = moments(&plan, &arguments.at)?;
     let mut run = Run::of_model(&plan, arguments.seed, 0);
     let mut snapshots = Vec::new();
     for at in moments {
-        run.run_until(at).map_err(|stuck| Failure::Mistake(stuck.to_string()))?;
+        run.run_until(at).map_err(|stuck| Failure::Internal(stuck.to_string()))?;
         let paths = run.paths();
         if let Some(name) = &arguments.from {
-            knows(&plan, &paths, name)?;
+            check_source_name(&plan, &paths, name)?;
         }
         let is_selected = |path: &Path| {
             (!arguments.closed || !path.open) && arguments.from.as_ref().is_none_or(|name| is_from(path, name))
@@ -43,7 +43,7 @@ pub fn paths(arguments: &Paths) -> Result<Ended, Failure> {
         }
     };
     terminal::print(&text)?;
-    Ok(Ended::Fine)
+    Ok(Completion::Success)
 }
 
 fn variant(plan: Model, name: Option<&str>) -> Result<Model, Failure> {
@@ -90,7 +90,7 @@ fn is_from(path: &Path, name: &str) -> bool {
 }
 
 /// Rejects a `--from` name that matches no source.
-fn knows(plan: &Plan, paths: &[Path], name: &str) -> Result<(), Failure> {
+fn check_source_name(plan: &Plan, paths: &[Path], name: &str) -> Result<(), Failure> {
     if paths.iter().any(|path| is_from(path, name)) {
         return Ok(());
     }

@@ -1,7 +1,7 @@
 //! `ekssim reference PAGE`.
 
 use crate::arguments::ReferencePage;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::terminal;
 use scenarios::Page;
 
@@ -9,12 +9,12 @@ use scenarios::Page;
 ///
 /// # Errors
 /// If stdout cannot be written.
-pub fn reference(page: ReferencePage) -> Result<Ended, Failure> {
+pub fn reference(page: ReferencePage) -> Result<Completion, Failure> {
     let page = match page {
         ReferencePage::Scenario => Page::Scenario,
         ReferencePage::Parameters => Page::Parameters,
         ReferencePage::Metrics => Page::Measures,
     };
     terminal::print(&scenarios::reference(page))?;
-    Ok(Ended::Fine)
+    Ok(Completion::Success)
 }

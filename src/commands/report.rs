@@ -1,10 +1,10 @@
 //! `ekssim report DIR|FILE`.
 
 use crate::arguments::Report;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::output;
 use crate::signals::Signals;
-use reports::{Answer, Writing};
+use reports::{Answer, WriteOptions};
 use scenarios::InputError;
 use scenarios::source::{self, Unreadable};
 use serde::de::IgnoredAny;
@@ -21,7 +21,7 @@ const RESULT: &str = "result.json";
 ///
 /// # Errors
 /// If the file is not a record that this version reads, or I/O fails.
-pub fn report(arguments: &Report) -> Result<Ended, Failure> {
+pub fn report(arguments: &Report) -> Result<Completion, Failure> {
     let signals = Signals::listen()?;
     if let Some(file) = result_file(&arguments.record) {
         let (answer, text) = read_result_and_text(&file)?;
@@ -36,11 +36,11 @@ pub fn report(arguments: &Report) -> Result<Ended, Failure> {
     let record_dir = folder_of(&file);
     let out = arguments.out.clone().unwrap_or_else(|| record_dir.to_owned());
     output::check(&out)?;
-    signals.hold();
+    signals.disable_forced_exit();
     let log = output::earlier_log(record_dir);
     let log = log.map(|log| move || log.clone());
     let log = log.as_ref().map(|log| log as &dyn Fn() -> String);
-    let files = output::write(&report, Some(&text), &out, Writing { log, stop: Some(&signals.stop) });
+    let files = output::write(&report, Some(&text), &out, WriteOptions { log, stop: Some(&signals.stop) });
     let files = files.map_err(|failure| signals.failure().unwrap_or(failure))?;
     output::print(&report, arguments.printing, Some((&out, &files)))
 }

@@ -2,16 +2,16 @@
 
 use super::advise::follow_up;
 use super::alternatives::plans;
+use super::execution::Execution;
 use super::loader::ModelLoader;
-use super::studying::Execution;
-use crate::arguments::{Checking, Inputs, Run, Sensitivity, Switch, Timer};
-use crate::exit::{Ended, Failure};
+use crate::arguments::{DebugOptions, Inputs, Run, Sensitivity, Switch, Timer};
+use crate::exit::{Completion, Failure};
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use ekssim::studies::{AssumptionCheck, Depth};
 use ekssim::{Runs, Work, study_model};
-use reports::{Report, Writing};
+use reports::{Report, WriteOptions};
 use sim_eks::Model;
 use sim_eks::plan::Modes;
 use sim_eks::quantity::show_duration;
@@ -21,20 +21,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// A run that is interrupted within this time leaves no journal.
-const BRIEF: Duration = Duration::from_millis(500);
+const JOURNAL_DELAY: Duration = Duration::from_millis(500);
 
 /// Runs a scenario, writes the files and prints the summary.
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or I/O fails. Nothing is written in these cases.
-pub fn run(arguments: &Run) -> Result<Ended, Failure> {
+pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let total = Stopwatch::start();
     let signals = Signals::listen()?;
-    let (common, scenario_args) = (&arguments.common, arguments.common.of(&arguments.scenario));
+    let (common, scenario_args) = (&arguments.common, arguments.common.with_scenario(&arguments.scenario));
     let loader = ModelLoader::new(&scenario_args)?;
     let mut plan = loader.load(&[])?;
     let fit = loader.fit_of(&plan)?;
-    plan.modes = modes(&arguments.checking);
+    plan.modes = modes(&arguments.debug);
     if common.precision.is_some() && plan.objectives.is_empty() {
         return Err(Failure::Usage(
             "--precision applies to the metrics of objectives, but the scenario has no objective".to_owned(),
@@ -51,11 +51,11 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     }
     let out = common.out.clone().unwrap_or_else(|| default_out(&plan, arguments, is_as_written));
     output::check(&out)?;
-    let before = output::standing(&out);
+    let before = output::record_stamp(&out);
 
     let simulation = Stopwatch::start();
     let threads = execution.study.threads_for(&Arc::new(plan.plan.clone()));
-    let mut report = execution.whole(BRIEF, |settings| {
+    let mut report = execution.run_all(JOURNAL_DELAY, |settings| {
         let mut report = study_model(plan, settings)?;
         report.fit = fit.run(settings)?;
         follow_up(&loader, &mut report, settings)?;
@@ -71,7 +71,7 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
         return Err(interrupted);
     }
     let log = || RunLog {
-        command: shell::typed(),
+        command: shell::current_command(),
         plan: report.plan_hash.clone(),
         seed: common.seed,
         replications,
@@ -79,18 +79,18 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
         simulated_in,
         total: total.elapsed(),
     };
-    if output::standing(&out) != before {
+    if output::record_stamp(&out) != before {
         let shown = out.display();
-        terminal::tell(&terminal::harmless(&format!(
+        terminal::print_stderr(&terminal::sanitize(&format!(
             "another run wrote to {shown} in the meantime, and this run replaces its files. Give each run its own \
              --out"
         )));
     }
-    signals.hold();
-    let writing = Writing { log: Some(&|| log().to_string()), stop: Some(&signals.stop) };
+    signals.disable_forced_exit();
+    let writing = WriteOptions { log: Some(&|| log().to_string()), stop: Some(&signals.stop) };
     let files = output::write(&report, None, &out, writing).map_err(|failure| signals.failure().unwrap_or(failure))?;
-    if arguments.checking.stats {
-        terminal::tell(&stats(&report, &log())?);
+    if arguments.debug.stats {
+        terminal::print_stderr(&stats(&report, &log())?);
     }
     output::print(&report, common.printing, (!common.quiet).then_some((&out, &files)))
 }
@@ -107,7 +107,7 @@ fn depth(sensitivity: Sensitivity, model: &Model) -> Result<Option<Depth>, Failu
     }
 }
 
-fn modes(debug: &Checking) -> Modes {
+fn modes(debug: &DebugOptions) -> Modes {
     Modes {
         probes_off: debug.probes == Switch::Off,
         shuffle_ties: debug.shuffle_ties,
@@ -145,11 +145,11 @@ fn command_of(arguments: &Run) -> String {
         Sensitivity::Full => words.extend(["--sensitivity", "full"]),
         Sensitivity::Off => words.extend(["--sensitivity", "off"]),
     }
-    format!("{} {}", command_about(&arguments.scenario, &common.inputs), shell::line(words))
+    format!("{} {}", command_for_inputs(&arguments.scenario, &common.inputs), shell::line(words))
 }
 
 /// Returns the command that runs a scenario on these inputs.
-pub(super) fn command_about(scenario: &str, inputs: &Inputs) -> String {
+pub(super) fn command_for_inputs(scenario: &str, inputs: &Inputs) -> String {
     let cluster = inputs.cluster.as_ref().map(|path| path.to_string_lossy());
     let mut words = vec!["ekssim", "run", scenario];
     let given: Vec<_> = inputs.given.filenames.iter().map(|path| path.to_string_lossy()).collect();
@@ -174,7 +174,7 @@ pub(super) fn command_about(scenario: &str, inputs: &Inputs) -> String {
     words.extend(prices.iter().flat_map(|prices| ["--prices", prices]));
     let sets = inputs.sets_of_flags();
     words.extend(sets.iter().flat_map(|set| ["--set", set]));
-    words.extend(inputs.additions.words());
+    words.extend(inputs.additions.to_args());
     words.extend(inputs.sets.iter().flat_map(|set| ["--set", set]));
     if inputs.still {
         words.push("--no-jitter");

@@ -1,7 +1,7 @@
 //! `ekssim scenarios [NAME]`.
 
 use crate::arguments::Scenarios;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::terminal;
 use ::scenarios::problem::did_you_mean;
 use ::scenarios::{BuiltIn, library};
@@ -10,13 +10,13 @@ use ::scenarios::{BuiltIn, library};
 ///
 /// # Errors
 /// If the name is unknown, or stdout cannot be written.
-pub fn scenarios(arguments: &Scenarios) -> Result<Ended, Failure> {
+pub fn scenarios(arguments: &Scenarios) -> Result<Completion, Failure> {
     let text = match &arguments.name {
         None => list(),
         Some(name) => find(name)?.text.to_owned(),
     };
     terminal::print(&text)?;
-    Ok(Ended::Fine)
+    Ok(Completion::Success)
 }
 
 fn list() -> String {

@@ -2,7 +2,7 @@
 
 use super::loader::ModelLoader;
 use crate::arguments::{ScenarioArgs, Show};
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::terminal;
 use sim_eks::Model;
 
@@ -10,10 +10,10 @@ use sim_eks::Model;
 ///
 /// # Errors
 /// If the input is invalid, or stdout cannot be written.
-pub fn show(arguments: &Show) -> Result<Ended, Failure> {
+pub fn show(arguments: &Show) -> Result<Completion, Failure> {
     let model = load(&arguments.scenario_args)?;
-    terminal::print(&terminal::harmless(&scenarios::show_model(&model)))?;
-    Ok(Ended::Fine)
+    terminal::print(&terminal::sanitize(&scenarios::show_model(&model)))?;
+    Ok(Completion::Success)
 }
 
 /// Loads the model that the arguments describe.

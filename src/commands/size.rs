@@ -1,10 +1,10 @@
 //! `ekssim size SCENARIO`: finds the cheapest cluster size that meets every objective.
 
 use super::axes::{Axis, combinations};
+use super::execution::execute_study;
 use super::loader::ModelLoader;
-use super::studying::inquire;
 use crate::arguments::Size;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies::{Growth, Sizing, SizingError, SizingOptions};
 
 /// The maximum value for `--nodes`.
@@ -14,15 +14,15 @@ const NODES_MAX: u32 = 100_000;
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or I/O fails.
-pub fn size(arguments: &Size) -> Result<Ended, Failure> {
+pub fn size(arguments: &Size) -> Result<Completion, Failure> {
     let options = options(arguments)?;
-    let scenario_args = arguments.common.of(&arguments.scenario);
+    let scenario_args = arguments.common.with_scenario(&arguments.scenario);
     let loader = ModelLoader::new(&scenario_args)?;
     let sizing = Sizing::new(loader.source(), &arguments.scenario, &options).map_err(|error| match error {
         SizingError::Input(errors) => errors.into(),
         other => Failure::Usage(other.to_string()),
     })?;
-    inquire(&arguments.common, sizing.fit(), &sizing)
+    execute_study(&arguments.common, sizing.fit(), &sizing)
 }
 
 fn options(arguments: &Size) -> Result<SizingOptions, Failure> {

@@ -16,7 +16,7 @@ mod target;
 mod tool;
 
 use crate::arguments::Snapshot;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::{shell, terminal};
 use folder::Folder;
 use std::time::Duration;
@@ -27,13 +27,13 @@ use tool::{Call, Problem};
 ///
 /// # Errors
 /// If the folder cannot be written, or nothing at all could be collected.
-pub fn snapshot(arguments: &Snapshot) -> Result<Ended, Failure> {
+pub fn snapshot(arguments: &Snapshot) -> Result<Completion, Failure> {
     if let Some(url) = &arguments.prometheus.url {
         return prometheus::snapshot(url, arguments);
     }
     let Some(out) = arguments.out.as_ref().filter(|_| !arguments.dry_run) else {
-        terminal::print(&terminal::harmless(&commands(arguments)))?;
-        return Ok(Ended::Fine);
+        terminal::print(&terminal::sanitize(&commands(arguments)))?;
+        return Ok(Completion::Success);
     };
     let names = kubernetes::file_names().chain(aws::file_names()).collect();
     let mut collector = Collector {
@@ -61,8 +61,8 @@ pub fn snapshot(arguments: &Snapshot) -> Result<Ended, Failure> {
         text += &format!("Missing: {}. Runs that use this snapshot will show a warning.\n", what.join(", "));
     }
     text += &format!("Next: {}\n", shell::line(["ekssim", "run", "az-failure", "-f", &out]));
-    terminal::print(&terminal::harmless(&text))?;
-    Ok(Ended::Fine)
+    terminal::print(&terminal::sanitize(&text))?;
+    Ok(Completion::Success)
 }
 
 /// Returns all commands, with uppercase placeholders for values that an earlier command would return.
@@ -110,5 +110,5 @@ impl Collector {
 }
 
 fn note(text: &str) {
-    terminal::tell(&terminal::harmless(&format!("note: {text}")));
+    terminal::print_stderr(&terminal::sanitize(&format!("note: {text}")));
 }

@@ -1,11 +1,11 @@
 //! `ekssim sweep SCENARIO PATH=VALUES...`: runs a scenario over ranges of settings.
 
 use super::axes::{Axis, check_objectives, combinations, sets};
+use super::execution::execute_study;
+use super::known_metrics::KnownMetrics;
 use super::loader::ModelLoader;
-use super::measured::Measures;
-use super::studying::inquire;
 use crate::arguments::Sweep;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use ekssim::studies::{self, Combination};
 use sim_eks::{Model, Plan};
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use std::sync::Arc;
 ///
 /// # Errors
 /// If the input is invalid, the command is interrupted, or I/O fails.
-pub fn sweep(arguments: &Sweep) -> Result<Ended, Failure> {
+pub fn sweep(arguments: &Sweep) -> Result<Completion, Failure> {
     let axes = arguments.paths.iter().map(|path| Axis::parse(path)).collect::<Result<Vec<_>, _>>()?;
-    let scenario_args = arguments.common.of(&arguments.scenario);
+    let scenario_args = arguments.common.with_scenario(&arguments.scenario);
     let mut loader = ModelLoader::new(&scenario_args)?;
     loader.share_duration(&combinations(&axes)?.iter().map(|settings| sets(settings)).collect::<Vec<_>>())?;
     let (mut all, mut objects) = (Vec::new(), Vec::new());
@@ -29,10 +29,10 @@ pub fn sweep(arguments: &Sweep) -> Result<Ended, Failure> {
     check_objectives(all.iter())?;
     let (last, last_objects) = all.last().zip(objects.last()).expect("every axis has a value");
     if !arguments.measures.is_empty() {
-        let known = Measures::of(&Model::new(Plan::clone(&last.plan), last_objects.clone()))?;
+        let known = KnownMetrics::of(&Model::new(Plan::clone(&last.plan), last_objects.clone()))?;
         arguments.measures.iter().try_for_each(|name| known.named(name).map(drop))?;
     }
     let title = last.plan.title.clone();
     let sweep = studies::Sweep { title, measures: arguments.measures.clone(), combinations: all };
-    inquire(&arguments.common, &loader.fit(), &sweep.with_objects(objects))
+    execute_study(&arguments.common, &loader.fit(), &sweep.with_objects(objects))
 }

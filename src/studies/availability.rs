@@ -6,7 +6,7 @@ mod incidents;
 pub use incidents::{INCIDENTS, Incident, incidents_with_objects};
 
 use super::runner::Runner;
-use super::with_objects::OfPlans;
+use super::with_objects::PlanStudy;
 use crate::trial::{Task, Trial};
 use crate::{Runs, Study, Work};
 use reports::{Answer, RunWarning};
@@ -31,13 +31,13 @@ pub struct Availability {
 
 const FORM: Purpose = Purpose::new("year/form");
 
-impl OfPlans for Availability {
+impl PlanStudy for Availability {
     fn plans(&self) -> Vec<&Plan> {
         self.incidents.iter().flat_map(|incident| &incident.forms).map(|(_, plan)| &**plan).collect()
     }
 
     fn work_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Work {
-        Work::apart(self.tasks(models, study))
+        Work::independent(self.tasks(models, study))
     }
 
     fn answer_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Result<Answer, StudyError> {

@@ -35,7 +35,7 @@ struct Case<'s> {
 const RUNS_MAX: u32 = 2 * Runs::FIRST;
 /// The screening runs in which a remedy must meet every objective, and the number of remedies that then get a full
 /// test.
-const AUDITION: u32 = 2;
+const SCREENING_RUNS: u32 = 2;
 const FINALISTS: usize = 3;
 
 impl<'s> Benchmark<'s> {
@@ -141,7 +141,7 @@ impl<'s> Benchmark<'s> {
 
 impl Inquiry for Benchmark<'_> {
     fn work(&self, study: &Study<'_>) -> Work {
-        Work::apart(self.tasks(study))
+        Work::independent(self.tasks(study))
     }
 
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
@@ -194,14 +194,14 @@ impl Case<'_> {
         let mut finalists = Vec::new();
         for (plan, remedy) in remedies.iter().cloned().filter_map(with) {
             let task = task(&plan, runner.study);
-            let findings = runner.one(&task.clone().exactly(AUDITION.min(task.first_look())))?.findings;
+            let findings = runner.one(&task.clone().exactly(SCREENING_RUNS.min(task.first_batch_runs())))?.findings;
             if judge_all(&plan.objectives, &findings).iter().all(|judgement| judgement.missed_runs.0 == 0) {
                 finalists.push((reports::month(&findings).unwrap_or(0.0), task, remedy));
             }
         }
         finalists.sort_by(|a, b| a.0.total_cmp(&b.0));
         for (_, task, remedy) in finalists.into_iter().take(FINALISTS) {
-            let trial = runner.one(&task.screened().briefly())?;
+            let trial = runner.one(&task.screened().first_batch_only())?;
             if trial.outcome == Some(Judged::Met) {
                 let more = reports::month(&trial.findings).unwrap_or(0.0) - usd_a_month;
                 return Ok(format!("{} ({} a month)", remedy.name, reports::Difference::usd(more).text));

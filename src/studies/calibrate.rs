@@ -38,14 +38,14 @@ struct Explanation {
     influences: Vec<Influence>,
     /// The tested factors of the first parameter, including 1, each with its result. The closest to the drill comes
     /// first.
-    tries: Vec<(f64, Cell)>,
+    attempts: Vec<(f64, Cell)>,
 }
 
 /// The factors between which a parameter is varied.
 const FACTORS: [f64; 2] = [0.25, 4.0];
 /// The screening runs per test, and the fraction of the gap by which parameters must move the metric.
 const SCREENING: u32 = 4;
-const MATTERS: f64 = 0.25;
+const MIN_EFFECT: f64 = 0.25;
 /// The numbers of uncertain and of documented parameters to search values for, and the steps per search.
 const SEARCHED: [usize; 2] = [5, 2];
 const STEPS: usize = 5;
@@ -57,13 +57,13 @@ impl Inquiry for Calibration<'_> {
     fn work(&self, study: &Study<'_>) -> Work {
         let groups = self.groups();
         let moved = groups.iter().flat_map(|group| FACTORS.map(|factor| self.scaled(group, factor))).flatten();
-        Work::apart(moved.map(|plan| screening(&plan, study)).chain([in_full(&self.model(), study)]).collect())
+        Work::independent(moved.map(|plan| screening(&plan, study)).chain([full_task(&self.model(), study)]).collect())
     }
 
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
         let runner = Runner::new(study)?;
         let base = self.model();
-        let trial = runner.one(&in_full(&base, study))?;
+        let trial = runner.one(&full_task(&base, study))?;
         let mut warnings = reports::RunWarning::of(&base, &trial.findings, &trial.records);
         // This study does not judge the scenario's objectives.
         warnings.retain(|warning| !warning.is_about_verdict());
@@ -72,8 +72,12 @@ impl Inquiry for Calibration<'_> {
         let gap = self.mean(&findings).map(|mean| self.measured - mean).filter(|_| !self.agrees(&model));
         let mut explanations = Vec::new();
         if let Some(gap) = gap {
-            let screen =
-                Screen { asked: self, runner: &runner, gap, base: runner.one(&screening(&base, study))?.findings };
+            let screen = Screen {
+                calibration: self,
+                runner: &runner,
+                gap,
+                base: runner.one(&screening(&base, study))?.findings,
+            };
             let mut found = runner.each(&self.groups(), |group| screen.influential(group))?.concat();
             found.sort_by(|a, b| b.effect.total_cmp(&a.effect));
             let (uncertain, documented): (Vec<_>, Vec<_>) =
@@ -81,7 +85,7 @@ impl Inquiry for Calibration<'_> {
             let searched: Vec<_> =
                 uncertain.into_iter().take(SEARCHED[0]).chain(documented.into_iter().take(SEARCHED[1])).collect();
             explanations = runner.each(&searched, |influence| screen.search(vec![*influence], &model))?;
-            explanations.retain(|candidate| self.gap_left(candidate, gap) <= 1.0 - MATTERS);
+            explanations.retain(|candidate| self.gap_left(candidate, gap) <= 1.0 - MIN_EFFECT);
             if explanations.len() > 1 && explanations.iter().all(|candidate| self.gap_left(candidate, gap) > EXPLAINED)
             {
                 explanations.push(
@@ -152,7 +156,7 @@ impl Calibration<'_> {
 
     /// Returns the fraction of `gap` that an explanation leaves.
     fn gap_left(&self, explanation: &Explanation, gap: f64) -> f64 {
-        self.distance(&explanation.tries[0].1) / gap.abs()
+        self.distance(&explanation.attempts[0].1) / gap.abs()
     }
 
     fn distance(&self, cell: &Cell) -> f64 {
@@ -162,7 +166,7 @@ impl Calibration<'_> {
 
 /// The search for parameters that close a gap.
 struct Screen<'a> {
-    asked: &'a Calibration<'a>,
+    calibration: &'a Calibration<'a>,
     runner: &'a Runner<'a>,
     /// The drill's result minus the model's.
     gap: f64,
@@ -187,12 +191,12 @@ impl Screen<'_> {
                 .zip(effects)
                 .filter_map(|(factor, effect)| Some(Influence { parameter, factor, effect: effect? }));
             return Ok(both
-                .filter(|influence| influence.effect >= MATTERS)
+                .filter(|influence| influence.effect >= MIN_EFFECT)
                 .max_by(|a, b| a.effect.total_cmp(&b.effect))
                 .into_iter()
                 .collect());
         }
-        if effects.iter().all(|effect| effect.is_some_and(|effect| effect < MATTERS)) {
+        if effects.iter().all(|effect| effect.is_some_and(|effect| effect < MIN_EFFECT)) {
             return Ok(Vec::new());
         }
         let (first, second) = group.split_at(group.len() / 2);
@@ -201,14 +205,18 @@ impl Screen<'_> {
 
     /// Returns the fraction of the gap that scaling `group` closes, or `None` if the scaled model cannot be run.
     fn effect(&self, group: &[&Declaration], factor: f64) -> Result<Option<f64>, StudyError> {
-        let Some(plan) = self.asked.scaled(group, factor) else { return Ok(None) };
+        let Some(plan) = self.calibration.scaled(group, factor) else { return Ok(None) };
         let findings = self.runner.one(&screening(&plan, self.runner.study))?.findings;
-        Ok(self.asked.mean(&findings).zip(self.asked.mean(&self.base)).map(|(moved, base)| (moved - base) / self.gap))
+        Ok(self
+            .calibration
+            .mean(&findings)
+            .zip(self.calibration.mean(&self.base))
+            .map(|(moved, base)| (moved - base) / self.gap))
     }
 
     /// Finds the factor that closes the gap, by the false position method.
     fn search(&self, influences: Vec<Influence>, model: &Cell) -> Result<Explanation, StudyError> {
-        let calibration = self.asked;
+        let calibration = self.calibration;
         let mut attempts = vec![(1.0, model.clone())];
         // Factors, each with the fraction of the gap that it closes.
         let (mut short, mut beyond, mut factor) = ((1.0, 0.0), None, influences[0].factor);
@@ -220,7 +228,7 @@ impl Screen<'_> {
             else {
                 break;
             };
-            let findings = self.runner.one(&in_full(&plan, self.runner.study))?.findings;
+            let findings = self.runner.one(&full_task(&plan, self.runner.study))?.findings;
             attempts.push((factor, Cell::measured(&findings, &calibration.measure)));
             let Some(closed) = calibration.mean(&findings).map(|mean| 1.0 + (mean - calibration.measured) / self.gap)
             else {
@@ -235,7 +243,7 @@ impl Screen<'_> {
             factor = short.0 + (beyond.0 - short.0) * (1.0 - short.1) / (beyond.1 - short.1);
         }
         attempts.sort_by(|a, b| calibration.distance(&a.1).total_cmp(&calibration.distance(&b.1)));
-        Ok(Explanation { influences, tries: attempts })
+        Ok(Explanation { influences, attempts })
     }
 }
 
@@ -243,12 +251,12 @@ fn is_uncertain(parameter: &Declaration) -> bool {
     parameter.confidence != Confidence::Documented
 }
 
-fn in_full(plan: &Arc<Model>, study: &Study<'_>) -> Task {
+fn full_task(plan: &Arc<Model>, study: &Study<'_>) -> Task {
     task(plan, study).exactly(if let Runs::Exactly(runs) = study.runs { runs } else { Runs::FIRST })
 }
 
 fn screening(plan: &Arc<Model>, study: &Study<'_>) -> Task {
-    task(plan, study).exactly(SCREENING.min(in_full(plan, study).first_look()))
+    task(plan, study).exactly(SCREENING.min(full_task(plan, study).first_batch_runs()))
 }
 
 /// Creates a task for a single zone. A measured incident affected one zone, so it is not compared with the worst zone.

@@ -76,10 +76,10 @@ impl Inquiry for Diff<'_> {
     fn work(&self, study: &Study<'_>) -> Work {
         let mut tasks = Vec::new();
         for incident in self.incidents.iter().filter(|incident| incident.is_simulated()) {
-            let first = self.looks(incident, study)[0];
+            let first = self.interim_analyses(incident, study)[0];
             tasks.extend(incident.sides.iter().flatten().flat_map(|model| runs::tasks(model, first, study)));
         }
-        Work::apart(tasks)
+        Work::independent(tasks)
     }
 
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {

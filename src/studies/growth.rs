@@ -36,15 +36,15 @@ impl Growth {
     /// Returns a [`GrowthError`], after which the plan must not be used.
     pub fn apply(&self, plan: &mut Plan) -> Result<Vec<String>, GrowthError> {
         if let Some((name, _)) =
-            self.single.iter().find(|(name, _)| !plan.deployments.iter().any(|workload| is_called(workload, name)))
+            self.single.iter().find(|(name, _)| !plan.deployments.iter().any(|workload| has_name(workload, name)))
         {
             return Err(GrowthError::Unknown(
                 name.clone(),
                 did_you_mean(name, plan.deployments.iter().map(|workload| &*workload.name)),
             ));
         }
-        let factors: Vec<f64> = plan.deployments.iter().map(|deployment| self.of(deployment)).collect();
-        let (before, mut capped) = (most_pods(plan), Vec::new());
+        let factors: Vec<f64> = plan.deployments.iter().map(|deployment| self.factor_for(deployment)).collect();
+        let (before, mut capped) = (peak_pods(plan), Vec::new());
         let hpa_limits: Vec<_> = Spec::of_plan(plan).workloads().map(|workload| workload.max_replicas()).collect();
         for ((deployment, &factor), hpa_limit) in plan.deployments.iter_mut().zip(&factors).zip(hpa_limits) {
             let desired = times(deployment.replicas.into(), factor) as u32;
@@ -69,14 +69,14 @@ impl Growth {
                 server.replaces_load_milli = times(server.replaces_load_milli, factor);
             }
         }
-        match most_pods(plan) {
+        match peak_pods(plan) {
             pods if pods > PODS_MAX.max(before) => Err(GrowthError::TooLarge(pods)),
             _ => Ok(capped),
         }
     }
 
-    fn of(&self, deployment: &Deployment) -> f64 {
-        let single = self.single.iter().rfind(|(name, _)| is_called(deployment, name)).map(|(_, factor)| *factor);
+    fn factor_for(&self, deployment: &Deployment) -> f64 {
+        let single = self.single.iter().rfind(|(name, _)| has_name(deployment, name)).map(|(_, factor)| *factor);
         single.or(self.all.filter(|_| scenarios::is_application(deployment))).unwrap_or(1.0)
     }
 }
@@ -86,11 +86,11 @@ fn times(amount: u64, factor: f64) -> u64 {
     (amount as f64 * factor - 1e-6).ceil() as u64
 }
 
-fn most_pods(plan: &Plan) -> u64 {
+fn peak_pods(plan: &Plan) -> u64 {
     let scaled = Spec::of_plan(plan).schedule().filter_map(StepSpec::scaling).map(|(_, replicas)| replicas);
     plan.deployments.iter().map(|deployment| deployment.replicas).chain(scaled.max()).map(u64::from).sum()
 }
 
-fn is_called(deployment: &Deployment, name: &str) -> bool {
+fn has_name(deployment: &Deployment, name: &str) -> bool {
     name == deployment.name || name.split_once('/') == Some((&deployment.namespace, &deployment.name))
 }

@@ -25,17 +25,17 @@ impl<'s> Runner<'s> {
 
     /// Runs one task.
     pub fn one(&self, task: &Task) -> Result<Trial, StudyError> {
-        self.expected.fetch_add(task.first_look(), Relaxed);
+        self.expected.fetch_add(task.first_batch_runs(), Relaxed);
         match &self.pool {
-            Some(pool) => pool.install(|| self.counted(task)),
-            None => self.counted(task),
+            Some(pool) => pool.install(|| self.run_with_progress(task)),
+            None => self.run_with_progress(task),
         }
     }
 
     /// Runs all tasks and returns the result of `read` for each, in order.
     pub fn all<T: Send>(&self, tasks: &[Task], read: impl Fn(&Task, Trial) -> T + Sync) -> Result<Vec<T>, StudyError> {
-        self.expected.fetch_add(tasks.iter().map(Task::first_look).fold(0, u32::saturating_add), Relaxed);
-        self.each(tasks, |task| Ok(read(task, self.counted(task)?)))
+        self.expected.fetch_add(tasks.iter().map(Task::first_batch_runs).fold(0, u32::saturating_add), Relaxed);
+        self.each(tasks, |task| Ok(read(task, self.run_with_progress(task)?)))
     }
 
     /// Calls `work` for each item in parallel. On failure, returns the error of the first item, regardless of
@@ -51,8 +51,8 @@ impl<'s> Runner<'s> {
         results.into_iter().collect()
     }
 
-    fn counted(&self, task: &Task) -> Result<Trial, StudyError> {
-        let first = task.first_look();
+    fn run_with_progress(&self, task: &Task) -> Result<Trial, StudyError> {
+        let first = task.first_batch_runs();
         let progress = |run: u32, _| {
             let beyond = u32::from(run > first);
             let expected = self.expected.fetch_add(beyond, Relaxed).saturating_add(beyond);

@@ -18,9 +18,9 @@ use sim_eks::record::DetailedRecord;
 use sim_study::{Findings, StudyError};
 
 /// The maximum number of assumptions that the short check tests at both ends.
-const FEW: usize = 6;
+const MAX_ASSUMPTIONS: usize = 6;
 /// The short check is skipped if the user asks for fewer replications than this.
-const QUICK_LOOK: u32 = 6;
+const MIN_REPLICATIONS: u32 = 6;
 /// The fraction of the original work that the short check may plan to spend. It is a little below one half, because the
 /// work of a rerun is only known afterwards.
 const BUDGET_SHARE: f64 = 0.47;
@@ -128,7 +128,7 @@ impl<'a> AssumptionCheck<'a> {
         depth: Depth,
         study: &Study<'_>,
     ) -> Result<Option<Sensitivity>, StudyError> {
-        let has_few_replications = study.runs != Runs::default() && baseline.findings.replications < QUICK_LOOK;
+        let has_few_replications = study.runs != Runs::default() && baseline.findings.replications < MIN_REPLICATIONS;
         if baseline.model.modes.probes_off || depth == Depth::Short && has_few_replications {
             return Ok(None);
         }
@@ -218,7 +218,7 @@ fn candidates(sensitivity: &Sensitivity) -> Vec<Candidate> {
     let mut ends: Vec<(usize, usize, usize)> = Vec::new();
     for (rank, assumption) in sensitivity.assumptions.iter().enumerate() {
         for (index, end) in assumption.ends.iter().enumerate() {
-            if sensitivity.is_full || assumption.is_relevant && (rank < FEW || is_met && end.could_flip) {
+            if sensitivity.is_full || assumption.is_relevant && (rank < MAX_ASSUMPTIONS || is_met && end.could_flip) {
                 ends.push((if end.could_flip { rank } else { rank + delay }, rank, index));
             }
         }

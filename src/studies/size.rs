@@ -24,7 +24,7 @@ mod sizing;
 pub use sizing::{Sizing, SizingError, SizingOptions};
 
 use super::Combination;
-use super::with_objects::OfPlans;
+use super::with_objects::PlanStudy;
 use crate::{Study, Work};
 use changes::Changes;
 use reports::Answer;
@@ -59,7 +59,7 @@ pub struct Size {
     pub notes: Vec<String>,
 }
 
-impl OfPlans for Size {
+impl PlanStudy for Size {
     fn plans(&self) -> Vec<&Plan> {
         self.candidates.iter().map(|candidate| &*candidate.combination.plan).collect()
     }
@@ -90,13 +90,13 @@ impl Size {
             title: self.title.clone(),
             choices: self.candidates.iter().zip(models).map(choice).collect(),
             notes: self.notes.clone(),
-            held_back: Vec::new(),
+            hpa_capped: Vec::new(),
             keeps_services_up: false,
             fargate: None,
             missing_requests: None,
             may_shrink: true,
             is_range_given: true,
-            today: None,
+            current: None,
         }
     }
 }

@@ -49,13 +49,13 @@ impl Source<'_> {
         let plan = load_without_variants(sets);
         let is_cluster_setting =
             |set: &String| matches!(set.split(['.', '=']).next().map(str::trim), Some("nodes" | "cluster"));
-        if !sets.iter().any(is_cluster_setting) || plan.as_ref().is_ok_and(|plan| !has_made_up_pods(plan)) {
+        if !sets.iter().any(is_cluster_setting) || plan.as_ref().is_ok_and(|plan| !has_example_pods(plan)) {
             return plan;
         }
         let others: Vec<String> = sets.iter().filter(|set| !is_cluster_setting(set)).cloned().collect();
         match self.model(scenario, &others) {
-            Ok(unchanged) if has_made_up_pods(&unchanged) => {
-                load_without_variants(&[sets, &listed(&unchanged)].concat())
+            Ok(unchanged) if has_example_pods(&unchanged) => {
+                load_without_variants(&[sets, &explicit_deployment_sets(&unchanged)].concat())
             }
             _ => plan,
         }
@@ -68,8 +68,8 @@ impl Source<'_> {
 
     /// Returns the settings that give a changed cluster the example pods of the original one, if they differ.
     pub(super) fn sets_for_same_pods(before: &Plan, after: &Plan) -> Vec<String> {
-        let differ = has_made_up_pods(before) && has_made_up_pods(after) && before.deployments != after.deployments;
-        if differ { listed(before) } else { Vec::new() }
+        let differ = has_example_pods(before) && has_example_pods(after) && before.deployments != after.deployments;
+        if differ { explicit_deployment_sets(before) } else { Vec::new() }
     }
 
     /// Returns the file and address of the Terraform resource that defines a node group, if there is one.
@@ -99,12 +99,12 @@ impl Source<'_> {
     }
 }
 
-fn has_made_up_pods(plan: &Plan) -> bool {
+fn has_example_pods(plan: &Plan) -> bool {
     plan.pod_trace.is_none() && plan.notes.iter().any(|note| note.kind == NoteKind::Filled && note.field == "workload")
 }
 
 /// Returns the settings that list a plan's example Deployments explicitly.
-fn listed(plan: &Plan) -> Vec<String> {
+fn explicit_deployment_sets(plan: &Plan) -> Vec<String> {
     let table = |workload: &Deployment| {
         let (cpu, memory) = (workload.requests.milli_cpu, workload.requests.memory_mib);
         format!(

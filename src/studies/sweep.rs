@@ -1,12 +1,12 @@
 //! Sweeps one or more settings, and finds the values at which the verdict changes.
 
+mod charts;
 mod cliffs;
-mod pictures;
 
 use super::Combination;
 use super::runner::Runner;
-use super::with_objects::OfPlans;
-use crate::trial::{Among, Task};
+use super::with_objects::PlanStudy;
+use crate::trial::{Multiplicity, Task};
 use crate::{Study, Work};
 use reports::{Answer, Cell, Column, Row, RunWarning};
 use sim_eks::{Model, Plan};
@@ -44,13 +44,13 @@ struct Line<'p> {
 /// The number of metrics to show if neither an objective nor the user names one.
 const MEASURES: usize = 3;
 
-impl OfPlans for Sweep {
+impl PlanStudy for Sweep {
     fn plans(&self) -> Vec<&Plan> {
         self.combinations.iter().map(|combination| &*combination.plan).collect()
     }
 
     fn work_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Work {
-        Work::apart(self.tasks(models, study))
+        Work::independent(self.tasks(models, study))
     }
 
     fn answer_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Result<Answer, StudyError> {
@@ -63,7 +63,7 @@ impl OfPlans for Sweep {
         let mut points: Vec<Point> = self.combinations.iter().zip(found).map(named).collect();
         let (mut columns, objectives) = self.columns();
         if columns.len() == 1 {
-            columns.extend(add_what_changes(&mut points));
+            columns.extend(add_changed_metrics(&mut points));
         }
         let lines = lines(&points, self.axis().0);
         let by_row = |point: &Point| -> Vec<RunWarning> {
@@ -74,8 +74,8 @@ impl OfPlans for Sweep {
             title: self.title.clone(),
             heading: self.title.clone(),
             sentences: cliffs::sentences(&lines, &columns),
-            named: [("cliffs".to_owned(), cliffs::named(&lines))].into(),
-            pictures: pictures::pictures(&lines, &columns, objectives),
+            named: [("cliffs".to_owned(), cliffs::to_json(&lines))].into(),
+            pictures: charts::charts(&lines, &columns, objectives),
             columns,
             rows: points.iter().map(|point| point.row.clone()).collect(),
             notes: vec![
@@ -96,8 +96,8 @@ impl Sweep {
     fn tasks(&self, models: &[Arc<Model>], study: &Study<'_>) -> Vec<Task> {
         // Locating a threshold takes as many verdicts as a bisection, so that many share the error probability.
         let verdicts = (self.axis().1 + 1).next_power_of_two().ilog2().max(1);
-        let among = Among { met: verdicts, missed: verdicts, settings: verdicts };
-        models.iter().map(|model| Task { among, ..Task::new(model, study).with_all_metrics() }).collect()
+        let multiplicity = Multiplicity { met: verdicts, missed: verdicts, settings: verdicts };
+        models.iter().map(|model| Task { multiplicity, ..Task::new(model, study).with_all_metrics() }).collect()
     }
 
     /// Returns the first path with the most values, along which thresholds are searched, and its number of values.
@@ -126,7 +126,7 @@ impl Sweep {
 }
 
 /// Adds to each row the metrics that differ most between the first and the last point.
-fn add_what_changes(points: &mut [Point]) -> Vec<Column> {
+fn add_changed_metrics(points: &mut [Point]) -> Vec<Column> {
     let [first, .., last] = &*points else { return Vec::new() };
     let changes = cliffs::changes(&first.measures, &last.measures);
     let names: Vec<String> = changes.iter().filter_map(|(cell, _)| cell.measure.clone()).take(MEASURES).collect();

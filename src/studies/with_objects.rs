@@ -8,7 +8,7 @@ use sim_study::StudyError;
 use std::sync::Arc;
 
 /// A study whose public fields hold plans. It runs on one model for each of them.
-pub(super) trait OfPlans {
+pub(super) trait PlanStudy {
     /// Returns the study's plans, in order.
     fn plans(&self) -> Vec<&Plan>;
 
@@ -20,12 +20,12 @@ pub(super) trait OfPlans {
 }
 
 struct WithObjects<'s> {
-    inquiry: &'s dyn OfPlans,
+    inquiry: &'s dyn PlanStudy,
     models: Vec<Arc<Model>>,
 }
 
 impl<'s> WithObjects<'s> {
-    fn new(inquiry: &'s dyn OfPlans, objects: Vec<Objects>) -> Self {
+    fn new(inquiry: &'s dyn PlanStudy, objects: Vec<Objects>) -> Self {
         let objects = objects.into_iter().chain(std::iter::repeat_with(Objects::default));
         let pairs = inquiry.plans().into_iter().zip(objects);
         let models = pairs.map(|(plan, objects)| Arc::new(Model::new(plan.clone(), objects))).collect();

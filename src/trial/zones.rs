@@ -7,9 +7,9 @@
 //! MET needs every zone, so each may use the whole error; MISSED needs one, so they share it (Berger 1982, intersection-union
 //! tests).
 
-use super::column::{Column, Executor};
 use super::comparison::{is_covered, is_worse};
-use super::{Among, Trial, ZoneTrial};
+use super::sampler::{Executor, ZoneSampler};
+use super::{Multiplicity, Trial, ZoneTrial};
 use crate::Runs;
 use crate::run_source::RunSource;
 use reports::blast_radius::{BlastRadius, ZoneRuns};
@@ -23,7 +23,7 @@ const PREVIEW: u32 = 6;
 #[derive(Clone, Copy)]
 pub(crate) struct Rules {
     pub runs: Runs,
-    pub among: Among,
+    pub multiplicity: Multiplicity,
     /// Whether one missed objective ends the runs.
     pub ends_at_miss: bool,
 }
@@ -31,25 +31,25 @@ pub(crate) struct Rules {
 /// The runs of one model in each zone that it is judged in. There is a single entry if the model names its zone or has
 /// none.
 pub(crate) struct Zones<'a> {
-    columns: Vec<Column<'a>>,
+    samplers: Vec<ZoneSampler<'a>>,
     objectives: &'a [Objective],
     lead: usize,
-    looks: Vec<Look>,
+    analyses: Vec<Look>,
     rules: Rules,
 }
 
 impl<'a> Zones<'a> {
     /// Creates the samplers. `sources` must not be empty.
     pub fn new(sources: &'a [RunSource<'a>], analyses: Vec<Look>, mut rules: Rules) -> Self {
-        rules.among.missed = rules.among.missed.saturating_mul(sources.len() as u32);
+        rules.multiplicity.missed = rules.multiplicity.missed.saturating_mul(sources.len() as u32);
         let objectives = &sources[0].model.objectives;
-        Zones { columns: sources.iter().map(Column::new).collect(), objectives, lead: 0, looks: analyses, rules }
+        Zones { samplers: sources.iter().map(ZoneSampler::new).collect(), objectives, lead: 0, analyses, rules }
     }
 
     /// Returns whether any zone clearly misses an objective after `runs` runs. `error` is shared by all zones.
     pub fn reject(&mut self, runs: u32, error: f64, executor: &Executor<'_>) -> Result<bool, StudyError> {
-        let error = error / self.columns.len() as f64;
-        for (index, sampler) in self.columns.iter_mut().enumerate() {
+        let error = error / self.samplers.len() as f64;
+        for (index, sampler) in self.samplers.iter_mut().enumerate() {
             sampler.run_to(runs, executor)?;
             if sampler.reject(error) {
                 self.lead = index;
@@ -61,14 +61,14 @@ impl<'a> Zones<'a> {
 
     /// Runs the next interim analysis of the lead zone, and those of the other zones that need them.
     pub fn advance(&mut self, executor: &Executor<'_>) -> Result<(), StudyError> {
-        self.look_at(self.lead, executor)?;
-        let preview = PREVIEW.min(self.columns[self.lead].findings.replications);
-        for sampler in &mut self.columns {
+        self.run_next_analysis(self.lead, executor)?;
+        let preview = PREVIEW.min(self.samplers[self.lead].findings.replications);
+        for sampler in &mut self.samplers {
             sampler.run_to(preview, executor)?;
         }
         while let Some(next) = self.next_to_run() {
-            self.look_at(next, executor)?;
-            if self.columns[next].looks == self.columns[self.lead].looks && self.overtakes(next) {
+            self.run_next_analysis(next, executor)?;
+            if self.samplers[next].analyses_done == self.samplers[self.lead].analyses_done && self.overtakes(next) {
                 self.lead = next;
             }
         }
@@ -78,31 +78,31 @@ impl<'a> Zones<'a> {
     /// Returns whether no more runs are needed.
     pub fn is_enough(&self) -> bool {
         let is_settled = |index| !self.is_unsettled(index);
-        self.is_lost() || self.columns[self.lead].is_enough(self.rules.runs) && self.others().all(is_settled)
+        self.has_final_miss() || self.samplers[self.lead].is_enough(self.rules.runs) && self.others().all(is_settled)
     }
 
-    fn look_at(&mut self, index: usize, executor: &Executor<'_>) -> Result<(), StudyError> {
-        let sampler = &mut self.columns[index];
-        let analysis = self.looks[sampler.looks];
+    fn run_next_analysis(&mut self, index: usize, executor: &Executor<'_>) -> Result<(), StudyError> {
+        let sampler = &mut self.samplers[index];
+        let analysis = self.analyses[sampler.analyses_done];
         sampler.run_to(analysis.runs, executor)?;
-        sampler.judge(analysis, self.rules.among);
+        sampler.judge(analysis, self.rules.multiplicity);
         Ok(())
     }
 
     fn others(&self) -> impl Iterator<Item = usize> {
-        (0..self.columns.len()).filter(|index| *index != self.lead)
+        (0..self.samplers.len()).filter(|index| *index != self.lead)
     }
 
-    fn is_lost(&self) -> bool {
-        self.rules.ends_at_miss && self.columns.iter().any(Column::is_missed)
+    fn has_final_miss(&self) -> bool {
+        self.rules.ends_at_miss && self.samplers.iter().any(ZoneSampler::is_missed)
     }
 
     fn is_worse_than_lead(&self, index: usize) -> bool {
-        is_worse(self.objectives, &self.columns[index].findings, &self.columns[self.lead].findings)
+        is_worse(self.objectives, &self.samplers[index].findings, &self.samplers[self.lead].findings)
     }
 
     fn overtakes(&self, index: usize) -> bool {
-        match (self.columns[index].is_missed(), self.columns[self.lead].is_missed()) {
+        match (self.samplers[index].is_missed(), self.samplers[self.lead].is_missed()) {
             (true, false) => true,
             (false, true) => false,
             _ => self.is_worse_than_lead(index),
@@ -111,21 +111,22 @@ impl<'a> Zones<'a> {
 
     /// Returns a zone that needs its next interim analysis, preferring those that do worse than the lead zone.
     fn next_to_run(&self) -> Option<usize> {
-        let lead = &self.columns[self.lead];
-        let behind = || self.others().filter(|index| self.columns[*index].looks < lead.looks);
+        let lead = &self.samplers[self.lead];
+        let behind = || self.others().filter(|index| self.samplers[*index].analyses_done < lead.analyses_done);
         // After a miss the verdict is final. A preview is then enough to rank a zone, unless the user has requested a
         // number of runs.
-        let are_previews_enough = !matches!(self.rules.runs, Runs::Exactly(_)) && lead.is_missed() && lead.looks == 1;
+        let are_previews_enough =
+            !matches!(self.rules.runs, Runs::Exactly(_)) && lead.is_missed() && lead.analyses_done == 1;
         let needs_analysis = |index: &usize| {
-            let lacks_first_analysis = self.columns[*index].looks == 0 && !are_previews_enough;
-            !self.is_lost() && (lacks_first_analysis || self.is_unsettled(*index))
+            let lacks_first_analysis = self.samplers[*index].analyses_done == 0 && !are_previews_enough;
+            !self.has_final_miss() && (lacks_first_analysis || self.is_unsettled(*index))
         };
         behind().find(|index| self.is_worse_than_lead(*index)).or_else(|| behind().find(needs_analysis))
     }
 
     /// Returns whether a zone has an inconclusive objective that the lead zone's verdict does not cover.
     fn is_unsettled(&self, index: usize) -> bool {
-        let (zone, lead) = (&self.columns[index], &self.columns[self.lead]);
+        let (zone, lead) = (&self.samplers[index], &self.samplers[self.lead]);
         self.objectives.iter().enumerate().any(|(at, objective)| {
             zone.outcome_of(at) == Judged::Open
                 && lead.outcome_of(at) != Judged::Missed
@@ -136,25 +137,25 @@ impl<'a> Zones<'a> {
     /// Resolves the objectives that are inconclusive in one zone but decided by all zones together.
     fn settle(&mut self) {
         for (at, objective) in self.objectives.iter().enumerate() {
-            let has_met = |index: &usize| self.columns[*index].outcome_of(at) == Judged::Met;
-            let met: Vec<usize> = (0..self.columns.len()).filter(has_met).collect();
-            for index in 0..self.columns.len() {
-                let zone = &self.columns[index];
+            let has_met = |index: &usize| self.samplers[*index].outcome_of(at) == Judged::Met;
+            let met: Vec<usize> = (0..self.samplers.len()).filter(has_met).collect();
+            for index in 0..self.samplers.len() {
+                let zone = &self.samplers[index];
                 if met.is_empty() || zone.outcome_of(at) != Judged::Open {
                     continue;
                 }
                 let follows_lead = met.contains(&self.lead)
-                    && is_covered(objective, &zone.findings, &self.columns[self.lead].findings);
+                    && is_covered(objective, &zone.findings, &self.samplers[self.lead].findings);
                 // Three borderline zones must not be inconclusive more often than one. So a zone's last analysis is not
                 // corrected for the earlier ones if another zone has met the objective. A false MET then has a
                 // probability of at most 5 % in total.
                 let last = Look { runs: zone.findings.replications, of: 1, is_last: true };
                 let uncorrected =
-                    Decision::among(last, objective, &zone.findings, self.rules.among.met_for(objective), 1);
-                if zone.looks == self.looks.len() && uncorrected.outcome == Judged::Met {
-                    self.columns[index].decisions[at] = uncorrected;
+                    Decision::among(last, objective, &zone.findings, self.rules.multiplicity.met_for(objective), 1);
+                if zone.analyses_done == self.analyses.len() && uncorrected.outcome == Judged::Met {
+                    self.samplers[index].decisions[at] = uncorrected;
                 } else if follows_lead {
-                    let decision = &mut self.columns[index].decisions[at];
+                    let decision = &mut self.samplers[index].decisions[at];
                     (decision.outcome, decision.runs_needed) = (Judged::Met, None);
                 }
             }
@@ -163,21 +164,23 @@ impl<'a> Zones<'a> {
 
     /// Returns the results of the worst zone, with those of the others.
     pub fn into_trial(mut self) -> Trial {
-        self.columns.iter_mut().filter(|sampler| sampler.decisions.is_empty()).for_each(Column::leave_open);
+        self.samplers.iter_mut().filter(|sampler| sampler.decisions.is_empty()).for_each(ZoneSampler::leave_open);
         self.settle();
-        let is_met = |sampler: &Column<'_>| sampler.decisions.iter().all(|decision| decision.outcome == Judged::Met);
-        let is_open = |sampler: &Column<'_>| sampler.decisions.iter().any(|decision| decision.outcome == Judged::Open);
-        let missed = self.others().find(|index| self.columns[*index].is_missed());
-        let open = self.others().find(|index| is_open(&self.columns[*index]));
-        let worst = match &self.columns[self.lead] {
+        let is_met =
+            |sampler: &ZoneSampler<'_>| sampler.decisions.iter().all(|decision| decision.outcome == Judged::Met);
+        let is_open =
+            |sampler: &ZoneSampler<'_>| sampler.decisions.iter().any(|decision| decision.outcome == Judged::Open);
+        let missed = self.others().find(|index| self.samplers[*index].is_missed());
+        let open = self.others().find(|index| is_open(&self.samplers[*index]));
+        let worst = match &self.samplers[self.lead] {
             lead if lead.is_missed() => self.lead,
             lead if is_met(lead) => missed.or(open).unwrap_or(self.lead),
             _ => missed.unwrap_or(self.lead),
         };
-        let first = self.columns.remove(worst);
-        self.columns.retain(|sampler| sampler.findings.replications > 0);
-        let impacts: Vec<_> = std::iter::once(&first).chain(&self.columns).map(|it| it.source.impacts()).collect();
-        let zones: Vec<ZoneTrial> = std::iter::once(first).chain(self.columns).map(Column::finish).collect();
+        let first = self.samplers.remove(worst);
+        self.samplers.retain(|sampler| sampler.findings.replications > 0);
+        let impacts: Vec<_> = std::iter::once(&first).chain(&self.samplers).map(|it| it.source.impacts()).collect();
+        let zones: Vec<ZoneTrial> = std::iter::once(first).chain(self.samplers).map(ZoneSampler::finish).collect();
         let runs =
             zones.iter().zip(&impacts).map(|(zone, impacts)| ZoneRuns::new(zone.name(), impacts, &zone.diagnoses));
         let blast_radius = BlastRadius::of(&zones[0].model, &runs.collect::<Vec<_>>());

@@ -10,11 +10,11 @@ const ZONE_OUTAGE: &str = "duration = '12m'\nfaults = [{ kind = 'zone.cut_off', 
 struct Advice(Value);
 
 impl Advice {
-    fn of(scenario: &str) -> Advice {
-        Advice::in_place(&Place::new(), scenario, "")
+    fn for_scenario(scenario: &str) -> Advice {
+        Advice::run_in(&Place::new(), scenario, "")
     }
 
-    fn in_place(dir: &Place, scenario: &str, options: &str) -> Advice {
+    fn run_in(dir: &Place, scenario: &str, options: &str) -> Advice {
         dir.write("case.toml", scenario);
         let (code, out, err) = dir.run(&format!("advise case.toml --replications 2 --format json {options}"));
         assert_eq!(code, 0, "{err}");
@@ -37,7 +37,7 @@ impl Advice {
 
     /// Asserts that the verdict is MET and that the advised settings are `expected`, in any order.
     #[track_caller]
-    fn meets_with(&self, expected: &[&str]) {
+    fn assert_met_with(&self, expected: &[&str]) {
         let (mut found, mut expected) = (self.sets(), expected.to_vec());
         found.sort_unstable();
         expected.sort_unstable();
@@ -47,17 +47,17 @@ impl Advice {
 
 #[test]
 fn locked_out_host_gets_a_security_group_rule() {
-    Advice::of(&format!(
+    Advice::for_scenario(&format!(
         "duration = '3m'\n{NODES}network.access = 'private'
 clients = [{{ name = 'bastion', class = 'admin', place = 'vpc', address = '192.168.100.7', zone = 'a' }}]
 objectives = {{ 'api.availability.admin' = '>= 99%' }}"
     ))
-    .meets_with(&["network.extra_cidrs=192.168.100.7/32"]);
+    .assert_met_with(&["network.extra_cidrs=192.168.100.7/32"]);
 }
 
 #[test]
 fn only_the_throttled_workload_gets_a_higher_limit() {
-    let advice = Advice::of(&format!(
+    let advice = Advice::for_scenario(&format!(
         "duration = '2m'\n{NODES}deployments = [
     {{ name = 'web', replicas = 2, cpu_limit = '130m', service_time = '30ms', cpu_per_request = '30ms' }},
     {{ name = 'idle', cpu_limit = '130m' }},
@@ -65,7 +65,7 @@ fn only_the_throttled_workload_gets_a_higher_limit() {
 traffic = [{{ name = 'web', rate = '2/s', via = 'cluster-ip' }}]
 objectives = {{ 'traffic.latency.p50' = '<= 50ms' }}"
     ));
-    advice.meets_with(&["deployments.default/web.cpu_limit=1000m"]);
+    advice.assert_met_with(&["deployments.default/web.cpu_limit=1000m"]);
     let change = &advice.changes()[0];
     assert!(change["cause"] == "cpu-limit" && change["drawback"].as_str().is_some_and(|text| text.contains("CPU")));
     assert!(change["usd_a_month"].as_f64().is_some_and(|usd| usd.abs() < 0.5), "{change}");
@@ -74,14 +74,14 @@ objectives = {{ 'traffic.latency.p50' = '<= 50ms' }}"
 /// Without a startup probe no new pod starts, which hides the missing preStop hook of the old pods.
 #[test]
 fn masked_cause_is_found_after_the_first_is_fixed() {
-    Advice::of(&format!(
+    Advice::for_scenario(&format!(
         "duration = '6m'\n{NODES}deployments = [{{ name = 'web', replicas = 2, answers_after = '50s', liveness_probe = {{}} }}]
 load_balancers = [{{ name = 'web', readiness_gate = true }}]
 traffic = [{{ name = 'web', rate = '5/s' }}]
 changes = [{{ kind = 'deployment.update', deployment = 'web', at = '1m' }}]
 objectives = {{ 'traffic.failed' = '<= 0', 'deployments.rollout' = '<= 4m' }}"
     ))
-    .meets_with(&[
+    .assert_met_with(&[
         "deployments.default/web.startup_probe.period=10s",
         "deployments.default/web.startup_probe.failures=30",
         "deployments.default/web.pre_stop=15s",
@@ -90,7 +90,7 @@ objectives = {{ 'traffic.failed' = '<= 0', 'deployments.rollout' = '<= 4m' }}"
 
 #[test]
 fn higher_memory_request_is_advised_with_the_nodes_it_needs() {
-    let advice = Advice::of(
+    let advice = Advice::for_scenario(
         "duration = '8m'
 cluster.node_groups = [{ name = 'general', instance_type = 't3.small', desired = 2 }]
 deployments = [{ name = 'web', replicas = 4, memory = '64Mi', memory_used = '900Mi' }]
@@ -105,22 +105,22 @@ objectives = { 'workload.web.availability' = '>= 99.9%' }",
 
 #[test]
 fn pdb_is_advised_to_allow_eviction_of_crashing_pods() {
-    Advice::of(&format!(
+    Advice::for_scenario(&format!(
         "duration = '25m'\n{NODES}deployments = [{{ name = 'web', replicas = 3, pdb_max_unavailable = '1' }}]
 faults = [{{ kind = 'pod.crash_loop', deployment = 'web', at = '1m' }}]
 changes = [{{ kind = 'node_group.update', node_group = 'general', at = '2m' }}]
 objectives = {{ 'node_groups.update' = '<= 20m' }}"
     ))
-    .meets_with(&["deployments.default/web.pdb_unhealthy_pod_eviction_policy=AlwaysAllow"]);
+    .assert_met_with(&["deployments.default/web.pdb_unhealthy_pod_eviction_policy=AlwaysAllow"]);
 }
 
 #[test]
 fn services_that_go_down_get_advice_although_the_objectives_are_met() {
-    let advice = Advice::of(&format!(
+    let advice = Advice::for_scenario(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web' }}, {{ name = 'cache', image = 'redis:7' }}]
 objectives = {{ 'workload.recovery' = '<= 10m' }}"
     ));
-    advice.meets_with(&[
+    advice.assert_met_with(&[
         "deployments.default/web.replicas=2",
         "deployments.default/web.topology_spread.0.topology_key=topology.kubernetes.io/zone",
         "deployments.default/web.topology_spread.0.node_taints_policy=Honor",
@@ -140,8 +140,8 @@ fn shorter_toleration_includes_coredns_and_holds_with_another_seed() {
     let scenario = format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web', replicas = 3 }}]\nobjectives = {{ 'workload.recovery' = '<= 3m' }}"
     );
-    let advice = Advice::in_place(&dir, &scenario, "");
-    advice.meets_with(&[
+    let advice = Advice::run_in(&dir, &scenario, "");
+    advice.assert_met_with(&[
         "deployments.default/web.toleration_seconds=30",
         "deployments.kube-system/coredns.toleration_seconds=30",
     ]);
@@ -149,16 +149,16 @@ fn shorter_toleration_includes_coredns_and_holds_with_another_seed() {
     let (code, out, _) =
         dir.run(&format!("run case.toml --replications 2 --seed 7 --set {}", advice.sets().join(" --set ")));
     assert_eq!(code, 0, "{out}");
-    assert_eq!(Advice::in_place(&dir, &scenario, "--threads 1").0["remedies"], advice.0["remedies"]);
+    assert_eq!(Advice::run_in(&dir, &scenario, "--threads 1").0["remedies"], advice.0["remedies"]);
 }
 
 #[test]
 fn standby_database_is_not_reported_as_free() {
-    let advice = Advice::of(&format!(
+    let advice = Advice::for_scenario(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = []\ndependencies = [{{ name = 'db', type = 'rds', zone = 'b' }}]
 objectives = {{ 'dependency.db.downtime' = '<= 5m' }}"
     ));
-    advice.meets_with(&["dependencies.db.type=rds-multi-az"]);
+    advice.assert_met_with(&["dependencies.db.type=rds-multi-az"]);
     assert!(
         advice.text().starts_with("MET: the objectives can be met with 1 change, at a cost that is not simulated"),
         "{}",
@@ -168,7 +168,7 @@ objectives = {{ 'dependency.db.downtime' = '<= 5m' }}"
 
 #[test]
 fn eks_managed_limit_is_named_and_nothing_is_advised() {
-    let advice = Advice::of(&format!(
+    let advice = Advice::for_scenario(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web', replicas = 3, evicted_after = '1s' }}]
 objectives = {{ 'workload.web.recovery' = '<= 20s' }}"
     ));
@@ -207,7 +207,7 @@ spec: {minAvailable: 4, selector: {matchLabels: {tier: front}}}\n";
         "duration = '30m'\n{NODES}changes = [{{ kind = 'node_group.update', node_group = 'general', at = '1m' }}]
 objectives = {{ 'node_groups.update' = '<= 25m', 'workload.web.availability' = '>= 99.99%' }}"
     );
-    let advice = Advice::in_place(&dir, &scenario, "-f app.yaml");
+    let advice = Advice::run_in(&dir, &scenario, "-f app.yaml");
     let text = advice.text();
     assert_eq!(
         advice.changes()[0]["name"],
@@ -219,7 +219,7 @@ objectives = {{ 'node_groups.update' = '<= 25m', 'workload.web.availability' = '
 
 #[test]
 fn rollout_blocked_by_a_quota_gets_a_caveat() {
-    let text = Advice::of(&format!(
+    let text = Advice::for_scenario(&format!(
         "duration = '3m'\n{NODES}deployments = [{{ name = 'web', replicas = 2, cpu = '500m', max_unavailable = '0' }}]
 resource_quotas = [{{ name = 'cpu', cpu = '1' }}]
 changes = [{{ kind = 'deployment.update', deployment = 'web', at = '1m' }}]
@@ -232,7 +232,7 @@ objectives = {{ 'workload.downtime' = '<= 0' }}"
 
 #[test]
 fn higher_node_group_maximum_is_not_reported_as_free() {
-    let advice = Advice::of(
+    let advice = Advice::for_scenario(
         "duration = '8m'\ncluster.node_groups = [{ name = 'general', desired = 2, max = 2 }]
 autoscaler.kind = 'cluster-autoscaler'
 deployments = [{ name = 'web', replicas = 2, cpu = '1' }]
@@ -248,7 +248,7 @@ objectives = { 'pods.pending.end' = '<= 0' }",
 
 #[test]
 fn singleton_scheduler_gets_no_second_replica() {
-    let advice = Advice::of(&format!(
+    let advice = Advice::for_scenario(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'heartbeat' }}, {{ name = 'celery-beat' }}, {{ name = 'sync', max_surge = '0' }}]
 objectives = {{ 'workload.recovery' = '<= 10m' }}"
     ));

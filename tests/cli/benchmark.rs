@@ -1,6 +1,6 @@
 //! Suite 2 of the benchmark.
 
-use crate::formats::answer;
+use crate::formats::run_study;
 use crate::support::Place;
 use ekssim::studies::Source;
 use ekssim::{Runs, Study, study_model};
@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 /// Per benchmark scenario: an architecture that meets its objective, one that misses it, and the runs needed to show
 /// that.
-const SEPARATED: [(&str, &str, &str, u32); 8] = [
+const DISTINGUISHING_CASES: [(&str, &str, &str, u32); 8] = [
     ("node-lost", "fargate", "auto-mode", 3),
     ("zone-lost", "three-zones", "auto-mode", 2),
     ("two-zones-lost", "three-zones", "two-zones", 1),
@@ -21,7 +21,7 @@ const SEPARATED: [(&str, &str, &str, u32); 8] = [
 ];
 
 /// Returns whether the mean of `runs` runs meets the objective of a benchmark scenario.
-fn keeps_objective(question: &str, architecture: &str, runs: u32) -> bool {
+fn meets_objective(question: &str, architecture: &str, runs: u32) -> bool {
     let path = PathBuf::from(format!("{}/scenarios/architectures/{architecture}.toml", env!("CARGO_MANIFEST_DIR")));
     let imported = import(&Filenames { paths: &[path], ..Filenames::default() }).unwrap();
     let source = Source { extras: Extras { imported: Some(&imported), ..Extras::default() }, ..Source::default() };
@@ -35,10 +35,10 @@ fn keeps_objective(question: &str, architecture: &str, runs: u32) -> bool {
 
 #[test]
 fn every_suite_2_scenario_separates_two_reference_architectures() {
-    assert_eq!(Suite::second().questions.len(), SEPARATED.len());
-    for (question, (name, meets, misses, runs)) in Suite::second().questions.iter().zip(SEPARATED) {
+    assert_eq!(Suite::second().questions.len(), DISTINGUISHING_CASES.len());
+    for (question, (name, meets, misses, runs)) in Suite::second().questions.iter().zip(DISTINGUISHING_CASES) {
         assert_eq!(question.name, format!("suite-2/{name}"));
-        let met = [meets, misses].map(|architecture| keeps_objective(question.name, architecture, runs));
+        let met = [meets, misses].map(|architecture| meets_objective(question.name, architecture, runs));
         assert_eq!(met, [true, false], "{name}: {meets} and {misses}");
     }
 }
@@ -51,8 +51,11 @@ fn suite_2_replaces_its_example_app_with_the_given_workloads() {
     assert_eq!(code, 0, "{errors}");
     assert!(shown.contains("front") && !shown.contains("cart"), "{shown}");
 
-    let found = answer(&dir, "benchmark --suite 2 three-zones -f mine.toml --traffic front=1/s --replications 1");
-    assert_eq!((found["suite"].as_u64(), found["rows"].as_array().unwrap().len()), (Some(2), SEPARATED.len() + 1));
+    let found = run_study(&dir, "benchmark --suite 2 three-zones -f mine.toml --traffic front=1/s --replications 1");
+    assert_eq!(
+        (found["suite"].as_u64(), found["rows"].as_array().unwrap().len()),
+        (Some(2), DISTINGUISHING_CASES.len() + 1)
+    );
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn service(name: &str, selector: Value) -> Value {
         "spec": {"selector": selector, "ports": [{"port": 80}]}})
 }
 
-fn place_with(steps: &str, objects: &[Value]) -> Place {
+fn dir_with(steps: &str, objects: &[Value]) -> Place {
     let dir = Place::new();
     dir.write("s.toml", &format!("{CLUSTER}{steps}"));
     dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
@@ -57,7 +57,7 @@ fn simulation(dir: &Place) -> Simulation {
 }
 
 fn run_once(steps: &str, objects: &[Value]) -> Report {
-    simulation(&place_with(steps, objects)).replications(1).run().expect("a report")
+    simulation(&dir_with(steps, objects)).replications(1).run().expect("a report")
 }
 
 fn mean(report: &Report, metric: &str) -> f64 {
@@ -65,7 +65,7 @@ fn mean(report: &Report, metric: &str) -> f64 {
 }
 
 /// Returns the user's services that have more than a brief outage.
-fn down(report: &Report) -> Vec<&DownService> {
+fn down_services(report: &Report) -> Vec<&DownService> {
     report.blast_radius.down.iter().filter(|it| it.name.starts_with("default/") && !it.is_brief()).collect()
 }
 
@@ -76,11 +76,11 @@ fn headline(report: &Report) -> String {
 #[test]
 fn worst_zone_decides_and_a_named_zone_is_judged_alone() {
     let steps = format!("{EVERY_ZONE}[objectives]\n\"workload.cart.downtime\" = \"<= 1m\"\n");
-    let dir = place_with(&steps, &[deployment("cart", "cart", 2, "c")]);
+    let dir = dir_with(&steps, &[deployment("cart", "cart", 2, "c")]);
     let report = simulation(&dir).run().expect("a report");
     assert!(verdict(&report).missed && headline(&report).contains("if eu-west-1c fails"), "{}", headline(&report));
     assert_eq!(mean(&report, "workload.replicated_downtime"), 600.0, "from the fault to the end");
-    let [cart] = down(&report)[..] else { panic!("{}", headline(&report)) };
+    let [cart] = down_services(&report)[..] else { panic!("{}", headline(&report)) };
     assert_eq!((&cart.zones[..], cart.is_unfinished), (&["eu-west-1c".to_owned()][..], true));
     let runs: Vec<u32> = report.follow_up.other_zones.iter().map(|zone| zone.runs).collect();
     assert_eq!((report.findings.replications, runs), (18, vec![18, 6]), "after the miss a preview ranks zone b");
@@ -93,12 +93,12 @@ fn worst_zone_decides_and_a_named_zone_is_judged_alone() {
 #[test]
 fn equivalent_zones_get_only_the_first_batch_of_runs() {
     let steps = format!("{EVERY_ZONE}[objectives]\n\"nodes.drained\" = \"<= 0\"\n");
-    let dir = place_with(&steps, &[deployment("cart", "cart", 1, "")]);
+    let dir = dir_with(&steps, &[deployment("cart", "cart", 1, "")]);
     let report = simulation(&dir).set("duration=3m").run().expect("a report");
     let runs: Vec<u32> = report.follow_up.other_zones.iter().map(|zone| zone.runs).collect();
     assert_eq!((report.findings.replications, runs), (72, vec![18, 18]));
     assert_eq!((verdict(&report).outcome(), report.worst_zone()), (Some(Judged::Met), Some("eu-west-1a")));
-    let cart = down(&report)[0];
+    let cart = down_services(&report)[0];
     assert_eq!((cart.runs, cart.downtime_s), (108, 60.0), "runs that spare it do not shorten its outage");
     assert!(headline(&report).contains(&format!("in {} of 108 runs", cart.runs_down)), "{}", headline(&report));
 }
@@ -116,7 +116,7 @@ fn objectives_that_miss_in_different_zones_are_both_missed() {
 fn much_shorter_outages_in_other_zones_do_not_dilute_the_longest() {
     let cut = "[[faults]]\nkind = \"zone.cut_off\"\nzone = \"c\"\nat = \"1m\"\nlasts = \"31s\"\n";
     let report = run_once(&format!("{EVERY_ZONE}{cut}"), &[deployment("cart", "cart", 1, "c")]);
-    let cart = down(&report)[0];
+    let cart = down_services(&report)[0];
     assert_eq!((&cart.zones[..], cart.runs_down, cart.runs_shorter), (&["eu-west-1c".to_owned()][..], 1, 2));
     assert!(cart.downtime_s > 600.0, "{cart:?}");
 }
@@ -134,7 +134,7 @@ node_selector = { "topology.kubernetes.io/zone" = "eu-west-1b" }
 name = "moved"
 deployments = [{ name = "cart", node_selector = { "topology.kubernetes.io/zone" = "eu-west-1c" } }]
 "#;
-    let dir = place_with(&format!("{EVERY_ZONE}{rest}"), &[]);
+    let dir = dir_with(&format!("{EVERY_ZONE}{rest}"), &[]);
     let simulation = Simulation::new(dir.path().join("s.toml").to_string_lossy());
     let report = simulation.replications(1).run().expect("a report");
     assert_eq!(report.variants[0].findings.decisions[0].outcome, Judged::Missed);
@@ -146,14 +146,14 @@ fn service_over_several_deployments_is_down_only_without_any_pod() {
     let mut objects = ["a", "b", "c"].map(|zone| deployment(&format!("reviews-{zone}"), "reviews", 1, zone)).to_vec();
     objects.extend([service("reviews", json!({"app": "reviews"})), deployment("idle", "idle", 0, "")]);
     let report = run_once(&EVERY_ZONE.replace("every", "a"), &objects);
-    assert!(down(&report).is_empty(), "{}", headline(&report));
+    assert!(down_services(&report).is_empty(), "{}", headline(&report));
     assert_eq!(mean(&report, "workload.reviews.degraded"), 600.0);
     assert_eq!(mean(&report, "workload.reviews-a.downtime"), 600.0);
     assert_eq!(mean(&report, "workload.idle.downtime"), 0.0);
 
     objects.push(service("reviews-b", json!({"name": "reviews-b"})));
     let report = run_once(EVERY_ZONE, &objects);
-    let names: Vec<&str> = down(&report).iter().map(|service| service.name.as_str()).collect();
+    let names: Vec<&str> = down_services(&report).iter().map(|service| service.name.as_str()).collect();
     assert_eq!(names, ["default/reviews-b"], "a Service of its own counts");
 }
 
@@ -186,7 +186,7 @@ fn gateways_and_dependencies_that_are_down_are_named() {
         [[dependencies]]\nname = \"orders\"\ntype = \"rds\"\nzone = \"c\"\n";
     let workloads = [("edge", "a"), ("cart", "b"), ("search", "b")].map(|(name, zone)| deployment(name, name, 1, zone));
     let report = run_once(&format!("{EVERY_ZONE}{more}"), &workloads);
-    let edge = down(&report).into_iter().find(|service| service.name == "default/edge").expect("it is down");
+    let edge = down_services(&report).into_iter().find(|service| service.name == "default/edge").expect("it is down");
     assert_eq!(edge.dependents, ["default/cart", "default/search"]);
     assert_eq!(report.blast_radius.dependencies[0].zones, ["eu-west-1c"]);
 }
@@ -195,7 +195,7 @@ fn gateways_and_dependencies_that_are_down_are_named() {
 fn met_verdict_names_the_services_that_go_down_in_every_format() {
     let steps = format!("{EVERY_ZONE}[objectives]\n\"nodes.end\" = \">= 1\"\n");
     let report = run_once(&steps, &[deployment("cart", "cart", 1, ""), deployment("lost", "lost", 1, "f")]);
-    let [cart, lost] = down(&report)[..] else { panic!("{}", headline(&report)) };
+    let [cart, lost] = down_services(&report)[..] else { panic!("{}", headline(&report)) };
     assert!(!verdict(&report).missed && !cart.never_served && lost.never_served);
     assert!(headline(&report).contains("default/lost is not running even before the fault"), "{}", headline(&report));
     let stored = Report::from_json(&report.to_json()).expect("a record");
@@ -209,7 +209,7 @@ fn met_verdict_names_the_services_that_go_down_in_every_format() {
 
 #[test]
 fn shards_hold_the_runs_of_every_zone() {
-    let dir = place_with(EVERY_ZONE, &[deployment("cart", "cart", 1, "b")]);
+    let dir = dir_with(EVERY_ZONE, &[deployment("cart", "cart", 1, "b")]);
     let model = std::sync::Arc::new(simulation(&dir).load().expect("a model"));
     let store = ekssim::Store::default();
     let study = ekssim::Study { runs: ekssim::Runs::Exactly(1), threads: Some(1), ..Default::default() };
@@ -226,7 +226,7 @@ fn unknown_service_and_overlapping_zones_are_rejected() {
     let overlap = "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"b\"\nat = \"3m\"\n";
     let objective = "[objectives]\n\"workload.crat.downtime\" = \"<= 1m\"\n";
     for (more, problem) in [(overlap, "overlaps faults[0]"), (objective, "did you mean workload.cart.downtime")] {
-        let dir = place_with(&format!("{EVERY_ZONE}{more}"), &[deployment("cart", "cart", 1, "")]);
+        let dir = dir_with(&format!("{EVERY_ZONE}{more}"), &[deployment("cart", "cart", 1, "")]);
         let (_, _, err) = dir.run("run s.toml -f app.json");
         assert!(err.split_whitespace().collect::<Vec<_>>().join(" ").contains(problem), "{err}");
     }

@@ -1,17 +1,17 @@
 //! The command line: exit codes, stdout and stderr, and output files.
 
-use crate::support::{Place, data, told};
+use crate::support::{Place, capture_output, data};
 use std::fs;
 use std::process::{Command, Stdio};
 
-fn small() -> String {
+fn small_run_command() -> String {
     format!("run '{}' --replications 2 --out out", data("small.toml"))
 }
 
 #[test]
 fn run_prints_a_summary_and_writes_its_files() {
     let dir = Place::new();
-    let (code, out, err) = dir.run(&small());
+    let (code, out, err) = dir.run(&small_run_command());
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(out.contains("A small cluster loses a zone") && out.contains("out"), "{out}");
     for file in ["record.json", "report.html", "run.log"] {
@@ -34,9 +34,9 @@ fn files_go_to_a_directory_named_for_scenario_and_seed() {
 #[test]
 fn second_run_replaces_the_first() {
     let dir = Place::new();
-    dir.run(&small());
+    dir.run(&small_run_command());
     let first = dir.read("out/record.json");
-    let (code, ..) = dir.run(&format!("{} --seed 2", small()));
+    let (code, ..) = dir.run(&format!("{} --seed 2", small_run_command()));
     assert_eq!(code, 0);
     assert_ne!(dir.read("out/record.json"), first);
 }
@@ -100,8 +100,8 @@ fn compare_shows_the_differing_settings_of_stored_results() {
 #[test]
 fn quiet_omits_the_list_of_files() {
     let dir = Place::new();
-    let (_, loud, _) = dir.run(&small());
-    let (_, quiet, err) = dir.run(&format!("{} --quiet", small()));
+    let (_, loud, _) = dir.run(&small_run_command());
+    let (_, quiet, err) = dir.run(&format!("{} --quiet", small_run_command()));
     assert!(loud.starts_with(&quiet) && loud.len() > quiet.len(), "{quiet}");
     assert_eq!(err, "");
 }
@@ -109,7 +109,7 @@ fn quiet_omits_the_list_of_files() {
 #[test]
 fn json_output_equals_the_record() {
     let dir = Place::new();
-    let (code, out, _) = dir.run(&format!("{} --format json", small()));
+    let (code, out, _) = dir.run(&format!("{} --format json", small_run_command()));
     assert_eq!((code, out), (0, dir.read("out/record.json")));
 }
 
@@ -117,7 +117,7 @@ fn json_output_equals_the_record() {
 fn recorded_command_reproduces_the_record() {
     let dir = Place::new();
     let set = "'etcd.fsync=uniform(1ms, 2ms)'";
-    dir.run(&format!("{} --set {set} --still --seed 3", small()));
+    dir.run(&format!("{} --set {set} --still --seed 3", small_run_command()));
     let record = dir.read("out/record.json");
     let json: serde_json::Value = serde_json::from_str(&record).expect("JSON");
     let command = json["command"].as_str().expect("a command").strip_prefix("ekssim ").expect("of this program");
@@ -197,7 +197,7 @@ fn unrelated_files_are_not_overwritten() {
     let dir = Place::new();
     fs::create_dir(dir.path().join("out")).expect("writable");
     dir.write("out/thesis.txt", "the only copy");
-    let (code, _, err) = dir.run(&small());
+    let (code, _, err) = dir.run(&small_run_command());
     assert_eq!(code, 2, "{err}");
     assert!(err.contains("thesis.txt"), "{err}");
     assert_eq!(dir.read("out/thesis.txt"), "the only copy");
@@ -206,7 +206,7 @@ fn unrelated_files_are_not_overwritten() {
 #[test]
 fn stored_record_renders_to_the_same_files() {
     let dir = Place::new();
-    let (_, summary, _) = dir.run(&format!("{} --quiet", small()));
+    let (_, summary, _) = dir.run(&format!("{} --quiet", small_run_command()));
     for record in ["out", "out/record.json"] {
         let (code, out, err) = dir.run(&format!("report {record} --out again"));
         assert_eq!((code, err.as_str()), (0, ""));
@@ -223,7 +223,7 @@ fn stored_record_renders_to_the_same_files() {
 #[test]
 fn record_with_an_unknown_schema_version_is_rejected() {
     let dir = Place::new();
-    dir.run(&small());
+    dir.run(&small_run_command());
     let newer = dir.read("out/record.json").replacen("\"schema\":2", "\"schema\":999", 1);
     dir.write("newer.json", &newer);
     let (code, _, err) = dir.run("report newer.json");
@@ -237,14 +237,14 @@ fn color_is_used_only_on_terminals_or_on_request() {
     let coloured = |line: &str, variables: &[(&str, &str)]| {
         let mut command = dir.ekssim(line);
         command.envs(variables.iter().copied());
-        told(command).1.contains('\u{1b}')
+        capture_output(command).1.contains('\u{1b}')
     };
     assert!(!coloured("scenarios", &[]), "a pipe");
     assert!(coloured("scenarios", &[("CLICOLOR_FORCE", "1")]));
     assert!(coloured("scenarios --color always", &[]));
     assert!(!coloured("scenarios", &[("CLICOLOR_FORCE", "0"), ("NO_COLOR", "1")]));
     assert!(!coloured("scenarios --color never", &[("CLICOLOR_FORCE", "1")]));
-    let run = small();
+    let run = small_run_command();
     assert!(coloured(&format!("{run} --color always"), &[("NO_COLOR", "1")]), "an option outweighs the environment");
     assert!(!coloured(&run, &[("NO_COLOR", "1")]));
 }
@@ -252,7 +252,7 @@ fn color_is_used_only_on_terminals_or_on_request() {
 #[test]
 fn broken_pipe_is_not_an_error() {
     let dir = Place::new();
-    for line in [small(), "schema".to_owned(), "explain".to_owned(), "show az-failure".to_owned()] {
+    for line in [small_run_command(), "schema".to_owned(), "explain".to_owned(), "show az-failure".to_owned()] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
         let words = line.replace('\'', "");
         command.args(words.split_whitespace()).current_dir(dir.path());
@@ -283,7 +283,7 @@ fn interrupted_run_writes_nothing() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
         command.args(["run", &data("small.toml"), "--replications", "100000"]).current_dir(dir.path());
         let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the program starts");
-        wait_until_it_listens(child.id());
+        wait_for_signal_handlers(child.id());
         let sent = Command::new("kill").args(["-s", signal, &child.id().to_string()]).status().expect("kill runs");
         assert!(sent.success());
         let output = child.wait_with_output().expect("it ends");
@@ -296,7 +296,7 @@ fn interrupted_run_writes_nothing() {
 
 /// Waits until `/proc` shows that the process has handlers for SIGINT and SIGTERM.
 #[cfg(target_os = "linux")]
-fn wait_until_it_listens(process: u32) {
+fn wait_for_signal_handlers(process: u32) {
     let both = 1 << (2 - 1) | 1 << (15 - 1);
     for _ in 0..2_000 {
         let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();

@@ -19,7 +19,7 @@ fn workload(name: &str, values: &[&str]) -> [Value; 2] {
     ]
 }
 
-fn place_with(objects: &[Value]) -> Place {
+fn dir_with(objects: &[Value]) -> Place {
     let dir = Place::new();
     dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
     let cluster = json!({"cluster": {"name": "shop", "version": "1.34", "resourcesVpcConfig": {"vpcId": "vpc-1"},
@@ -42,7 +42,7 @@ fn words(text: &str) -> String {
 
 #[test]
 fn aws_output_gives_primaries_and_standbys_of_the_clusters_vpc() {
-    let dir = place_with(&workload("web", &[]));
+    let dir = dir_with(&workload("web", &[]));
     let (tables, output) = imported(&dir, &format!("-f . -f {}", data("dependencies")), "dependencies");
     let expected = [
         "name = catalog type = aurora zone = eu-west-1b standby_zones = [eu-west-1a]",
@@ -59,7 +59,7 @@ fn aws_output_gives_primaries_and_standbys_of_the_clusters_vpc() {
 
 #[test]
 fn aurora_cluster_is_imported_from_its_instances_or_its_description() {
-    let dir = place_with(&workload("web", &[&format!("catalog.cluster-{RDS}")]));
+    let dir = dir_with(&workload("web", &[&format!("catalog.cluster-{RDS}")]));
     let catalog = |file: &str| {
         let files = format!("-f app.json -f {}", data(&format!("dependencies/{file}.json")));
         assert_eq!(imported(&dir, &files, "calls").0.len(), 1);
@@ -76,7 +76,7 @@ fn host_names_link_workloads_without_leaking_credentials() {
     let hosts = [&url, "books:5432", "feed.abc123.clustercfg.euw1.cache.amazonaws.com", &format!("staging.{RDS}")];
     let alias = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "books"},
         "spec": {"type": "ExternalName", "externalName": format!("ledger.{RDS}.")}});
-    let dir = place_with(&[&workload("orders", &hosts)[..], &[alias]].concat());
+    let dir = dir_with(&[&workload("orders", &hosts)[..], &[alias]].concat());
     let files = format!("-f . -f {}", data("dependencies"));
     let (calls, output) = imported(&dir, &files, "calls");
     let called: Vec<&str> = calls.iter().filter_map(|call| call.split("to = ").nth(1)).collect();
@@ -92,14 +92,14 @@ fn host_names_link_workloads_without_leaking_credentials() {
 
 #[test]
 fn endpoint_of_one_instance_does_not_fail_over() {
-    let dir = place_with(&workload("web", &[&format!("catalog-2.{RDS}")]));
+    let dir = dir_with(&workload("web", &[&format!("catalog-2.{RDS}")]));
     let (tables, _) = imported(&dir, &format!("-f . -f {}", data("dependencies")), "dependencies");
     assert!(tables.contains(&"name = catalog-2 type = aurora zone = eu-west-1b".to_owned()), "{tables:#?}");
 }
 
 #[test]
 fn undescribed_endpoint_gives_a_warning_with_the_command() {
-    let dir = place_with(&workload("web", &[&format!("mysql://PLANTED:PLANTED@orders.{RDS}/shop")]));
+    let dir = dir_with(&workload("web", &[&format!("mysql://PLANTED:PLANTED@orders.{RDS}/shop")]));
     let (_, out, err) = dir.run(&format!("run az-failure -f app.json --set duration=11m {ONE_RUN}"));
     let output = words(&out);
     assert!(output.contains(&format!("the input does not describe orders.{RDS}")), "{out}{err}");

@@ -16,7 +16,7 @@ fn json(options: &str) -> Value {
 }
 
 /// Returns the record without digests and event counts, which leaves the timelines and metrics.
-fn facts(options: &str) -> Value {
+fn results(options: &str) -> Value {
     // The sensitivity check has an event budget, so its reruns depend on the event count.
     let mut document = json(&format!("{options} --sensitivity off"));
     for record in document["records"].as_array_mut().expect("a list of records") {
@@ -72,17 +72,17 @@ fn run_without_metrics_handles_the_same_events() {
 
 #[test]
 fn shuffling_simultaneous_events_gives_the_same_results() {
-    assert_same(&facts("--shuffle-ties"), &facts(""), "");
+    assert_same(&results("--shuffle-ties"), &results(""), "");
 }
 
 #[test]
 fn explicit_heartbeats_give_the_same_results() {
-    assert_same(&facts("--explicit heartbeats"), &facts(""), "");
+    assert_same(&results("--explicit heartbeats"), &results(""), "");
 }
 
 #[test]
 fn explicit_read_idle_timers_give_the_same_results() {
-    assert_same(&facts("--explicit read-idle"), &facts(""), "");
+    assert_same(&results("--explicit read-idle"), &results(""), "");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 mod plans;
 
-use crate::formats::described;
+use crate::formats::parse_result;
 use crate::support::Place;
 use serde_json::Value;
 
@@ -58,7 +58,7 @@ fn changed(old: &str, edits: &[(&str, &str)]) -> Place {
 fn diff(dir: &Place, arguments: &str) -> Value {
     let (code, out, err) = dir.run(&format!("diff {arguments} --format json --out out"));
     assert!(code == 0 || code == 99, "{arguments}: {err}");
-    let result = described(&out);
+    let result = parse_result(&out);
     assert_eq!(code == 99, result["verdict"] == "missed", "{out}");
     result
 }

@@ -4,30 +4,30 @@ mod caveats;
 mod objects;
 mod warnings;
 
-use crate::studies::{BY_HAND, by_hand, json};
+use crate::studies::{ZONE_LOSS, json, zone_loss_dir};
 use crate::support::Place;
 use serde_json::Value;
 
 /// Runs a study and returns its `result.json`, validated against the schema.
-pub fn answer(dir: &Place, line: &str) -> Value {
+pub fn run_study(dir: &Place, line: &str) -> Value {
     let (code, out, err) = dir.run(&format!("{line} --format json"));
     assert_eq!(code, 0, "{line}: {err}");
-    described(&out)
+    parse_result(&out)
 }
 
-pub fn described(text: &str) -> Value {
+pub fn parse_result(text: &str) -> Value {
     let (result, schema) = (json(text), json(reports::RESULT_SCHEMA));
-    has_its_keys(&result, &schema, &schema);
+    assert_keys_match_schema(&result, &schema, &schema);
     result
 }
 
 /// Asserts that every key is in the schema and that every required key is present.
-fn has_its_keys(value: &Value, schema: &Value, root: &Value) {
+fn assert_keys_match_schema(value: &Value, schema: &Value, root: &Value) {
     let schema = schema["$ref"].as_str().map_or(schema, |to| root.pointer(&to[1..]).expect("a definition"));
-    value.as_array().into_iter().flatten().for_each(|item| has_its_keys(item, &schema["items"], root));
+    value.as_array().into_iter().flatten().for_each(|item| assert_keys_match_schema(item, &schema["items"], root));
     let (Some(object), Some(known)) = (value.as_object(), schema["properties"].as_object()) else { return };
     for (key, value) in object {
-        has_its_keys(value, known.get(key).unwrap_or_else(|| panic!("the schema lacks {key}")), root);
+        assert_keys_match_schema(value, known.get(key).unwrap_or_else(|| panic!("the schema lacks {key}")), root);
     }
     for key in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
         assert!(object.contains_key(key), "{key} is missing in {value}");
@@ -36,10 +36,10 @@ fn has_its_keys(value: &Value, schema: &Value, root: &Value) {
 
 #[test]
 fn missed_verdict_and_its_cause_appear_in_every_format() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     dir.run("run hand.toml --replications 2 --out out");
     let result = dir.read("out/result.json");
-    assert!(described(&result)["verdict"] == "missed" && result.len() < 20_000, "{result}");
+    assert!(parse_result(&result)["verdict"] == "missed" && result.len() < 20_000, "{result}");
     for (format, verdict) in [
         ("markdown", r"| workload.recovery \<= 10m | missed | ✗ never |"),
         ("csv", "objective,workload.recovery <= 10m,result,workload.recovery,,,,seconds,<= 10m,missed,"),
@@ -57,7 +57,7 @@ fn missed_verdict_and_its_cause_appear_in_every_format() {
 #[test]
 fn stored_study_renders_again_with_escaped_names() {
     let dir = Place::new();
-    dir.write("hand.toml", &BY_HAND.replace("A zone is lost, and", r"=1+1 | <script>*a*</script> \u001b[31m"));
+    dir.write("hand.toml", &ZONE_LOSS.replace("A zone is lost, and", r"=1+1 | <script>*a*</script> \u001b[31m"));
     dir.run("sweep hand.toml nodes=8,9 --replications 2 --out out");
     dir.run("report out --out again");
     for file in ["result.json", "report.html", "summary.txt", "plots/picture-1.svg"] {
@@ -72,7 +72,7 @@ fn stored_study_renders_again_with_escaped_names() {
 
 #[test]
 fn stored_result_with_any_value_replaced_is_rejected_or_rendered() {
-    let whole = answer(&by_hand(), "sweep hand.toml nodes=8,9 cluster.version=1.34,1.35 --replications 2");
+    let whole = run_study(&zone_loss_dir(), "sweep hand.toml nodes=8,9 cluster.version=1.34,1.35 --replications 2");
     let original = reports::Answer::from_json(&whole.to_string()).expect("it was just written");
     let mut pointers = vec![String::new()];
     let mut rendered = 0;

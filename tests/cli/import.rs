@@ -1,6 +1,6 @@
 //! The user's own files: passing them with `-f`, `import`, overrides with `--set`, `compare` and `advise`.
 
-use crate::support::{Place, told};
+use crate::support::{Place, capture_output};
 use serde_json::Value;
 
 const CLUSTER: &str = "[cluster]\nregion = \"eu-west-1\"\n[[cluster.node_groups]]\nname = \"workers\"\ninstance_type = \"m6i.xlarge\"\ndesired = 6\nprivate = true\n";
@@ -47,7 +47,7 @@ fn stdin_accepts_kubectl_list_output() {
     let dir = shop();
     let mut command = dir.ekssim("check -f cluster.toml -f -");
     command.write_stdin(format!("apiVersion: v1\nkind: List\nitems:\n- {}\n", WEB.trim_end().replace('\n', "\n  ")));
-    let (code, out, err) = told(command);
+    let (code, out, err) = capture_output(command);
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(out.contains(": fine\n") && out.contains("6 nodes in 1 node group"), "{out}");
 }
@@ -98,7 +98,7 @@ fn eksctl_file_from_stdin_can_be_checked_but_not_imported() {
     let run_with_stdin = |line: &str| {
         let mut command = dir.ekssim(line);
         command.write_stdin(include_str!("../../examples/cluster.yaml"));
-        told(command)
+        capture_output(command)
     };
     let (code, out, err) = run_with_stdin("import -f -");
     assert_eq!((code, out.as_str()), (2, ""));

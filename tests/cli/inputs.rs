@@ -1,7 +1,7 @@
 //! Input files: eksctl's examples either run or are rejected with a line number, and invalid input gives one clear
 //! error.
 
-use crate::support::{Place, told};
+use crate::support::{Place, capture_output};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -22,7 +22,7 @@ fn is_toml(path: &Path) -> bool {
 }
 
 /// Returns whether an error line begins with `file:line:`, or with `file:` if it concerns no particular line.
-fn names_the_place(line: &str, file: &Path) -> bool {
+fn starts_with_location(line: &str, file: &Path) -> bool {
     line.strip_prefix("error: ").is_some_and(|rest| rest.starts_with(&format!("{}:", file.display())))
 }
 
@@ -38,7 +38,7 @@ fn every_eksctl_example_gives_a_result_or_an_error_with_its_location() {
         match code {
             0 | 99 => assert!(report.is_file() && !out.is_empty(), "{}", file.display()),
             2 => {
-                assert!(err.lines().all(|line| names_the_place(line, &file)), "{err}");
+                assert!(err.lines().all(|line| starts_with_location(line, &file)), "{err}");
                 assert!(dir.entries().is_empty());
             }
             _ => panic!("{}: {code}: {err}", file.display()),
@@ -88,7 +88,7 @@ fn every_command_that_reads_a_cluster_fills_in_its_placeholders() {
         let run_with = |options: &str| {
             let mut command = dir.ekssim(&format!("{line}{options}"));
             command.env("REGION", "us-west-2");
-            told(command)
+            capture_output(command)
         };
         let (code, out, err) = run_with(" --env");
         assert!(code == 0 && out.contains("us-west-2"), "{line}: {out}{err}");

@@ -45,7 +45,7 @@ fn on_one_line(text: &str) -> String {
 }
 
 #[track_caller]
-fn assert_has(text: &str, part: &str) {
+fn assert_contains(text: &str, part: &str) {
     assert!(on_one_line(text).contains(part), "expected {part:?} in:\n{text}");
 }
 
@@ -80,10 +80,10 @@ fn poor_fit_comes_first_with_its_reason_and_fails_a_strict_check() {
     let dir = shop(&[WEB, SLOW_SEARCH]);
     let (code, out, _) = dir.run("check shop.toml --fit");
     assert_eq!(code, 0);
-    assert_has(&out, "✗ 90 / 10");
-    assert_has(&out, "ms poor fit: no spans for its database default/web");
-    assert_has(&out, "The model is within 25 % for 1 of 2 measured workloads. Poor fit: 1.");
-    assert_has(&out, "do not show the peak load");
+    assert_contains(&out, "✗ 90 / 10");
+    assert_contains(&out, "ms poor fit: no spans for its database default/web");
+    assert_contains(&out, "The model is within 25 % for 1 of 2 measured workloads. Poor fit: 1.");
+    assert_contains(&out, "do not show the peak load");
     assert_eq!(dir.run("check shop.toml --fit --strict").0, 99);
     assert_eq!(shop(&[WEB, SEARCH]).run("check shop.toml --fit --strict").0, 0);
 }
@@ -97,7 +97,7 @@ fn reason_names_the_first_cause() {
         ("name = 'search', pods = 40, cpu = '400m'", "", "of its 40 pods"),
     ] {
         let fit = fit(&shop(&["name = 'web', rate = '50/s'", search]), options);
-        assert_has(fit["workloads"][0]["reason"].as_str().unwrap_or_default(), reason);
+        assert_contains(fit["workloads"][0]["reason"].as_str().unwrap_or_default(), reason);
     }
 }
 
@@ -119,8 +119,8 @@ fn table_of_400_services_is_bounded() {
     let file = format!("duration = '1m'\ncluster = {cluster}\ndeployments = [{deployments}]\nmeasured = [{measured}]");
     dir.write("many.toml", &file);
     let (_, out, errors) = dir.run("check many.toml --fit");
-    assert_has(&(errors + &out), "CPU cores default/s399 ✗ 0.4 / 0.02");
-    assert_has(&out, "and 380 more workloads, 10 with a poor fit");
+    assert_contains(&(errors + &out), "CPU cores default/s399 ✗ 0.4 / 0.02");
+    assert_contains(&out, "and 380 more workloads, 10 with a poor fit");
     assert!(out.lines().count() < 70, "{out}");
 }
 
@@ -135,11 +135,11 @@ fn invalid_measurements_name_their_line_and_key() {
     ] {
         let (code, _, errors) = shop(&[table]).run("check shop.toml --fit");
         assert_eq!(code, 2, "{table}");
-        assert_has(&errors, message);
+        assert_contains(&errors, message);
     }
     let (code, _, errors) = shop(&[]).run("check shop.toml --fit");
     assert_eq!(code, 2);
-    assert_has(&errors, "--fit needs measurements");
+    assert_contains(&errors, "--fit needs measurements");
 }
 
 #[test]
@@ -151,11 +151,11 @@ fn run_has_the_same_comparison_in_every_format_and_after_it_is_stored() {
     assert!(page.contains("&lt;b&gt;no") && !page.contains("<b>no"));
     let again = |format: &str| dir.run(&format!("report out {format}")).1;
     for output in [text, page, again("--verbose"), again("--format markdown"), again("--format csv")] {
-        assert_has(&output.replace("&#x2f;", "/"), POOR_FIT);
-        assert_has(&output.replace("&#x2f;", "/"), "✗ 90 / 10");
+        assert_contains(&output.replace("&#x2f;", "/"), POOR_FIT);
+        assert_contains(&output.replace("&#x2f;", "/"), "✗ 90 / 10");
     }
-    assert_has(&again("--brief"), POOR_FIT);
-    assert_has(&again("--format junit").replace("&#x2f;", "/"), POOR_FIT);
+    assert_contains(&again("--brief"), POOR_FIT);
+    assert_contains(&again("--format junit").replace("&#x2f;", "/"), POOR_FIT);
 }
 
 #[test]
@@ -186,7 +186,7 @@ fn diff_warns_of_a_poor_fit_whatever_is_set_for_its_scenarios() {
     dir.write("new.toml", &dir.read("shop.toml").replace("'search', replicas = 2", "'search', replicas = 3"));
     let line = "diff shop.toml new.toml --scenario steady-state --set duration=2m --replications 2 --format markdown";
     let (_, out, errors) = dir.run(line);
-    assert_has(&(errors + &out), POOR_FIT);
+    assert_contains(&(errors + &out), POOR_FIT);
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn extrapolation_without_cpu_data_is_a_warning() {
         ("--set deployments.search.replicas=1", "up to 1.7 times the highest measured load"),
         (zone, "moves the load to fewer pods than were measured"),
     ] {
-        assert_has(
+        assert_contains(
             &warnings(traced, options),
             &format!("{expected}, but CPU per request was not measured for search, so"),
         );
@@ -214,7 +214,7 @@ fn extrapolation_without_cpu_data_is_a_warning() {
 #[test]
 fn traffic_far_below_the_measured_peak_is_a_warning_unless_it_is_chosen() {
     let dir = shop(&[&format!("{WEB}, peak_rate = '200/s'")]);
-    assert_has(&dir.run("check shop.toml").1, "the scenario has 50 requests/s, but the measured peak is 200");
+    assert_contains(&dir.run("check shop.toml").1, "the scenario has 50 requests/s, but the measured peak is 200");
     assert!(!dir.run("check shop.toml --set measured_load=as-written").1.contains("measured peak"));
 }
 
@@ -227,6 +227,6 @@ fn other_warnings_do_not_push_those_about_measurements_off_the_short_summary() {
     let (_, out, errors) =
         dir.run(&format!("run shop.toml {ONCE} --sensitivity off --brief --fault zone.power_loss,zone=a,at=20s"));
     for part in [POOR_FIT, "CPU per request was not measured", "the measured peak is 200", "not shown"] {
-        assert_has(&(errors.clone() + &out), part);
+        assert_contains(&(errors.clone() + &out), part);
     }
 }

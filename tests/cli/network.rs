@@ -4,7 +4,7 @@ use crate::support::Place;
 use serde_json::Value;
 
 /// Runs a built-in scenario once and returns the texts of its timeline events, in order.
-fn facts(scenario: &str) -> Vec<String> {
+fn timeline(scenario: &str) -> Vec<String> {
     let dir = Place::new();
     let (code, _, err) = dir.run(&format!("run {scenario} --replications 1 --out out"));
     assert!(code == 0 || code == 99, "{code}: {err}");
@@ -13,13 +13,13 @@ fn facts(scenario: &str) -> Vec<String> {
     timeline.iter().map(|event| event["text"].as_str().expect("a text").to_owned()).collect()
 }
 
-fn place_of(events: &[String], text: &str) -> usize {
+fn position_of(events: &[String], text: &str) -> usize {
     events.iter().position(|event| event.contains(text)).unwrap_or_else(|| panic!("{text} is not in {events:#?}"))
 }
 
 #[test]
 fn locked_out_host_cannot_delete_the_cluster_until_a_rule_allows_it() {
-    let events = facts("private-endpoint-lockout");
+    let events = timeline("private-endpoint-lockout");
     let order = [
         "endpoint access update from public to private begins",
         "admin host cannot reach the API server: no inbound rule of ControlPlaneSecurityGroup allows TCP 443 from",
@@ -27,15 +27,15 @@ fn locked_out_host_cannot_delete_the_cluster_until_a_rule_allows_it() {
         "security group ControlPlaneSecurityGroup allows port 443 from",
         "admin host reaches the API server and can delete the cluster",
     ];
-    let positions = order.map(|text| place_of(&events, text));
+    let positions = order.map(|text| position_of(&events, text));
     assert!(positions.is_sorted(), "{positions:?}");
     assert!(events.iter().all(|event| !event.contains("NotReady")), "the nodes have their own way in");
 }
 
 #[test]
 fn private_cluster_without_its_nat_gateway_cannot_start_new_pods() {
-    let events = facts("nat-loss-private-cluster");
-    place_of(&events, "pod is stuck in ContainerCreating");
-    place_of(&events, "is unreachable: the NAT gateway");
+    let events = timeline("nat-loss-private-cluster");
+    position_of(&events, "pod is stuck in ContainerCreating");
+    position_of(&events, "is unreachable: the NAT gateway");
     assert!(events.iter().all(|event| !event.contains("NotReady")), "private access keeps them Ready");
 }

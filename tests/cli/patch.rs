@@ -1,6 +1,6 @@
 //! `ekssim advise --patch`: the files that it writes, its output, and the files that it must not modify.
 
-use crate::support::{Place, told};
+use crate::support::{Place, capture_output};
 use ekssim::studies::{Source, remedies_for};
 use scenarios::patch::Patches;
 use scenarios::{Extras, Filenames, Request, import_with_manifests};
@@ -13,7 +13,7 @@ const MANIFESTS: &str = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstr
     apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  replicas: 3\n  selector: {matchLabels: {app: web}}\n  \
     template:\n    metadata: {labels: {app: web}}\n    spec: {containers: [{name: web, image: web:1}]}\n";
 /// A scenario that requires pods on a lost node to be replaced sooner than the default toleration allows.
-const QUESTION: &str = "duration = \"8m\"\nclients = []\n[[faults]]\nkind = \"zone.power_loss\"\nzone = \"a\"\nat = \"1m\"\n\
+const SCENARIO: &str = "duration = \"8m\"\nclients = []\n[[faults]]\nkind = \"zone.power_loss\"\nzone = \"a\"\nat = \"1m\"\n\
     [objectives]\n\"workload.web.recovery\" = \"<= 4m\"\n";
 
 fn shop() -> Place {
@@ -21,7 +21,7 @@ fn shop() -> Place {
     fs::create_dir(dir.path().join("in")).expect("writable");
     dir.write("in/cluster.yaml", CLUSTER);
     dir.write("in/web.yaml", MANIFESTS);
-    dir.write("question.toml", QUESTION);
+    dir.write("question.toml", SCENARIO);
     dir
 }
 
@@ -32,7 +32,7 @@ fn patch_writes_a_kustomize_component_for_manifests_from_stdin() {
     dir.write("fix/changes/outdated.yaml", "# Written by ekssim advise --patch.\n");
     let mut command = dir.ekssim("advise question.toml -f in/cluster.yaml -f - --replications 4 --patch fix");
     command.write_stdin(MANIFESTS);
-    let (_, out, err) = told(command);
+    let (_, out, err) = capture_output(command);
     let check = "\n    kubectl kustomize fix | ekssim run question.toml -f in/cluster.yaml -f - ";
     assert!(out.contains(check) && out.contains("--seed 2\n") && out.contains("omits 1 secret"), "{out}{err}");
     assert!(dir.read("fix/changes/deployment-web.yaml").contains("tolerationSeconds: "));

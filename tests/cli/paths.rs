@@ -8,7 +8,7 @@ fn paths(rest: &str) -> String {
 }
 
 /// Runs a command and returns its stdout. Asserts exit code 0 and an empty stderr.
-fn printed(line: &str) -> String {
+fn stdout_of(line: &str) -> String {
     let (code, out, err) = Place::new().run(line);
     assert_eq!((code, err.as_str()), (0, ""), "{line}");
     out
@@ -22,7 +22,7 @@ fn flows(text: &str) -> Vec<Value> {
 
 #[test]
 fn table_shows_the_hops_and_the_deciding_rule_of_each_path() {
-    let out = printed(&paths("--from general"));
+    let out = stdout_of(&paths("--from general"));
     assert!(out.contains("At 0:02:59: endpoint access public, "), "just before the first step: {out}");
     for expected in [
         "nodes of general in a, b, c",
@@ -47,7 +47,7 @@ fn table_shows_the_hops_and_the_deciding_rule_of_each_path() {
 
 #[test]
 fn several_times_are_printed_in_chronological_order() {
-    let out = printed(&paths("--at end --at 3m --at 170s --closed"));
+    let out = stdout_of(&paths("--at end --at 3m --at 170s --closed"));
     let moments: Vec<&str> = out.lines().filter(|line| line.starts_with("At ")).collect();
     assert_eq!(moments.len(), 3);
     for (moment, prefix) in moments.iter().zip(["At 0:02:50", "At 0:03:00", "At 0:12:00"]) {
@@ -62,8 +62,8 @@ fn several_times_are_printed_in_chronological_order() {
 
 #[test]
 fn json_has_every_field_of_every_flow_in_a_stable_order() {
-    let out = printed(&paths("--format json --seed 3"));
-    assert_eq!(out, printed(&paths("--format json --seed 3")));
+    let out = stdout_of(&paths("--format json --seed 3"));
+    assert_eq!(out, stdout_of(&paths("--format json --seed 3")));
     let json: Value = serde_json::from_str(&out).expect("JSON");
     let keys = |value: &Value| value.as_object().expect("an object").keys().cloned().collect::<Vec<_>>();
     let sorted = |names: &[&str]| {
@@ -94,17 +94,17 @@ fn json_has_every_field_of_every_flow_in_a_stable_order() {
 
 #[test]
 fn from_and_closed_flags_filter_the_paths() {
-    let admin = flows(&printed(&paths("--format json --from ADMIN")));
+    let admin = flows(&stdout_of(&paths("--format json --from ADMIN")));
     assert_eq!(admin.len(), 2, "the endpoint, and the API of EKS");
     assert!(admin.iter().all(|flow| flow["from"] == "admin"));
-    assert_eq!(flows(&printed(&paths("--format json --closed"))), [] as [Value; 0]);
-    assert!(!flows(&printed(&paths("--format json --closed --at 4m"))).is_empty());
+    assert_eq!(flows(&stdout_of(&paths("--format json --closed"))), [] as [Value; 0]);
+    assert!(!flows(&stdout_of(&paths("--format json --closed --at 4m"))).is_empty());
 }
 
 #[test]
 fn variant_flag_selects_a_variant() {
     let line = format!("paths '{}' --variant", data("variants.toml"));
-    assert!(printed(&format!("{line} '10 s' --closed")).contains("At 0:"));
+    assert!(stdout_of(&format!("{line} '10 s' --closed")).contains("At 0:"));
     let (code, _, err) = Place::new().run(&format!("{line} '11 s'"));
     assert_eq!(code, 2);
     assert!(err.contains("did you mean 10 s"), "{err}");

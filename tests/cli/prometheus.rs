@@ -1,7 +1,7 @@
 //! `ekssim snapshot --prometheus` against a mock server on loopback: headers, errors and limits.
 //! `tests/snapshot/real_prometheus.py` checks the queries against a real Prometheus.
 
-use crate::support::{Place, told};
+use crate::support::{Place, capture_output};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -21,7 +21,7 @@ struct Request {
 }
 
 impl Request {
-    fn asks(&self, text: &str) -> bool {
+    fn query_contains(&self, text: &str) -> bool {
         self.form["query"].contains(text)
     }
 
@@ -77,7 +77,7 @@ fn snapshot(dir: &Place, url: &str, options: &str, variable: &str) -> (i32, Stri
     let window = if options.contains("--window") { "" } else { "--window 1h" };
     let mut command = dir.ekssim(&format!("snapshot -o out --prometheus {url} --end {END} {window} {options}"));
     command.env("PATH", dir.path()).env("EKSSIM_PROMETHEUS_HEADERS", variable);
-    told(command)
+    capture_output(command)
 }
 
 fn read_request(stream: &TcpStream) -> Request {
@@ -115,8 +115,8 @@ fn series(request: &Request, labels: Value, value: impl Fn(i64) -> &'static str)
 
 /// Responds as a server with one workload that uses 2 cores, or 8 in the five minutes before `END - 1500`.
 fn cpu_only(request: &Request) -> Response {
-    match request.asks("container_cpu_usage_seconds_total") {
-        true if request.asks("max by (cluster") => series(request, json!({}), |_| "20"),
+    match request.query_contains("container_cpu_usage_seconds_total") {
+        true if request.query_contains("max by (cluster") => series(request, json!({}), |_| "20"),
         true => {
             series(
                 request,
@@ -177,7 +177,7 @@ fn headers_prefix_and_selector_reach_every_request() {
 fn secrets_echoed_by_the_server_reach_neither_file_nor_messages() {
     let dir = Place::new();
     let mock = Mock::new(|request| match cpu_only(request) {
-        _ if request.asks("container_memory") => error("422 No", "execution", &request.head),
+        _ if request.query_contains("container_memory") => error("422 No", "execution", &request.head),
         (status, body) => (status, body.replacen('{', r#"{"warnings": ["store planted-token is down"],"#, 1)),
     });
     let (code, out, err) = mock.snapshot(&dir, "-H 'Authorization: Bearer planted-token'");
@@ -239,7 +239,7 @@ fn limits_split_the_range_without_changing_the_file() {
         ("503 No", "timeout", "query timed out in expression evaluation"),
     ] {
         let dir = Place::new();
-        let is_large = |request: &Request| request.asks("container_cpu") && request.times().len() > 100;
+        let is_large = |request: &Request| request.query_contains("container_cpu") && request.times().len() > 100;
         let mock =
             Mock::new(move |request| if is_large(request) { error(status, kind, message) } else { cpu_only(request) });
         assert_eq!(mock.snapshot(&dir, "--window 1w").0, 0);
@@ -269,12 +269,14 @@ fn native_histogram_is_saved_as_buckets_and_nan_is_a_gap() {
     let mock = Mock::new(|request| {
         let web = json!({"destination_workload": "web"});
         let histogram = json!({"count": "10", "sum": "45", "buckets": [[0, "2", "4", "6"], [0, "8", "16", "4"]]});
-        match request.asks(r#"reporter="destination"}"#) {
-            true if request.asks("max by (cluster") => series(request, json!({}), |_| "20"),
-            true if request.asks("istio_requests_total") => {
+        match request.query_contains(r#"reporter="destination"}"#) {
+            true if request.query_contains("max by (cluster") => series(request, json!({}), |_| "20"),
+            true if request.query_contains("istio_requests_total") => {
                 series(request, web, |time| if time == END - 1500 { "NaN" } else { "10" })
             }
-            true if request.asks("milliseconds{") => success(json!([{"metric": web, "histogram": [END, histogram]}])),
+            true if request.query_contains("milliseconds{") => {
+                success(json!([{"metric": web, "histogram": [END, histogram]}]))
+            }
             _ => success(json!([])),
         }
     });
@@ -297,10 +299,9 @@ fn only_a_previous_metrics_file_is_overwritten() {
     );
 
     let before = saved(&dir);
-    let expiring =
-        Mock::new(
-            |request| if request.asks("istio") { ("401 No".to_owned(), String::new()) } else { cpu_only(request) },
-        );
+    let expiring = Mock::new(|request| {
+        if request.query_contains("istio") { ("401 No".to_owned(), String::new()) } else { cpu_only(request) }
+    });
     assert_eq!((expiring.snapshot(&dir, "").0, saved(&dir)), (1, before));
 
     dir.write("out/prometheus.json", "mine");

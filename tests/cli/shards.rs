@@ -1,6 +1,6 @@
 //! A sharded or resumed study gives the same bytes as a single process.
 
-use crate::studies::{BY_HAND, by_hand};
+use crate::studies::{ZONE_LOSS, zone_loss_dir};
 use crate::support::Place;
 use std::fs;
 
@@ -11,14 +11,14 @@ fn run(dir: &Place, line: &str) -> String {
 }
 
 #[track_caller]
-fn is_refused(dir: &Place, line: &str, message: &str) {
+fn assert_rejected(dir: &Place, line: &str, message: &str) {
     let (code, _, err) = dir.run(line);
     assert!(code == 2 && err.contains(message), "{line}: {err}");
 }
 
 #[test]
 fn sixteen_shards_with_one_rerun_match_a_single_process() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     let study = "sweep hand.toml nodes=8..9 --replications 8";
     run(&dir, &format!("{study} --out one --threads 3"));
     for number in 1..=16 {
@@ -26,7 +26,7 @@ fn sixteen_shards_with_one_rerun_match_a_single_process() {
         assert!(err.contains("contains 1 run"), "{err}");
     }
     fs::remove_file(dir.path().join("parts/shard-07-of-16.runs")).expect("it was written");
-    is_refused(&dir, "merge parts", "1 of 16 shards is missing: 7");
+    assert_rejected(&dir, "merge parts", "1 of 16 shards is missing: 7");
     run(&dir, &format!("{study} --shard 7/16 --out parts"));
     run(&dir, "merge parts --out merged");
     for file in ["result.json", "report.html", "plots/picture-1.svg"] {
@@ -41,7 +41,7 @@ fn studies_that_run_until_decided_can_be_sharded_too() {
         "size hand.toml --nodes 8..9",
         "compare hand.toml --try nodes=9 --replications 3",
     ] {
-        let dir = by_hand();
+        let dir = zone_loss_dir();
         (1..=2).for_each(|number| drop(run(&dir, &format!("{study} --shard {number}/2 --out parts"))));
         assert_eq!(run(&dir, "merge parts --format json"), run(&dir, &format!("{study} --format json")), "{study}");
     }
@@ -49,14 +49,14 @@ fn studies_that_run_until_decided_can_be_sharded_too() {
 
 #[test]
 fn foreign_corrupt_and_outdated_shards_are_rejected() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     run(&dir, "run hand.toml --replications 1 --shard 1/1 --out parts");
     run(&dir, "run hand.toml --replications 1 --seed 2 --shard 1/1 --out other");
-    is_refused(&dir, "merge parts other", "belongs to a different study than");
-    is_refused(&dir, "merge parts parts", "shard 1 was specified twice");
-    is_refused(&dir, "run hand.toml --seed 3 --shard 1/1 --out parts", "belongs to a different study. Remove it");
-    dir.write("hand.toml", &BY_HAND.replace("800m", "700m"));
-    is_refused(&dir, "merge parts", "has changed since its shards were run");
+    assert_rejected(&dir, "merge parts other", "belongs to a different study than");
+    assert_rejected(&dir, "merge parts parts", "shard 1 was specified twice");
+    assert_rejected(&dir, "run hand.toml --seed 3 --shard 1/1 --out parts", "belongs to a different study. Remove it");
+    dir.write("hand.toml", &ZONE_LOSS.replace("800m", "700m"));
+    assert_rejected(&dir, "merge parts", "has changed since its shards were run");
 
     let shard = dir.path().join("parts/shard-1-of-1.runs");
     let whole = fs::read(&shard).expect("it was written");
@@ -65,14 +65,14 @@ fn foreign_corrupt_and_outdated_shards_are_rejected() {
     flipped[whole.len() / 2] ^= 1;
     for bytes in [&whole[..header], &whole[..whole.len() / 2], &flipped] {
         fs::write(&shard, bytes).expect("it can be written");
-        is_refused(&dir, "merge parts", "is corrupt or truncated");
+        assert_rejected(&dir, "merge parts", "is corrupt or truncated");
     }
-    is_refused(&dir, "merge hand.toml", "is not a shard file");
+    assert_rejected(&dir, "merge hand.toml", "is not a shard file");
 }
 
 #[test]
 fn shards_from_a_different_build_of_the_same_version_are_rejected() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     run(&dir, "run hand.toml --replications 1 --shard 1/1 --out parts");
     let (version, fingerprint) = ekssim::PROGRAM.split_once('+').expect("a fingerprint");
     assert_eq!(version, concat!("ekssim ", env!("CARGO_PKG_VERSION")));
@@ -82,14 +82,14 @@ fn shards_from_a_different_build_of_the_same_version_are_rejected() {
     let at = bytes.windows(fingerprint.len()).position(|part| part == fingerprint.as_bytes()).expect("in the header");
     bytes[at..at + fingerprint.len()].fill(b'0');
     fs::write(&shard, bytes).expect("it can be written");
-    is_refused(&dir, "merge parts", &format!("was written by {version}+000000000000, but this is"));
+    assert_rejected(&dir, "merge parts", &format!("was written by {version}+000000000000, but this is"));
 }
 
 #[test]
 #[cfg(unix)]
 fn interrupted_study_resumes_from_its_finished_runs() {
     use std::process::{Command, Stdio};
-    let (dir, study) = (by_hand(), "sweep hand.toml nodes=8..9 --replications 40 --threads 1 --format json");
+    let (dir, study) = (zone_loss_dir(), "sweep hand.toml nodes=8..9 --replications 40 --threads 1 --format json");
     // Double the delay until the signal arrives between the first and the last run.
     let is_resumable = (0..9).any(|doublings| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));

@@ -19,7 +19,7 @@ node_groups = [{ name = "general", instance_type = "m5.large", min = 3, desired 
 "#;
 const RUN: &str = "run zone.toml --replications 2 --sensitivity off --out out";
 
-fn place() -> Place {
+fn scenario_dir() -> Place {
     let dir = Place::new();
     dir.write("zone.toml", SCENARIO);
     dir
@@ -43,7 +43,7 @@ fn on_terminal(dir: &Place, columns: usize, arguments: &str) -> String {
 #[cfg(target_os = "linux")]
 #[test]
 fn terminal_gets_the_short_summary_and_a_pipe_the_details() {
-    let dir = place();
+    let dir = scenario_dir();
     let short = on_terminal(&dir, 100, RUN);
     assert_is_short(&short, 100);
     assert!(short.starts_with("MISSED  ") && short.contains("Report   out/report.html"), "{short}");
@@ -58,7 +58,7 @@ fn terminal_gets_the_short_summary_and_a_pipe_the_details() {
 
 #[test]
 fn brief_conflicts_with_verbose_and_other_formats_before_anything_runs() {
-    let dir = place();
+    let dir = scenario_dir();
     for (flags, problem) in [("--brief -v", "cannot be used with"), ("--brief --format json", "--format text")] {
         let (code, out, err) = dir.run(&format!("{RUN} {flags}"));
         assert!(code == 2 && out.is_empty() && err.contains(problem), "{err}");
@@ -68,7 +68,7 @@ fn brief_conflicts_with_verbose_and_other_formats_before_anything_runs() {
 
 #[test]
 fn study_has_the_same_short_summary_when_stored_and_the_flags_change_no_file() {
-    let dir = place();
+    let dir = scenario_dir();
     let sweep = "sweep zone.toml nodes=3,6 --replications 1 --out out";
     let (_, short, err) = dir.run(&format!("{sweep} --brief"));
     assert_is_short(&short, 100);

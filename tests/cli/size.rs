@@ -38,16 +38,16 @@ fn web(replicas: u32, cpu: &str, more: &str) -> String {
     format!("{{ name = 'web', replicas = {replicas}, cpu = '{cpu}', memory = '256Mi'{more} }}")
 }
 
-struct Sized {
+struct SizeResult {
     code: i32,
     answer: Value,
 }
 
-fn size(groups: &[&str], workloads: &str, options: &str) -> Sized {
+fn size(groups: &[&str], workloads: &str, options: &str) -> SizeResult {
     size_cluster(&eksctl(groups), workloads, options)
 }
 
-fn size_cluster(cluster: &str, workloads: &str, options: &str) -> Sized {
+fn size_cluster(cluster: &str, workloads: &str, options: &str) -> SizeResult {
     let dir = Place::new();
     dir.write("outage.toml", OUTAGE);
     dir.write("cluster.yaml", cluster);
@@ -56,23 +56,23 @@ fn size_cluster(cluster: &str, workloads: &str, options: &str) -> Sized {
         format!("size outage.toml -f cluster.yaml -f apps.toml --still --replications 2 --format json {options}");
     let (code, out, errors) = dir.run(&line);
     assert!(!out.is_empty(), "{errors}");
-    Sized { code, answer: json(&out) }
+    SizeResult { code, answer: json(&out) }
 }
 
-impl Sized {
+impl SizeResult {
     fn line(&self, index: usize) -> &str {
         self.answer["answer"][index]["text"].as_str().unwrap_or_default()
     }
 
     #[track_caller]
-    fn says(&self, text: &str) -> &Sized {
+    fn assert_says(&self, text: &str) -> &SizeResult {
         let sentences = &self.answer["answer"];
         assert!(sentences.to_string().contains(text), "{text}: {sentences:#}");
         self
     }
 
     #[track_caller]
-    fn has(&self, pointer: &str, value: impl Into<Value>) -> &Sized {
+    fn assert_value(&self, pointer: &str, value: impl Into<Value>) -> &SizeResult {
         assert_eq!(self.answer.pointer(pointer), Some(&value.into()), "{pointer}: {:#}", self.answer["answer"]);
         self
     }
@@ -91,10 +91,10 @@ fn groups_per_zone_are_sized_together() {
     // Three pods fit on a node, and the groups of the other zones do not grow.
     for options in ["", "--group a --group b --group c --nodes 3..9"] {
         size(&groups, &workloads, options)
-            .has("/best/nodes", 6)
-            .has("/best/changes/2", "cluster.yaml:12: desiredCapacity 3 → 2 (c)")
-            .says("6 × m5.xlarge (2 per zone)")
-            .says("without eu-west-1a, CPU requests: 9.2 CPUs needed, 7.5 CPUs available, 1.7 CPUs short");
+            .assert_value("/best/nodes", 6)
+            .assert_value("/best/changes/2", "cluster.yaml:12: desiredCapacity 3 → 2 (c)")
+            .assert_says("6 × m5.xlarge (2 per zone)")
+            .assert_says("without eu-west-1a, CPU requests: 9.2 CPUs needed, 7.5 CPUs available, 1.7 CPUs short");
     }
 }
 
@@ -107,19 +107,22 @@ fn each_group_is_sized_for_its_own_pods() {
     ];
     let batch = "{ name = 'batch', replicas = 4, cpu = '100m', memory = '10Gi', node_selector = { role = 'batch' }, tolerations = ['batch'] }";
     size(&groups, &format!("deployments = [{}, {batch}]", web(3, "1", "")), "")
-        .has("/best/groups/0/nodes_before", 3)
-        .has("/best/groups/1/nodes_before", 4)
-        .has("/best/groups/2/nodes_before", 0)
-        .says("Fargate: not a candidate, because it does not support node selectors (default/batch)");
+        .assert_value("/best/groups/0/nodes_before", 3)
+        .assert_value("/best/groups/1/nodes_before", 4)
+        .assert_value("/best/groups/2/nodes_before", 0)
+        .assert_says("Fargate: not a candidate, because it does not support node selectors (default/batch)");
 }
 
 #[test]
 fn autoscaled_group_gets_the_nodes_that_its_load_needs() {
     let group = "name: general, instanceType: m5.xlarge, minSize: 9, desiredCapacity: 9, maxSize: 20";
     let sized = size(&[group], &format!("{AUTOSCALER}\ndeployments = [{}]", web(12, "1", "")), "--nodes 2..5");
-    sized.has("/best/nodes", 4).has("/best/nodes_before", 4).has("/best/fullest", "cpu-requests");
-    sized.says("from a minimum of 4 to a maximum of 20").says("cluster.yaml:10: minSize 9 → 4");
-    sized.says("3 × m5.xlarge misses: CPU requests: 12.4 CPUs needed, 11.3 CPUs available, 1.1 CPUs short");
+    sized
+        .assert_value("/best/nodes", 4)
+        .assert_value("/best/nodes_before", 4)
+        .assert_value("/best/fullest", "cpu-requests");
+    sized.assert_says("from a minimum of 4 to a maximum of 20").assert_says("cluster.yaml:10: minSize 9 → 4");
+    sized.assert_says("3 × m5.xlarge misses: CPU requests: 12.4 CPUs needed, 11.3 CPUs available, 1.1 CPUs short");
 }
 
 #[test]
@@ -128,10 +131,10 @@ fn node_pool_gets_a_limit_that_holds_its_pods() {
     let pool = "autoscaler = { kind = 'karpenter', cpu = '100m' }
         node_pools = [{ name = 'apps', cpu_limit = 4, requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
     size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), "--group apps")
-        .has("/best/groups/1/nodes_before", 6)
-        .has("/best/changes/0", "apps.toml:2: limits.cpu of NodePool apps 4 → 21")
-        .says("9 nodes from the current NodePools with higher limits")
-        .says("CPU requests against the limits in apps: 6 CPUs needed, 4 CPUs available");
+        .assert_value("/best/groups/1/nodes_before", 6)
+        .assert_value("/best/changes/0", "apps.toml:2: limits.cpu of NodePool apps 4 → 21")
+        .assert_says("9 nodes from the current NodePools with higher limits")
+        .assert_says("CPU requests against the limits in apps: 6 CPUs needed, 4 CPUs available");
 }
 
 #[test]
@@ -140,8 +143,8 @@ fn node_pool_gets_a_buffer_if_nothing_can_be_launched() {
     let pool = "autoscaler = { kind = 'karpenter', cpu = '100m' }
         node_pools = [{ name = 'apps', requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
     size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), &format!("--group apps {NO_CAPACITY}"))
-        .has("/best/groups/1/nodes_before", 9)
-        .says("add a CapacityBuffer with percentage: 50 for default/web");
+        .assert_value("/best/groups/1/nodes_before", 9)
+        .assert_says("add a CapacityBuffer with percentage: 50 for default/web");
 }
 
 #[test]
@@ -151,23 +154,23 @@ fn single_node_is_rejected_for_a_zone_outage_unless_downtime_is_allowed() {
         web(3, "250m", "")
     );
     let sized = size(&[THREE_LARGE], &workloads, "");
-    sized.has("/best/nodes", 2).says("all its nodes are in one zone");
-    sized.says("default/cache has one replica and goes down at any size");
+    sized.assert_value("/best/nodes", 2).assert_says("all its nodes are in one zone");
+    sized.assert_says("default/cache has one replica and goes down at any size");
     let rows = sized.answer["rows"].as_array().expect("rows");
     assert!(rows.iter().any(|row| row["name"] == "Fargate" && row["verdict"] == "met"), "{rows:?}");
     size(&[THREE_LARGE], &workloads, "--nodes 1..2 --allow-downtime")
-        .has("/best/nodes", 1)
-        .says("the fault takes default/web");
+        .assert_value("/best/nodes", 1)
+        .assert_says("the fault takes default/web");
 }
 
 #[test]
 fn outage_at_every_size_adds_no_nodes() {
     let together = ", labels = { app = 'web' }, pod_affinity_terms = [{ topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
     size(&[THREE_LARGE], &format!("deployments = [{}]", web(2, "250m", together)), "--nodes 2..5")
-        .has("/best/nodes", 2)
-        .says("the fault takes default/web down completely")
-        .says("a month, but the fault can take default/web down completely")
-        .says("These outages also occur at the largest size, so run `ekssim advise` with --objective");
+        .assert_value("/best/nodes", 2)
+        .assert_says("the fault takes default/web down completely")
+        .assert_says("a month, but the fault can take default/web down completely")
+        .assert_says("These outages also occur at the largest size, so run `ekssim advise` with --objective");
 }
 
 #[test]
@@ -177,7 +180,11 @@ fn ebs_volume_is_named_with_the_size_that_capacity_needs() {
     // Two pods fit on a node. The wait for the volume must not hide that four nodes have to remain.
     for (options, nodes) in [("", 4), (NO_CAPACITY, 6)] {
         let sized = size(&[THREE_LARGE], &workloads, options);
-        sized.has("/best", Value::Null).has("/capacity/nodes", nodes).says("More nodes do not help").says("EBS volume");
+        sized
+            .assert_value("/best", Value::Null)
+            .assert_value("/capacity/nodes", nodes)
+            .assert_says("More nodes do not help")
+            .assert_says("EBS volume");
         assert_eq!(sized.code, 99);
     }
 }
@@ -195,7 +202,7 @@ fn rejected_sizes_name_their_limit() {
         ),
     ] {
         let sized = size(&[THREE_LARGE], &format!("deployments = [{workload}]"), "--nodes 1..2");
-        assert_eq!(sized.says(limit).code, 99);
+        assert_eq!(sized.assert_says(limit).code, 99);
     }
 }
 
@@ -204,10 +211,10 @@ fn missing_requests_prevent_a_shrink() {
     let workloads =
         format!("deployments = [{}, {{ name = 'db', replicas = 2, cpu = '0', memory = '0' }}]", web(2, "100m", ""));
     let sized = size(&[THREE_LARGE], &workloads, "");
-    sized.has("/best/nodes", 3).says("too many pods lack resource requests");
+    sized.assert_value("/best/nodes", 3).assert_says("too many pods lack resource requests");
     let second = sized.line(1);
     assert!(second.starts_with("check: 2 of 6 pods (33 %) lack a CPU or memory request: default/db"), "{second}");
-    size(&[THREE_LARGE], &workloads, "--nodes 2").says("may not be safe");
+    size(&[THREE_LARGE], &workloads, "--nodes 2").assert_says("may not be safe");
 }
 
 #[test]
@@ -224,9 +231,9 @@ fn groups_of_a_dump_are_resized_by_name() {
     dir.write("apps.toml", &format!("deployments = [{}]", web(3, "1", "")));
     let (code, out, _) =
         dir.run("size outage.toml -f nodes.json -f apps.toml --group general --still --replications 2 --format json");
-    Sized { code, answer: json(&out) }
-        .has("/best/nodes", 3)
-        .says("node group general of the running cluster: desired 6 → 3");
+    SizeResult { code, answer: json(&out) }
+        .assert_value("/best/nodes", 3)
+        .assert_says("node group general of the running cluster: desired 6 → 3");
 }
 
 /// Returns an eksctl file with `compute` instead of node groups.
@@ -239,17 +246,18 @@ fn first_line_names_fargate_only_if_it_is_cheaper() {
     let small = size(&[THREE_LARGE], &format!("deployments = [{}]", web(2, "250m", "")), "");
     assert!(small.line(0).contains("Fargate is cheaper and meets every objective for "), "{}", small.line(0));
     assert!(small.line(1).starts_with("Fargate: It needs a profile"), "{}", small.line(1));
-    small.has("/best/nodes", 2).has("/fargate/is_cheapest", true);
+    small.assert_value("/best/nodes", 2).assert_value("/fargate/is_cheapest", true);
     // Fargate rounds each of these pods up to a quarter of a vCPU.
     let many = size(&[THREE_LARGE], &format!("deployments = [{}]", web(30, "10m", "")), "");
     assert!(!many.line(0).contains("Fargate"), "{}", many.line(0));
-    many.has("/fargate/is_cheapest", false);
+    many.assert_value("/fargate/is_cheapest", false);
 }
 
 #[test]
 fn many_pods_on_fargate_are_only_priced_if_they_cost_more() {
     let many = size(&[THREE_LARGE], &format!("deployments = [{}]", web(201, "10m", "")), "");
-    many.says("which is no cheaper, so its objectives were not tested").has("/fargate/is_cheapest", false);
+    many.assert_says("which is no cheaper, so its objectives were not tested")
+        .assert_value("/fargate/is_cheapest", false);
     // A quarter of a vCPU with 0.5 GB costs about 9 USD a month.
     let usd = many.answer["fargate"]["usd_a_month"].as_f64().expect("a price");
     assert!((1_800.0..2_600.0).contains(&usd), "{usd}");
@@ -260,7 +268,7 @@ fn size_that_is_too_fragmented_is_rejected_before_the_fault() {
     // Three nodes have 5,340m for these 5,300m, but a small pod does not fit on a node that has a large one.
     let small = "{ name = 'small', replicas = 2, cpu = '750m', memory = '256Mi' }";
     let sized = size(&[THREE_LARGE], &format!("deployments = [{}, {small}]", web(3, "1200m", "")), "--nodes 3,9");
-    sized.says("cannot be scheduled even before the fault").has("/best/nodes", 9);
+    sized.assert_says("cannot be scheduled even before the fault").assert_value("/best/nodes", 9);
 }
 
 #[test]
@@ -270,7 +278,10 @@ fn ip_exhaustion_is_named_and_only_fargate_meets_the_objectives() {
     let workloads = format!("deployments = [{}]\nnetwork = {{ free_addresses = {{ {free} }} }}", web(40, "10m", ""));
     let sized = size(&[THREE_LARGE], &workloads, "--objective workload.recovery<=15m");
     assert!(sized.line(0).contains("meets every objective. Fargate meets every objective for "), "{}", sized.line(0));
-    sized.has("/best", Value::Null).says("misses: IP addresses").says("more nodes do not add IP addresses");
+    sized
+        .assert_value("/best", Value::Null)
+        .assert_says("misses: IP addresses")
+        .assert_says("more nodes do not add IP addresses");
     assert_eq!(sized.code, 99);
 }
 
@@ -279,16 +290,21 @@ fn auto_mode_with_one_node_is_rejected_for_a_zone_outage() {
     let cluster = without_groups("autoModeConfig: {enabled: true}");
     let workloads = format!("deployments = [{}]", web(3, "250m", ""));
     let sized = size_cluster(&cluster, &workloads, "");
-    sized.has("/best", Value::Null).says("all pods run on 1 node in one zone").says("spread the replicas across zones");
+    sized
+        .assert_value("/best", Value::Null)
+        .assert_says("all pods run on 1 node in one zone")
+        .assert_says("spread the replicas across zones");
     assert_eq!(sized.code, 99);
-    size_cluster(&cluster, &workloads, "--allow-downtime").has("/best/nodes_before", 1).says("but the fault can take");
+    size_cluster(&cluster, &workloads, "--allow-downtime")
+        .assert_value("/best/nodes_before", 1)
+        .assert_says("but the fault can take");
 }
 
 #[test]
 fn fargate_only_cluster_has_no_nodes_to_size() {
     let profile = "fargateProfiles: [{name: all, selectors: [{namespace: default}, {namespace: kube-system}]}]";
     size_cluster(&without_groups(profile), &format!("deployments = [{}]", web(3, "250m", "")), "")
-        .says("The cluster has no nodes to size. Every objective is met");
+        .assert_says("The cluster has no nodes to size. Every objective is met");
 }
 
 #[test]
@@ -300,7 +316,7 @@ fn growth_beyond_the_hpa_maximum_is_flagged_on_the_second_line() {
 
 #[test]
 fn library_chooses_among_given_candidates() {
-    let dir = crate::studies::by_hand();
+    let dir = crate::studies::zone_loss_dir();
     let scenario = dir.path().join("hand.toml");
     let candidate = |nodes: u32| {
         let sets = vec![format!("nodes={nodes}")];

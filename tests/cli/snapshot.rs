@@ -1,7 +1,7 @@
 //! `ekssim snapshot` with a fake `kubectl` and `aws`. `tests/snapshot/` runs it with the real ones.
 #![cfg(unix)]
 
-use crate::support::{Place, data, told};
+use crate::support::{Place, capture_output, data};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
@@ -50,7 +50,7 @@ impl Fakes {
     fn run(&self, line: &str) -> (i32, String, String) {
         let mut command = self.0.ekssim(line);
         command.env("PATH", self.0.path().join("bin")).env("FAKE_REPLIES", self.0.path().join("replies"));
-        told(command)
+        capture_output(command)
     }
 
     fn calls(&self) -> Vec<String> {

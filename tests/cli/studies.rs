@@ -1,13 +1,13 @@
 //! Studies that run several plans: `size`, `sweep`, `benchmark`, `availability`, `calibrate` and `compare`. Each
 //! expected result is calculated by hand or follows from the input.
 
-use crate::formats::answer;
-use crate::support::{Place, told};
+use crate::formats::run_study;
+use crate::support::{Place, capture_output};
 use serde_json::Value;
 
 /// Twelve pods, two per node. A third of the nodes is lost and none can be launched, so nine nodes are needed to keep
 /// six.
-pub const BY_HAND: &str = r#"
+pub const ZONE_LOSS: &str = r#"
 title = "A zone is lost, and nothing can be launched"
 duration = "16m"
 warm_up = "1m"
@@ -39,9 +39,9 @@ at = "2m"
 "workload.recovery" = "<= 10m"
 "#;
 
-pub fn by_hand() -> Place {
+pub fn zone_loss_dir() -> Place {
     let dir = Place::new();
-    dir.write("hand.toml", BY_HAND);
+    dir.write("hand.toml", ZONE_LOSS);
     dir
 }
 
@@ -51,9 +51,9 @@ pub fn json(text: &str) -> Value {
 
 #[test]
 fn size_matches_the_hand_calculation() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     for seed in 1..=10 {
-        let best = &answer(&dir, &format!("size hand.toml --nodes 7..10 --seed {seed}"))["best"];
+        let best = &run_study(&dir, &format!("size hand.toml --nodes 7..10 --seed {seed}"))["best"];
         assert_eq!(
             (best["nodes"].as_u64(), best["instance_type"].as_str()),
             (Some(9), Some("m5.large")),
@@ -66,7 +66,7 @@ fn size_matches_the_hand_calculation() {
 
 #[test]
 fn more_load_needs_more_nodes_and_instance_types_are_chosen_by_price() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     let best =
         |line: &str| json(&dir.run(&format!("size hand.toml {line} --replications 3 --format json")).1)["best"].clone();
     // Eighteen pods need nine nodes after the zone failure. Four pods fit on a node of twice the size.
@@ -80,7 +80,7 @@ fn more_load_needs_more_nodes_and_instance_types_are_chosen_by_price() {
 
 #[test]
 fn sweep_reports_the_threshold_and_its_cause() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     let (code, out, _) = dir.run("sweep hand.toml nodes=7..10 --replications 3 --measure nodes.replaced");
     assert_eq!(code, 0);
     let first = out.split("\n\n").next().unwrap_or_default().replace('\n', " ");
@@ -89,7 +89,7 @@ fn sweep_reports_the_threshold_and_its_cause() {
             && first.contains("InsufficientInstanceCapacity"),
         "{out}"
     );
-    let map = answer(&dir, "sweep hand.toml deployments.web.replicas=10,12 nodes=7..9 --replications 2");
+    let map = run_study(&dir, "sweep hand.toml deployments.web.replicas=10,12 nodes=7..9 --replications 2");
     assert_eq!([0, 1].map(|line| map["cliffs"][line]["to"].as_str()), [Some("8"), Some("9")], "{map}");
     assert_eq!(map["pictures"][0]["kind"], "grid");
 }
@@ -98,17 +98,17 @@ fn sweep_reports_the_threshold_and_its_cause() {
 fn example_pods_stay_the_same_while_nodes_are_varied() {
     let dir = Place::new();
     let sweep = "sweep az-failure nodes=2,6 network.nat=Single --set faults=null --set duration=11m";
-    let found = answer(&dir, &format!("{sweep} --measure pods.pending.end --replications 1"));
+    let found = run_study(&dir, &format!("{sweep} --measure pods.pending.end --replications 1"));
     let pending = |row: usize| found["rows"][row]["cells"][3]["value"].as_f64().expect("a number");
     assert!(pending(0) > 0.0 && pending(1) == 0.0, "two nodes do not hold the pods of six: {found}");
 }
 
 #[test]
 fn yearly_downtime_is_the_sum_of_its_incidents() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     let year = |line: &str| {
         let none = "--rate no-new-nodes=0 --rate zone-cut-off=0 --rate zone-lost=0";
-        answer(
+        run_study(
             &dir,
             &format!("availability -f hand.toml --measure workload.web.availability --replications 1 {none} {line}"),
         )
@@ -129,14 +129,14 @@ fn yearly_downtime_is_the_sum_of_its_incidents() {
 fn service_without_endpoints_fails_its_fraction_of_connections() {
     // No web pod fits on a node, and web has 12 of the 14 desired pods. CoreDNS is available.
     let sweep = "sweep incidents/none -f hand.toml deployments.web.cpu=3 --measure workload.connections.failed --replications 1";
-    let failed = answer(&by_hand(), sweep)["rows"][0]["cells"][2]["value"].as_f64();
+    let failed = run_study(&zone_loss_dir(), sweep)["rows"][0]["cells"][2]["value"].as_f64();
     assert!(failed.is_some_and(|failed| (failed - 12.0 / 14.0).abs() < 1e-9), "{failed:?}");
 }
 
 #[test]
 fn benchmark_scores_an_architecture_and_scorecards_can_be_compared() {
-    let dir = by_hand();
-    let found = answer(&dir, "benchmark private --replications 1 --out private");
+    let dir = zone_loss_dir();
+    let found = run_study(&dir, "benchmark private --replications 1 --out private");
     let rows = found["rows"].as_array().expect("rows");
     assert_eq!((found["suite"].as_u64(), rows.len()), (Some(1), 13), "twelve questions and the price");
     assert!(rows[..12].iter().all(|row| row["cells"][0]["verdict"].as_str().is_some_and(|word| word != "unknown")));
@@ -148,7 +148,7 @@ fn benchmark_scores_an_architecture_and_scorecards_can_be_compared() {
     let mut later = found.clone();
     later["rows"][outside]["cells"][0]["verdict"] = "met".into();
     dir.write("later.json", &later.to_string());
-    assert_eq!(answer(&dir, "compare private later.json")["differences"], 1);
+    assert_eq!(run_study(&dir, "compare private later.json")["differences"], 1);
     later["suite"] = 2.into();
     dir.write("later.json", &later.to_string());
     assert!(dir.run("compare private later.json").2.contains("different benchmark suites"));
@@ -156,7 +156,7 @@ fn benchmark_scores_an_architecture_and_scorecards_can_be_compared() {
 
 #[test]
 fn suite_scenario_applies_its_steps_to_the_users_workloads() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     let record = json(
         &dir.run("run suite-1/spike -f hand.toml --set deployments.web.replicas=2 --replications 1 --format json").1,
     );
@@ -166,9 +166,9 @@ fn suite_scenario_applies_its_steps_to_the_users_workloads() {
 
 #[test]
 fn calibrated_setting_reproduces_the_observed_value() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     let drill = "hand.toml --set nodes=9 --replications 1";
-    let found = answer(&dir, &format!("calibrate {drill} nodes.last_not_ready=100s"));
+    let found = run_study(&dir, &format!("calibrate {drill} nodes.last_not_ready=100s"));
     let set = found["explanations"][0][0].as_str().unwrap_or_else(|| panic!("{found}"));
     let record = json(&dir.run(&format!("run {drill} --set '{set}' --format json")).1);
     let estimates = record["findings"]["total"].as_array().expect("measures");
@@ -181,8 +181,8 @@ fn calibrated_setting_reproduces_the_observed_value() {
 
 #[test]
 fn alternatives_that_differ_most_come_first_and_are_compared_with_each_other() {
-    let found = answer(
-        &by_hand(),
+    let found = run_study(
+        &zone_loss_dir(),
         "compare hand.toml --set nodes=9 --try cost.discount=10% --try nodes=6 --pairs --replications 3",
     );
     let rows = &found["rows"];
@@ -196,7 +196,7 @@ fn alternatives_that_differ_most_come_first_and_are_compared_with_each_other() {
 
 #[test]
 fn invalid_ranges_and_names_are_rejected_before_anything_runs() {
-    let dir = by_hand();
+    let dir = zone_loss_dir();
     for (line, message) in [
         ("size hand.toml --nodes 9..6", "--nodes 9..6: expected an ascending range"),
         ("size hand.toml --group other", "--group other: no such node group. The node groups are general"),
@@ -218,7 +218,7 @@ fn invalid_ranges_and_names_are_rejected_before_anything_runs() {
         ("benchmark nowhere.yaml", "nowhere.yaml"),
         ("run hand.toml --shard 3/2", "expected INDEX/COUNT, such as 3/16"),
     ] {
-        let (code, out, err) = told(dir.ekssim(line));
+        let (code, out, err) = capture_output(dir.ekssim(line));
         assert_eq!((code, out.as_str()), (2, ""), "{line}: {err}");
         assert!(err.contains(message), "{line}: {err}");
     }

@@ -29,7 +29,7 @@ impl Place {
 
     /// Runs the program and returns its exit code, stdout and stderr. A panic in the program fails the test.
     pub fn run(&self, line: &str) -> (i32, String, String) {
-        told(self.ekssim(line))
+        capture_output(self.ekssim(line))
     }
 
     pub fn read(&self, file: &str) -> String {
@@ -52,7 +52,7 @@ impl Place {
 }
 
 /// Runs `command` and returns its exit code, stdout and stderr. Asserts that it does not panic.
-pub fn told(mut command: Command) -> (i32, String, String) {
+pub fn capture_output(mut command: Command) -> (i32, String, String) {
     let output = command.output().expect("the program starts");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
     let (out, err) = (text(output.stdout), text(output.stderr));

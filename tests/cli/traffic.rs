@@ -37,7 +37,7 @@ fn plan(scenario: &str, sets: &str) -> Plan {
 }
 
 /// Loads a scenario with six nodes and the given TOML tables.
-fn written(tables: &str, sets: &str) -> Result<Plan, String> {
+fn load_tables(tables: &str, sets: &str) -> Result<Plan, String> {
     let dir = Place::new();
     let head = "duration = \"5m\"\ncluster.node_groups = [{ name = \"general\", desired = 6 }]\n";
     dir.write("own.toml", &format!("{head}{tables}"));
@@ -49,32 +49,32 @@ fn shop() -> [PathBuf; 1] {
 }
 
 /// Runs the plan once, and asserts that its conservation checks hold and its timeline is sorted.
-fn run(plan: &Plan) -> Seen {
+fn run(plan: &Plan) -> RunResult {
     let mut run = Run::start(&Arc::new(plan.clone()), 1, 0);
     run.run_until(plan.end()).expect("it comes to its end");
     let record = run.finish();
     assert_eq!(record.contradiction(), None);
     assert!(record.timeline.is_sorted_by_key(|event| event.first));
-    Seen(record)
+    RunResult(record)
 }
 
-struct Seen(Record);
+struct RunResult(Record);
 
-impl Seen {
+impl RunResult {
     fn value(&self, name: &str) -> f64 {
         let found = self.0.measures.iter().find(|metric| metric.name == name);
         found.and_then(|metric| metric.value).unwrap_or_else(|| panic!("{name} has no value"))
     }
 
     #[track_caller]
-    fn has(&self, name: &str, range: impl std::ops::RangeBounds<f64> + std::fmt::Debug) -> &Self {
+    fn assert_in(&self, name: &str, range: impl std::ops::RangeBounds<f64> + std::fmt::Debug) -> &Self {
         let value = self.value(name);
         assert!(range.contains(&value), "{name} is {value}, not in {range:?}: {:?}", self.0.failed_requests);
         self
     }
 
     /// Returns the time of the first timeline event of this kind, in seconds.
-    fn first(&self, kind: &str) -> f64 {
+    fn first_event_time(&self, kind: &str) -> f64 {
         let found = self.0.timeline.iter().find(|event| event.kind == kind);
         found.unwrap_or_else(|| panic!("no fact {kind}")).first.as_secs_f64()
     }

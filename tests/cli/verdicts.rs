@@ -5,7 +5,7 @@ use serde_json::Value;
 
 /// Runs a cluster whose mean recovery time is close to its threshold. Returns the exit code, the summary and the
 /// record.
-fn nine(options: &str) -> (i32, String, Value) {
+fn run_close_call(options: &str) -> (i32, String, Value) {
     let dir = Place::new();
     let (code, out, err) = dir.run(&format!("run '{}' --quiet --out out {options}", data("nine.toml")));
     assert_eq!(err, "", "{options}");
@@ -21,7 +21,8 @@ fn decision(record: &Value) -> (&str, u64, f64) {
 /// Each seed gives a valid study. Judged by their means alone, some would meet the objective and others would miss it.
 #[test]
 fn ten_seeds_of_a_close_call_never_contradict_each_other() {
-    let records: Vec<Value> = (1..=10).map(|seed| nine(&format!("--seed {seed} --max-replications 36")).2).collect();
+    let records: Vec<Value> =
+        (1..=10).map(|seed| run_close_call(&format!("--seed {seed} --max-replications 36")).2).collect();
     let outcomes: Vec<&str> = records.iter().map(|record| decision(record).0).collect();
     assert!(!(outcomes.contains(&"met") && outcomes.contains(&"missed")), "{outcomes:?}");
     let is_met = |record: &Value| decision(record).2 <= 360.0;
@@ -30,7 +31,7 @@ fn ten_seeds_of_a_close_call_never_contradict_each_other() {
 
 #[test]
 fn close_call_runs_to_the_limit_and_is_inconclusive_with_exit_code_0() {
-    let (code, out, record) = nine("--max-replications 40");
+    let (code, out, record) = run_close_call("--max-replications 40");
     assert_eq!((code, decision(&record).0, decision(&record).1), (0, "open", 36), "whole rounds of placements");
     assert!(out.contains("OPEN: 1 objective; ") && out.contains("too close to call in 36 runs; about "), "{out}");
 }
@@ -38,7 +39,7 @@ fn close_call_runs_to_the_limit_and_is_inconclusive_with_exit_code_0() {
 #[test]
 fn clear_case_is_decided_at_the_first_interim_analysis() {
     for (objective, code, outcome) in [("<= 20m", 0, "met"), ("<= 2m", 99, "missed")] {
-        let (found, _, record) = nine(&format!("--set 'objectives.\"workload.recovery\"={objective}'"));
+        let (found, _, record) = run_close_call(&format!("--set 'objectives.\"workload.recovery\"={objective}'"));
         assert_eq!((found, decision(&record).0, decision(&record).1), (code, outcome, 18), "{objective}");
     }
 }
@@ -46,16 +47,16 @@ fn clear_case_is_decided_at_the_first_interim_analysis() {
 #[test]
 fn replications_flag_sets_the_exact_number_of_runs() {
     for runs in [1, 7, 20] {
-        let (_, _, record) = nine(&format!("--replications {runs}"));
+        let (_, _, record) = run_close_call(&format!("--replications {runs}"));
         assert_eq!((record["findings"]["replications"].as_u64(), decision(&record).1), (Some(runs), runs));
     }
 }
 
 #[test]
 fn sequential_runs_match_a_single_batch_with_any_thread_count() {
-    let (.., added) = nine("--max-replications 36 --threads 1");
-    let (.., again) = nine("--max-replications 36 --threads 3");
-    let (.., at_once) = nine("--replications 36");
+    let (.., added) = run_close_call("--max-replications 36 --threads 1");
+    let (.., again) = run_close_call("--max-replications 36 --threads 3");
+    let (.., at_once) = run_close_call("--replications 36");
     let findings_without = |mut record: Value, key: &str| {
         record["findings"][key].take();
         record["findings"].take()
@@ -70,7 +71,7 @@ fn sequential_runs_match_a_single_batch_with_any_thread_count() {
 
 #[test]
 fn precision_flag_narrows_the_confidence_interval() {
-    let (_, _, record) = nine("--precision 5%");
+    let (_, _, record) = run_close_call("--precision 5%");
     let recovery = record["findings"]["total"].as_array().expect("measures");
     let recovery = recovery.iter().find(|estimate| estimate["name"] == "workload.recovery").expect("a measure");
     let value = |key: &str| recovery[key].as_f64().expect("a number");
@@ -81,7 +82,7 @@ fn precision_flag_narrows_the_confidence_interval() {
 
 #[test]
 fn objective_can_apply_to_a_percentage_of_runs() {
-    let (code, out, record) = nine("--set 'objectives.\"workload.recovery\"=<= 8m in 90% of runs'");
+    let (code, out, record) = run_close_call("--set 'objectives.\"workload.recovery\"=<= 8m in 90% of runs'");
     assert_eq!((code, decision(&record).0, decision(&record).1), (0, "met", 72));
     assert!(out.contains("100 % of runs ("), "{out}");
 }

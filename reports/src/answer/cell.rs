@@ -2,7 +2,7 @@
 
 use super::label::Label;
 use crate::Judgement;
-use crate::numbers::{NONE, amount, fixed, possible_values, show_estimate};
+use crate::numbers::{NONE, fixed, possible_values, show_estimate, without_interval};
 use crate::variants::show_difference;
 use serde::{Deserialize, Serialize};
 use sim_study::{Estimate, Findings, Judged, Unit};
@@ -117,13 +117,13 @@ impl Cell {
     /// the precision with which its value was shown.
     pub fn brief(&self) -> &str {
         match self.unit {
-            Some(_) => amount(&self.text),
+            Some(_) => without_interval(&self.text),
             None => &self.text,
         }
     }
 
     /// Formats the cell for a table: the verdict mark, the value and the difference.
-    pub(crate) fn shown(&self) -> String {
+    pub(crate) fn display_text(&self) -> String {
         match &self.difference {
             Some(difference) => format!("{}{} ({})", self.mark(), self.brief(), difference.text),
             None => format!("{}{}", self.mark(), self.text),

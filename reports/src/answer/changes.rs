@@ -2,7 +2,7 @@
 
 use super::{Answer, Cell, Column, Difference, Row, Sentence};
 use crate::numbers::show;
-use crate::story::counted;
+use crate::summary::counted;
 use serde_json::json;
 use sim_study::Mean;
 

@@ -2,8 +2,8 @@
 
 use super::label::Label;
 use super::markdown::escaped;
-use super::{Answer, Row, Sheet};
-use crate::text::{cut, harmless};
+use super::{Answer, Row, TableRef};
+use crate::text::{harmless, truncate};
 use sim_study::Judged;
 
 /// An invisible first line, by which a workflow finds its earlier comment.
@@ -28,7 +28,7 @@ impl Answer {
     pub(super) fn to_comment(&self) -> String {
         let mut max_items = ITEMS_MAX;
         loop {
-            let comment = self.comment_with(max_items);
+            let comment = self.render_comment(max_items);
             if comment.len() <= BYTES_MAX || max_items == 0 {
                 return comment;
             }
@@ -36,7 +36,7 @@ impl Answer {
         }
     }
 
-    fn comment_with(&self, max_items: usize) -> String {
+    fn render_comment(&self, max_items: usize) -> String {
         let mark = match self.verdict {
             Some(Judged::Missed) => "✗ ",
             Some(Judged::Open) => "? ",
@@ -45,7 +45,7 @@ impl Answer {
         };
         let first = self.sentences.first().map(|first| text(&first.told(), SENTENCE_WIDTH)).unwrap_or_default();
         let mut blocks = vec![MARKER.to_owned(), format!("**{mark}{first}.**")];
-        let sheet = Sheet { heading: &self.heading, columns: &self.columns, rows: &self.rows };
+        let sheet = TableRef { heading: &self.heading, columns: &self.columns, rows: &self.rows };
         blocks.extend([table(sheet, max_items), list(sheet.reasons(), max_items)]);
         // The table already lists the causes.
         let others = self.sentences.iter().skip(1).filter(|sentence| Label::of(sentence) != Some(Label::Why));
@@ -65,8 +65,8 @@ impl Answer {
     }
 }
 
-fn table(sheet: Sheet<'_>, max_items: usize) -> String {
-    let rows: Vec<&Row> = sheet.major().collect();
+fn table(sheet: TableRef<'_>, max_items: usize) -> String {
+    let rows: Vec<&Row> = sheet.major_rows().collect();
     if rows.is_empty() {
         return String::new();
     }
@@ -80,19 +80,20 @@ fn table(sheet: Sheet<'_>, max_items: usize) -> String {
     let mut lines = vec![line(sheet.heading, &|column| sheet.columns[column].heading.clone())];
     lines.push(format!("|{}", " --- |".repeat(1 + columns.len())));
     for row in rows.iter().take(max_items) {
-        lines.push(line(&row.name, &|column| row.cells.get(column).map(|cell| cell.shown()).unwrap_or_default()));
+        lines
+            .push(line(&row.name, &|column| row.cells.get(column).map(|cell| cell.display_text()).unwrap_or_default()));
     }
-    lines.extend((rows.len() > max_items).then(|| format!("\n{}.", left_out(rows.len() - max_items))));
+    lines.extend((rows.len() > max_items).then(|| format!("\n{}.", omitted_note(rows.len() - max_items))));
     lines.join("\n")
 }
 
 fn list(items: Vec<String>, max_items: usize) -> String {
     let shown = items.iter().take(max_items).map(|item| text(item, SENTENCE_WIDTH));
-    let rest = (items.len() > max_items).then(|| left_out(items.len() - max_items));
+    let rest = (items.len() > max_items).then(|| omitted_note(items.len() - max_items));
     shown.chain(rest).map(|item| format!("- {item}")).collect::<Vec<_>>().join("\n")
 }
 
-fn left_out(count: usize) -> String {
+fn omitted_note(count: usize) -> String {
     format!("{count} more in the full report")
 }
 
@@ -115,7 +116,7 @@ fn text(text: &str, columns: usize) -> String {
 
 /// Sanitizes text and limits it to `columns` columns and as many characters, because some characters have zero width.
 fn shortened(text: &str, columns: usize) -> String {
-    cut(&harmless(text), columns).chars().take(columns).collect()
+    truncate(&harmless(text), columns).chars().take(columns).collect()
 }
 
 #[cfg(test)]

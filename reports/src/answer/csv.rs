@@ -5,7 +5,7 @@ use super::{Answer, Cell, Row};
 use crate::text::harmless;
 
 /// The fields that follow `table`, `row`, the varied settings, and `column`.
-const OF_A_CELL: [&str; 13] = [
+const CELL_FIELDS: [&str; 13] = [
     "measure",
     "value",
     "low",
@@ -30,9 +30,9 @@ impl Answer {
         let paths: Vec<&str> =
             self.rows.iter().take(1).flat_map(|row| &row.settings).map(|(path, _)| &**path).collect();
         let mut file = ::csv::Writer::from_writer(Vec::new());
-        let header = [&["table", "row"], &paths[..], &["column"], &OF_A_CELL].concat();
+        let header = [&["table", "row"], &paths[..], &["column"], &CELL_FIELDS].concat();
         file.write_record(header.into_iter().map(text)).expect("writing to memory cannot fail");
-        for (sheet, row) in self.sheets().flat_map(|sheet| sheet.rows.iter().map(move |row| (sheet, row))) {
+        for (sheet, row) in self.tables().flat_map(|sheet| sheet.rows.iter().map(move |row| (sheet, row))) {
             for (column, cell) in sheet.columns.iter().zip(&row.cells) {
                 let values = (0..paths.len()).map(|at| row.settings.get(at).map_or("", |(_, value)| value));
                 let place = [sheet.heading, &row.name].into_iter().chain(values).chain([column.name.as_str()]);
@@ -60,7 +60,7 @@ impl Answer {
     }
 }
 
-fn fields(row: &Row, cell: &Cell) -> [String; OF_A_CELL.len()] {
+fn fields(row: &Row, cell: &Cell) -> [String; CELL_FIELDS.len()] {
     let number = |value: Option<f64>| value.map_or_else(String::new, |value| value.to_string());
     let words = |words: Option<&String>| words.map_or_else(String::new, |words| text(words));
     let difference = cell.difference.as_ref();

@@ -48,7 +48,7 @@ impl Answer {
             return Err(ResultError::OtherSchema(schema));
         }
         let Versioned::<Answer> { answer, .. } = serde_json::from_str(text)?;
-        for sheet in answer.sheets() {
+        for sheet in answer.tables() {
             if let Some(row) = sheet.rows.iter().find(|row| row.cells.len() != sheet.columns.len()) {
                 return Err(ResultError::Ragged(row.name.clone()));
             }

@@ -54,19 +54,23 @@ impl Answer {
     /// that they do not fail.
     fn cases(&self) -> Vec<Case> {
         if self.is_diff() {
-            return self.cases_of_diff();
+            return self.diff_cases();
         }
         let chooses = self.rows.iter().any(|row| row.is_chosen);
         let rows = self.rows.iter().filter(|row| row.is_chosen || !chooses);
         let cells =
             rows.flat_map(|row| self.columns.iter().zip(&row.cells).map(move |(column, cell)| (row, column, cell)));
         let cases: Vec<Case> = cells.filter_map(|(row, column, cell)| self.case(row, column, cell)).collect();
-        if cases.is_empty() { self.sentences.iter().take(1).map(|first| self.whole(first)).collect() } else { cases }
+        if cases.is_empty() {
+            self.sentences.iter().take(1).map(|first| self.overall_case(first)).collect()
+        } else {
+            cases
+        }
     }
 
     /// Returns a test case for the whole change, then one per row. Only regressions fail, not objectives that both
     /// sides miss.
-    fn cases_of_diff(&self) -> Vec<Case> {
+    fn diff_cases(&self) -> Vec<Case> {
         let case = |row: &Row| {
             let [metric, before, after, result, cause] = &row.cells[..] else { return None };
             let (name, message) = match metric.text.as_str() {
@@ -81,7 +85,12 @@ impl Answer {
             let [name, message, why] = [name, message, why].map(|text| harmless(&text));
             Some(Case { class: self.class(), name, verdict: result.outcome.unwrap_or(Judged::Unknown), message, why })
         };
-        self.sentences.iter().take(1).map(|first| self.whole(first)).chain(self.rows.iter().filter_map(case)).collect()
+        self.sentences
+            .iter()
+            .take(1)
+            .map(|first| self.overall_case(first))
+            .chain(self.rows.iter().filter_map(case))
+            .collect()
     }
 
     fn case(&self, row: &Row, column: &Column, cell: &Cell) -> Option<Case> {
@@ -98,7 +107,7 @@ impl Answer {
 
     /// Returns a test case for the result as a whole. A study without objectives needs one, because CI servers reject
     /// empty reports.
-    fn whole(&self, first: &Sentence) -> Case {
+    fn overall_case(&self, first: &Sentence) -> Case {
         let (name, message) = (harmless(&self.title), harmless(&first.told()));
         Case {
             class: self.class(),

@@ -1,6 +1,6 @@
 //! Renders a result as GitHub Flavored Markdown, for pull requests, wikis and job summaries.
 
-use super::{Answer, Row, Sheet};
+use super::{Answer, Row, TableRef};
 use crate::text::harmless;
 
 impl Answer {
@@ -14,11 +14,11 @@ impl Answer {
             blocks.push(format!("**{}**", escaped(&first.told())));
             blocks.push(list(others.iter().map(|sentence| sentence.told())));
         }
-        for sheet in self.sheets().filter(|sheet| sheet.major().next().is_some()) {
+        for sheet in self.tables().filter(|sheet| sheet.major_rows().next().is_some()) {
             let row_remarks =
                 |row: &Row| sheet.remarks(row).iter().map(|text| format!("{}, {text}", row.name)).collect::<Vec<_>>();
             blocks.push(table(sheet));
-            blocks.push(list(sheet.reasons().into_iter().chain(sheet.major().flat_map(row_remarks))));
+            blocks.push(list(sheet.reasons().into_iter().chain(sheet.major_rows().flat_map(row_remarks))));
         }
         blocks.extend(self.notes.iter().map(|note| escaped(note)));
         blocks.push(format!("Simulated by {}, seed {}. To reproduce:", escaped(&self.program), self.seed));
@@ -32,12 +32,12 @@ fn list(items: impl Iterator<Item = String>) -> String {
     items.map(|item| format!("- {}", escaped(&item))).collect::<Vec<_>>().join("\n")
 }
 
-fn table(sheet: Sheet<'_>) -> String {
+fn table(sheet: TableRef<'_>) -> String {
     let line = |name: &str, verdict: &str, cells: Vec<String>| {
-        let verdict = if sheet.is_judged() { format!(" {verdict} |") } else { String::new() };
+        let verdict = if sheet.has_verdicts() { format!(" {verdict} |") } else { String::new() };
         format!("| {name} |{verdict} {} |", cells.join(" | "))
     };
-    let side = |column| if sheet.has_words(column) { "---" } else { "--:" }.to_owned();
+    let side = |column| if sheet.is_text_column(column) { "---" } else { "--:" }.to_owned();
     let mut lines = vec![
         line(
             &escaped(sheet.heading),
@@ -46,10 +46,10 @@ fn table(sheet: Sheet<'_>) -> String {
         ),
         line("---", "---", (0..sheet.columns.len()).map(side).collect()),
     ];
-    for row in sheet.major() {
+    for row in sheet.major_rows() {
         let name = if row.is_chosen { format!("→ **{}**", escaped(&row.name)) } else { escaped(&row.name) };
         let verdict = row.outcome.map_or("", |outcome| outcome.word());
-        lines.push(line(&name, verdict, row.cells.iter().map(|cell| escaped(&cell.shown())).collect()));
+        lines.push(line(&name, verdict, row.cells.iter().map(|cell| escaped(&cell.display_text())).collect()));
     }
     lines.join("\n")
 }

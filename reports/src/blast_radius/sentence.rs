@@ -3,7 +3,7 @@
 use super::table::duration;
 use super::{BlastRadius, DownService};
 use crate::answer::label::Label;
-use crate::story::counted;
+use crate::summary::counted;
 use crate::{Report, Sentence, VariantFindings};
 use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeSet;

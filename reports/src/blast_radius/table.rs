@@ -2,7 +2,7 @@
 
 use super::{BlastRadius, DownService};
 use crate::numbers::{NONE, show};
-use crate::story::counted;
+use crate::summary::counted;
 use crate::text::harmless;
 use crate::{Cell, Column, Detail, Row};
 use serde::Serialize;
@@ -37,7 +37,7 @@ impl BlastRadius {
         if self.is_empty() {
             return None;
         }
-        let (shown, hidden) = self.first_screen();
+        let (shown, hidden) = self.split_for_summary();
         let mut rows: Vec<Row> = shown.iter().map(|service| service.row(self.zones)).collect();
         if !shown.is_empty() {
             rows.extend(summary_row(&format!("{} more", hidden.len()), &hidden));
@@ -71,7 +71,7 @@ impl BlastRadius {
 
     /// Splits the outages into those that the summary lists and the rest. Brief outages are never listed. Half of the
     /// rows are reserved for gateways and dependencies, because other services depend on them.
-    fn first_screen(&self) -> (Vec<&DownService>, Vec<&DownService>) {
+    fn split_for_summary(&self) -> (Vec<&DownService>, Vec<&DownService>) {
         let all = || self.down.iter().chain(&self.dependencies);
         let long = || all().filter(|service| !service.is_brief());
         let shared = long().filter(|service| service.is_dependency() || !service.dependents.is_empty());

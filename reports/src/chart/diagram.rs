@@ -3,7 +3,7 @@
 mod grid;
 mod scatter;
 
-use super::draw::Drawn;
+use super::draw::DrawResult;
 use super::font;
 use super::paint::Paint;
 use crate::Cell;
@@ -152,7 +152,7 @@ impl Diagram {
     }
 }
 
-impl super::Picture for Diagram {
+impl super::Drawable for Diagram {
     fn title(&self) -> &str {
         Diagram::title(self)
     }
@@ -165,7 +165,7 @@ impl super::Picture for Diagram {
         (WIDTH, HEADING + height + MARGIN)
     }
 
-    fn draw<B: DrawingBackend>(&self, backend: B) -> Drawn<B> {
+    fn draw<B: DrawingBackend>(&self, backend: B) -> DrawResult<B> {
         let root = backend.into_drawing_area();
         root.fill(&Paint::Paper.colour())?;
         let title = font::cut(&harmless(self.title()), TITLE, true, f64::from(WIDTH - 2 * MARGIN));
@@ -184,7 +184,7 @@ pub(super) fn draw_mark<B: DrawingBackend>(
     area: &super::draw::Area<B>,
     (x, y): (i32, i32),
     verdict: Judged,
-) -> Drawn<B> {
+) -> DrawResult<B> {
     use plotters::element::{PathElement, Polygon};
     const ROUND: [(i32, i32); 9] = [(4, 9), (9, 4), (9, -4), (4, -9), (-4, -9), (-9, -4), (-9, 4), (-4, 9), (4, 9)];
     let round = ROUND.map(|(dx, dy)| (x + dx, y + dy));

@@ -35,12 +35,12 @@ const MARK_ROWS_MAX: usize = 3;
 const AXIS_HEIGHT: f64 = 36.0;
 const GAP: f64 = 12.0;
 /// The downward offset of vertically centered text, which is otherwise centered on its lowercase letters.
-const LOWER: i32 = 2;
+const TEXT_OFFSET: i32 = 2;
 const LINE: u32 = 3;
 const FINE: u32 = 2;
 
 /// The result of a drawing operation on backend `B`.
-pub type Drawn<B, T = ()> = Result<T, DrawingAreaErrorKind<<B as DrawingBackend>::ErrorType>>;
+pub type DrawResult<B, T = ()> = Result<T, DrawingAreaErrorKind<<B as DrawingBackend>::ErrorType>>;
 pub(super) type Area<B> = DrawingArea<B, Shift>;
 pub(super) type Plot<'a, B> = ChartContext<'a, B, Cartesian2d<Scale, Scale>>;
 
@@ -51,15 +51,15 @@ pub fn figure_size(figure: &Figure) -> (u32, u32) {
 
 /// Returns the height above the charts. It includes a title unless the only chart's title makes that redundant.
 fn heading(figure: &Figure) -> u32 {
-    if headed(figure) { 60 } else { 16 }
+    if has_title(figure) { 60 } else { 16 }
 }
 
-fn headed(figure: &Figure) -> bool {
+fn has_title(figure: &Figure) -> bool {
     figure.charts.iter().any(|chart| !chart.title.starts_with(&figure.title)) || figure.charts.len() != 1
 }
 
 /// Draws a figure's title and its stacked charts on a backend of [`figure_size`].
-pub fn draw_figure<B: DrawingBackend>(figure: &Figure, backend: B) -> Drawn<B> {
+pub fn draw_figure<B: DrawingBackend>(figure: &Figure, backend: B) -> DrawResult<B> {
     draw_charts(figure, 0..figure.charts.len(), backend)
 }
 
@@ -69,12 +69,12 @@ pub(super) fn top_of_chart(figure: &Figure, chart: usize) -> u32 {
 }
 
 /// Like [`draw_figure`], but draws only the given charts.
-pub(super) fn draw_charts<B: DrawingBackend>(figure: &Figure, charts: Range<usize>, backend: B) -> Drawn<B> {
+pub(super) fn draw_charts<B: DrawingBackend>(figure: &Figure, charts: Range<usize>, backend: B) -> DrawResult<B> {
     let root = backend.into_drawing_area();
     root.fill(&Paint::Paper.colour())?;
     let width = FIGURE_WIDTH - 2 * MARGIN;
     let inner = root.margin(0, 0, MARGIN, MARGIN);
-    if headed(figure) && charts.start == 0 {
+    if has_title(figure) && charts.start == 0 {
         let title = font::cut(&harmless(&figure.title), FIGURE_TITLE, true, f64::from(width));
         inner.draw_text(&title, &Paint::Ink.text(FIGURE_TITLE, true, HPos::Left, VPos::Top), (0, 19))?;
     }
@@ -101,7 +101,7 @@ pub fn draw_chart<B: DrawingBackend>(
     chart: &Chart,
     area: &Area<B>,
     [left, right]: [f64; 2],
-) -> Drawn<B, (Range<i32>, Range<i32>)> {
+) -> DrawResult<B, (Range<i32>, Range<i32>)> {
     let width = f64::from(area.dim_in_pixel().0);
     let x_range = [left, (width - right).max(left + 40.0)];
     let rows = mark_rows(&chart.marks, chart.end_s, x_range);
@@ -167,7 +167,7 @@ fn draw_mark_labels<B: DrawingBackend>(
     rows: &[Option<usize>],
     x_range: [f64; 2],
     area: &Area<B>,
-) -> Drawn<B> {
+) -> DrawResult<B> {
     for (mark, row) in chart.marks.iter().zip(rows) {
         let Some(row) = row else { continue };
         let [from, to] = label_span(mark, chart.end_s, x_range);
@@ -177,13 +177,13 @@ fn draw_mark_labels<B: DrawingBackend>(
         area.draw_text(
             &label,
             &paint.text(SMALL, false, HPos::Left, VPos::Center),
-            (from as i32, middle as i32 + LOWER),
+            (from as i32, middle as i32 + TEXT_OFFSET),
         )?;
     }
     Ok(())
 }
 
-fn draw_areas<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Drawn<B> {
+fn draw_areas<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> DrawResult<B> {
     let Range { start: low, end: high } = plot.y_range();
     let spans = marks.iter().filter(|mark| mark.to_s > mark.from_s).map(|mark| {
         let paint = if mark.kind == MarkKind::Fault { Paint::FaultArea } else { Paint::WarmUpArea };
@@ -193,7 +193,7 @@ fn draw_areas<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Draw
 }
 
 /// Draws vertical lines at the start and end of each fault.
-fn draw_edges<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Drawn<B> {
+fn draw_edges<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> DrawResult<B> {
     let (Range { start: low, end: high }, end_s) = (plot.y_range(), plot.x_range().end);
     let faults = marks.iter().filter(|mark| mark.kind == MarkKind::Fault);
     let edges = faults.flat_map(|mark| {
@@ -204,7 +204,7 @@ fn draw_edges<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Draw
 }
 
 /// Draws the horizontal grid lines with their values, and the time axis with its ticks.
-pub(super) fn draw_axes<B: DrawingBackend>(plot: &mut Plot<'_, B>) -> Drawn<B> {
+pub(super) fn draw_axes<B: DrawingBackend>(plot: &mut Plot<'_, B>) -> DrawResult<B> {
     let text = |h_pos, v_pos| Paint::Muted.text(SMALL, false, h_pos, v_pos);
     plot.configure_mesh()
         .disable_x_mesh()
@@ -212,7 +212,7 @@ pub(super) fn draw_axes<B: DrawingBackend>(plot: &mut Plot<'_, B>) -> Drawn<B> {
         .axis_style(TRANSPARENT)
         .bold_line_style(Paint::Grid.line(FINE))
         .y_label_style(text(HPos::Right, VPos::Center))
-        .y_label_offset(LOWER)
+        .y_label_offset(TEXT_OFFSET)
         .set_tick_mark_size(LabelAreaPosition::Left, GAP as i32 / 2)
         .draw()?;
     plot.configure_mesh()
@@ -253,7 +253,7 @@ fn steps(window_s: f64, first: usize, values: impl Iterator<Item = f64>) -> Vec<
 }
 
 /// Draws the labels at the ends of the lines, moved apart where they would overlap.
-fn draw_names<B: DrawingBackend>(lines: &[Line], plot: &Plot<'_, B>, area: &Area<B>, right: f64) -> Drawn<B> {
+fn draw_names<B: DrawingBackend>(lines: &[Line], plot: &Plot<'_, B>, area: &Area<B>, right: f64) -> DrawResult<B> {
     let above = area.get_base_pixel().1;
     let to_y = |value: f64| f64::from(plot.backend_coord(&(0.0, value)).1 - above);
     let Range { start: low, end: high } = plot.y_range();
@@ -269,7 +269,7 @@ fn draw_names<B: DrawingBackend>(lines: &[Line], plot: &Plot<'_, B>, area: &Area
     let beyond = (lowest - to_y(low)).max(0.0);
     for (y, n) in names {
         let style = Paint::Series(n).text(SMALL, true, HPos::Left, VPos::Center);
-        area.draw_text(&harmless(&lines[n].label), &style, ((right + GAP) as i32, (y - beyond) as i32 + LOWER))?;
+        area.draw_text(&harmless(&lines[n].label), &style, ((right + GAP) as i32, (y - beyond) as i32 + TEXT_OFFSET))?;
     }
     Ok(())
 }

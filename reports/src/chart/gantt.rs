@@ -3,10 +3,10 @@
 //! A row's labels are to the left and right of its bars. If that would leave too little space for the bars, as on a
 //! phone, the labels go above them.
 
-use super::draw::{Area, Drawn, SCALE};
+use super::draw::{Area, DrawResult, SCALE};
 use super::paint::Paint;
 use super::scale::time_scale;
-use super::{Mark, Picture, font};
+use super::{Drawable, Mark, font};
 use crate::text::harmless;
 use plotters::drawing::IntoDrawingArea;
 use plotters::element::{PathElement, Polygon, Rectangle};
@@ -198,8 +198,8 @@ impl Gantt {
         (legend, legend + LINE * self.legend_entries().last().map_or(0, |entry| entry.line + 1))
     }
 
-    fn draw_texts<B: DrawingBackend>(&self, area: &Area<B>) -> Drawn<B> {
-        let write = |lines: Vec<String>, top: i32, paint: Paint, size: f64| -> Drawn<B, i32> {
+    fn draw_texts<B: DrawingBackend>(&self, area: &Area<B>) -> DrawResult<B> {
+        let write = |lines: Vec<String>, top: i32, paint: Paint, size: f64| -> DrawResult<B, i32> {
             let style = paint.text(size, size == TITLE, HPos::Left, VPos::Center);
             for (index, line) in (0..).zip(&lines) {
                 area.draw_text(line, &style, (MARGIN, top + LINE * index + LINE / 2))?;
@@ -211,7 +211,7 @@ impl Gantt {
         write(self.small_lines(&self.notes.join(" ")), self.footer().1, Paint::Muted, SMALL).map(drop)
     }
 
-    fn draw_marks<B: DrawingBackend>(&self, layout: Layout, area: &Area<B>) -> Drawn<B> {
+    fn draw_marks<B: DrawingBackend>(&self, layout: Layout, area: &Area<B>) -> DrawResult<B> {
         let Layout { top, bottom, .. } = layout;
         // Interrupt a mark's edge where it would cross a row's labels.
         let segments: Vec<[i32; 2]> = match layout.is_stacked {
@@ -235,7 +235,7 @@ impl Gantt {
         area.draw_text(&label, &Paint::FaultEdge.text(SMALL, false, HPos::Left, VPos::Center), (left, top - 22))
     }
 
-    fn draw_axis<B: DrawingBackend>(&self, layout: Layout, area: &Area<B>) -> Drawn<B> {
+    fn draw_axis<B: DrawingBackend>(&self, layout: Layout, area: &Area<B>) -> DrawResult<B> {
         let Layout { left, right, bottom, .. } = layout;
         area.draw(&PathElement::new([(left, bottom), (right, bottom)], Paint::Muted.line(2)))?;
         for (seconds, text) in time_scale(self.end_s, ((right - left) / TICK_SPACING) as usize).ticks {
@@ -248,7 +248,7 @@ impl Gantt {
     }
 
     /// Draws a row's labels on one line above its bars.
-    fn draw_stacked_texts<B: DrawingBackend>(&self, row: &GanttRow, y: i32, area: &Area<B>) -> Drawn<B> {
+    fn draw_stacked_texts<B: DrawingBackend>(&self, row: &GanttRow, y: i32, area: &Area<B>) -> DrawResult<B> {
         let style = |h_pos| Paint::Ink.text(TEXT, row.is_bold, h_pos, VPos::Center);
         let mut values = row.values.join(", ");
         // The name matters more than the second duration, which the bar shows too.
@@ -267,7 +267,7 @@ impl Gantt {
     }
 
     /// Draws a row's labels on one or two lines at each side of its bars.
-    fn draw_side_texts<B: DrawingBackend>(&self, row: &GanttRow, middle: i32, area: &Area<B>) -> Drawn<B> {
+    fn draw_side_texts<B: DrawingBackend>(&self, row: &GanttRow, middle: i32, area: &Area<B>) -> DrawResult<B> {
         let y = |line: usize, lines: usize| middle + 2 + 13 * (2 * line as i32 + 1 - lines as i32);
         let style = |h_pos| Paint::Ink.text(TEXT, row.is_bold, h_pos, VPos::Center);
         for (line, value) in row.values.iter().enumerate() {
@@ -281,7 +281,7 @@ impl Gantt {
         area.draw_text(&harmless(&row.remark), &muted, (MARGIN, y(1, 2)))
     }
 
-    fn draw_rows<B: DrawingBackend>(&self, layout: Layout, area: &Area<B>) -> Drawn<B> {
+    fn draw_rows<B: DrawingBackend>(&self, layout: Layout, area: &Area<B>) -> DrawResult<B> {
         for (row, (top, middle)) in self.rows.iter().zip(layout.rows()) {
             area.draw(&PathElement::new([(MARGIN, top), (self.right(), top)], Paint::Grid.line(2)))?;
             match layout.is_stacked {
@@ -300,7 +300,7 @@ impl Gantt {
         Ok(())
     }
 
-    fn draw_legend<B: DrawingBackend>(&self, area: &Area<B>) -> Drawn<B> {
+    fn draw_legend<B: DrawingBackend>(&self, area: &Area<B>) -> DrawResult<B> {
         for LegendEntry { style, label, left, line } in self.legend_entries() {
             let middle = self.footer().0 + LINE * line + LINE / 2;
             match style {
@@ -317,7 +317,7 @@ impl Gantt {
     }
 }
 
-impl Picture for Gantt {
+impl Drawable for Gantt {
     fn title(&self) -> &str {
         &self.title
     }
@@ -327,7 +327,7 @@ impl Picture for Gantt {
         (self.width * SCALE, (self.footer().1 + LINE * notes + MARGIN) as u32)
     }
 
-    fn draw<B: DrawingBackend>(&self, backend: B) -> Drawn<B> {
+    fn draw<B: DrawingBackend>(&self, backend: B) -> DrawResult<B> {
         let area = backend.into_drawing_area();
         area.fill(&Paint::Paper.colour())?;
         self.draw_texts(&area)?;
@@ -340,11 +340,11 @@ impl Picture for Gantt {
     }
 }
 
-fn draw_bar<B: DrawingBackend>(area: &Area<B>, style: SpanStyle, [from, to]: [i32; 2], middle: i32) -> Drawn<B> {
+fn draw_bar<B: DrawingBackend>(area: &Area<B>, style: SpanStyle, [from, to]: [i32; 2], middle: i32) -> DrawResult<B> {
     let (paint, half) = style.appearance();
     area.draw(&Rectangle::new([(from, middle - half), (to, middle + half)], paint.colour().filled()))
 }
 
-fn draw_arrow<B: DrawingBackend>(area: &Area<B>, paint: Paint, (x, y): (i32, i32)) -> Drawn<B> {
+fn draw_arrow<B: DrawingBackend>(area: &Area<B>, paint: Paint, (x, y): (i32, i32)) -> DrawResult<B> {
     area.draw(&Polygon::new([(x + 3, y - 12), (x + ARROW + 3, y), (x + 3, y + 12)], paint.colour()))
 }

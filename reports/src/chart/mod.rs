@@ -46,7 +46,7 @@ use plotters_backend::DrawingBackend;
 use sim_study::Unit;
 
 /// A fixed-size image that any backend can draw.
-pub(crate) trait Picture {
+pub(crate) trait Drawable {
     /// Returns the title.
     fn title(&self) -> &str;
 
@@ -54,7 +54,7 @@ pub(crate) trait Picture {
     fn size(&self) -> (u32, u32);
 
     /// Draws the image on a backend of that size.
-    fn draw<B: DrawingBackend>(&self, backend: B) -> draw::Drawn<B>;
+    fn draw<B: DrawingBackend>(&self, backend: B) -> draw::DrawResult<B>;
 }
 
 /// A time series plot with one vertical axis.

@@ -99,7 +99,7 @@ impl Paint {
 const EM: f64 = 1.24;
 
 /// Text metrics that let a custom backend place text exactly as plotters' SVG backend does.
-pub struct Lettering {
+pub struct TextMetrics {
     /// The font size in pixels.
     pub size: f64,
     /// Whether the text is bold.
@@ -108,9 +108,9 @@ pub struct Lettering {
     pub drop: f64,
 }
 
-impl Lettering {
+impl TextMetrics {
     /// Converts a plotters text style.
-    pub fn of(style: &impl BackendTextStyle) -> Lettering {
+    pub fn of(style: &impl BackendTextStyle) -> TextMetrics {
         const EX: f64 = 0.547;
         let size = style.size() / EM;
         let drop = match style.anchor().v_pos {
@@ -118,7 +118,7 @@ impl Lettering {
             VPos::Center => 0.5 * EX,
             VPos::Bottom => -0.5 * EX,
         };
-        Lettering { size, bold: matches!(style.style(), FontStyle::Bold), drop: drop * size }
+        TextMetrics { size, bold: matches!(style.style(), FontStyle::Bold), drop: drop * size }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Figure;
 use super::draw::{draw_charts, figure_size, top_of_chart};
 use super::font;
-use super::paint::{Lettering, Paint};
+use super::paint::{Paint, TextMetrics};
 use plotters_backend::text_anchor::HPos;
 use plotters_backend::{BackendColor, BackendCoord, BackendStyle, BackendTextStyle, DrawingBackend, DrawingErrorKind};
 use std::convert::Infallible;
@@ -37,7 +37,7 @@ pub fn png(figure: &Figure) -> Result<Vec<u8>, PngError> {
     // Draw one strip per chart, because a whole figure takes more memory than most simulations.
     let count = figure.charts.len();
     let tops: Vec<u32> = std::iter::once(0).chain((1..count).map(|chart| top_of_chart(figure, chart))).collect();
-    painted(figure_size(figure), &tops, |strip, canvas| {
+    encode_strips(figure_size(figure), &tops, |strip, canvas| {
         draw_charts(figure, strip..count.min(strip + 1), canvas).expect("drawing in memory cannot fail");
     })
 }
@@ -53,12 +53,12 @@ impl super::Diagram {
 }
 
 /// Renders an image as a PNG file.
-pub(crate) fn picture_png(picture: &impl super::Picture) -> Result<Vec<u8>, PngError> {
-    painted(picture.size(), &[0], |_, canvas| picture.draw(canvas).expect("drawing in memory cannot fail"))
+pub(crate) fn picture_png(picture: &impl super::Drawable) -> Result<Vec<u8>, PngError> {
+    encode_strips(picture.size(), &[0], |_, canvas| picture.draw(canvas).expect("drawing in memory cannot fail"))
 }
 
 /// Draws and encodes an opaque image in horizontal strips, which start at the rows `tops`.
-fn painted(size: (u32, u32), tops: &[u32], draw: impl Fn(usize, Canvas<'_>)) -> Result<Vec<u8>, PngError> {
+fn encode_strips(size: (u32, u32), tops: &[u32], draw: impl Fn(usize, Canvas<'_>)) -> Result<Vec<u8>, PngError> {
     let (width, height) = size;
     if height > 30_000 {
         return Err(PngError::TooLarge { width, height });
@@ -177,7 +177,7 @@ impl DrawingBackend for Canvas<'_> {
     }
 
     fn draw_text<S: BackendTextStyle>(&mut self, text: &str, style: &S, (x, y): BackendCoord) -> Drawn {
-        let Lettering { size, bold, drop } = Lettering::of(style);
+        let TextMetrics { size, bold, drop } = TextMetrics::of(style);
         let before = match style.anchor().h_pos {
             HPos::Left => 0.0,
             HPos::Center => font::width(text, size, bold) / 2.0,

@@ -2,8 +2,8 @@
 //! HTML report.
 
 use super::draw::{SCALE, describe, draw_chart, draw_figure, figure_size, margins};
-use super::paint::{Lettering, Paint, STYLES};
-use super::{Chart, Diagram, Figure, Gantt, Picture};
+use super::paint::{Paint, STYLES, TextMetrics};
+use super::{Chart, Diagram, Drawable, Figure, Gantt};
 use crate::text::{harmless, xml};
 use plotters::backend::SVGBackend;
 use plotters::drawing::IntoDrawingArea;
@@ -34,14 +34,14 @@ impl Diagram {
 }
 
 /// Renders an image as a standalone SVG file.
-pub(crate) fn picture_svg(picture: &impl Picture) -> String {
+pub(crate) fn picture_svg(picture: &impl Drawable) -> String {
     let mut drawn = String::new();
     picture.draw(SVGBackend::with_string(&mut drawn, picture.size())).expect("writing to a String cannot fail");
     standalone(drawn, picture.title(), picture.size())
 }
 
 /// Renders an image as an inline SVG element, colored by the page's style sheet.
-pub(crate) fn inline_picture(picture: &impl Picture) -> String {
+pub(crate) fn inline_picture(picture: &impl Drawable) -> String {
     inline_element(picture, picture.title(), "", "")
 }
 
@@ -56,9 +56,9 @@ pub(crate) fn inline_gantt(chart: &Gantt, has_cursor: bool) -> String {
     inline_element(chart, &chart.description(), &attributes, "<path class=\"cursor\" d=\"\"/>\n")
 }
 
-fn inline_element(picture: &impl Picture, description: &str, attributes: &str, overlay: &str) -> String {
+fn inline_element(picture: &impl Drawable, description: &str, attributes: &str, overlay: &str) -> String {
     let (mut shapes, size) = (String::new(), picture.size());
-    picture.draw(Page { out: &mut shapes, size }).expect("writing to a String cannot fail");
+    picture.draw(InlineBackend { out: &mut shapes, size }).expect("writing to a String cannot fail");
     let (width, height, description) = (size.0 / SCALE, size.1 / SCALE, xml(description));
     format!(
         "<svg class=\"chart\" viewBox=\"0 0 {width} {height}\" role=\"img\" aria-label=\"{description}\"{attributes}>\n\
@@ -90,7 +90,7 @@ fn standalone(mut drawn: String, title: &str, (width, height): (u32, u32)) -> St
 /// of class `cursor`, is empty.
 pub fn inline_svg(chart: &Chart, [width, height]: [u32; 2], id: usize) -> String {
     let mut shapes = String::new();
-    let area = Page { out: &mut shapes, size: (width * SCALE, height * SCALE) }.into_drawing_area();
+    let area = InlineBackend { out: &mut shapes, size: (width * SCALE, height * SCALE) }.into_drawing_area();
     let (x, y) = draw_chart(chart, &area, margins(chart)).expect("writing to a String cannot fail");
     drop(area);
     let [x0, x1, y0, y1] = [x.start, x.end, y.start, y.end].map(number);
@@ -103,21 +103,21 @@ pub fn inline_svg(chart: &Chart, [width, height]: [u32; 2], id: usize) -> String
 }
 
 /// The plotters backend for inline SVG, which writes CSS classes instead of colors.
-struct Page<'a> {
+struct InlineBackend<'a> {
     out: &'a mut String,
     size: (u32, u32),
 }
 
 type Drawn = Result<(), DrawingErrorKind<Infallible>>;
 
-impl Page<'_> {
+impl InlineBackend<'_> {
     fn write(&mut self, element: std::fmt::Arguments<'_>) -> Drawn {
         writeln!(self.out, "{element}").expect("writing to a String cannot fail");
         Ok(())
     }
 }
 
-impl DrawingBackend for Page<'_> {
+impl DrawingBackend for InlineBackend<'_> {
     type ErrorType = Infallible;
 
     fn get_size(&self) -> (u32, u32) {
@@ -164,7 +164,7 @@ impl DrawingBackend for Page<'_> {
     }
 
     fn draw_text<S: BackendTextStyle>(&mut self, text: &str, style: &S, (x, y): BackendCoord) -> Drawn {
-        let Lettering { size, bold, drop } = Lettering::of(style);
+        let TextMetrics { size, bold, drop } = TextMetrics::of(style);
         let anchor = match style.anchor().h_pos {
             HPos::Left => "",
             HPos::Center => " text-anchor=\"middle\"",

@@ -1,8 +1,8 @@
 //! A tornado chart: one bar for each assumption, from the original value to the values at the ends of its range.
 
-use super::Picture;
+use super::Drawable;
 use super::diagram::draw_mark;
-use super::draw::{Area, Drawn};
+use super::draw::{Area, DrawResult};
 use super::font;
 use super::paint::Paint;
 use super::scale::{Scale, spanning};
@@ -71,7 +71,7 @@ impl Tornado {
         TOP + ROW * self.shown().len() as i32
     }
 
-    fn draw_axis<B: DrawingBackend>(&self, scale: &Scale, area: &Area<B>) -> Drawn<B> {
+    fn draw_axis<B: DrawingBackend>(&self, scale: &Scale, area: &Area<B>) -> DrawResult<B> {
         let vertical = |value: f64, top: i32| [(position(scale, value), top), (position(scale, value), self.bottom())];
         for (value, text) in &scale.ticks {
             area.draw(&PathElement::new(vertical(*value, TOP), Paint::Grid.line(2)))?;
@@ -95,7 +95,7 @@ impl Tornado {
     }
 
     /// Draws a bar with the labels of its ends above it, the lower value first.
-    fn draw_bar<B: DrawingBackend>(&self, bar: &Bar, top: i32, scale: &Scale, area: &Area<B>) -> Drawn<B> {
+    fn draw_bar<B: DrawingBackend>(&self, bar: &Bar, top: i32, scale: &Scale, area: &Area<B>) -> DrawResult<B> {
         let (middle, origin) = (top + 50, position(scale, self.original.0));
         let name = font::cut(&harmless(&bar.name), TEXT, false, f64::from(NAMES - MARGIN - 24));
         area.draw_text(&name, &Paint::Ink.text(TEXT, false, HPos::Left, VPos::Center), (MARGIN, middle))?;
@@ -124,7 +124,7 @@ impl Tornado {
     }
 }
 
-impl Picture for Tornado {
+impl Drawable for Tornado {
     fn title(&self) -> &str {
         &self.title
     }
@@ -133,7 +133,7 @@ impl Picture for Tornado {
         (WIDTH as u32, (self.bottom() + BOTTOM) as u32)
     }
 
-    fn draw<B: DrawingBackend>(&self, backend: B) -> Drawn<B> {
+    fn draw<B: DrawingBackend>(&self, backend: B) -> DrawResult<B> {
         let area = backend.into_drawing_area();
         area.fill(&Paint::Paper.colour())?;
         let title = font::cut(&harmless(&self.title), TITLE, true, f64::from(WIDTH - 2 * MARGIN));

@@ -4,8 +4,8 @@ mod etcd;
 mod load;
 mod network;
 
-pub(super) use etcd::leaderless;
-pub(super) use network::closed_way;
+pub(super) use etcd::leaderless_period;
+pub(super) use network::blocked_path_cause;
 
 use super::metrics::{scaled_to, value};
 use super::{Cause, Part, Stage, Subject, faults};
@@ -17,7 +17,7 @@ use sim_eks::spec::Spec;
 use sim_kernel::SimTime;
 
 /// Event kinds that slow down requests, the most significant first.
-const SLOWING: [EventKind; 12] = [
+const SLOWDOWN_EVENTS: [EventKind; 12] = [
     EventKind::ZoneImpaired,
     EventKind::EtcdDisk,
     EventKind::StsTrouble,
@@ -78,12 +78,14 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, total:
     let parts = match (clients, metric) {
         (Some(clients), _) => failures(model, record, clients),
         (_, "etcd.election" | "controllers.failover") => Vec::from_iter(
-            leaderless(model, record, SimTime::ZERO, model.end()).filter(|part| 2.0 * part.amount > total),
+            leaderless_period(model, record, SimTime::ZERO, model.end()).filter(|part| 2.0 * part.amount > total),
         ),
         _ if metric.starts_with("limit.") || metric.starts_with("api.rejected") => {
-            vec![load::of_metric(model, record, metric)]
+            vec![load::metric_cause(model, record, metric)]
         }
-        _ if ["api.", "slo.", "client."].iter().any(|family| metric.starts_with(family)) => slowness(model, record),
+        _ if ["api.", "slo.", "client."].iter().any(|family| metric.starts_with(family)) => {
+            latency_parts(model, record)
+        }
         _ => Vec::new(),
     };
     scaled_to(total, parts)
@@ -105,7 +107,7 @@ fn failures(model: &Model, record: &DetailedRecord, clients: Clients<'_>) -> Vec
     let recorded = &record.details.requests.api_failures;
     let matching = recorded.iter().filter(|entry| is_selected(entry.client.as_deref(), entry.class));
     let mut parts: Vec<Part> =
-        matching.map(|entry| of_failures(model, record, entry).scaled(entry.count as f64)).collect();
+        matching.map(|entry| failure_cause(model, record, entry).scaled(entry.count as f64)).collect();
     if let Clients::Named(name) = clients {
         let sent: f64 = parts.iter().map(|part| part.amount).sum();
         parts.extend(network::host_down(model, record, name, sent));
@@ -118,23 +120,23 @@ fn failures(model: &Model, record: &DetailedRecord, clients: Clients<'_>) -> Vec
             Some(_) => is_selected(None, ClientClass::Kubelet),
             None => class_of(&path.from).is_some_and(|class| is_selected(Some(&path.from), class)),
         });
-        parts.extend(closed.map(|(index, _)| closed_way(model, record, index)));
+        parts.extend(closed.map(|(index, _)| blocked_path_cause(model, record, index)));
     }
     parts
 }
 
 /// Returns the cause of a group of similar failures, as a part with amount 1.
-fn of_failures(model: &Model, record: &DetailedRecord, failures: &ApiFailures) -> Part {
+fn failure_cause(model: &Model, record: &DetailedRecord, failures: &ApiFailures) -> Part {
     let event = by_id(record, failures.event);
     let is_rejected = failures.outcome == Outcome::TooManyRequests && value(record, "api.rejected") > Some(0.0);
-    let of_event = || event.and_then(|event| of_event(model, record, event));
-    let any_fault = || faults::in_force(model, record, (failures.first, failures.last), Stage::Serving, |_| true);
+    let of_event = || event.and_then(|event| control_plane_cause(model, record, event));
+    let any_fault = || faults::active_during(model, record, (failures.first, failures.last), Stage::Serving, |_| true);
     let part = (failures.blocked_by.as_ref().map(|blockage| network::blocked(model, failures, blockage)))
         .or_else(|| is_rejected.then(|| load::overload(model, record, Some(failures.level))))
         .or_else(of_event)
         .or_else(|| load::is_overloaded(record).then(|| load::overload(model, record, None)))
-        .or_else(|| event.map(|event| of_root(model, record, event)))
-        .or_else(|| restarts(record, failures))
+        .or_else(|| event.map(|event| root_cause(model, record, event)))
+        .or_else(|| preceding_failover(record, failures))
         .or_else(any_fault)
         .unwrap_or_else(|| Part::new(Stage::Other, Cause::Other, Subject::Cluster, 1.0, "API requests fail"));
     let client_name = failures.client.as_deref().unwrap_or(failures.class.name());
@@ -142,16 +144,16 @@ fn of_failures(model: &Model, record: &DetailedRecord, failures: &ApiFailures) -
         .detail
         .clone()
         .unwrap_or_else(|| format!("requests from {client_name} fail with \"{}\"", failures.outcome.name()));
-    part.with_detail(detail).resting_on(event.into_iter().flat_map(|event| events::ids(record, event)))
+    part.with_detail(detail).with_events(event.into_iter().flat_map(|event| events::ids(record, event)))
 }
 
 /// Attributes failures without a timeline event to the most recent control plane failover.
-fn restarts(record: &DetailedRecord, failures: &ApiFailures) -> Option<Part> {
+fn preceding_failover(record: &DetailedRecord, failures: &ApiFailures) -> Option<Part> {
     record.timeline.iter().rfind(|event| event.first <= failures.last && event.is_any(&FAILOVERS)).map(failover)
 }
 
 /// Returns the control plane cause behind `event`, if any, as a part with amount 1.
-pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> Option<Part> {
+pub(super) fn control_plane_cause(model: &Model, record: &DetailedRecord, event: &Fact) -> Option<Part> {
     let find = |kinds: &[EventKind]| causes(record, event).filter(|event| event.is_any(kinds)).last();
     let part = if let Some(event) = find(&[EventKind::WebhookUnanswered, EventKind::WebhookDown]) {
         webhook(model, record, event)
@@ -166,7 +168,7 @@ pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> 
     } else {
         failover(find(&FAILOVERS)?)
     };
-    Some(part.resting_on(events::ids(record, event)))
+    Some(part.with_events(events::ids(record, event)))
 }
 
 fn failover(event: &Fact) -> Part {
@@ -175,7 +177,7 @@ fn failover(event: &Fact) -> Part {
 }
 
 /// Returns a part for the fault or change at the root of the event's causal chain.
-fn of_root(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {
+fn root_cause(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {
     let is_endpoint_change = causes(record, event).any(|event| {
         event.is_any(&[EventKind::EndpointClosed, EventKind::EndpointClosedOld, EventKind::EndpointUpdated])
     });
@@ -199,16 +201,19 @@ fn webhook(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {
 }
 
 /// Attributes API latency to a fault on the request path, a saturated resource, or else normal processing time.
-fn slowness(model: &Model, record: &DetailedRecord) -> Vec<Part> {
+fn latency_parts(model: &Model, record: &DetailedRecord) -> Vec<Part> {
     let most_frequent = |kind: &EventKind| {
         record.timeline.iter().rev().filter(|candidate| candidate.is(*kind)).max_by_key(|candidate| candidate.count)
     };
-    let explain = |event| of_event(model, record, event).unwrap_or_else(|| of_root(model, record, event));
+    let explain = |event| control_plane_cause(model, record, event).unwrap_or_else(|| root_cause(model, record, event));
 
     let slow_webhook =
-        || faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Serving, faults::slows_webhook);
-    let fault =
-        SLOWING.iter().find_map(most_frequent).map(|event| explain(event).resting_on([event.id])).or_else(slow_webhook);
+        || faults::active_during(model, record, (SimTime::ZERO, model.end()), Stage::Serving, faults::slows_webhook);
+    let fault = SLOWDOWN_EVENTS
+        .iter()
+        .find_map(most_frequent)
+        .map(|event| explain(event).with_events([event.id]))
+        .or_else(slow_webhook);
     let overload = load::is_overloaded(record).then(|| load::overload(model, record, None));
     // A stalled control plane builds a backlog, and an overloaded one loses its leaders, so either can cause the other.
     // The event takes precedence only if a fault was injected.

@@ -1,6 +1,6 @@
 //! Describes pods that could not run even before the first fault or change.
 
-use crate::story::counted;
+use crate::summary::counted;
 use sim_eks::Model;
 use sim_eks::plan::Deployment;
 use sim_eks::record::{DetailedRecord, Details, EventKind, Fact, Record, UnschedulablePods};
@@ -11,7 +11,8 @@ const NAMED: usize = 2;
 
 /// Describes why pods could not run before the first fault or change; `None` if the cluster was healthy.
 pub(crate) fn unhealthy(spec: Spec<'_>, record: &Record, details: &Details) -> Option<String> {
-    let failing = || lasting_failure(record, details).map(|event| format!("already {}, {}", when(spec), event.text));
+    let failing =
+        || lasting_failure(record, details).map(|event| format!("already {}, {}", time_phrase(spec), event.text));
     describe_unschedulable(spec, details, None).or_else(failing)
 }
 
@@ -23,7 +24,7 @@ pub(super) fn unschedulable(model: &Model, record: &DetailedRecord, workload: us
 }
 
 /// Returns a phrase for the time of the baseline, such as `before the fault`.
-pub(super) fn when(spec: Spec<'_>) -> &'static str {
+pub(super) fn time_phrase(spec: Spec<'_>) -> &'static str {
     match spec.schedule().min_by_key(|step| step.at()) {
         Some(step) if step.is_fault() => "before the fault",
         Some(_) => "before the first change",
@@ -55,7 +56,8 @@ fn describe_unschedulable(spec: Spec<'_>, details: &Details, first: Option<&str>
         .find(|workload| main.workload.split_once('/') == Some((&workload.namespace, &workload.name)));
     let (pods, verb) = (counted(u64::from(main.pods), "pod"), if main.pods == 1 { "is" } else { "are" });
     let selector = planned.map(selector).unwrap_or_default();
-    let mut text = format!("{pods} of {}{selector} {verb} unschedulable {}", short_name(&main.workload), when(spec));
+    let mut text =
+        format!("{pods} of {}{selector} {verb} unschedulable {}", short_name(&main.workload), time_phrase(spec));
     if !others.is_empty() {
         let pods = counted(others.iter().map(|other| u64::from(other.pods)).sum(), "pod");
         text.push_str(&format!(", along with {pods} of {}", list(others.iter().map(|other| &*other.workload))));

@@ -1,8 +1,8 @@
 //! Diagnoses CPU starvation of pods: a CPU limit, a saturated node, or exhausted CPU credits.
 
-use super::metrics::{of_workload, scaled_to};
+use super::metrics::{scaled_to, workload_part};
 use super::{Cause, Part, Stage, Subject, faults};
-use crate::cpu::{Shortage, bandwidth, held_at, state_of, surplus};
+use crate::cpu::{Shortage, bandwidth, describe_node, surplus, throttled_baseline};
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, NodeLoad, WorkloadLoad};
 use sim_kernel::SimTime;
@@ -16,12 +16,12 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value:
     let node_by = |key: fn(&NodeLoad) -> f64| cpu.nodes.iter().max_by(|one, other| key(one).total_cmp(&key(other)));
     let worst_workload = |key: fn(&WorkloadLoad) -> f64| {
         let usage = cpu.workloads.iter().max_by(|one, other| key(one).total_cmp(&key(other)))?;
-        Some(parts_of(model, record, index_of(model, usage)?, Shortage::of(cpu, usage)?))
+        Some(shortage_parts(model, record, index_of(model, usage)?, Shortage::of(cpu, usage)?))
     };
     let cluster_part = |cause, text| vec![Part::new(Stage::Serving, cause, Subject::Cluster, 1.0, text)];
     let parts = match metric {
-        "cpu.node.mean" => node_by(|node| node.utilization).map(|node| of_node(model, node)),
-        "cpu.node.peak" | "cpu.saturated" => cpu.nodes.first().map(|node| of_node(model, node)),
+        "cpu.node.mean" => node_by(|node| node.utilization).map(|node| node_parts(model, node)),
+        "cpu.node.peak" | "cpu.saturated" => cpu.nodes.first().map(|node| node_parts(model, node)),
         "cpu.throttled" => worst_workload(|usage| usage.throttled),
         "cpu.starved" => worst_workload(|usage| usage.starved),
         "cpu.surplus_cost" => surplus(cpu).map(|text| cluster_part(Cause::CpuCredits, text)),
@@ -46,38 +46,44 @@ fn index_of(model: &Model, usage: &WorkloadLoad) -> Option<usize> {
 /// Returns the cause of a workload's CPU starvation, as a part with amount 1.
 pub(super) fn shortage(model: &Model, record: &DetailedRecord, workload: usize) -> Option<Part> {
     let shortage = Shortage::of(record.details.cpu.as_ref()?, usage(model, record, workload)?)?;
-    parts_of(model, record, workload, shortage).into_iter().next()
+    shortage_parts(model, record, workload, shortage).into_iter().next()
 }
 
 /// Converts a CPU shortage to a part with amount 1. If a noisy neighbor caused it, a second part names that as a
 /// precondition.
-pub(super) fn parts_of(model: &Model, record: &DetailedRecord, workload: usize, shortage: Shortage<'_>) -> Vec<Part> {
+pub(super) fn shortage_parts(
+    model: &Model,
+    record: &DetailedRecord,
+    workload: usize,
+    shortage: Shortage<'_>,
+) -> Vec<Part> {
     let name = model.workload_name(workload);
-    let part = |cause, text| of_workload(model, workload, Stage::Queueing, cause, text);
+    let part = |cause, text| workload_part(model, workload, Stage::Queueing, cause, text);
     let Shortage::Node(node) = shortage else { return vec![part(Cause::CpuLimit, shortage.describe(name, 0))] };
-    if let Some(baseline) = held_at(node) {
+    if let Some(baseline) = throttled_baseline(node) {
         let instance = node.instance_type.as_deref().unwrap_or("burstable");
         let text = format!("the {instance} nodes of {name} have no CPU credits left and are throttled to {baseline}m");
-        return vec![part(Cause::CpuCredits, text).with_detail(state_of(node))];
+        return vec![part(Cause::CpuCredits, text).with_detail(describe_node(node))];
     }
     let is_stressed = node.users.first().is_some_and(|user| user.workload.is_none());
-    let stress = faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Queueing, faults::slows_pods);
+    let stress =
+        faults::active_during(model, record, (SimTime::ZERO, model.end()), Stage::Queueing, faults::slows_pods);
     if let Some(fault) = stress.filter(|_| is_stressed) {
-        return vec![fault.with_detail(state_of(node))];
+        return vec![fault.with_detail(describe_node(node))];
     }
-    let victim = format!("{name} {}", request_of(usage(model, record, workload)));
+    let victim = format!("{name} {}", describe_request(usage(model, record, workload)));
     let Some((neighbour, usage)) = noisy_neighbour(model, record, node, name) else {
         let text = format!("{victim}, and the pods on its node need more CPU than the node has");
-        return vec![part(Cause::NodeCpu, text).with_detail(state_of(node))];
+        return vec![part(Cause::NodeCpu, text).with_detail(describe_node(node))];
     };
     let limit = usage.limit_milli.map_or_else(|| "has no limit".to_owned(), |limit| format!("has a limit of {limit}m"));
-    let (other, request) = (model.workload_name(neighbour), request_of(Some(usage)));
+    let (other, request) = (model.workload_name(neighbour), describe_request(Some(usage)));
     let text = format!("{other}, which {request} and {limit}, saturates a node on which {victim}");
-    let neighbour_part = of_workload(model, neighbour, Stage::Precondition, Cause::NodeCpu, text.clone());
-    [part(Cause::NodeCpu, text), neighbour_part].map(|part| part.with_detail(state_of(node))).into()
+    let neighbour_part = workload_part(model, neighbour, Stage::Precondition, Cause::NodeCpu, text.clone());
+    [part(Cause::NodeCpu, text), neighbour_part].map(|part| part.with_detail(describe_node(node))).into()
 }
 
-fn request_of(usage: Option<&WorkloadLoad>) -> String {
+fn describe_request(usage: Option<&WorkloadLoad>) -> String {
     match usage.map_or(0, |usage| usage.request_milli) {
         0 => "has no CPU request".to_owned(),
         milli => format!("requests {milli}m of CPU"),
@@ -104,13 +110,13 @@ fn index_by_short_name(model: &Model, name: &str) -> Option<usize> {
 }
 
 /// Returns a part for each consumer of the node's CPU. Amounts are in millicores.
-fn of_node(model: &Model, node: &NodeLoad) -> Vec<Part> {
-    let cause = if held_at(node).is_some() { Cause::CpuCredits } else { Cause::NodeCpu };
+fn node_parts(model: &Model, node: &NodeLoad) -> Vec<Part> {
+    let cause = if throttled_baseline(node).is_some() { Cause::CpuCredits } else { Cause::NodeCpu };
     let to_part = |user: &sim_eks::record::CpuUser| {
         let part = match user.workload.as_deref().and_then(|name| index_by_short_name(model, name)) {
             Some(index) => {
                 let text = format!("{} uses the CPU of the busiest node", model.workload_name(index));
-                of_workload(model, index, Stage::Serving, cause, text)
+                workload_part(model, index, Stage::Serving, cause, text)
             }
             None => Part::new(
                 Stage::Serving,
@@ -120,7 +126,7 @@ fn of_node(model: &Model, node: &NodeLoad) -> Vec<Part> {
                 "the injected stress uses the CPU of the busiest node",
             ),
         };
-        let part = part.scaled(user.milli_cpu).with_detail(state_of(node));
+        let part = part.scaled(user.milli_cpu).with_detail(describe_node(node));
         if node.was_saturated() { part } else { part.ordinary() }
     };
     node.users.iter().map(to_part).collect()

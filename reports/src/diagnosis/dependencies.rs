@@ -19,7 +19,9 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec
     for dependency in &model.objects.dependencies {
         if metric == DEPENDENCY_DOWNTIME || named.is_some_and(|(name, _)| name == dependency.name) {
             let whole_run = (SimTime::ZERO, model.end());
-            all.push(outages(record, dependency).flat_map(|outage| of_outage(dependency, outage, whole_run)).collect());
+            all.push(
+                outages(record, dependency).flat_map(|outage| outage_parts(dependency, outage, whole_run)).collect(),
+            );
         }
     }
     let seconds = |parts: &Vec<Part>| parts.iter().map(|part| part.amount).sum::<f64>();
@@ -30,7 +32,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec
 }
 
 /// Returns the causes of failed calls that were sent to `dependency` during `span`. Amounts are relative weights.
-pub(super) fn of_failures(
+pub(super) fn failure_parts(
     model: &Model,
     record: &DetailedRecord,
     dependency: &Dependency,
@@ -39,7 +41,7 @@ pub(super) fn of_failures(
 ) -> Vec<Part> {
     // A request that was sent just before an outage can still fail because of it.
     let within = |margin: SimDuration| -> Vec<Part> {
-        let overlapping = |outage| of_outage(dependency, outage, (first, last + margin));
+        let overlapping = |outage| outage_parts(dependency, outage, (first, last + margin));
         outages(record, dependency).flat_map(overlapping).map(|part| Part { detail: None, ..part }).collect()
     };
     let margins = [SimDuration::ZERO, model.parameters.app_client.timeout];
@@ -50,7 +52,7 @@ pub(super) fn of_failures(
     if cause == FailureCause::Slow {
         return vec![part(dependency, Stage::Serving, Cause::ServiceTime, text)];
     }
-    let fault = faults::in_force(model, record, span, Stage::Connection, |_| true);
+    let fault = faults::active_during(model, record, span, Stage::Connection, |_| true);
     vec![match fault {
         Some(fault) => Part { text: format!("{text} while {}", fault.text), ..fault },
         None => part(dependency, Stage::Connection, Cause::DeadConnections, text),
@@ -67,15 +69,15 @@ fn part(dependency: &Dependency, stage: Stage, cause: Cause, text: String) -> Pa
 
 /// Splits the portion of an outage between `from` and `until` into the dependency's downtime and its clients'
 /// reconnection time, in seconds.
-pub(crate) fn of_outage(
+pub(crate) fn outage_parts(
     dependency: &Dependency,
     outage: &DependencyOutage,
     (from, until): (SimTime, SimTime),
 ) -> Vec<Part> {
     let restored = outage.restored.unwrap_or(until);
     let timed = [
-        (of_service(dependency, outage), outage.from, outage.restored),
-        (of_clients(dependency, outage), restored, outage.until),
+        (downtime_part(dependency, outage), outage.from, outage.restored),
+        (reconnection_part(dependency, outage), restored, outage.until),
     ];
     let scaled = timed.into_iter().map(|(part, begins, ends): (Part, SimTime, Option<SimTime>)| {
         let seconds = ends.unwrap_or(until).min(until).saturating_since(begins.max(from)).as_secs_f64();
@@ -83,12 +85,12 @@ pub(crate) fn of_outage(
             || "it lasts until the end of the run".to_owned(),
             |ends| format!("in one run, it takes {}", show(Unit::Seconds, ends.saturating_since(begins).as_secs_f64())),
         );
-        part.scaled(seconds).with_detail(detail).resting_on(outage.events.iter().copied())
+        part.scaled(seconds).with_detail(detail).with_events(outage.events.iter().copied())
     });
     scaled.filter(|part| part.amount > 0.0).collect()
 }
 
-fn of_service(dependency: &Dependency, outage: &DependencyOutage) -> Part {
+fn downtime_part(dependency: &Dependency, outage: &DependencyOutage) -> Part {
     let (name, zone) = (&dependency.name, outage.zone.as_deref().unwrap_or("its zone"));
     let fails_over = outage.promoted.is_some() || outage.fails_over && outage.restored.is_none();
     let (cause, text) = match outage.cause {
@@ -103,7 +105,7 @@ fn of_service(dependency: &Dependency, outage: &DependencyOutage) -> Part {
     part(dependency, Stage::Serving, cause, text)
 }
 
-fn of_clients(dependency: &Dependency, outage: &DependencyOutage) -> Part {
+fn reconnection_part(dependency: &Dependency, outage: &DependencyOutage) -> Part {
     let name = &dependency.name;
     let (cause, time, usual) = match outage.kept_dead_connections {
         true => (Cause::DeadConnections, dependency.client_dead_after, Dependency::CLIENT_DEAD_AFTER),

@@ -30,16 +30,16 @@ pub(super) fn clause(plan: &Plan, record: &DetailedRecord, event: &Fact) -> Stri
     let with_reason = details.filter(|_| event.is_any(&[EventKind::PodNoImage, EventKind::PodNoService]));
     let text = with_reason.and_then(|details| details.reason.as_deref()).unwrap_or(&event.text);
     if details.is_some_and(|details| details.nat_gateway.is_some()) {
-        return format!("{}{text}", if_nat_is_assumed(plan));
+        return format!("{}{text}", assumed_nat_caveat(plan));
     }
-    match causes(record, event).last().filter(|root| adds_to(root, event)) {
+    match causes(record, event).last().filter(|root| is_informative_root(root, event)) {
         Some(root) => format!("{text} ({})", root.text),
         None => text.to_owned(),
     }
 }
 
 /// Returns the caveat that precedes a clause about NAT gateways if they are assumed, or else an empty string.
-pub(super) fn if_nat_is_assumed(plan: &Plan) -> &'static str {
+pub(super) fn assumed_nat_caveat(plan: &Plan) -> &'static str {
     if crate::warnings::is_nat_assumed(plan) {
         "if the NAT gateways are as assumed (no file describes them), "
     } else {
@@ -48,7 +48,7 @@ pub(super) fn if_nat_is_assumed(plan: &Plan) -> &'static str {
 }
 
 /// Returns whether the root cause adds information to the text of `event`.
-fn adds_to(root: &Fact, event: &Fact) -> bool {
+fn is_informative_root(root: &Fact, event: &Fact) -> bool {
     // These events quote the outage of an AWS service that blocks them.
     let quotes_root = root.is(EventKind::FaultBegins)
         && event.is_any(&[EventKind::PodNoService, EventKind::Ec2Unreached, EventKind::AutoscalerIdle]);
@@ -61,7 +61,7 @@ pub(crate) fn lost_zones(spec: Spec<'_>) -> impl Iterator<Item = ZoneId> {
 }
 
 /// Formats a duration in the style of the reports.
-pub(super) fn brief(time: SimDuration) -> String {
+pub(super) fn format_duration(time: SimDuration) -> String {
     crate::numbers::show(sim_study::Unit::Seconds, time.as_secs_f64())
 }
 
@@ -74,16 +74,16 @@ pub(super) fn percent(part: f64, whole: f64) -> String {
 }
 
 /// Formats a duration with its fraction of the measured period: `30m (55 % of the run)`.
-pub(super) fn of_the_run(plan: &Plan, time: SimDuration) -> String {
+pub(super) fn format_share_of_run(plan: &Plan, time: SimDuration) -> String {
     let measured = plan.duration.as_secs_f64() - plan.warm_up.as_secs_f64();
-    format!("{} ({} of the run)", brief(time), percent(time.as_secs_f64(), measured))
+    format!("{} ({} of the run)", format_duration(time), percent(time.as_secs_f64(), measured))
 }
 
 /// Formats the time at which `events` occurred: `at 0:10:02`, `over 30m`.
-pub(super) fn when(events: &[&Fact]) -> String {
+pub(super) fn format_time_range(events: &[&Fact]) -> String {
     let first = events.iter().map(|event| event.first).min().unwrap_or_default();
     match events.iter().map(|event| event.last).max().unwrap_or_default().saturating_since(first) {
-        short if short < SimDuration::from_secs(1) => format!("at {}", crate::story::clock(first)),
-        long => format!("over {}", brief(long)),
+        short if short < SimDuration::from_secs(1) => format!("at {}", crate::summary::clock(first)),
+        long => format!("over {}", format_duration(long)),
     }
 }

@@ -14,7 +14,7 @@ const NAMED: usize = 2;
 const MARGIN: SimDuration = SimDuration::from_secs(10);
 
 /// Returns the faults that match `is_chosen` and were active between `from` and `until`, as a part with amount 1.
-pub(super) fn in_force(
+pub(super) fn active_during(
     model: &Model,
     record: &DetailedRecord,
     (from, until): (SimTime, SimTime),
@@ -34,7 +34,7 @@ pub(super) fn in_force(
             events.extend(start_events.map(|event| event.id).take(NAMED));
         }
     }
-    let part = Part::new(stage, Cause::Fault, Subject::Cluster, 1.0, texts.join(", and ")).resting_on(events);
+    let part = Part::new(stage, Cause::Fault, Subject::Cluster, 1.0, texts.join(", and ")).with_events(events);
     (!texts.is_empty()).then_some(part)
 }
 

@@ -1,15 +1,15 @@
 //! Dispatches the diagnosis of all metrics other than pod wait times, and provides shared helpers.
 
-use super::{Part, Stage, api, bill, counted, cpu, dependencies, traffic};
+use super::{Part, Stage, api, bill, cpu, dependencies, fallback, traffic};
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, Record, is_about_dependencies, is_about_requests};
 use sim_study::{Better, Unit};
 
-pub(super) use super::remarks::spared;
+pub(super) use super::remarks::best_value_reason;
 
 /// Returns the parts of a metric in one run, or nothing if the metric has its best possible value.
 pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
-    let Some(value) = value(record, metric).filter(|_| !is_at_its_best(record, metric)) else { return Vec::new() };
+    let Some(value) = value(record, metric).filter(|_| !has_best_value(record, metric)) else { return Vec::new() };
     let specific = match metric {
         _ if is_about_requests(metric) => traffic::parts(model, record, metric, value),
         _ if is_about_dependencies(metric) => dependencies::parts(model, record, metric),
@@ -17,7 +17,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec
         _ if metric.starts_with("cost.") => bill::parts(record, metric, value),
         _ => api::parts(model, record, metric, value),
     };
-    if specific.is_empty() { counted::parts(model, record, metric, value) } else { specific }
+    if specific.is_empty() { fallback::parts(model, record, metric, value) } else { specific }
 }
 
 /// Returns the value of a metric in a run.
@@ -26,7 +26,7 @@ pub(super) fn value(record: &Record, metric: &str) -> Option<f64> {
 }
 
 /// Returns whether a metric has its best possible value.
-pub(super) fn is_at_its_best(record: &Record, metric: &str) -> bool {
+pub(super) fn has_best_value(record: &Record, metric: &str) -> bool {
     record.measures.iter().find(|found| found.name == metric).is_some_and(|found| match found.better {
         Better::Up => found.unit == Unit::Share && found.value == Some(1.0),
         Better::Down => found.value == Some(0.0),
@@ -49,7 +49,7 @@ pub(super) fn scaled_to(total: f64, parts: Vec<Part>) -> Vec<Part> {
 }
 
 /// Creates a part with amount 1 whose subject is a workload, including the workload's source location.
-pub(super) fn of_workload(model: &Model, workload: usize, stage: Stage, cause: super::Cause, text: String) -> Part {
+pub(super) fn workload_part(model: &Model, workload: usize, stage: Stage, cause: super::Cause, text: String) -> Part {
     let subject = super::Subject::Workload(model.workload_full_name(workload));
     Part::new(stage, cause, subject, 1.0, text).defined_at(model.workload(workload).map_or("", |object| &object.source))
 }

@@ -93,7 +93,7 @@ impl Part {
     }
 
     /// Adds timeline events as evidence, skipping duplicates.
-    pub(crate) fn resting_on(mut self, events: impl IntoIterator<Item = u32>) -> Part {
+    pub(crate) fn with_events(mut self, events: impl IntoIterator<Item = u32>) -> Part {
         for event in events {
             if !self.events.contains(&event) {
                 self.events.push(event);

@@ -4,8 +4,8 @@
 //! The engine records the phases of every wait for a replica. `spans` selects the wait that counts at each moment,
 //! `phases` and `scheduling` find the cause of each phase, and `exposure` adds the preconditions.
 
-mod earlier;
 mod exposure;
+mod legacy;
 mod memory;
 mod obstacles;
 mod phases;
@@ -27,7 +27,7 @@ use spans::{Blame, Span};
 /// The maximum number of workloads or services in one run's diagnosis. Those that lost the most time are kept.
 const WORKLOADS_MAX: usize = 500;
 /// For a workload that does not determine the metric, ordinary parts below this fraction of its lost time are dropped.
-const MINOR: f64 = 0.15;
+const MINOR_SHARE: f64 = 0.15;
 /// The number of slowest pods that represent a high percentile.
 const SLOWEST_PODS: usize = 5;
 
@@ -36,21 +36,21 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec
     let run = Run::new(model, record);
     let Some(value) = run.value(metric) else { return Vec::new() };
     match metric {
-        _ if super::metrics::is_at_its_best(record, metric) => Vec::new(),
+        _ if super::metrics::has_best_value(record, metric) => Vec::new(),
         "workload.recovery" => longest_wait(&run, record.last_pod.as_ref(), value, &run.all_waits()),
         "workload.growth" => longest_wait(&run, record.last_pods.get(metric), value, &run.all_waits()),
         "workload.availability" => missing_replicas(&run, &run.all_waits()),
-        DOWNTIME | REPLICATED_DOWNTIME | SERVICES_DOWN | DEGRADED => of_services(&run, metric),
+        DOWNTIME | REPLICATED_DOWNTIME | SERVICES_DOWN | DEGRADED => service_metric_parts(&run, metric),
         "pods.pending.end" => pending_at_end(&run),
         "pods.ready.p99_without_room" | "fargate.ready.p99" | "fargate.placed.max" => slowest_pods(&run, metric, value),
         "pods.restarts.max" => phases::restarts(&run, value),
         "deployments.rollout" => updates::rollout(&run, value),
         "node_groups.update" => updates::node_group_update(&run, value),
         "evictions.refused" => updates::refused_evictions(&run),
-        "memory.killed" | "memory.evicted" => memory::counted(&run, metric),
+        "memory.killed" | "memory.evicted" => memory::metric_parts(&run, metric),
         _ if metric.starts_with("pods.start.") => slowest_pods(&run, metric, value),
-        _ if service_metric(metric).is_some() => of_services(&run, metric),
-        _ => of_named_workload(&run, metric, value).unwrap_or_default(),
+        _ if service_metric(metric).is_some() => service_metric_parts(&run, metric),
+        _ => named_workload_parts(&run, metric, value).unwrap_or_default(),
     }
 }
 
@@ -76,7 +76,9 @@ pub(super) fn shortage(
             .filter(|shortage_period| run::overlap((shortage_period.from, shortage_period.until), window).is_some())
         {
             let lost = run::seconds(run::overlap((shortage.from, shortage.until), window).unwrap_or(window));
-            parts.extend(exposure::of_shortage(&run, waits, shortage).into_iter().map(|part| part.scaled(lost)));
+            parts.extend(
+                exposure::shortage_preconditions(&run, waits, shortage).into_iter().map(|part| part.scaled(lost)),
+            );
         }
         parts
     })
@@ -94,7 +96,7 @@ fn longest_wait(run: &Run<'_>, last: Option<&LastPod>, value: f64, workloads: &[
     let mut parts = spans::parts_with_triggers(run, &critical.spans);
     let unexplained: f64 = critical.uncovered.iter().copied().map(run::seconds).sum();
     if unexplained >= 1.0 && !parts.is_empty() {
-        parts.push(before_the_loss(&parts).scaled(unexplained));
+        parts.push(delay_before_loss(&parts).scaled(unexplained));
     }
     if workloads.len() > 1 {
         // Only the slowest workload determines the metric, but each one reports the amounts of its own wait.
@@ -108,7 +110,7 @@ fn longest_wait(run: &Run<'_>, last: Option<&LastPod>, value: f64, workloads: &[
 
 /// Returns a part for the delay between a fault and the first lost pod, attributed to the cause of that loss if it is
 /// known.
-fn before_the_loss(parts: &[Part]) -> Part {
+fn delay_before_loss(parts: &[Part]) -> Part {
     let takes_pods = |part: &&Part| {
         matches!(part.cause, Cause::MemoryLimit | Cause::MemoryRequest | Cause::DiskPressure | Cause::SingleNatGateway)
     };
@@ -129,7 +131,7 @@ fn without_impact(mut groups: Vec<Vec<Part>>) -> Vec<Part> {
     groups.sort_by(|a, b| f64::total_cmp(&total(b), &total(a)));
     let mut kept = Vec::new();
     for parts in groups.into_iter().take(WORKLOADS_MAX) {
-        let min_amount = MINOR * total(&parts);
+        let min_amount = MINOR_SHARE * total(&parts);
         let main = parts.into_iter().filter(|part| !part.is_ordinary || part.amount >= min_amount);
         kept.extend(main.map(|part| Part { impact: 0.0, ..part }));
     }
@@ -156,12 +158,12 @@ fn scaled_to(parts: Vec<Part>, total: f64) -> Vec<Part> {
 }
 
 /// Splits the downtime or degraded time of one service or of all services.
-fn of_services(run: &Run<'_>, metric: &str) -> Vec<Part> {
+fn service_metric_parts(run: &Run<'_>, metric: &str) -> Vec<Part> {
     let Some(deciding) = run.record.details.deciding_service(metric) else { return Vec::new() };
     let is_degraded = metric.ends_with("degraded");
     let service_parts = |service: &ServiceImpact| match is_degraded {
         true => {
-            let blamed = spans::blame(&run.waits_behind(service), &[run.measured()], Blame::Slowest);
+            let blamed = spans::blame(&run.waits_of_service(service), &[run.measured()], Blame::Slowest);
             scaled_to(spans::parts_with_triggers(run, &blamed.spans), service.degraded.as_secs_f64())
         }
         false => scaled_to(outages(run, service, (SimTime::ZERO, run.end)), service.down.as_secs_f64()),
@@ -188,14 +190,14 @@ fn of_services(run: &Run<'_>, metric: &str) -> Vec<Part> {
 
 /// Splits the outages of a service within a window. An outage ends as soon as one pod serves.
 fn outages(run: &Run<'_>, service: &ServiceImpact, within: Window) -> Vec<Part> {
-    let workloads = run.waits_behind(service);
+    let workloads = run.waits_of_service(service);
     let mut parts = Vec::new();
     for outage in &service.outages {
         let Some(window) = run::overlap((outage.from, outage.until.unwrap_or(run.end)), within) else { continue };
         let stages = spans::parts(run, &spans::blame(&workloads, &[window], Blame::Fastest).spans);
         let preconditions = match outage.never_served {
             true => Vec::new(),
-            false => exposure::of_outage(run, &workloads, outage.from, service.replicas),
+            false => exposure::outage_preconditions(run, &workloads, outage.from, service.replicas),
         };
         parts.extend(preconditions.into_iter().map(|part| part.scaled(run::seconds(window))));
         parts.extend(scaled_to(stages, run::seconds(window)));
@@ -204,7 +206,7 @@ fn outages(run: &Run<'_>, service: &ServiceImpact, within: Window) -> Vec<Part> 
 }
 
 /// Returns the parts of a per-workload metric, such as `workload.web.recovery`.
-fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part>> {
+fn named_workload_parts(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part>> {
     let (name, suffix) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
     let workload_waits = run.waits_of(run.workload_named(name)?)?;
     let served = |shortage: &sim_eks::record::Shortage| f64::from(shortage.serving) / f64::from(shortage.wanted.max(1));
@@ -214,7 +216,7 @@ fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part
         "availability" => missing_replicas(run, &[workload_waits]),
         "serving" => {
             let worst = measured.min_by(|a, b| served(a).total_cmp(&served(b)))?;
-            let exposed = exposure::of_shortage(run, workload_waits, worst);
+            let exposed = exposure::shortage_preconditions(run, workload_waits, worst);
             let window = (worst.worst_at, worst.until);
             let waits = || spans::parts(run, &spans::blame(&[workload_waits], &[window], Blame::Fastest).spans);
             // The number of pods missing at once does not depend on their recovery time.
@@ -223,7 +225,7 @@ fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part
                     let measured = run.end.saturating_since(run.measured().0);
                     format!(
                         "in one run, a majority of the replicas is unavailable for {}",
-                        events::of_the_run(run.model, measured.scaled(lost))
+                        events::format_share_of_run(run.model, measured.scaled(lost))
                     )
                 }
                 _ => "a majority of the replicas is always available".to_owned(),
@@ -236,7 +238,7 @@ fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part
             for shortage in measured.filter(|shortage| served(shortage) <= 0.5) {
                 let window = (shortage.worst_at, shortage.until);
                 parts.extend(spans::parts(run, &spans::blame(&[workload_waits], &[window], Blame::Fastest).spans));
-                let exposed = exposure::of_shortage(run, workload_waits, shortage);
+                let exposed = exposure::shortage_preconditions(run, workload_waits, shortage);
                 parts.extend(exposed.into_iter().map(|part| part.scaled(run::seconds(window))));
             }
             parts
@@ -263,7 +265,7 @@ fn pending_at_end(run: &Run<'_>) -> Vec<Part> {
 fn causes_at_end(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
     let mut parts = phases::causes(run, span);
     for part in parts.iter_mut().filter(|part| part.is_ordinary && span.step.phase >= WaitPhase::Attachment) {
-        part.text = format!("the run ends while new {} pods are starting", run.name(span.of.workload));
+        part.text = format!("the run ends while new {} pods are starting", run.name(span.workload_waits.workload));
         let origin = run.event(span.wait.origin);
         part.detail = origin.map(|event| format!("in one run, they follow from this event: {}", event.text));
     }

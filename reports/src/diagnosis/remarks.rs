@@ -1,15 +1,15 @@
 //! Explains why a metric kept its best possible value.
 
-use super::metrics::{is_at_its_best, value};
-use crate::diagnosis::events::{brief, clause, percent};
-use crate::story;
+use super::metrics::{has_best_value, value};
+use crate::diagnosis::events::{clause, format_duration, percent};
+use crate::summary;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, is_about_dependencies, is_about_requests};
 use sim_kernel::{SimDuration, SimTime};
 
 /// Returns a clause that explains why a metric has its best possible value; `None` if it does not.
-pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Option<String> {
-    if !is_at_its_best(record, metric) {
+pub(super) fn best_value_reason(model: &Model, record: &DetailedRecord, metric: &str) -> Option<String> {
+    if !has_best_value(record, metric) {
         return None;
     }
     let is_pod_metric = metric.starts_with("workload.") || metric == "pods.evicted";
@@ -21,7 +21,7 @@ pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Op
             creation(record).unwrap_or_else(|| "every pod is scheduled and running by the end of the run".to_owned())
         }
         _ if metric.ends_with(".quorum") => "a majority of the replicas is always available".to_owned(),
-        _ if is_about_dependencies(metric) => unharmed_dependency(record, metric),
+        _ if is_about_dependencies(metric) => unaffected_dependency(record, metric),
         _ if is_about_requests(metric) && record.failed_requests.is_empty() => "no request failed".to_owned(),
         _ if is_about_requests(metric) && metric.contains(".availability") => {
             "none of the requests that this objective covers failed".to_owned()
@@ -31,7 +31,7 @@ pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Op
             format!("running pods keep serving because their nodes stay Ready. Meanwhile, {}", kubelets(model, record))
         }
         _ if is_pod_metric => "none of these pods was lost on the nodes that became NotReady".to_owned(),
-        _ => format!("{}: none", story::heading(metric)),
+        _ => format!("{}: none", summary::heading(metric)),
     })
 }
 
@@ -57,7 +57,7 @@ fn no_api_failure(record: &DetailedRecord, clients: &str) -> String {
     format!("no API request from {clients} failed{because}")
 }
 
-fn unharmed_dependency(record: &DetailedRecord, metric: &str) -> String {
+fn unaffected_dependency(record: &DetailedRecord, metric: &str) -> String {
     let name = metric.strip_prefix("dependency.").and_then(|rest| rest.rsplit_once('.')).map(|(name, _)| name);
     match record.details.dependencies.iter().find(|dependency| Some(dependency.name.as_str()) == name) {
         Some(dependency) if !dependency.outages.is_empty() => {
@@ -77,7 +77,7 @@ fn kubelets(model: &Model, record: &DetailedRecord) -> String {
     let grace = model.parameters.node_lifecycle.grace_period;
     let has_new_leader =
         || record.timeline.iter().any(|event| event.is_any(&[EventKind::LeadershipGivesUp, EventKind::LeadershipActs]));
-    match brief(silence) {
+    match format_duration(silence) {
         _ if silence == SimDuration::ZERO => "every kubelet could always reach the API server".to_owned(),
         time if silence > grace && has_new_leader() => format!(
             "kubelets could not reach the API server for {time}, but a new kube-controller-manager leader restarts the node monitor grace period"
@@ -87,7 +87,7 @@ fn kubelets(model: &Model, record: &DetailedRecord) -> String {
         }
         time => format!(
             "kubelets lost the API server for at most {time}, within the node monitor grace period of {}",
-            brief(grace)
+            format_duration(grace)
         ),
     }
 }
@@ -103,9 +103,9 @@ fn creation(record: &DetailedRecord) -> Option<String> {
     let longest: Vec<String> = tasks
         .iter()
         .take(3)
-        .map(|(took, task_name)| format!("{task_name} {} ({})", brief(*took), share(took)))
+        .map(|(took, task_name)| format!("{task_name} {} ({})", format_duration(*took), share(took)))
         .collect();
     let last = record.last_pods.get("workload.growth");
-    let serves = last.and_then(|pod| Some(format!("; {} is Ready at {}", pod.workload, story::clock(pod.serves?))));
-    Some(format!("eksctl takes {}: {}{}", brief(whole), longest.join(", "), serves.unwrap_or_default()))
+    let serves = last.and_then(|pod| Some(format!("; {} is Ready at {}", pod.workload, summary::clock(pod.serves?))));
+    Some(format!("eksctl takes {}: {}{}", format_duration(whole), longest.join(", "), serves.unwrap_or_default()))
 }

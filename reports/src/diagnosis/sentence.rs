@@ -3,7 +3,7 @@
 use super::events::percent;
 use super::{Diagnosis, RankedCause, Stage, Subject};
 use crate::numbers::show;
-use crate::story::counted;
+use crate::summary::counted;
 use crate::view::prose;
 use serde_json::{Value, json};
 use sim_study::{Estimate, Unit};
@@ -37,7 +37,7 @@ impl Diagnosis {
         let second = others.iter().find(|other| self.is_notable(other) && is_new(other));
         let is_met = self.allowed_loss.is_some_and(|allowed| self.loss <= allowed);
         // The short summary may show the first sentence alone.
-        let mut sentences = vec![named(main)];
+        let mut sentences = vec![text_with_source(main)];
         let expected = (main.is_ordinary && second.is_none() && is_met).then(|| "is expected behavior".to_owned());
         let frequency = self.in_some_runs(main).map(|runs| format!("happens {runs}"));
         let size = self.part_of_loss(main.share, estimate).map(|part| format!("accounts for {part}"));
@@ -45,8 +45,8 @@ impl Diagnosis {
         sentences.extend((!predicates.is_empty()).then(|| format!("This {}", predicates.join(" and "))));
         sentences.extend(main.parts[0].detail.as_deref().map(prose::capitalized));
         sentences.extend(second.map(|second| match self.in_some_runs(second) {
-            Some(runs) => format!("Also, {runs}, {}", named(second)),
-            None => format!("Also, {}", named(second)),
+            Some(runs) => format!("Also, {runs}, {}", text_with_source(second)),
+            None => format!("Also, {}", text_with_source(second)),
         }));
         if estimate.is_some_and(|estimate| self.runs < estimate.n) {
             sentences.push(format!("This is based on the {} recorded in full", counted(u64::from(self.runs), "run")));
@@ -126,7 +126,7 @@ impl Diagnosis {
 }
 
 /// Returns a cause's text with its source location and the number of other workloads that share it.
-fn named(cause: &RankedCause<'_>) -> String {
+fn text_with_source(cause: &RankedCause<'_>) -> String {
     let others = cause.subjects().iter().skip(1).filter(|subject| matches!(subject, Subject::Workload(_))).count();
     let is_general = cause.is_ordinary || cause.parts[0].predates_fault;
     let others = (others > 0 && !is_general).then(|| format!("also {}", counted(others as u64, "other workload")));

@@ -39,7 +39,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value:
     match suffix.split('.').collect::<Vec<_>>()[..] {
         ["latency", quantile, ..] => {
             let quantile = quantile.trim_start_matches('p').parse::<f64>().unwrap_or(99.0) / 100.0;
-            latency::parts(&context, &latency::Question { flows, phase, quantile, seconds: value }, &episodes)
+            latency::parts(&context, &latency::LatencyQuantile { flows, phase, quantile, seconds: value }, &episodes)
         }
         ["queued" | "throttled"] => scaled_to(value, latency::longest_wait(&context, &flows)),
         ["error_burst"] => scaled_to(value, weighted(&context, &episodes, time_in_longest_burst(model, &episodes))),
@@ -60,13 +60,13 @@ fn by_count(context: &Context<'_>, episodes: &[Episode<'_>]) -> Vec<Part> {
 fn weighted(context: &Context<'_>, episodes: &[Episode<'_>], weights: Vec<f64>) -> Vec<Part> {
     let mut parts = Vec::new();
     for (episode, weight) in episodes.iter().zip(weights).filter(|(_, weight)| *weight > 0.0) {
-        let evidence = events::behind(context, episode);
+        let evidence = events::evidence_for(context, episode);
         for mut part in scaled_to(weight, explain(context, episode)) {
             if let Some(call) = context.guessed_call(episode) {
                 part.text += &format!(", through the guessed call {call}");
             }
-            part.detail.get_or_insert_with(|| format!("clients see {}", in_words(episode.failed.symptom)));
-            parts.push(part.resting_on(evidence.iter().copied()));
+            part.detail.get_or_insert_with(|| format!("clients see {}", describe_symptom(episode.failed.symptom)));
+            parts.push(part.with_events(evidence.iter().copied()));
         }
     }
     parts
@@ -77,16 +77,16 @@ fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     use FailureCause::*;
     let (model, record, failed) = (context.model, context.record, episode.failed);
     if let Some(dependency) = model.dependency_of_server(failed.at) {
-        return dependencies::of_failures(model, record, dependency, failed.cause, episode.span());
+        return dependencies::failure_parts(model, record, dependency, failed.cause, episode.span());
     }
     match failed.cause {
         PortClosed | PodGone | PodKilled => termination::explain(context, episode),
         NodeUnreachable | ZoneDark | Network => routing::unreachable(context, episode),
-        NoTarget | NoEndpoint => routing::without_pods(context, episode),
-        QueueFull | Queueing | Throttled => overload::of_episode(context, episode),
+        NoTarget | NoEndpoint => routing::no_endpoints(context, episode),
+        QueueFull | Queueing | Throttled => overload::episode_causes(context, episode),
         PodFrozen => vec![routing::hung_pods(context, episode)],
         BalancerUnreachable => vec![routing::zone_in_dns(context, episode)],
-        BalancerOverloaded => vec![routing::small_balancer(context, episode)],
+        BalancerOverloaded => vec![routing::undersized_balancer(context, episode)],
         ConnectionCut => vec![routing::cut_connections(context, episode)],
         IdleClosed => vec![routing::idle_connections(context, episode)],
         Slow => vec![latency::timed_out(context, episode)],
@@ -132,7 +132,7 @@ fn failures_in_worst_minute(episodes: &[Episode<'_>]) -> Vec<f64> {
     episodes.iter().map(from).max_by(|one, other| sum(one).total_cmp(&sum(other))).unwrap_or_default()
 }
 
-fn in_words(symptom: Symptom) -> &'static str {
+fn describe_symptom(symptom: Symptom) -> &'static str {
     match symptom {
         Symptom::Http500 => "HTTP 500",
         Symptom::Http502 => "HTTP 502",

@@ -15,7 +15,7 @@ pub struct FollowUp {
     pub missed_runs: Vec<Record>,
     /// The results of the same faults in each other zone. Empty if the faults do not target a single zone, or the runs
     /// would take too long.
-    pub other_zones: Vec<Tried>,
+    pub other_zones: Vec<TrialSummary>,
     /// The result of the search for a fix; `None` if there was no search.
     pub fix: Option<Fix>,
 }
@@ -27,7 +27,7 @@ pub enum Fix {
     /// The best change.
     Found {
         /// The change's name, and the objectives that it improves.
-        change: Tried,
+        change: TrialSummary,
         /// The `--set` arguments that apply the change.
         sets: Vec<String>,
         /// The additional monthly cost, in US dollars.
@@ -42,7 +42,7 @@ pub enum Fix {
 
 /// A summary of the runs of a modified plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Tried {
+pub struct TrialSummary {
     /// The name of the zone or of the change.
     pub name: String,
     /// The number of runs.
@@ -69,15 +69,15 @@ impl FollowUp {
     }
 }
 
-impl Tried {
+impl TrialSummary {
     /// Summarizes the runs of a plan, with the main cause of its verdict.
-    pub fn diagnosed(name: &str, plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis]) -> Tried {
+    pub fn diagnosed(name: &str, plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis]) -> TrialSummary {
         let judged = judge_all(&plan.objectives, findings).into_iter();
         let figures = judged
             .filter_map(|judgement| Some(Figure { outcome: judgement.outcome, estimate: judgement.estimate? }))
             .collect();
         let why = Diagnosis::of_verdict(diagnoses, plan, findings).and_then(Diagnosis::summary);
-        Tried { name: name.to_owned(), runs: findings.replications, figures, why }
+        TrialSummary { name: name.to_owned(), runs: findings.replications, figures, why }
     }
 
     /// Returns the result of the objective on a metric.

@@ -7,7 +7,7 @@
 use crate::Report;
 use crate::blast_radius::duration;
 use crate::chart::{Gantt, GanttRow, MarkKind, Span, SpanStyle};
-use crate::story::{self, counted};
+use crate::summary::{self, counted};
 use sim_eks::Record;
 use sim_eks::record::{ClosedWay, DependencyRecord, ServiceImpact};
 use sim_kernel::SimTime;
@@ -58,7 +58,7 @@ struct SuccessRate<'a> {
 pub(crate) fn outages(report: &Report) -> Option<(Gantt, Option<u32>)> {
     let runs = || report.records.iter().chain(&report.follow_up.missed_runs);
     if let Some((record, rows)) = worst(runs().map(|record| (record, affected(report, record)))) {
-        let subtitle = which_run(report, record, runs().count());
+        let subtitle = run_subtitle(report, record, runs().count());
         return Some((chart(report, subtitle, rows), Some(record.replication)));
     }
     // The faults of a variant may differ from those that the chart marks.
@@ -90,7 +90,7 @@ fn chart(report: &Report, subtitle: String, mut rows: Vec<Affected>) -> Gantt {
         let is_client = |row: &Affected| row.kind == Kind::Client;
         a.never_served.cmp(&b.never_served).then(is_client(a).cmp(&is_client(b))).then(longer)
     });
-    let mut notes = Vec::from_iter(down_elsewhere(report, &rows));
+    let mut notes = Vec::from_iter(other_outages_note(report, &rows));
     notes.splice(..0, LIMITS.iter().filter_map(|limit| remove_excess(&mut rows, *limit)));
     if rows.iter().any(|row| row.is_partial) {
         notes.push("Only the longest periods of each service are drawn.".to_owned());
@@ -119,7 +119,7 @@ fn chart(report: &Report, subtitle: String, mut rows: Vec<Affected>) -> Gantt {
     }
 }
 
-fn which_run(report: &Report, record: &Record, stored: usize) -> String {
+fn run_subtitle(report: &Report, record: &Record, stored: usize) -> String {
     let (replication, runs) = (record.replication, report.findings.replications);
     let variant = crate::variants::names(report).into_iter().next().filter(|_| !report.variants.is_empty());
     let variant_suffix = variant.map_or_else(String::new, |name| format!(" of \"{name}\""));
@@ -158,7 +158,7 @@ fn affected(report: &Report, record: &Record) -> Vec<Affected> {
 
 /// Returns rows for the requests and API clients whose mean success rate drops.
 fn affected_on_average(report: &Report, findings: &Findings) -> Vec<Affected> {
-    let value = |metric: &str| story::measure(&findings.total, metric)?.mean;
+    let value = |metric: &str| summary::find_estimate(&findings.total, metric)?.mean;
     let rates = findings.bands.iter().map(|series| SuccessRate {
         name: &series.name,
         window_s: series.window_s,
@@ -190,22 +190,22 @@ fn service(impact: &ServiceImpact, end_s: f64) -> Affected {
 
 fn dependency(dependency: &DependencyRecord, end_s: f64) -> Affected {
     let spans = dependency.outages.iter().map(|outage| span(SpanStyle::Down, (outage.from, outage.until), end_s));
-    of_spans(Kind::Dependency, format!("dependency {}", dependency.name), spans.collect())
+    row_from_spans(Kind::Dependency, format!("dependency {}", dependency.name), spans.collect())
 }
 
 fn unreachable(path: &ClosedWay, end_s: f64) -> Affected {
     let spans = path.closed.iter().map(|period| span(SpanStyle::Down, *period, end_s));
-    of_spans(Kind::Client, format!("API path from {}", path.from), spans.collect())
+    row_from_spans(Kind::Client, format!("API path from {}", path.from), spans.collect())
 }
 
 /// Returns the row for a success rate series; `None` for other series, and for clients that lose only a few requests.
 fn requests(report: &Report, series: &SuccessRate<'_>, value_of: impl Fn(&str) -> Option<f64>) -> Option<Affected> {
     let spans = || failing_periods(series, report.plan.warm_up.as_secs_f64(), report.plan.duration.as_secs_f64());
     if series.name == "traffic.availability" {
-        return Some(of_spans(Kind::Requests, "application requests".to_owned(), spans()));
+        return Some(row_from_spans(Kind::Requests, "application requests".to_owned(), spans()));
     }
     let class = series.name.strip_prefix(super::AVAILABILITY)?;
-    let mut client = of_spans(Kind::Client, format!("API client {class}"), spans());
+    let mut client = row_from_spans(Kind::Client, format!("API client {class}"), spans());
     // One failed request can mark a whole window, so print the outage metric instead, which matches the summary.
     let outage_s = value_of(&format!("api.outage.{class}"))?;
     if outage_s >= series.window_s {
@@ -240,7 +240,7 @@ fn failing_periods(series: &SuccessRate<'_>, warm_up_s: f64, end_s: f64) -> Vec<
 }
 
 /// Creates a row whose durations are the sums of its bars.
-fn of_spans(kind: Kind, name: String, spans: Vec<Span>) -> Affected {
+fn row_from_spans(kind: Kind, name: String, spans: Vec<Span>) -> Affected {
     let is_ongoing = |style| spans.iter().any(|span| span.is_unfinished && span.style == style);
     let down_s = length(&spans, SpanStyle::Down);
     let degraded_s = length(&spans, SpanStyle::Degraded).max(down_s);
@@ -291,7 +291,7 @@ fn remove_excess(
 }
 
 /// Counts the services that go down in some run, but not in the one that is shown.
-fn down_elsewhere(report: &Report, rows: &[Affected]) -> Option<String> {
+fn other_outages_note(report: &Report, rows: &[Affected]) -> Option<String> {
     let is_down_here = |name: &str| rows.iter().any(|row| row.down_s > 0.0 && row.row.name == name);
     let long = report.blast_radius.down.iter().filter(|service| !service.is_brief());
     match long.filter(|service| !is_down_here(&service.name)).collect::<Vec<_>>()[..] {

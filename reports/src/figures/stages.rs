@@ -3,7 +3,7 @@
 use crate::blast_radius::duration;
 use crate::chart::{Gantt, GanttRow, Mark, MarkKind, Span, SpanStyle};
 use crate::diagnosis::{Diagnosis, Stage};
-use crate::story::{self, counted};
+use crate::summary::{self, counted};
 use crate::view::prose;
 use crate::{Report, Verdict};
 use sim_study::{Estimate, Objective, Unit};
@@ -24,8 +24,8 @@ pub(crate) fn stages(report: &Report) -> Option<Gantt> {
     let with_objective = objectives.map(|objective| (objective.measure.as_str(), Some(objective)));
     let candidates = with_objective.chain(WITHOUT_OBJECTIVE.map(|metric| (metric, None)));
     candidates.filter(|(metric, _)| is_wait_for_pods(metric)).find_map(|(metric, objective)| {
-        let estimate =
-            story::measure(&report.findings.total, metric).filter(|candidate| candidate.unit == Unit::Seconds)?;
+        let estimate = summary::find_estimate(&report.findings.total, metric)
+            .filter(|candidate| candidate.unit == Unit::Seconds)?;
         let total_s = estimate.mean.filter(|mean| *mean >= 1.0)?;
         waterfall(
             report,
@@ -79,8 +79,8 @@ fn waterfall(
         Mark { from_s: at, to_s: at, label, kind: MarkKind::Fault }
     });
     Some(Gantt {
-        title: format!("{}, by stage", prose::capitalized(&story::heading(&estimate.name))),
-        subtitle: which_runs(report, diagnosis, estimate),
+        title: format!("{}, by stage", prose::capitalized(&summary::heading(&estimate.name))),
+        subtitle: runs_subtitle(report, diagnosis, estimate),
         width: Gantt::FILE_WIDTH,
         end_s: target.as_ref().map_or(total_s, |target| total_s.max(target.to_s)),
         marks: Vec::from_iter(target),
@@ -91,7 +91,7 @@ fn waterfall(
     })
 }
 
-fn which_runs(report: &Report, diagnosis: &Diagnosis, estimate: &Estimate) -> String {
+fn runs_subtitle(report: &Report, diagnosis: &Diagnosis, estimate: &Estimate) -> String {
     let variant = crate::variants::names(report).into_iter().next().filter(|_| !report.variants.is_empty());
     let variant_suffix = variant.map_or_else(String::new, |name| format!(" of \"{name}\""));
     let mut text = if estimate.n == 1 {

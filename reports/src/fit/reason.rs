@@ -2,7 +2,7 @@
 
 use super::{Comparison, Quality, Quantity, WorkloadFit};
 use crate::numbers::{show, significant};
-use crate::story::counted;
+use crate::summary::counted;
 use sim_eks::objects::MeasuredWorkload;
 use sim_eks::plan::traffic::Server;
 use sim_eks::{Model, WorkloadUsage};

@@ -3,7 +3,7 @@
 use super::rule::TOLERANCE;
 use super::{Comparison, Fit, Quality, Quantity, WorkloadFit};
 use crate::numbers::{NONE, significant};
-use crate::story::counted;
+use crate::summary::counted;
 use crate::text::harmless;
 use crate::{Cell, Column, Detail, Row};
 use serde::Serialize;
@@ -153,7 +153,7 @@ fn names(quantity: Quantity) -> (&'static str, &'static str, Unit) {
 }
 
 /// Formats the measured and the simulated value, and returns them with their common unit.
-fn figures(quantity: Quantity, value: &Comparison) -> ([String; 2], &'static str) {
+fn format_values(quantity: Quantity, value: &Comparison) -> ([String; 2], &'static str) {
     let is_long = value.measured.min(value.simulated.unwrap_or(f64::INFINITY)) >= 10.0;
     let (scale, unit) = match quantity.is_latency() {
         true if is_long => (1.0, " s"),
@@ -172,13 +172,13 @@ fn cell_text(quantity: Quantity, value: &Comparison) -> String {
         Some(Quality::Inconclusive) => "? ",
         Some(Quality::Good) | None => "",
     };
-    let ([measured, simulated], unit) = figures(quantity, value);
+    let ([measured, simulated], unit) = format_values(quantity, value);
     format!("{mark}{measured} / {simulated}{unit}")
 }
 
 /// Describes a comparison: `p95: 90 ms measured, 35 ms simulated`.
-pub(super) fn in_words(quantity: Quantity, value: &Comparison) -> String {
-    let ([measured, simulated], unit) = figures(quantity, value);
+pub(super) fn describe(quantity: Quantity, value: &Comparison) -> String {
+    let ([measured, simulated], unit) = format_values(quantity, value);
     let simulated = value.simulated.map_or_else(|| "none".to_owned(), |_| format!("{simulated}{unit}"));
     let name = if quantity == Quantity::Mean { "mean latency" } else { names(quantity).1 };
     format!("{name}: {measured}{unit} measured, {simulated} simulated")

@@ -1,7 +1,7 @@
 //! Formats a metric's value as a clause: `recovery takes 5m44s`, `no request fails`.
 
-use super::{figure, heading};
-use crate::numbers::{amount, show};
+use super::{format_estimate, heading};
+use crate::numbers::{show, without_interval};
 use crate::view::prose;
 use sim_eks::measures;
 use sim_study::{Better, Estimate, Unit};
@@ -123,12 +123,12 @@ pub(crate) fn with_value(estimate: &Estimate, value: &str) -> String {
 
 /// Formats the mean: `5m44s`. A duration that outlasts the run is shown as a lower bound.
 pub(crate) fn mean(estimate: &Estimate) -> String {
-    lower_bound(estimate).unwrap_or_else(|| amount(&figure(estimate)).to_owned())
+    lower_bound(estimate).unwrap_or_else(|| without_interval(&format_estimate(estimate)).to_owned())
 }
 
 /// Formats the mean and its confidence interval: `5m44s ±12s`.
 pub(crate) fn mean_and_interval(estimate: &Estimate) -> String {
-    lower_bound(estimate).unwrap_or_else(|| figure(estimate))
+    lower_bound(estimate).unwrap_or_else(|| format_estimate(estimate))
 }
 
 fn lower_bound(estimate: &Estimate) -> Option<String> {

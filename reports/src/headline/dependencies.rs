@@ -1,12 +1,12 @@
 //! Sentences on external dependencies. They report outages that the verdict would hide because no objective covers
 //! them.
 
-use super::figure;
+use super::format_estimate;
 use crate::answer::label::Label;
 use crate::diagnosis::Subject;
-use crate::diagnosis::dependencies::of_outage;
+use crate::diagnosis::dependencies::outage_parts;
 use crate::numbers::show;
-use crate::{Judged, Report, Sentence, story};
+use crate::{Judged, Report, Sentence, summary};
 use sim_eks::objects::Dependency;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::{DEPENDENCY_DOWNTIME, is_about_requests};
@@ -31,8 +31,9 @@ pub(super) fn sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Senten
     down.retain(|(is_covered, dependency, _)| !(*is_covered && is_blamed(dependency)));
     let mut sentences = Vec::new();
     if let Some((is_covered, first, _)) = down.first() {
-        let mut text =
-            listed(down.iter().map(|(_, dependency, downtime)| went_down(report, dependency, downtime)).collect());
+        let mut text = listed(
+            down.iter().map(|(_, dependency, downtime)| describe_outage(report, dependency, downtime)).collect(),
+        );
         if !is_covered && !report.plan.objectives.is_empty() {
             text += &format!(
                 ". No objective covers this outage. To judge it, set one on dependency.{}.downtime",
@@ -47,8 +48,10 @@ pub(super) fn sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Senten
         let is_exposed = dependency.depends_on_one_zone() || report.worst_zone().is_some();
         is_exposed && !affected_zones.is_empty() && !(*is_covered && was_tried)
     });
-    let exposed: Vec<String> =
-        unaffected.iter().filter_map(|(_, dependency, _)| exposure(report, dependency, &affected_zones)).collect();
+    let exposed: Vec<String> = unaffected
+        .iter()
+        .filter_map(|(_, dependency, _)| describe_zone_risk(report, dependency, &affected_zones))
+        .collect();
     sentences.extend((!exposed.is_empty()).then(|| sentence(report, false, listed(exposed))));
     sentences
 }
@@ -61,7 +64,7 @@ fn sentence(report: &Report, is_covered: bool, text: String) -> Sentence {
 }
 
 fn downtime<'r>(report: &'r Report, dependency: &Dependency) -> Option<&'r Estimate> {
-    story::measure(&report.findings.total, &format!("dependency.{}.downtime", dependency.name))
+    summary::find_estimate(&report.findings.total, &format!("dependency.{}.downtime", dependency.name))
 }
 
 fn longest(downtime: &Estimate) -> f64 {
@@ -88,25 +91,25 @@ fn cause(report: &Report, dependency: &Dependency) -> Option<String> {
         details.flat_map(|details| &details.dependencies).filter(|recorded| recorded.name == dependency.name);
     let outage =
         recorded.flat_map(|recorded| &recorded.outages).max_by_key(|outage| outage.length(report.plan.end()))?;
-    let parts = of_outage(dependency, outage, (outage.from, report.plan.end()));
+    let parts = outage_parts(dependency, outage, (outage.from, report.plan.end()));
     parts.into_iter().max_by(|a, b| a.amount.total_cmp(&b.amount)).map(|part| part.text)
 }
 
 /// Describes an outage: `orders (RDS Multi-AZ) is down for 1m35s ±8s: orders fails over`.
-fn went_down(report: &Report, dependency: &Dependency, downtime: &Estimate) -> String {
+fn describe_outage(report: &Report, dependency: &Dependency, downtime: &Estimate) -> String {
     let is_up_in_some_runs = downtime.range.is_some_and(|[low, _]| low == 0.0);
     let length = match () {
         () if downtime.unfinished >= downtime.n => "to the end of the run".to_owned(),
         () if downtime.unfinished > 0 => format!("to the end of {} of {} runs", downtime.unfinished, downtime.n),
         () if is_up_in_some_runs => format!("in some runs, for up to {}", show(Unit::Seconds, longest(downtime))),
-        () => format!("for {}", figure(downtime)),
+        () => format!("for {}", format_estimate(downtime)),
     };
     let because = cause(report, dependency).map_or_else(String::new, |cause| format!(": {cause}"));
     format!("{} ({}) is down {length}{because}", dependency.name, dependency.kind.title())
 }
 
 /// Describes the other zone whose failure would take the dependency down.
-fn exposure(report: &Report, dependency: &Dependency, affected_zones: &[ZoneId]) -> Option<String> {
+fn describe_zone_risk(report: &Report, dependency: &Dependency, affected_zones: &[ZoneId]) -> Option<String> {
     if report.worst_zone().is_some() {
         let down = report.blast_radius.dependencies.iter().find(|down| down.name == dependency.name)?;
         let (zones, time) = (down.zones.join(" or "), show(Unit::Seconds, down.downtime_s));

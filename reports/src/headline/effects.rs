@@ -1,11 +1,11 @@
 //! Sentences on the effects of a run's faults and changes, with or without objectives, and on how each variant differs.
 
-use super::{clause, deciding_run, figure, heading, price, why};
+use super::{clause, deciding_run, format_estimate, heading, price, why};
 use crate::answer::label::Label;
-use crate::numbers::amount;
+use crate::numbers::without_interval;
 use crate::variants::survivors;
 use crate::view::prose;
-use crate::{Judged, Report, Sentence, VariantFindings, Verdict, story};
+use crate::{Judged, Report, Sentence, VariantFindings, Verdict, summary};
 use sim_eks::Plan;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{Change, Disturbance as Fault, StorageChange};
@@ -41,10 +41,11 @@ const ENDINGS: &[EventKind] = &[
     EventKind::FaultStopped,
 ];
 /// Metrics that are not worth reporting when they are 0.
-const QUIET: &[&str] =
+const OMITTED_AT_ZERO: &[&str] =
     &["nodes.limited.capacity", "nodes.drained", "nodes.moved", "evictions.refused", "pods.pending.end"];
 /// The metrics that are reported for a run without faults or changes.
-const STEADY: &[&str] = &["api.availability", "slo.mutating", "pods.start.p99", "pods.pending.end", "cost.month.total"];
+const STEADY_STATE_METRICS: &[&str] =
+    &["api.availability", "slo.mutating", "pods.start.p99", "pods.pending.end", "cost.month.total"];
 
 /// Returns sentences on the effects that the verdict does not mention, and on the variants.
 pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
@@ -62,7 +63,8 @@ pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
 /// Returns the headline of a run without objectives: its effects, the reason for the first one, and the variants.
 pub(super) fn without_objectives(report: &Report) -> Vec<Sentence> {
     let answer = effects(report, &[]).map(|text| Sentence::answer(None, text));
-    let reasons = touched(report).first().map(|first| why::of_metric(report, &first.name)).unwrap_or_default();
+    let reasons =
+        affected_metrics(report).first().map(|first| why::metric_sentences(report, &first.name)).unwrap_or_default();
     let variants = report.variants.iter().map(|found| variant(report, found, &[]));
     answer.into_iter().chain(reasons).chain(outcome(report)).chain(variants).collect()
 }
@@ -70,7 +72,7 @@ pub(super) fn without_objectives(report: &Report) -> Vec<Sentence> {
 /// Returns a sentence for each effect on the base plan. The API outages of all clients share one sentence.
 fn effects(report: &Report, reported: &[&str]) -> Option<String> {
     let new: Vec<&Estimate> =
-        touched(report).into_iter().filter(|found| !reported.contains(&found.name.as_str())).collect();
+        affected_metrics(report).into_iter().filter(|found| !reported.contains(&found.name.as_str())).collect();
     let first_outage = new.iter().position(|found| client_of_outage(&found.name).is_some());
     let sentence = |(at, estimate): (usize, &&Estimate)| match client_of_outage(&estimate.name) {
         None => Some(clause::exact(estimate)),
@@ -89,7 +91,7 @@ fn outages(estimates: &[&Estimate]) -> String {
     let mut clients: Vec<_> =
         estimates.iter().filter_map(|found| Some((client_of_outage(&found.name)?, *found))).collect();
     clients.sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
-    let entries = clients.iter().map(|(name, outage)| format!("{} for {name}", figure(outage)));
+    let entries = clients.iter().map(|(name, outage)| format!("{} for {name}", format_estimate(outage)));
     format!("the longest API outage is {}", short_list(entries, CLIENTS, ListStyle::And))
 }
 
@@ -114,30 +116,34 @@ fn outcome(report: &Report) -> Option<Sentence> {
     let descriptions: Vec<String> = endings
         .iter()
         .take(OUTCOMES)
-        .map(|event| format!("at {}: {}", story::clock(event.first), event.text))
+        .map(|event| format!("at {}: {}", summary::clock(event.first), event.text))
         .collect();
     (!descriptions.is_empty()).then(|| Label::Outcome.sentence(format!("in one run, {}", descriptions.join(". Then "))))
 }
 
 /// Returns the metrics that show the effects of a plan's steps. Those that kept their best value come last.
-pub(crate) fn touched(report: &Report) -> Vec<&Estimate> {
-    let found = measures(&report.plan).into_iter().filter_map(|name| story::measure(&report.findings.total, &name));
+pub(crate) fn affected_metrics(report: &Report) -> Vec<&Estimate> {
+    let found = effect_metric_names(&report.plan)
+        .into_iter()
+        .filter_map(|name| summary::find_estimate(&report.findings.total, &name));
     let mut found: Vec<&Estimate> = found
-        .filter(|estimate| estimate.mean.is_some_and(|mean| mean != 0.0 || !QUIET.contains(&estimate.name.as_str())))
+        .filter(|estimate| {
+            estimate.mean.is_some_and(|mean| mean != 0.0 || !OMITTED_AT_ZERO.contains(&estimate.name.as_str()))
+        })
         .collect();
     found.sort_by_key(|estimate| estimate.mean == Some(if estimate.better == Better::Up { 1.0 } else { 0.0 }));
     found
 }
 
 /// Returns the names of the metrics that show the effects of a plan's steps, interleaved round-robin by step.
-pub(crate) fn measures(plan: &Plan) -> Vec<String> {
-    let mut lists: Vec<&[&str]> = plan.steps.iter().map(|step| shown_by(&step.change)).collect();
+pub(crate) fn effect_metric_names(plan: &Plan) -> Vec<String> {
+    let mut lists: Vec<&[&str]> = plan.steps.iter().map(|step| metrics_for_change(&step.change)).collect();
     lists.dedup();
     if plan.has_traffic() {
         lists.insert(0, &["traffic.failed", "traffic.error_burst", "traffic.latency.p99"]);
     }
     if lists.is_empty() {
-        lists.push(STEADY);
+        lists.push(STEADY_STATE_METRICS);
     }
     let longest = lists.iter().map(|list| list.len()).max().unwrap_or(0);
     let mut names: Vec<String> = Vec::new();
@@ -154,7 +160,7 @@ pub(crate) fn measures(plan: &Plan) -> Vec<String> {
 
 /// Returns the metrics that show the effect of a fault or change, the most significant first. `*` expands to each
 /// client.
-fn shown_by(change: &Change) -> &'static [&'static str] {
+fn metrics_for_change(change: &Change) -> &'static [&'static str] {
     use Change::*;
     match change {
         ZonePowerLoss { .. } | ZoneCut { .. } => {
@@ -230,7 +236,7 @@ fn variant(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Sen
     let bounded = objectives.iter().map(|objective| objective.measure.clone());
     let downtime = (!report.objects().dependencies.is_empty()).then(|| DEPENDENCY_DOWNTIME.to_owned());
     let is_new = reported.iter().all(|name| !is_about_dependencies(name));
-    let shown = downtime.filter(|_| is_new).into_iter().chain(measures(&report.plan));
+    let shown = downtime.filter(|_| is_new).into_iter().chain(effect_metric_names(&report.plan));
     // An objective that the variant misses comes first, unless the main verdict already covers it.
     let is_reported = |objective: &&&Objective| reported.contains(&objective.measure.as_str());
     let own_miss = missed.first().filter(|_| !missed.iter().any(|objective| is_reported(&objective)));
@@ -245,7 +251,7 @@ fn variant(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Sen
         }
         // The first value decides the verdict, so it is always reported.
         let text = difference(report, variant, &name);
-        let text = text.or_else(|| without_sure_difference(report, variant, &name).filter(|_| values.is_empty()));
+        let text = text.or_else(|| insignificant_difference(report, variant, &name).filter(|_| values.is_empty()));
         let bound = own_miss
             .filter(|entry| entry.measure == name)
             .map_or_else(String::new, |entry| format!(" (target {})", entry.text));
@@ -255,14 +261,16 @@ fn variant(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Sen
     values.truncate(DIFFERENCES);
     // No metric covers the time to replace drifted nodes.
     let replaced = variant.timeline.iter().find(|event| event.is(EventKind::KarpenterNoDrift));
-    values.extend(replaced.map(|event| format!("in one run, at {}: {}", story::clock(event.first), event.text)));
+    values.extend(replaced.map(|event| format!("in one run, at {}: {}", summary::clock(event.first), event.text)));
     let judged = match verdict.outcome() {
         None => "was run too".to_owned(),
         Some(Judged::Met) => "meets every objective".to_owned(),
-        Some(Judged::Missed) => format!("misses {}", story::objectives(missed.len(), objectives.len())),
-        Some(other) => format!("leaves {} {}", story::objectives(verdict.count(other), objectives.len()), other.word()),
+        Some(Judged::Missed) => format!("misses {}", summary::objectives(missed.len(), objectives.len())),
+        Some(other) => {
+            format!("leaves {} {}", summary::objectives(verdict.count(other), objectives.len()), other.word())
+        }
     };
-    let more = story::measure(&variant.differences, "cost.month.total").and_then(|found| found.mean);
+    let more = summary::find_estimate(&variant.differences, "cost.month.total").and_then(|found| found.mean);
     let price = more.filter(|usd| usd.abs() >= 0.5).map_or_else(String::new, |usd| format!(", {}", price(usd)));
     let first = format!("\"{}\" {judged}{price}", variant.name);
     Label::Variant.sentence(prose::joined(std::iter::once(first).chain(values)).unwrap_or_default())
@@ -271,8 +279,8 @@ fn variant(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Sen
 /// Describes a variant's metric if its difference from the base plan is statistically significant and visible after
 /// rounding.
 fn difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<String> {
-    let [in_base, in_variant, change] =
-        [&report.findings.total, &variant.findings.total, &variant.differences].map(|all| story::measure(all, name));
+    let [in_base, in_variant, change] = [&report.findings.total, &variant.findings.total, &variant.differences]
+        .map(|all| summary::find_estimate(all, name));
     let (in_base, in_variant, change) = (in_base?, in_variant.filter(|_| name != "cost.month.total")?, change?);
     let size = if in_base.unit == Unit::Share && in_base.better == Better::Up {
         1.0 - in_base.mean?
@@ -280,26 +288,33 @@ fn difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<
         in_base.mean?.abs()
     };
     let is_significant = change.mean?.abs() > change.half_width.unwrap_or(0.0).max(0.02 * size);
-    let before = figure(in_base);
+    let before = format_estimate(in_base);
     let is_biased = survivors::is_biased(name, &report.findings, &variant.findings);
     let remark = if is_biased { format!(" ({})", survivors::REMARK) } else { String::new() };
-    let is_visible = amount(&figure(in_variant)) != amount(&before);
+    let is_visible = without_interval(&format_estimate(in_variant)) != without_interval(&before);
     let clause = clause::with_value(in_variant, &clause::mean_and_interval(in_variant));
-    (is_significant && is_visible).then(|| format!("{clause}, instead of {}{remark}", amount(&clause::mean(in_base))))
+    (is_significant && is_visible)
+        .then(|| format!("{clause}, instead of {}{remark}", without_interval(&clause::mean(in_base))))
 }
 
 /// Describes a variant's metric whose difference from the base plan is too small to show or not significant.
-fn without_sure_difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<String> {
+fn insignificant_difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<String> {
     let (in_base, in_variant) =
-        (story::measure(&report.findings.total, name)?, story::measure(&variant.findings.total, name)?);
+        (summary::find_estimate(&report.findings.total, name)?, summary::find_estimate(&variant.findings.total, name)?);
     let Some(other) = in_variant.mean else { return Some(format!("no run has a value for {}", heading(name))) };
     let loss = |mean: f64| if in_base.unit == Unit::Share && in_base.better == Better::Up { 1.0 - mean } else { mean };
     let is_near =
         in_base.mean.is_some_and(|base_mean| (base_mean - other).abs() <= NEAR * loss(base_mean).max(loss(other)));
-    Some(match is_near || amount(&figure(in_base)) == amount(&figure(in_variant)) {
-        true => format!("{} (no difference found)", clause::exact(in_variant)),
-        false => {
-            format!("{}, compared with {} (too few runs to be sure)", clause::exact(in_variant), clause::mean(in_base))
-        }
-    })
+    Some(
+        match is_near || without_interval(&format_estimate(in_base)) == without_interval(&format_estimate(in_variant)) {
+            true => format!("{} (no difference found)", clause::exact(in_variant)),
+            false => {
+                format!(
+                    "{}, compared with {} (too few runs to be sure)",
+                    clause::exact(in_variant),
+                    clause::mean(in_base)
+                )
+            }
+        },
+    )
 }

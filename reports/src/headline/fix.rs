@@ -2,7 +2,7 @@
 
 use super::{clause, price};
 use crate::numbers::number_of_runs;
-use crate::story::{counted, shell_word};
+use crate::summary::{counted, shell_word};
 use crate::{Document, Figure, Fix, Judged, Sentence};
 use sim_eks::internal::{ListStyle, short_list};
 

@@ -1,10 +1,10 @@
 //! The headline sentences that come from the diagnoses: `why`, `stages`, `also missed` and `unhealthy`.
 
-use super::against_threshold;
+use super::result_with_target;
 use crate::answer::label::Label;
 use crate::diagnosis::{Diagnosis, Subject, baseline};
 use crate::numbers::show;
-use crate::{Judged, Judgement, Report, Sentence, Verdict, story};
+use crate::{Judged, Judgement, Report, Sentence, Verdict, summary};
 use serde_json::Value;
 use sim_eks::Record;
 use sim_study::{Objective, Unit};
@@ -18,9 +18,9 @@ impl Report {
     /// Explains the result of an objective, without a final period; `None` if no run gave its metric a value.
     pub fn why(&self, objective: &Objective) -> Option<String> {
         match &objective.variant {
-            None => {
-                self.diagnosis(&objective.measure)?.sentence(story::measure(&self.findings.total, &objective.measure))
-            }
+            None => self
+                .diagnosis(&objective.measure)?
+                .sentence(summary::find_estimate(&self.findings.total, &objective.measure)),
             Some(name) => {
                 self.variants.iter().find(|variant| variant.name == *name)?.reasons.get(&objective.measure).cloned()
             }
@@ -55,9 +55,10 @@ impl Report {
     }
 
     /// Returns the diagnoses of the objectives in the format of `result.json`.
-    pub(crate) fn diagnoses_for_programs(&self) -> Value {
-        let entry =
-            |diagnosis: &Diagnosis| diagnosis.to_result(story::measure(&self.findings.total, &diagnosis.metric));
+    pub(crate) fn diagnoses_json(&self) -> Value {
+        let entry = |diagnosis: &Diagnosis| {
+            diagnosis.to_result(summary::find_estimate(&self.findings.total, &diagnosis.metric))
+        };
         self.diagnoses_of_objectives().iter().map(entry).collect()
     }
 
@@ -71,8 +72,10 @@ impl Report {
 }
 
 /// Returns the `why` and `stages` sentences for a metric that has no objective.
-pub(super) fn of_metric(report: &Report, metric: &str) -> Vec<Sentence> {
-    let (Some(diagnosis), estimate) = (report.diagnosis(metric), story::measure(&report.findings.total, metric)) else {
+pub(super) fn metric_sentences(report: &Report, metric: &str) -> Vec<Sentence> {
+    let (Some(diagnosis), estimate) =
+        (report.diagnosis(metric), summary::find_estimate(&report.findings.total, metric))
+    else {
         return Vec::new();
     };
     let stages = diagnosis.stages_in_words(estimate).map(|text| Label::Stages.sentence(text));
@@ -80,13 +83,13 @@ pub(super) fn of_metric(report: &Report, metric: &str) -> Vec<Sentence> {
 }
 
 /// Returns `why` and `stages` for the first deciding objective, and `also missed` for each other missed objective.
-pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sentence> {
+pub(super) fn objective_sentences(report: &Report, deciding: &[&Judgement]) -> Vec<Sentence> {
     let Some((first, others)) = deciding.split_first() else { return Vec::new() };
     let why = match (report.why(&first.objective), margin(first)) {
         (Some(why), Some(margin)) => Some(format!("{why}. {margin}")),
         (why, margin) => why.or(margin),
     };
-    let estimate = story::measure(&report.findings.total, &first.objective.measure);
+    let estimate = summary::find_estimate(&report.findings.total, &first.objective.measure);
     let stages = report.diagnosis_of(&first.objective).and_then(|diagnosis| diagnosis.stages_in_words(estimate));
     let mut sentences: Vec<Sentence> =
         why.map(Sentence::why).into_iter().chain(stages.map(|found| Label::Stages.sentence(found))).collect();
@@ -110,7 +113,7 @@ pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sen
             true => ", for the same reason".to_owned(),
             false => report.why(&other.objective).map_or_else(String::new, |why| format!(": {why}")),
         };
-        sentences.push(Label::AlsoMissed.sentence(against_threshold(other) + &because));
+        sentences.push(Label::AlsoMissed.sentence(result_with_target(other) + &because));
     }
     sentences
 }
@@ -144,7 +147,7 @@ pub(crate) fn deciding_run(report: &Report) -> Option<(&Record, Vec<u32>)> {
         }
         Some((record, events))
     });
-    let representative = || Some((report.records.get(story::telling_case(&report.findings))?, Vec::new()));
+    let representative = || Some((report.records.get(summary::worst_case_index(&report.findings))?, Vec::new()));
     decided.filter(|(_, events)| !events.is_empty()).or_else(representative)
 }
 

@@ -1,9 +1,9 @@
 //! Sentences that compare the effect of a zonal fault across the cluster's zones.
 
-use super::{clause, figure, heading};
+use super::{clause, format_estimate, heading};
 use crate::answer::label::Label;
 use crate::numbers::number_of_runs;
-use crate::{Judged, Judgement, Report, Sentence, Tried, Verdict, warnings};
+use crate::{Judged, Judgement, Report, Sentence, TrialSummary, Verdict, warnings};
 use sim_eks::Plan;
 use sim_eks::plan::ZoneId;
 use sim_eks::spec::StepSpec;
@@ -14,15 +14,15 @@ use sim_study::{Objective, Unit};
 const NOTABLE: f64 = 0.1;
 const NOTABLE_OF_ALLOWED: f64 = 0.01;
 /// Zones count as different if their losses differ by more than this fraction of the larger one, regardless of noise.
-const ALIKE: f64 = 0.25;
+const SIMILAR_WITHIN: f64 = 0.25;
 
 /// Returns a sentence with an outcome for each zone with a worse verdict, and one without an outcome for all other
 /// zones.
 pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
     if report.spec().every_zone_step().is_none() {
-        of_one_zone(report, verdict)
+        single_zone_sentences(report, verdict)
     } else {
-        of_every_zone(report, verdict)
+        all_zones_sentences(report, verdict)
     }
 }
 
@@ -31,8 +31,8 @@ pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
 pub(crate) fn scope(report: &Report, first: &Judgement, if_met: &str) -> String {
     let Some(zone) = report.worst_zone().filter(|_| first.objective.variant.is_none()) else { return String::new() };
     let others = &report.follow_up.other_zones;
-    let is_alike = |other: &Tried| is_alike(first, other);
-    let zones = match source_of(report, first) {
+    let is_alike = |other: &TrialSummary| is_similar(first, other);
+    let zones = match source_zone(report, first) {
         Some(other) => format!(", if {} fails", other.name),
         None if first.outcome == Judged::Met => if_met.to_owned(),
         None if others.iter().all(is_alike) => ", whichever zone fails".to_owned(),
@@ -42,18 +42,18 @@ pub(crate) fn scope(report: &Report, first: &Judgement, if_met: &str) -> String 
 }
 
 /// Describes the zone with the largest loss, if it is notably larger than the loss that the sentence reports.
-fn larger_loss(in_this_zone: &Judgement, others: &[Tried]) -> Option<String> {
+fn larger_loss(in_this_zone: &Judgement, others: &[TrialSummary]) -> Option<String> {
     let (objective, base_estimate) = (&in_this_zone.objective, in_this_zone.estimate.as_ref()?);
     let loss = |value: f64| loss_of(objective, base_estimate.unit, value);
     let with_loss = |other| {
-        let estimate = &Tried::figure(other, &objective.measure)?.estimate;
+        let estimate = &TrialSummary::figure(other, &objective.measure)?.estimate;
         Some((other, estimate, loss(estimate.mean?)))
     };
     let (other, estimate, largest) = others.iter().filter_map(with_loss).max_by(|a, b| a.2.total_cmp(&b.2))?;
     let base_loss = loss(base_estimate.mean?);
     let min_excess = (NOTABLE * base_loss.abs()).max(NOTABLE_OF_ALLOWED * loss(objective.threshold).abs());
     let is_notable = objective.share_of_runs.is_none() && largest - base_loss > min_excess;
-    is_notable.then(|| format!(" ({} if {} fails)", figure(estimate), other.name))
+    is_notable.then(|| format!(" ({} if {} fails)", format_estimate(estimate), other.name))
 }
 
 /// Converts a value to a scale on which lower is better. The loss of an availability is its distance from 100 %.
@@ -72,35 +72,36 @@ impl Report {
 }
 
 /// Returns the other zone from which an objective's values were taken because its verdict is worse there.
-fn source_of<'r>(report: &'r Report, judgement: &Judgement) -> Option<&'r Tried> {
+fn source_zone<'r>(report: &'r Report, judgement: &Judgement) -> Option<&'r TrialSummary> {
     let estimate = judgement.estimate.as_ref().filter(|_| judgement.outcome != Judged::Met)?;
     let case_estimates =
         report.findings.cases.iter().flat_map(|case| &case.measures).filter(|found| found.name == estimate.name);
     let own_range = case_estimates.filter_map(|found| found.range).reduce(|a, b| [a[0].min(b[0]), a[1].max(b[1])]);
-    let has_estimate =
-        |other: &&Tried| other.figure(&estimate.name).is_some_and(|in_other_zone| in_other_zone.estimate == *estimate);
+    let has_estimate = |other: &&TrialSummary| {
+        other.figure(&estimate.name).is_some_and(|in_other_zone| in_other_zone.estimate == *estimate)
+    };
     report.follow_up.other_zones.iter().find(has_estimate).filter(|_| own_range != estimate.range)
 }
 
 /// Returns whether another zone's mean is on the same side of the threshold, and within the noise of this zone's mean.
-fn is_alike(in_this_zone: &Judgement, other: &Tried) -> bool {
+fn is_similar(in_this_zone: &Judgement, other: &TrialSummary) -> bool {
     let in_other_zone = other.figure(&in_this_zone.objective.measure).map(|in_other_zone| &in_other_zone.estimate);
     let (Some(base_estimate), Some(in_other_zone)) = (&in_this_zone.estimate, in_other_zone) else { return false };
     let (Some(first), Some(second)) = (base_estimate.mean, in_other_zone.mean) else { return false };
     let loss = |value: f64| loss_of(&in_this_zone.objective, base_estimate.unit, value).abs();
     let noise = base_estimate.half_width.unwrap_or(0.0) + in_other_zone.half_width.unwrap_or(0.0);
-    let noise = noise.min(ALIKE * loss(first).max(loss(second)));
+    let noise = noise.min(SIMILAR_WITHIN * loss(first).max(loss(second)));
     let is_near = (first - second).abs() <= noise.max(0.01 * (first - in_this_zone.objective.threshold).abs());
     is_near && in_this_zone.objective.keeps(first) == in_this_zone.objective.keeps(second)
 }
 
 /// Returns sentences that name the reported zone, give the other zones' values, and list objectives that are worse
 /// elsewhere.
-pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+pub(super) fn all_zones_sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
     let Some(zone) = report.worst_zone() else { return Vec::new() };
     let base_judgements = || verdict.objectives.iter().filter(|judgement| judgement.objective.variant.is_none());
     let elsewhere = |judgement: &Judgement| {
-        let (other, word) = (source_of(report, judgement)?, judgement.outcome.word());
+        let (other, word) = (source_zone(report, judgement)?, judgement.outcome.word());
         let text = format!(
             "{} is {word} if {} fails, so its values are for that zone",
             judgement.objective.measure, other.name
@@ -109,13 +110,13 @@ pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence>
     };
     let deciding = verdict.deciding();
     let is_from_this_zone =
-        |judgement: &&Judgement| judgement.objective.variant.is_none() && source_of(report, judgement).is_none();
+        |judgement: &&Judgement| judgement.objective.variant.is_none() && source_zone(report, judgement).is_none();
     let first = deciding.iter().copied().find(is_from_this_zone).or_else(|| base_judgements().find(is_from_this_zone));
     let mut text = format!("the results are for {zone}, and no other zone is clearly worse");
     if let Some(metric) = first.map(|first| &first.objective.measure) {
-        let in_other_zone = |other: &Tried| {
+        let in_other_zone = |other: &TrialSummary| {
             let estimate = &other.figure(metric)?.estimate;
-            Some(format!("{} in {} ({})", figure(estimate), other.name, number_of_runs(other.runs)))
+            Some(format!("{} in {} ({})", format_estimate(estimate), other.name, number_of_runs(other.runs)))
         };
         let values: Vec<String> = report.follow_up.other_zones.iter().filter_map(in_other_zone).collect();
         if !values.is_empty() {
@@ -127,20 +128,20 @@ pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence>
 }
 
 /// Returns the sentences for a scenario whose fault targets one named zone.
-fn of_one_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+fn single_zone_sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
     let plan = &report.plan;
     let mut affected = report.spec().schedule().filter_map(StepSpec::zone);
     let Some(zone) = affected.next().filter(|first| affected.all(|other| other == *first)) else { return Vec::new() };
     if report.follow_up.other_zones.is_empty() {
-        return Vec::from_iter(not_run(plan, zone));
+        return Vec::from_iter(untested_zone_caveat(plan, zone));
     }
     let first = verdict.deciding().first().map(|first| first.objective.measure.as_str()).unwrap_or_default();
     let (mut sentences, mut values, mut runs) = (Vec::new(), Vec::new(), u32::MAX);
     for other in &report.follow_up.other_zones {
-        match (worse(verdict, other, name(plan, zone)), other.figure(first)) {
+        match (worse_zone_caveat(verdict, other, name(plan, zone)), other.figure(first)) {
             (Some(sentence), _) => sentences.push(sentence),
             (None, Some(in_other_zone)) => {
-                values.push(format!("{} in {}", figure(&in_other_zone.estimate), other.name));
+                values.push(format!("{} in {}", format_estimate(&in_other_zone.estimate), other.name));
                 runs = runs.min(other.runs);
             }
             (None, None) => {}
@@ -161,7 +162,7 @@ fn of_one_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
 
 /// Returns a sentence if another zone misses an objective that the affected zone does not, or makes a met objective
 /// inconclusive.
-fn worse(verdict: &Verdict, other: &Tried, affected: &str) -> Option<Sentence> {
+fn worse_zone_caveat(verdict: &Verdict, other: &TrialSummary, affected: &str) -> Option<Sentence> {
     let worse_result = |in_this_zone: &Judgement| {
         let in_other_zone =
             other.figure(&in_this_zone.objective.measure).filter(|_| in_this_zone.objective.variant.is_none())?;
@@ -195,7 +196,7 @@ fn worse(verdict: &Verdict, other: &Tried, affected: &str) -> Option<Sentence> {
 }
 
 /// Names a zone whose failure the plan suggests would be worse. Used when no other zone was simulated.
-fn not_run(plan: &Plan, affected: ZoneId) -> Option<Sentence> {
+fn untested_zone_caveat(plan: &Plan, affected: ZoneId) -> Option<Sentence> {
     let (cluster, network) = (&plan.cluster, &plan.cluster.network);
     let mut subnets =
         cluster.node_groups.iter().flat_map(|group| &group.subnets).filter_map(|at| network.subnets.get(*at));

@@ -103,7 +103,8 @@ fn table(table: &ViewTable) -> Table {
 fn row(kind: TableKind, row: &ViewRow) -> Row {
     let cell = |text: &String| {
         let is_long = kind == TableKind::Services && width(text) > CAUSE_LENGTH;
-        let fitting = prose::whole_clauses(text).into_iter().rfind(|clauses| is_long && width(clauses) <= CAUSE_LENGTH);
+        let fitting =
+            prose::clause_prefixes(text).into_iter().rfind(|clauses| is_long && width(clauses) <= CAUSE_LENGTH);
         harmless(&fitting.map_or_else(|| text.clone(), |clauses| format!("{clauses} …")))
     };
     Row {
@@ -120,7 +121,7 @@ fn note(note: &view::Note) -> Note {
         Importance::Context => usize::MAX,
     };
     let text = harmless(&note.text);
-    let prefixes = prose::whole_sentences(&text);
+    let prefixes = prose::sentence_prefixes(&text);
     let shown = prefixes.iter().rfind(|prefix| width(prefix) <= length).unwrap_or(&prefixes[0]);
     Note {
         label: harmless(&note.label),

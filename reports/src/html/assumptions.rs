@@ -1,7 +1,7 @@
 //! The assumptions section: parameters, applied defaults, features that are not modeled, and warnings.
 
 use crate::text::harmless;
-use crate::{Report, story};
+use crate::{Report, summary};
 use serde::Serialize;
 use sim_eks::parameters::SourcePart;
 use sim_eks::plan::NoteKind;
@@ -59,12 +59,12 @@ pub fn assumptions(report: &Report) -> Assumptions {
         }
     }
     let mut warnings = notes(plan, NoteKind::Warning);
-    warnings.extend(story::warnings(report).into_iter().map(|text| Note {
+    warnings.extend(summary::warnings(report).into_iter().map(|text| Note {
         place: String::new(),
         field: "simulation".to_owned(),
         text: harmless(&text),
     }));
-    let (omissions, other_omissions) = story::omissions(report);
+    let (omissions, other_omissions) = summary::omissions(report);
     Assumptions {
         changed,
         groups,
@@ -75,7 +75,7 @@ pub fn assumptions(report: &Report) -> Assumptions {
         filled: notes(plan, NoteKind::Filled),
         not_modelled: notes(plan, NoteKind::NotModelled),
         version: format!("{}.{}", plan.cluster.version.major, plan.cluster.version.minor),
-        older_rules: story::older_rules(plan),
+        older_rules: summary::version_differences(plan),
         omissions,
         other_omissions,
         warnings,

@@ -2,7 +2,7 @@
 
 use crate::numbers::{NONE, no_interval, probability, show, show_estimate};
 use crate::text::harmless;
-use crate::{Document, story};
+use crate::{Document, summary};
 use serde::Serialize;
 use sim_study::{Better, Estimate};
 
@@ -13,7 +13,7 @@ pub struct Cases {
     total: Row,
     not_drawn: Option<String>,
     telling: usize,
-    measures: Vec<Measure>,
+    measures: Vec<MetricRow>,
 }
 
 /// One case, or the total.
@@ -28,7 +28,7 @@ struct Row {
 
 /// One metric, in every case and in total.
 #[derive(Serialize)]
-struct Measure {
+struct MetricRow {
     name: String,
     definition: String,
     better: &'static str,
@@ -41,7 +41,7 @@ struct Measure {
 /// Builds the cases section of a document.
 pub fn cases(document: &Document) -> Cases {
     let findings = &document.findings;
-    let keys = story::key_measures(findings);
+    let keys = summary::key_metrics(findings);
     let cells = |estimates: &[Estimate]| keys.iter().map(|(name, _)| cell(estimates, name)).collect();
     let drawn: f64 = findings.cases.iter().map(|case| case.case.probability).sum();
     Cases {
@@ -65,19 +65,19 @@ pub fn cases(document: &Document) -> Cases {
             note: no_interval(findings.replications),
         },
         not_drawn: (drawn < 0.999).then(|| probability(1.0 - drawn)),
-        telling: story::telling_case(findings) + 1,
-        measures: findings.total.iter().map(|estimate| measure(document, estimate)).collect(),
+        telling: summary::worst_case_index(findings) + 1,
+        measures: findings.total.iter().map(|estimate| metric_row(document, estimate)).collect(),
     }
 }
 
 fn cell(estimates: &[Estimate], name: &str) -> String {
-    story::measure(estimates, name).map_or_else(|| NONE.to_owned(), show_estimate)
+    summary::find_estimate(estimates, name).map_or_else(|| NONE.to_owned(), show_estimate)
 }
 
-fn measure(document: &Document, total: &Estimate) -> Measure {
+fn metric_row(document: &Document, total: &Estimate) -> MetricRow {
     let cases = &document.findings.cases;
     let several = cases.len() > 1;
-    Measure {
+    MetricRow {
         name: harmless(&total.name),
         definition: harmless(&total.definition),
         better: match total.better {

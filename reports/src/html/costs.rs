@@ -4,7 +4,7 @@ use super::case_name;
 use crate::cost::{heading, parts, with_interval};
 use crate::numbers::{NONE, show, significant};
 use crate::text::harmless;
-use crate::{Document, story};
+use crate::{Document, summary};
 use serde::Serialize;
 use sim_eks::record::BillLine;
 use sim_study::Unit;
@@ -41,7 +41,7 @@ struct Line {
 pub fn costs(document: &Document) -> Option<Costs> {
     let findings = &document.findings;
     let part = |name: &str| {
-        let measure = |name: &str| story::measure(&findings.total, name);
+        let measure = |name: &str| summary::find_estimate(&findings.total, name);
         let (run, month) = (measure(&format!("cost.{name}")), measure(&format!("cost.month.{name}")));
         Some(Part {
             heading: harmless(&heading(name)),
@@ -54,11 +54,11 @@ pub fn costs(document: &Document) -> Option<Costs> {
     let is_nonzero = |usd: Option<f64>| usd != Some(0.0);
     let listed = parts(findings).filter(|(_, month)| is_nonzero(month.mean)).filter_map(|(name, _)| part(name));
     let has_cost = |name: &&str| {
-        let cost = story::measure(&findings.total, &format!("cost.{name}"));
+        let cost = summary::find_estimate(&findings.total, &format!("cost.{name}"));
         cost.is_some_and(|cost| cost.mean.is_some_and(|usd| usd != 0.0))
     };
     let incident = ["incident", "incident.saved"].into_iter().filter(has_cost);
-    let worst_case = story::telling_case(findings);
+    let worst_case = summary::worst_case_index(findings);
     let record = document.records.get(worst_case);
     Some(Costs {
         parts: listed.chain(incident.filter_map(part)).collect(),

@@ -6,10 +6,9 @@
 mod answer;
 mod assumptions;
 mod cases;
+mod charts;
 mod costs;
-mod drawing;
 mod network;
-mod pictures;
 mod replay;
 mod requests;
 mod sensitivity;
@@ -17,6 +16,7 @@ mod study;
 mod summary;
 mod timelines;
 mod variants;
+mod vpc_diagram;
 
 use crate::fit::{Fit, FitTable};
 use crate::text::harmless;
@@ -41,7 +41,7 @@ struct Page {
     variants: Option<variants::Variants>,
     cases: cases::Cases,
     costs: Option<costs::Costs>,
-    pictures: pictures::Pictures,
+    pictures: charts::Charts,
     network: Option<network::NetworkPage>,
     timelines: Vec<timelines::Timeline>,
     requests: Vec<requests::Requests>,
@@ -62,7 +62,7 @@ struct Reproduce {
 impl Report {
     /// Renders the HTML report.
     pub fn to_html(&self) -> String {
-        let pictures = pictures::pictures(self);
+        let pictures = charts::charts_section(self);
         let page = Page {
             style: STYLE,
             script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/report.js")),

@@ -1,10 +1,10 @@
 //! The network section: VPC drawings at key moments, each client's location and path, and the periods in which paths
 //! were blocked.
 
-use super::{case_name, drawing};
+use super::{case_name, vpc_diagram};
 use crate::Document;
+use crate::client_locations;
 use crate::paths;
-use crate::places;
 use crate::text::harmless;
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ use serde::Serialize;
 pub struct NetworkPage {
     facts: Vec<(&'static str, String)>,
     drawings: Vec<Moment>,
-    places: Vec<Places>,
+    places: Vec<ClientLocations>,
 }
 
 #[derive(Serialize)]
@@ -24,7 +24,7 @@ struct Moment {
 
 /// The clients of one run.
 #[derive(Serialize)]
-struct Places {
+struct ClientLocations {
     label: String,
     open: bool,
     heads: [&'static str; 8],
@@ -36,9 +36,9 @@ struct Places {
 pub fn network(document: &Document) -> Option<NetworkPage> {
     let has_data = document.records.iter().any(|record| !record.places.is_empty() || record.network.is_some());
     has_data.then(|| NetworkPage {
-        facts: paths::network_facts(&document.plan),
+        facts: paths::network_properties(&document.plan),
         drawings: drawings(document),
-        places: places_of(document),
+        places: client_locations(document),
     })
 }
 
@@ -46,11 +46,11 @@ fn drawings(document: &Document) -> Vec<Moment> {
     let plan = &document.plan;
     let moments = document.records.iter().find_map(|record| record.network.as_ref()).map(|network| &network.moments);
     let to_moment = |moment: &sim_eks::record::NetworkMoment| {
-        let drawn = drawing::draw(plan, moment);
+        let drawn = vpc_diagram::draw(plan, moment);
         Moment {
             title: harmless(&format!(
                 "At {}, {}: endpoint access {}",
-                crate::story::clock(moment.at),
+                crate::summary::clock(moment.at),
                 moment.called,
                 moment.access
             )),
@@ -64,14 +64,14 @@ fn drawings(document: &Document) -> Vec<Moment> {
     moments.into_iter().flatten().skip(skipped).map(to_moment).collect()
 }
 
-fn places_of(document: &Document) -> Vec<Places> {
-    let worst_case = crate::story::telling_case(&document.findings);
-    let to_table = |(at, record): (usize, &sim_eks::Record)| Places {
+fn client_locations(document: &Document) -> Vec<ClientLocations> {
+    let worst_case = crate::summary::worst_case_index(&document.findings);
+    let to_table = |(at, record): (usize, &sim_eks::Record)| ClientLocations {
         label: case_name(document, at),
         open: at == worst_case,
-        heads: places::HEADS,
-        rows: record.places.iter().map(places::cells).collect(),
-        closed: places::closed_ways(&document.plan, record),
+        heads: client_locations::HEADINGS,
+        rows: record.places.iter().map(client_locations::cells).collect(),
+        closed: client_locations::blocked_paths(&document.plan, record),
     };
     document.records.iter().enumerate().map(to_table).collect()
 }

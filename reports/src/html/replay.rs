@@ -3,7 +3,7 @@
 
 use crate::numbers::show;
 use crate::text::harmless;
-use crate::{Report, story};
+use crate::{Report, summary};
 use serde::Serialize;
 use sim_eks::objects::ScheduledStep;
 use sim_eks::replay::{MetricValue, Replay, Role, RunLabel};
@@ -97,7 +97,7 @@ fn label(report: &Report, run: &RunLabel) -> String {
 
 fn result(metric: &MetricValue) -> Option<String> {
     let bound = if metric.is_unfinished { "more than " } else { "" };
-    Some(format!("{}: {bound}{}", story::heading(&metric.name), show(metric.unit, metric.value?)))
+    Some(format!("{}: {bound}{}", summary::heading(&metric.name), show(metric.unit, metric.value?)))
 }
 
 fn step(step: &ScheduledStep) -> Step {

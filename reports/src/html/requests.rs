@@ -3,7 +3,7 @@
 use super::case_name;
 use crate::numbers::{NONE, show};
 use crate::text::harmless;
-use crate::{Document, story};
+use crate::{Document, summary};
 use serde::Serialize;
 use sim_eks::record::{Balance, VerbRecord};
 use sim_study::Unit;
@@ -32,7 +32,7 @@ struct Row {
 
 /// Builds one table per record. The table of the worst case starts expanded.
 pub fn requests(document: &Document) -> Vec<Requests> {
-    let worst_case = story::telling_case(&document.findings);
+    let worst_case = summary::worst_case_index(&document.findings);
     let requests = document.records.iter().enumerate().map(|(at, record)| Requests {
         label: case_name(document, at),
         open: at == worst_case,

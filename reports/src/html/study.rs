@@ -1,7 +1,7 @@
 //! The HTML report of a study: the result, its charts, and all table cells, with a control for each varied setting.
 
 use super::{STYLE, render};
-use crate::answer::{Answer, Cell, Row, Sheet};
+use crate::answer::{Answer, Cell, Row, TableRef};
 use crate::text::harmless;
 use serde::Serialize;
 use sim_study::Judged;
@@ -17,14 +17,14 @@ struct Page {
     seed: String,
     answer: String,
     pictures: Vec<(String, String)>,
-    knobs: Vec<Knob>,
+    knobs: Vec<Control>,
     tables: Vec<Table>,
     notes: Vec<String>,
 }
 
 /// A varied setting and its values, shown as a control.
 #[derive(Serialize)]
-struct Knob {
+struct Control {
     path: String,
     values: Vec<String>,
 }
@@ -62,7 +62,7 @@ struct Figure {
 impl Answer {
     /// Renders the result as a single HTML page that works offline.
     pub fn to_html(&self) -> String {
-        let knobs = knobs(&self.rows);
+        let knobs = controls(&self.rows);
         let page = Page {
             style: STYLE,
             script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/study.js")),
@@ -73,7 +73,7 @@ impl Answer {
             seed: self.seed.to_string(),
             answer: super::answer::section(&self.view()),
             pictures: self.pictures.iter().map(|picture| (harmless(picture.title()), picture.inline_svg())).collect(),
-            tables: self.sheets().map(|sheet| table(sheet, &knobs)).collect(),
+            tables: self.tables().map(|sheet| table(sheet, &knobs)).collect(),
             knobs,
             notes: self.further_warnings().chain(self.notes.iter().cloned()).map(|note| harmless(&note)).collect(),
         };
@@ -89,13 +89,13 @@ fn settings(row: &Row) -> Vec<(String, String)> {
     }
 }
 
-fn knobs(rows: &[Row]) -> Vec<Knob> {
-    let mut knobs: Vec<Knob> = Vec::new();
+fn controls(rows: &[Row]) -> Vec<Control> {
+    let mut knobs: Vec<Control> = Vec::new();
     for (path, value) in rows.iter().flat_map(settings) {
         match knobs.iter_mut().find(|knob| knob.path == path) {
             Some(knob) if knob.values.contains(&value) => {}
             Some(knob) => knob.values.push(value),
-            None => knobs.push(Knob { path, values: vec![value] }),
+            None => knobs.push(Control { path, values: vec![value] }),
         }
     }
     knobs.retain(|knob| knob.values.len() > 1);
@@ -103,7 +103,7 @@ fn knobs(rows: &[Row]) -> Vec<Knob> {
     knobs
 }
 
-fn table(sheet: Sheet<'_>, knobs: &[Knob]) -> Table {
+fn table(sheet: TableRef<'_>, knobs: &[Control]) -> Table {
     let line = |row: &Row| Line {
         name: harmless(&row.name),
         key: key(row, knobs),
@@ -116,21 +116,21 @@ fn table(sheet: Sheet<'_>, knobs: &[Knob]) -> Table {
     };
     Table {
         heading: harmless(sheet.heading),
-        is_judged: sheet.is_judged(),
+        is_judged: sheet.has_verdicts(),
         has_reasons: sheet.rows.iter().any(|row| row.why.is_some()),
         columns: sheet
             .columns
             .iter()
             .enumerate()
-            .map(|(at, column)| (harmless(&column.heading), !sheet.has_words(at)))
+            .map(|(at, column)| (harmless(&column.heading), !sheet.is_text_column(at)))
             .collect(),
         rows: sheet.rows.iter().map(line).collect(),
     }
 }
 
-fn key(row: &Row, knobs: &[Knob]) -> String {
+fn key(row: &Row, knobs: &[Control]) -> String {
     let settings = settings(row);
-    let position = |knob: &Knob| {
+    let position = |knob: &Control| {
         let (_, value) = settings.iter().find(|(path, _)| *path == knob.path)?;
         Some(knob.values.iter().position(|other| other == value)?.to_string())
     };

@@ -2,7 +2,7 @@
 //! API clients.
 
 use crate::numbers::{NONE, no_interval, probability, show_estimate};
-use crate::story::{self, CLASS_FAMILIES};
+use crate::summary::{self, CLASS_FAMILIES};
 use crate::text::harmless;
 use crate::{Cell, Document, Judgement, Report, month, verdict};
 use serde::Serialize;
@@ -65,27 +65,27 @@ pub fn summary(report: &Report) -> Summary {
             "{} simulated including a warm-up of {}, {}, seed {}",
             show_duration(plan.duration),
             show_duration(plan.warm_up),
-            story::counted(u64::from(findings.replications), "replication"),
+            summary::counted(u64::from(findings.replications), "replication"),
             document.seed,
         ),
         steps: report
             .schedule()
             .iter()
-            .map(|step| harmless(&format!("At {} {}.", story::clock(step.at), step.description)))
+            .map(|step| harmless(&format!("At {} {}.", summary::clock(step.at), step.description)))
             .collect(),
         since: if report.schedule().is_empty() { "Since the start" } else { "Since the first fault or change" },
         services: [true, false].map(|is_summary| report.blast_radius.text_table(is_summary)),
         month: month(findings).map(|usd| Cell::usd(usd).text),
         objectives: verdict.objectives.iter().map(|judgement| objective(judgement, document)).collect(),
         traffic: crate::traffic::rows(document, SERVICES),
-        cpu: crate::cpu::of_report(report).filter(|cpu| !cpu.nodes.is_empty()).map_or_else(Vec::new, |cpu| {
+        cpu: crate::cpu::worst_run(report).filter(|cpu| !cpu.nodes.is_empty()).map_or_else(Vec::new, |cpu| {
             vec![crate::cpu::node_rows(cpu, SERVICES), crate::cpu::pod_rows(cpu, SERVICES)]
         }),
         paths: crate::traffic::proxies::paths(report, SERVICES),
         interval_note: no_interval(findings.replications)
             .unwrap_or_else(|| "values are means over all replications with their 95 % confidence interval (±), or with [the range of the runs] where that interval would include impossible values".to_owned()),
         class_heads: CLASS_FAMILIES.iter().map(|(_, heading)| *heading).collect(),
-        classes: story::client_rows(&document.plan, &findings.total)
+        classes: summary::client_rows(&document.plan, &findings.total)
             .into_iter()
             .map(|(client, estimates)| (client, estimates.map(cell).to_vec()))
             .collect(),
@@ -108,7 +108,7 @@ fn objective(judgement: &Judgement, document: &Document) -> Objective {
     let measure = harmless(&judgement.objective.measure);
     Objective {
         outcome: judgement.outcome.word(),
-        heading: Some(story::heading(&measure)).filter(|heading| *heading != measure).unwrap_or_default(),
+        heading: Some(summary::heading(&measure)).filter(|heading| *heading != measure).unwrap_or_default(),
         wanted: harmless(&judgement.objective.text),
         variant: judgement.objective.variant.as_deref().map(harmless),
         value: judgement.figure(),

@@ -3,7 +3,7 @@
 use super::case_name;
 use crate::numbers::show;
 use crate::text::harmless;
-use crate::{Report, story};
+use crate::{Report, summary};
 use serde::Serialize;
 use sim_eks::record::{Fact, Record, Weight};
 use sim_study::Unit;
@@ -50,13 +50,13 @@ struct Cause {
 
 /// Builds one timeline per record. The timeline of the worst case starts expanded.
 pub fn timelines(document: &Report) -> Vec<Timeline> {
-    let worst_case = story::telling_case(&document.findings);
-    let rooms = rooms(document, worst_case);
+    let worst_case = summary::worst_case_index(&document.findings);
+    let rooms = row_budgets(document, worst_case);
     (0..document.records.len()).map(|at| timeline(document, at, rooms[at], at == worst_case)).collect()
 }
 
 /// Returns each timeline's row budget: equal shares, with the unused rows going to the worst case.
-fn rooms(document: &Report, worst_case: usize) -> Vec<usize> {
+fn row_budgets(document: &Report, worst_case: usize) -> Vec<usize> {
     let part = LINES_MAX / document.records.len().max(1);
     let mut rooms: Vec<usize> = document.records.iter().map(|record| record.timeline.len().min(part)).collect();
     let unused = LINES_MAX.saturating_sub(rooms.iter().sum());
@@ -68,7 +68,7 @@ fn rooms(document: &Report, worst_case: usize) -> Vec<usize> {
 
 fn timeline(document: &Report, at: usize, budget: usize, open: bool) -> Timeline {
     let record = &document.records[at];
-    let shown = heaviest(&record.timeline, budget);
+    let shown = most_important(&record.timeline, budget);
     let rows: Vec<Row> = record
         .timeline
         .iter()
@@ -87,13 +87,13 @@ fn timeline(document: &Report, at: usize, budget: usize, open: bool) -> Timeline
         steps: count_with("step"),
         details: count_with("detail"),
         left_out: (left_out > 0)
-            .then(|| format!("See record.json for {}", story::counted(left_out, "less important event"))),
+            .then(|| format!("See record.json for {}", summary::counted(left_out, "less important event"))),
         rows,
     }
 }
 
 /// Returns the ids of the `budget` most important events. Ties go to the earlier event.
-fn heaviest(timeline: &[Fact], budget: usize) -> BTreeSet<u32> {
+fn most_important(timeline: &[Fact], budget: usize) -> BTreeSet<u32> {
     let mut ranked: Vec<&Fact> = timeline.iter().collect();
     ranked.sort_by(|a, b| b.weight.cmp(&a.weight).then(a.id.cmp(&b.id)));
     ranked.into_iter().take(budget).map(|event| event.id).collect()
@@ -101,13 +101,13 @@ fn heaviest(timeline: &[Fact], budget: usize) -> BTreeSet<u32> {
 
 fn row(document: &Report, at: usize, event: &Fact, shown: &BTreeSet<u32>) -> Row {
     let timeline = &document.records[at].timeline;
-    let cause = story::shown_cause(timeline, event, |cause| shown.contains(&cause.id));
+    let cause = summary::shown_cause(timeline, event, |cause| shown.contains(&cause.id));
     Row {
         id: event.id,
         weight: weight(event),
         at_s: event.first.as_secs_f64(),
-        clock: story::clock(event.first),
-        since: story::since_the_first_step(&document.plan, document.objects(), event),
+        clock: summary::clock(event.first),
+        since: summary::relative_time(&document.plan, document.objects(), event),
         count: (event.count > 1).then(|| show(Unit::Count, event.count as f64)),
         text: harmless(&event.text),
         cause: cause.map(|cause| Cause { id: cause.id, text: harmless(&cause.text), weight: weight(cause) }),

@@ -3,7 +3,7 @@
 use crate::document::VariantFindings;
 use crate::text::harmless;
 use crate::variants::{self as side_by_side, Change, Row};
-use crate::{Report, story};
+use crate::{Report, summary};
 use serde::Serialize;
 use sim_eks::Model;
 use sim_eks::record::Fact;
@@ -12,13 +12,13 @@ use sim_eks::record::Fact;
 pub struct Variants {
     names: Vec<String>,
     objectives: Option<Vec<String>>,
-    telling: Vec<Measure>,
-    all: Vec<Measure>,
+    telling: Vec<MetricRow>,
+    all: Vec<MetricRow>,
     details: Vec<Detail>,
 }
 
 #[derive(Serialize)]
-struct Measure {
+struct MetricRow {
     name: String,
     heading: String,
     definition: String,
@@ -42,9 +42,9 @@ struct Detail {
 }
 
 /// The maximum number of rows in the table of key metrics.
-const TELLING: usize = 12;
+const KEY_ROWS: usize = 12;
 /// The maximum number of milestones per variant.
-const POINTS: usize = 12;
+const MILESTONES: usize = 12;
 
 /// Builds the variants section; `None` if the plan has no variants.
 pub fn variants(report: &Report) -> Option<Variants> {
@@ -52,24 +52,24 @@ pub fn variants(report: &Report) -> Option<Variants> {
     (!document.variants.is_empty()).then(|| Variants {
         names: side_by_side::names(document),
         objectives: side_by_side::objectives(document),
-        telling: side_by_side::telling_rows(document, TELLING).into_iter().map(measure).collect(),
-        all: side_by_side::all_rows(document).into_iter().map(measure).collect(),
+        telling: side_by_side::key_rows(document, KEY_ROWS).into_iter().map(metric_row).collect(),
+        all: side_by_side::all_rows(document).into_iter().map(metric_row).collect(),
         details: details(report),
     })
 }
 
-fn measure(row: Row) -> Measure {
+fn metric_row(row: Row) -> MetricRow {
     let cell = |(figure, change, difference)| Cell {
         figure,
         difference,
         change: match change {
-            Change::Unsure => "unsure",
+            Change::Insignificant => "unsure",
             Change::Better => "better",
             Change::Worse => "worse",
             Change::Different => "different",
         },
     };
-    Measure {
+    MetricRow {
         heading: if row.heading == row.name { String::new() } else { row.heading },
         name: row.name,
         definition: row.definition,
@@ -89,11 +89,10 @@ fn details(report: &Report) -> Vec<Detail> {
 }
 
 fn detail(base: &Model, results: &VariantFindings, planned: &Model) -> Detail {
-    let point =
-        |event: &Fact| (story::since_the_first_step(&planned.plan, &planned.objects, event), harmless(&event.text));
+    let point = |event: &Fact| (summary::relative_time(&planned.plan, &planned.objects, event), harmless(&event.text));
     Detail {
         name: harmless(&results.name),
         settings: base.differences(planned).iter().map(|text| harmless(text)).collect(),
-        points: story::turning_points(&results.timeline, POINTS).iter().map(point).collect(),
+        points: summary::milestones(&results.timeline, MILESTONES).iter().map(point).collect(),
     }
 }

@@ -67,7 +67,7 @@ impl Reference {
     /// Returns whether a single run that violates the threshold misses the objective, as with `traffic.failed <= 0`.
     pub fn allows_no_exception(&self) -> bool {
         match self.unit {
-            Unit::Share if self.keeps(1.0) => self.threshold() >= 1.0,
+            Unit::Share if self.is_met_at(1.0) => self.threshold() >= 1.0,
             Unit::Usd => false,
             _ => self.objective.is_upper() && self.threshold() <= 0.0,
         }
@@ -77,7 +77,7 @@ impl Reference {
     pub fn effect(&self, pairs: &[Pair]) -> Effect {
         let pairs: Vec<Pair> = pairs.iter().map(|pair| pair.map(|run| run.map(|run| self.scored(run)))).collect();
         let reruns: Vec<Reading> = pairs.iter().filter_map(|[_, rerun]| *rerun).collect();
-        let is_proven_miss = self.allows_no_exception() && reruns.iter().any(|run| !self.keeps(run.value));
+        let is_proven_miss = self.allows_no_exception() && reruns.iter().any(|run| !self.is_met_at(run.value));
         if pairs.iter().all(|[original, rerun]| original == rerun) {
             let is_settled = is_proven_miss || pairs.len() >= RUNS_TO_CONFIRM;
             return Effect {
@@ -89,7 +89,7 @@ impl Reference {
             return Effect { value: None, interval: None, is_unfinished: false, outcome: Judged::Unknown };
         };
         let unfinished = reruns.iter().filter(|run| run.is_unfinished).count();
-        let by_interval = match interval.map(|ends| ends.map(|end| self.keeps(end))) {
+        let by_interval = match interval.map(|ends| ends.map(|end| self.is_met_at(end))) {
             _ if unfinished == reruns.len() && self.objective.is_upper() => Judged::Missed,
             Some([true, true]) if unfinished == 0 => Judged::Met,
             Some([false, false]) => Judged::Missed,
@@ -166,7 +166,7 @@ impl Reference {
     /// differ from that verdict merely because of which replications were selected.
     fn is_representative(&self, pairs: &[Pair]) -> bool {
         let originals = || pairs.iter().filter_map(|[original, _]| *original);
-        let is_met = mean(originals().map(|run| run.value)).is_some_and(|mean| self.keeps(mean.value));
+        let is_met = mean(originals().map(|run| run.value)).is_some_and(|mean| self.is_met_at(mean.value));
         match self.result.outcome {
             Judged::Met => is_met,
             Judged::Missed => !is_met || originals().any(|run| run.is_unfinished),

@@ -2,7 +2,7 @@
 
 use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
 use crate::answer::label::Label;
-use crate::story::{counted, shell_word};
+use crate::summary::{counted, shell_word};
 use crate::view::prose::capitalized;
 use crate::{Judged, Sentence};
 use sim_eks::internal::{ListStyle, short_list};
@@ -17,8 +17,8 @@ impl Sensitivity {
     pub fn sentences(&self) -> Vec<Sentence> {
         let mut deciding = self.with_conclusion(Conclusion::Decides);
         deciding.extend(self.with_conclusion(Conclusion::MayDecide));
-        let first = deciding.first().and_then(|assumption| self.deciding(assumption));
-        let others = [self.also_deciding(&deciding), self.holding(), self.unknown()];
+        let first = deciding.first().and_then(|assumption| self.deciding_sentence(assumption));
+        let others = [self.other_deciding_clause(&deciding), self.robust_clause(), self.untested_clause()];
         let others = others.into_iter().flatten().reduce(|text, next| format!("{text}. {}", capitalized(&next)));
         first.into_iter().chain(others).map(|text| Label::Check.sentence(text)).collect()
     }
@@ -29,17 +29,17 @@ impl Sensitivity {
     }
 
     /// Returns the objective that explains the verdict at an end, with its value there.
-    fn deciding_figure<'a>(&'a self, end: &'a TestedEnd) -> Option<(&'a Reference, &'a Effect)> {
+    fn deciding_effect<'a>(&'a self, end: &'a TestedEnd) -> Option<(&'a Reference, &'a Effect)> {
         let values = || self.objectives.iter().zip(&end.effects);
         let missed = values().find(|(_, effect)| effect.outcome == Judged::Missed);
-        let broken = || values().find(|(reference, effect)| !reference.is_kept_by(effect));
+        let broken = || values().find(|(reference, effect)| !reference.is_met_by(effect));
         let open = || values().find(|(_, effect)| effect.outcome == Judged::Open);
         missed.or_else(broken).or_else(open).or(values().next())
     }
 
-    fn deciding(&self, assumption: &TestedAssumption) -> Option<String> {
+    fn deciding_sentence(&self, assumption: &TestedAssumption) -> Option<String> {
         let end = self.deciding_end(assumption)?;
-        let (reference, effect) = self.deciding_figure(end)?;
+        let (reference, effect) = self.deciding_effect(end)?;
         let result = match self.conclusion_at(end) {
             Conclusion::Decides => self.verdict_at(end)?,
             _ => "is too close to call".to_owned(),
@@ -63,7 +63,7 @@ impl Sensitivity {
         Some(format!("is {}{scope}", verdict.word().to_uppercase()))
     }
 
-    fn also_deciding(&self, deciding: &[&TestedAssumption]) -> Option<String> {
+    fn other_deciding_clause(&self, deciding: &[&TestedAssumption]) -> Option<String> {
         let others = deciding.get(1..).filter(|others| !others.is_empty())?;
         let all_decide = others.iter().all(|other| self.conclusion(other) == Conclusion::Decides);
         let named =
@@ -75,7 +75,7 @@ impl Sensitivity {
         ))
     }
 
-    fn holding(&self) -> Option<String> {
+    fn robust_clause(&self) -> Option<String> {
         let holding = self.with_conclusion(Conclusion::Holds);
         let runs = || holding.iter().flat_map(|entry| &entry.ends).map(|end| end.runs).filter(|runs| *runs > 0);
         let rerun_count = reruns(runs().min()?, runs().max()?) + if runs().count() > 1 { " each" } else { "" };
@@ -101,7 +101,7 @@ impl Sensitivity {
     }
 
     /// Lists the assumptions that may affect the verdict but were inconclusive or not tested.
-    fn unknown(&self) -> Option<String> {
+    fn untested_clause(&self) -> Option<String> {
         let inconclusive = self.with_conclusion(Conclusion::Inconclusive);
         let mut untested = self.with_conclusion(Conclusion::NotTested);
         untested.retain(|entry| self.is_full || entry.is_relevant && entry.ends.iter().any(|end| end.could_flip));

@@ -8,9 +8,9 @@ mod grid;
 use super::{Style, tone_of};
 use crate::View;
 use crate::answer::label::Label;
-use crate::story::counted;
+use crate::summary::counted;
 use crate::table::Tone;
-use crate::text::{cut, harmless, width, wrap_within};
+use crate::text::{harmless, truncate, width, wrap_within};
 use crate::view::{Importance, Note, TableKind, prose};
 use std::path::Path;
 
@@ -80,7 +80,7 @@ impl View {
             (from..=to).flat_map(steps_for_count)
         };
         let [caveats, main, context] = [Importance::Caveat, Importance::Main, Importance::Context]
-            .map(|importance| self.notes_in_turn(importance));
+            .map(|importance| self.notes_round_robin(importance));
         let sentences = |notes: &[usize], count| -> Vec<Step> {
             notes.iter().map(|&note| Step::Sentences { note, count }).collect()
         };
@@ -99,7 +99,7 @@ impl View {
     }
 
     /// Returns the notes of one importance: pinned notes first, then round-robin by label.
-    fn notes_in_turn(&self, importance: Importance) -> Vec<usize> {
+    fn notes_round_robin(&self, importance: Importance) -> Vec<usize> {
         let mut notes: Vec<usize> =
             (0..self.notes.len()).filter(|at| self.notes[*at].importance == importance).collect();
         notes.sort_by_cached_key(|&at| {
@@ -165,7 +165,7 @@ impl Layout<'_> {
 
     fn note(&self, note: &Note, sentences: usize, is_repeated: bool) -> Vec<String> {
         let (text, columns) = (harmless(&note.text), self.style.width - LABEL);
-        let prefixes = prose::whole_sentences(&text);
+        let prefixes = prose::sentence_prefixes(&text);
         let mut lines = match sentences.min(prefixes.len()) {
             1 => shortened(prefixes[0], columns),
             count => wrap_within(prefixes[count - 1], columns),
@@ -177,7 +177,7 @@ impl Layout<'_> {
     }
 
     fn labeled(&self, label: &str, tone: Tone, lines: &[String]) -> Vec<String> {
-        let label = cut(&harmless(label), LABEL - 1);
+        let label = truncate(&harmless(label), LABEL - 1);
         let line = |(at, line): (usize, &String)| match at {
             0 if !label.is_empty() => {
                 format!("{}{}{line}", tone.paint(&label, self.style.colour), " ".repeat(LABEL - width(&label)))
@@ -222,11 +222,11 @@ fn shortened(sentence: &str, columns: usize) -> Vec<String> {
     if lines.len() <= limit {
         return lines;
     }
-    let prefixes = [prose::whole_sentences(sentence), prose::whole_clauses(sentence)].concat();
+    let prefixes = [prose::sentence_prefixes(sentence), prose::clause_prefixes(sentence)].concat();
     let wrapped = prefixes.into_iter().map(|prefix| wrap_within(&format!("{prefix} …"), columns));
     wrapped.filter(|lines| lines.len() <= limit).max_by_key(|lines| lines.concat().len()).unwrap_or_else(|| {
         lines.truncate(limit);
-        lines[limit - 1] = cut(&format!("{} …", lines[limit - 1]), columns);
+        lines[limit - 1] = truncate(&format!("{} …", lines[limit - 1]), columns);
         lines
     })
 }

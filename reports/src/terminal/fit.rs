@@ -2,8 +2,8 @@
 
 use super::{Screen, Style};
 use crate::fit::{Fit, FitRow, Quality};
-use crate::story::counted;
-use crate::table::{Side, Table, Tone};
+use crate::summary::counted;
+use crate::table::{Align, Table, Tone};
 
 /// The maximum number of rows in a run's detailed summary. The HTML report has all of them.
 pub(super) const ROWS_OF_RUN: usize = 6;
@@ -29,7 +29,7 @@ impl Screen {
         if shown.is_empty() {
             return;
         }
-        let mut table = Table::new(&[vec![Side::Left], vec![Side::Right; all.columns.len()]].concat());
+        let mut table = Table::new(&[vec![Align::Left], vec![Align::Right; all.columns.len()]].concat());
         table.head(std::iter::once(all.heading).chain(all.columns).map(str::to_owned).collect());
         for row in shown {
             let cells = row.cells.iter().map(|(text, quality)| (tone(*quality), text.clone()));
@@ -41,13 +41,13 @@ impl Screen {
             row.into_iter().for_each(|row| self.paragraph(tone(row.fit), 4, &row.remark));
         }
         if !others.is_empty() {
-            self.paragraph(Tone::Quiet, 2, &format!("and {}: {rest}", count_of(others)));
+            self.paragraph(Tone::Quiet, 2, &format!("and {}: {rest}", describe_omitted(others)));
         }
     }
 }
 
 /// Describes the omitted rows: `380 more workloads, 12 with a poor fit`.
-fn count_of(rows: &[FitRow]) -> String {
+fn describe_omitted(rows: &[FitRow]) -> String {
     let more = counted(rows.len() as u64, "more workload");
     match rows.iter().filter(|row| row.fit == Quality::Poor).count() {
         0 => more,

@@ -2,7 +2,7 @@
 
 use super::Style;
 use crate::table::{Table, Tone};
-use crate::text::{cut, harmless, wrap, wrap_within};
+use crate::text::{harmless, truncate, wrap, wrap_within};
 use crate::view::{Importance, importance_of};
 use crate::{Judged, Sentence};
 
@@ -24,7 +24,7 @@ impl Screen {
 
     /// Writes a line in one tone, truncated to the screen width.
     pub fn line(&mut self, tone: Tone, text: &str) {
-        let shown = tone.paint(&cut(text, self.style.width), self.style.colour);
+        let shown = tone.paint(&truncate(text, self.style.width), self.style.colour);
         self.text.push_str(&shown);
         self.text.push('\n');
     }

@@ -2,7 +2,7 @@
 
 use super::{Screen, tone_of};
 use crate::Report;
-use crate::table::{Side, Table, Tone};
+use crate::table::{Align, Table, Tone};
 use crate::text::harmless;
 
 /// The maximum number of objectives that get a column. The HTML report has all of them.
@@ -13,7 +13,7 @@ impl Screen {
     pub(super) fn sensitivity(&mut self, report: &Report) {
         let Some(sensitivity) = report.sensitivity.as_ref().filter(|sensitivity| sensitivity.is_full) else { return };
         let (detail, shown) = (sensitivity.table(), sensitivity.objectives.len().min(OBJECTIVES));
-        let mut table = Table::new(&[vec![Side::Left; 2], vec![Side::Right; shown]].concat());
+        let mut table = Table::new(&[vec![Align::Left; 2], vec![Align::Right; shown]].concat());
         table.wrap(1);
         let metrics = detail.columns[..shown].iter().map(|column| harmless(&column.name));
         table.head([String::new(), detail.heading.clone()].into_iter().chain(metrics).collect());

@@ -2,7 +2,7 @@
 
 use super::{Screen, Style, first_lines};
 use crate::numbers::show_estimate;
-use crate::table::{Side, Table, Tone};
+use crate::table::{Align, Table, Tone};
 use crate::text::{harmless, width, wrap};
 use crate::{Document, Report, blast_radius};
 use sim_study::Estimate;
@@ -64,8 +64,8 @@ impl Screen {
 
 /// Builds a table whose headings are an ordinary row, because real headings would make the first column wrap.
 fn text_table(headings: &[(String, bool)], rows: &[Vec<String>]) -> Table {
-    let sides: Vec<Side> =
-        headings.iter().map(|(_, has_words)| if *has_words { Side::Left } else { Side::Right }).collect();
+    let sides: Vec<Align> =
+        headings.iter().map(|(_, has_words)| if *has_words { Align::Left } else { Align::Right }).collect();
     let mut table = Table::new(&sides);
     table.row(headings.iter().map(|(heading, _)| (Tone::Strong, heading.clone())).collect());
     for row in rows {

@@ -1,8 +1,8 @@
 //! The detailed text of a study.
 
 use super::{Screen, Style, tone_of};
-use crate::answer::{Answer, Cell, Row, Sheet};
-use crate::table::{Side, Table, Tone};
+use crate::answer::{Answer, Cell, Row, TableRef};
+use crate::table::{Align, Table, Tone};
 use crate::text::{harmless, width};
 use std::ops::Range;
 
@@ -15,7 +15,7 @@ impl Answer {
     pub fn to_text(&self, style: Style) -> String {
         let mut screen = Screen::new(style);
         screen.sentences(&self.sentences);
-        for sheet in self.sheets().filter(|sheet| sheet.major().next().is_some()) {
+        for sheet in self.tables().filter(|sheet| sheet.major_rows().next().is_some()) {
             rows(&mut screen, sheet);
             let reasons = sheet.reasons();
             if !reasons.is_empty() {
@@ -32,14 +32,14 @@ impl Answer {
 
 /// Writes a table with each row's remarks below that row. If it is too wide, it drops the intervals if that helps, and
 /// otherwise continues in a second table. Values are never truncated.
-fn rows(screen: &mut Screen, sheet: Sheet<'_>) {
+fn rows(screen: &mut Screen, sheet: TableRef<'_>) {
     let [whole, brief] = [true, false].map(|has_intervals| Layout { sheet, has_intervals });
     let available = screen.style.width;
     let layout = if brief.parts(available).len() < whole.parts(available).len() { brief } else { whole };
     for part in layout.parts(available) {
         screen.text.push('\n');
         let is_last = part.end == sheet.columns.len();
-        let remarks = sheet.major().map(|row| if is_last { sheet.remarks(row) } else { Vec::new() });
+        let remarks = sheet.major_rows().map(|row| if is_last { sheet.remarks(row) } else { Vec::new() });
         let rows = layout.table(part).rows(screen.style);
         for (lines, remarks) in rows.into_iter().zip(std::iter::once(Vec::new()).chain(remarks)) {
             screen.text.extend(lines.into_iter().filter(|line| !line.is_empty()).map(|line| line + "\n"));
@@ -50,15 +50,17 @@ fn rows(screen: &mut Screen, sheet: Sheet<'_>) {
 
 #[derive(Clone, Copy)]
 struct Layout<'a> {
-    sheet: Sheet<'a>,
+    sheet: TableRef<'a>,
     has_intervals: bool,
 }
 
 impl Layout<'_> {
     /// Splits the columns into as few groups as possible that each fit next to the row names.
     fn parts(self, available: usize) -> Vec<Range<usize>> {
-        let names = self.sheet.major().map(|row| longest_word(&row.name)).max().unwrap_or(0).clamp(NAMES[0], NAMES[1]);
-        let available = available.saturating_sub(2 + names + if self.sheet.is_judged() { "  missed".len() } else { 0 });
+        let names =
+            self.sheet.major_rows().map(|row| longest_word(&row.name)).max().unwrap_or(0).clamp(NAMES[0], NAMES[1]);
+        let available =
+            available.saturating_sub(2 + names + if self.sheet.has_verdicts() { "  missed".len() } else { 0 });
         let (mut parts, mut used) = (Vec::<Range<usize>>::new(), 0);
         for column in 0..self.sheet.columns.len() {
             let width = 2 + self.width(column);
@@ -75,8 +77,8 @@ impl Layout<'_> {
 
     fn width(self, column: usize) -> usize {
         let [heading, target] = self.heading(column);
-        let lines = self.sheet.major().filter_map(|row| row.cells.get(column)).flat_map(|cell| self.lines(cell));
-        let has_words = self.sheet.has_words(column);
+        let lines = self.sheet.major_rows().filter_map(|row| row.cells.get(column)).flat_map(|cell| self.lines(cell));
+        let has_words = self.sheet.is_text_column(column);
         let needed =
             |line: String| if has_words { width(&line).min(WORDS).max(longest_word(&line)) } else { width(&line) };
         let widest = lines.map(needed).max().unwrap_or(0);
@@ -99,13 +101,13 @@ impl Layout<'_> {
 
     fn table(self, part: Range<usize>) -> Table {
         let sheet = self.sheet;
-        let before = 1 + usize::from(sheet.is_judged());
-        let sides = part.clone().map(|at| if sheet.has_words(at) { Side::Left } else { Side::Right });
-        let mut table = Table::new(&vec![Side::Left; before].into_iter().chain(sides).collect::<Vec<_>>());
-        part.clone().filter(|at| sheet.has_words(*at)).for_each(|at| table.wrap_uncut(before + at - part.start));
+        let before = 1 + usize::from(sheet.has_verdicts());
+        let sides = part.clone().map(|at| if sheet.is_text_column(at) { Align::Left } else { Align::Right });
+        let mut table = Table::new(&vec![Align::Left; before].into_iter().chain(sides).collect::<Vec<_>>());
+        part.clone().filter(|at| sheet.is_text_column(*at)).for_each(|at| table.wrap_uncut(before + at - part.start));
         let headings = part.clone().map(|at| self.heading(at).join("\n"));
         table.head([harmless(sheet.heading), String::new()].into_iter().take(before).chain(headings).collect());
-        for row in sheet.major() {
+        for row in sheet.major_rows() {
             let cells = row.cells.get(part.clone()).unwrap_or_default().iter();
             let cells = cells.map(|cell| (cell.outcome.map_or(Tone::Plain, tone_of), self.lines(cell).join("\n")));
             table.row(name_and_verdict(row).into_iter().take(before).chain(cells).collect());

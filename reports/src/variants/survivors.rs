@@ -1,6 +1,6 @@
 //! Survivor bias: a latency counts only successes, so it can fall because the slow requests or pods fail.
 
-use crate::story;
+use crate::summary;
 use sim_study::Findings;
 
 /// The remark appended to a difference that may be due to survivor bias.
@@ -14,18 +14,18 @@ const SHARE_GAP: f64 = 0.005;
 /// excludes.
 pub(crate) fn is_biased(metric: &str, one: &Findings, other: &Findings) -> bool {
     let gap = |name: &str| {
-        let mean = |findings: &Findings| story::measure(&findings.total, name)?.mean;
+        let mean = |findings: &Findings| summary::find_estimate(&findings.total, name)?.mean;
         Some(mean(other)? - mean(one)?)
     };
     let Some(slower) = gap(metric) else { return false };
     let more_successes = match metric {
-        _ if is_of_started_pods(metric) => gap("pods.pending.end").filter(|pods| pods.abs() >= 1.0).map(|pods| -pods),
+        _ if is_pod_latency(metric) => gap("pods.pending.end").filter(|pods| pods.abs() >= 1.0).map(|pods| -pods),
         _ => success_rate_of(metric).and_then(|rate| gap(&rate)).filter(|share| share.abs() >= SHARE_GAP),
     };
     more_successes.is_some_and(|more| more * slower > 0.0)
 }
 
-fn is_of_started_pods(metric: &str) -> bool {
+fn is_pod_latency(metric: &str) -> bool {
     let families = ["pods.start.", "pods.image.", "pods.ready.", "scheduler.latency.", "autoscaler.latency."];
     families.iter().any(|family| metric.starts_with(family))
 }

@@ -47,7 +47,7 @@ pub(crate) fn importance_of(sentence: &Sentence) -> Importance {
 
 /// Converts sentences to notes, in display order. `importance` may override the default for a label and text. Notes
 /// that contain one of the `pinned` warnings are pinned; a stored sentence has only its text to identify it.
-pub(super) fn of_sentences<'s>(
+pub(super) fn from_sentences<'s>(
     sentences: impl IntoIterator<Item = &'s Sentence>,
     pinned: &[String],
     importance: impl Fn(Label, &str) -> Option<Importance>,
@@ -67,7 +67,7 @@ pub(super) fn of_sentences<'s>(
                 _ => prose::sentence(text),
             },
             importance: source.and_then(|label| importance(label, text)).unwrap_or(default),
-            count: warnings::counted_in(text).unwrap_or(1),
+            count: warnings::parse_hidden_count(text).unwrap_or(1),
             is_pinned: pinned.iter().any(|warning| text.contains(warning)),
         };
         (index.unwrap_or(NOTE_KINDS.len()), note)

@@ -1,6 +1,6 @@
 //! Text helpers for sentences: capitalization, punctuation, and the points at which a text can be shortened.
 
-use crate::text::{cut, width};
+use crate::text::{truncate, width};
 
 /// The maximum width of a name within a sentence, in columns.
 const NAME_WIDTH: usize = 40;
@@ -44,17 +44,17 @@ pub(crate) fn capitalized(text: &str) -> String {
 
 /// Shortens a name so that it leaves space for the rest of its sentence.
 pub(crate) fn name(name: &str) -> String {
-    without_middle(name, NAME_WIDTH)
+    elide_middle(name, NAME_WIDTH)
 }
 
 /// Shortens `text` to `columns` by eliding its middle, because generated names often differ only in their last
 /// characters.
-pub(crate) fn without_middle(text: &str, columns: usize) -> String {
+pub(crate) fn elide_middle(text: &str, columns: usize) -> String {
     if width(text) <= columns {
         return text.to_owned();
     }
     let end = last_columns(text, columns / 3);
-    cut(text, columns - width(end)) + end
+    truncate(text, columns - width(end)) + end
 }
 
 /// Returns the longest suffix of `text` that fits in `columns`.
@@ -64,13 +64,13 @@ pub(crate) fn last_columns(text: &str, columns: usize) -> &str {
 }
 
 /// Returns the prefixes of `text` that end with a whole sentence, the shortest first. The last is the whole text.
-pub(crate) fn whole_sentences(text: &str) -> Vec<&str> {
+pub(crate) fn sentence_prefixes(text: &str) -> Vec<&str> {
     let ends = separators(text, ". ").into_iter().map(|at| &text[..=at]);
     ends.chain([text]).collect()
 }
 
 /// Returns the prefixes of a sentence that end with a whole clause, the shortest first.
-pub(crate) fn whole_clauses(sentence: &str) -> Vec<&str> {
+pub(crate) fn clause_prefixes(sentence: &str) -> Vec<&str> {
     separators(sentence, "; ").into_iter().map(|at| &sentence[..at]).collect()
 }
 
@@ -103,13 +103,13 @@ mod tests {
     #[test]
     fn sentences_do_not_end_inside_quotes_or_brackets() {
         let text = "It says \"No. Later\" (a. b). Next one.";
-        assert_eq!(whole_sentences(text), ["It says \"No. Later\" (a. b).", text]);
-        assert_eq!(whole_clauses("a (b; c); d"), ["a (b; c)"]);
+        assert_eq!(sentence_prefixes(text), ["It says \"No. Later\" (a. b).", text]);
+        assert_eq!(clause_prefixes("a (b; c); d"), ["a (b; c)"]);
     }
 
     #[test]
     fn long_names_keep_both_ends() {
-        assert_eq!(without_middle("payments-gateway-canary-7", 12), "payment…ry-7");
-        assert_eq!(without_middle("東京東京東京東京", 9), "東京東…京");
+        assert_eq!(elide_middle("payments-gateway-canary-7", 12), "payment…ry-7");
+        assert_eq!(elide_middle("東京東京東京東京", 9), "東京東…京");
     }
 }

@@ -2,9 +2,9 @@
 //! question.
 
 use crate::headline::{self, clause};
-use crate::numbers::amount;
+use crate::numbers::without_interval;
 use crate::variants::survivors;
-use crate::{Judged, Judgement, Report, Verdict, story};
+use crate::{Judged, Judgement, Report, Verdict, summary};
 use sim_eks::record::is_about_requests;
 use sim_study::{Estimate, Findings};
 
@@ -129,14 +129,17 @@ fn worst_client(report: &Report) -> Option<&str> {
 
 /// Returns whether a variant differs significantly and visibly in a metric, and not only because of survivor bias.
 pub(super) fn differs(report: &Report, metric: &str) -> bool {
-    let Some(base) = story::measure(&report.findings.total, metric) else { return false };
+    let Some(base) = summary::find_estimate(&report.findings.total, metric) else { return false };
     report.variants.iter().any(|variant| {
-        let (in_variant, change) =
-            (story::measure(&variant.findings.total, metric), story::measure(&variant.differences, metric));
+        let (in_variant, change) = (
+            summary::find_estimate(&variant.findings.total, metric),
+            summary::find_estimate(&variant.differences, metric),
+        );
         let is_significant =
             change.is_some_and(|entry| entry.mean.is_some_and(|mean| mean.abs() > entry.half_width.unwrap_or(0.0)));
-        let is_visible =
-            in_variant.is_some_and(|in_variant| amount(&clause::mean(in_variant)) != amount(&clause::mean(base)));
+        let is_visible = in_variant.is_some_and(|in_variant| {
+            without_interval(&clause::mean(in_variant)) != without_interval(&clause::mean(base))
+        });
         is_significant && is_visible && !survivors::is_biased(metric, &report.findings, &variant.findings)
     })
 }

@@ -1,11 +1,11 @@
 //! The tables in the view of a run.
 
 use super::question::{Question, client_outages};
-use super::{TableKind, ViewColumn, ViewRow, ViewTable, of_study};
-use crate::choices::{self, beside};
+use super::{TableKind, ViewColumn, ViewRow, ViewTable, study};
+use crate::alternatives::{self, metric_cells};
 use crate::headline::{self, deciding_run};
-use crate::numbers::{NONE, amount, show_estimate};
-use crate::{Cell, Judged, Judgement, Report, Row, Verdict, story, variants};
+use crate::numbers::{NONE, show_estimate, without_interval};
+use crate::{Cell, Judged, Judgement, Report, Row, Verdict, summary, variants};
 use sim_study::{Estimate, Findings};
 
 /// The maximum number of metrics on which variants are compared.
@@ -19,7 +19,7 @@ fn row(cells: Vec<String>) -> ViewRow {
 
 /// Formats a mean without its interval.
 fn mean(estimate: Option<&Estimate>) -> String {
-    estimate.map_or_else(|| NONE.to_owned(), |estimate| amount(&show_estimate(estimate)).to_owned())
+    estimate.map_or_else(|| NONE.to_owned(), |estimate| without_interval(&show_estimate(estimate)).to_owned())
 }
 
 /// Returns the table of services and dependencies that go down or lose replicas.
@@ -28,15 +28,15 @@ pub(super) fn services(report: &Report) -> Option<ViewTable> {
     let column = |column: &crate::Column| {
         let heading = column.heading.as_str();
         match column.name.as_str() {
-            "downtime" => ViewColumn::numbers(heading, 1),
-            "cause" => ViewColumn::words(heading, 2),
-            "runs_down" => ViewColumn::numbers(heading, 3),
-            "zones" => ViewColumn::words(heading, 6),
-            "degraded" => ViewColumn::numbers(heading, 5),
-            _ => ViewColumn::numbers(heading, 4),
+            "downtime" => ViewColumn::numeric(heading, 1),
+            "cause" => ViewColumn::text(heading, 2),
+            "runs_down" => ViewColumn::numeric(heading, 3),
+            "zones" => ViewColumn::text(heading, 6),
+            "degraded" => ViewColumn::numeric(heading, 5),
+            _ => ViewColumn::numeric(heading, 4),
         }
     };
-    let columns = std::iter::once(ViewColumn::words(&detail.heading, 0)).chain(detail.columns.iter().map(column));
+    let columns = std::iter::once(ViewColumn::text(&detail.heading, 0)).chain(detail.columns.iter().map(column));
     // Skip the aggregate rows, which have no replica count.
     let service_rows =
         detail.rows.iter().filter(|row| row.cells.first().is_some_and(|replicas| !replicas.text.is_empty()));
@@ -50,8 +50,8 @@ pub(super) fn services(report: &Report) -> Option<ViewTable> {
 pub(super) fn requests(report: &Report) -> Option<ViewTable> {
     let (headings, rows) = crate::traffic::rows(report, REQUESTS);
     let column = |(at, heading): (usize, String)| match at {
-        0 => ViewColumn::words("requests", 0),
-        _ => ViewColumn::numbers(heading, at),
+        0 => ViewColumn::text("requests", 0),
+        _ => ViewColumn::numeric(heading, at),
     };
     let columns = headings.into_iter().enumerate().map(column).collect();
     ViewTable::new(TableKind::Requests, columns, rows.into_iter().map(row).collect())
@@ -65,7 +65,7 @@ pub(super) fn clients(report: &Report) -> Option<ViewTable> {
             Some(class) => format!("api.{suffix}.{class}"),
             None => format!("client.{name}.{suffix}"),
         };
-        let value = |suffix| mean(story::measure(&report.findings.total, &metric(suffix)));
+        let value = |suffix| mean(summary::find_estimate(&report.findings.total, &metric(suffix)));
         let place = places.iter().find(|client| client.name == name);
         let access = place.map_or("", |client| match (client.way_at_start.open, client.way_at_end.open) {
             (_, true) => "",
@@ -75,11 +75,11 @@ pub(super) fn clients(report: &Report) -> Option<ViewTable> {
         row(vec![name.to_owned(), mean(Some(outage)), value("availability"), value("latency.p99"), access.to_owned()])
     };
     let columns = vec![
-        ViewColumn::words("API client", 0),
-        ViewColumn::numbers("longest outage", 1),
-        ViewColumn::numbers("success rate", 3),
-        ViewColumn::numbers("latency p99", 4),
-        ViewColumn::words("at the end", 2),
+        ViewColumn::text("API client", 0),
+        ViewColumn::numeric("longest outage", 1),
+        ViewColumn::numeric("success rate", 3),
+        ViewColumn::numeric("latency p99", 4),
+        ViewColumn::text("at the end", 2),
     ];
     ViewTable::new(TableKind::Clients, columns, client_outages(&report.findings).into_iter().map(client_row).collect())
 }
@@ -89,7 +89,7 @@ pub(super) fn effects(report: &Report) -> Option<ViewTable> {
     let rows = headline::main_effects(report)
         .into_iter()
         .map(|estimate| row(vec![headline::heading(&estimate.name), show_estimate(estimate)]));
-    let columns = vec![ViewColumn::words("metric", 0), ViewColumn::numbers("result", 1)];
+    let columns = vec![ViewColumn::text("metric", 0), ViewColumn::numeric("result", 1)];
     ViewTable::new(TableKind::Metrics, columns, rows.collect())
 }
 
@@ -105,18 +105,21 @@ pub(super) fn variants(report: &Report, question: &Question<'_>) -> Option<ViewT
     // Always show the base plan, and prefer variants with a different verdict.
     let base = rows[0].verdict;
     rows.iter_mut().skip(1).for_each(|row| row.rank = 1 + usize::from(row.verdict == base));
-    let mut columns = vec![ViewColumn::words("variant", 0)];
+    let mut columns = vec![ViewColumn::text("variant", 0)];
     let mut add = |column: ViewColumn, cells: Vec<Cell>| {
         columns.push(column);
-        rows.iter_mut().zip(&cells).for_each(|(row, cell)| row.cells.push(of_study::cell(cell)));
+        rows.iter_mut().zip(&cells).for_each(|(row, cell)| row.cells.push(study::cell(cell)));
     };
     let metrics = question.compared(report).into_iter().filter(|metric| *metric != "cost.month.total");
     for (at, metric) in metrics.take(COMPARED).enumerate() {
-        add(ViewColumn::numbers(headline::heading(metric), 1 + 2 * at), beside(report, report.variants.iter(), metric));
+        add(
+            ViewColumn::numeric(headline::heading(metric), 1 + 2 * at),
+            metric_cells(report, report.variants.iter(), metric),
+        );
     }
-    let prices: Vec<Cell> = all.iter().map(|findings| choices::price(findings)).collect();
+    let prices: Vec<Cell> = all.iter().map(|findings| alternatives::price(findings)).collect();
     if prices.iter().any(|price| price.text != prices[0].text) {
-        add(ViewColumn::numbers("monthly cost", 2), prices);
+        add(ViewColumn::numeric("monthly cost", 2), prices);
     }
     ViewTable::new(TableKind::Alternatives, columns, rows)
 }
@@ -146,11 +149,11 @@ pub(super) fn objectives(verdict: &Verdict) -> Option<ViewTable> {
     let mut rows: Vec<ViewRow> = verdict.objectives.iter().map(objective_row).collect();
     rows.sort_by_key(|row| row.rank);
     let columns = vec![
-        ViewColumn::words("objective", 0),
-        ViewColumn::numbers("result", 1),
-        ViewColumn::words("interval", 4),
-        ViewColumn::words("target", 2),
-        ViewColumn::words("single runs", 3),
+        ViewColumn::text("objective", 0),
+        ViewColumn::numeric("result", 1),
+        ViewColumn::text("interval", 4),
+        ViewColumn::text("target", 2),
+        ViewColumn::text("single runs", 3),
     ];
     ViewTable::new(TableKind::Objectives, columns, rows)
 }

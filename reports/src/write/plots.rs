@@ -1,8 +1,8 @@
 //! The charts in `plots/`. They are the slowest files to produce, so other cores draw them while the rest is written.
 
 use super::WriteError;
-use crate::chart::{Figure, Picture, PngError, picture_png, picture_svg, png, svg};
-use crate::{Answer, Report, figures, story};
+use crate::chart::{Drawable, Figure, PngError, picture_png, picture_svg, png, svg};
+use crate::{Answer, Report, figures, summary};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
@@ -11,50 +11,50 @@ use std::thread;
 pub(super) struct Plot<'a> {
     /// The base name of the chart's files, without an extension.
     pub name: String,
-    draw: Box<dyn Fn() -> Result<Drawn, PngError> + Sync + 'a>,
-    drawn: OnceLock<Result<Drawn, PngError>>,
+    draw: Box<dyn Fn() -> Result<RenderedPlot, PngError> + Sync + 'a>,
+    drawn: OnceLock<Result<RenderedPlot, PngError>>,
 }
 
-pub(super) struct Drawn {
+pub(super) struct RenderedPlot {
     pub svg: String,
     pub png: Vec<u8>,
 }
 
 impl<'a> Plot<'a> {
-    fn new(name: String, draw: impl Fn() -> Result<Drawn, PngError> + Sync + 'a) -> Self {
+    fn new(name: String, draw: impl Fn() -> Result<RenderedPlot, PngError> + Sync + 'a) -> Self {
         Plot { name, draw: Box::new(draw), drawn: OnceLock::new() }
     }
 
     fn of_figure(name: String, figure: Figure) -> Self {
-        Plot::new(name, move || Ok(Drawn { png: png(&figure)?, svg: svg(&figure) }))
+        Plot::new(name, move || Ok(RenderedPlot { png: png(&figure)?, svg: svg(&figure) }))
     }
 
-    fn of_picture(name: &str, picture: impl Picture + Sync + 'a) -> Self {
-        Plot::new(name.to_owned(), move || Drawn::of(&picture))
+    fn of_picture(name: &str, picture: impl Drawable + Sync + 'a) -> Self {
+        Plot::new(name.to_owned(), move || RenderedPlot::of(&picture))
     }
 
-    /// Takes the images that [`draw_beside`] rendered.
-    pub fn take_drawn(&mut self) -> Result<Drawn, WriteError> {
+    /// Takes the images that [`draw_concurrently`] rendered.
+    pub fn take_drawn(&mut self) -> Result<RenderedPlot, WriteError> {
         let drawn = self.drawn.take().ok_or(WriteError::Stopped)?;
         drawn.map_err(|problem| WriteError::Picture { name: self.name.clone(), problem })
     }
 }
 
-impl Drawn {
-    fn of(picture: &impl Picture) -> Result<Drawn, PngError> {
-        Ok(Drawn { png: picture_png(picture)?, svg: picture_svg(picture) })
+impl RenderedPlot {
+    fn of(picture: &impl Drawable) -> Result<RenderedPlot, PngError> {
+        Ok(RenderedPlot { png: picture_png(picture)?, svg: picture_svg(picture) })
     }
 }
 
 /// Returns a run's charts: those over all replications, those of the worst case if there are several, and the outage,
 /// stage and tornado charts.
-pub(super) fn of_report(report: &Report) -> Vec<Plot<'_>> {
+pub(super) fn report_plots(report: &Report) -> Vec<Plot<'_>> {
     let side_by_side = if report.variants.is_empty() { Vec::new() } else { figures::side_by_side(report) };
-    let overall = figures::of_all(report, &report.findings).into_iter().chain(side_by_side);
+    let overall = figures::for_all_runs(report, &report.findings).into_iter().chain(side_by_side);
     let mut plots: Vec<_> = overall.map(|figure| Plot::of_figure(figure.name.clone(), figure)).collect();
-    let worst_case = story::telling_case(&report.findings);
+    let worst_case = summary::worst_case_index(&report.findings);
     let record = report.records.get(worst_case).filter(|_| report.findings.cases.len() > 1);
-    for figure in record.map(|record| figures::of_run(report, record)).unwrap_or_default() {
+    for figure in record.map(|record| figures::for_run(report, record)).unwrap_or_default() {
         let case = worst_case + 1;
         let title = format!("{}, case {case}", figure.title);
         plots.push(Plot::of_figure(format!("case-{case}-{}", figure.name), Figure { title, ..figure }));
@@ -69,14 +69,14 @@ pub(super) fn of_report(report: &Report) -> Vec<Plot<'_>> {
     plots
 }
 
-pub(super) fn of_study(answer: &Answer) -> Vec<Plot<'_>> {
+pub(super) fn study_plots(answer: &Answer) -> Vec<Plot<'_>> {
     let numbered = (1..).zip(&answer.pictures);
-    numbered.map(|(number, picture)| Plot::new(format!("picture-{number}"), || Drawn::of(picture))).collect()
+    numbered.map(|(number, picture)| Plot::new(format!("picture-{number}"), || RenderedPlot::of(picture))).collect()
 }
 
 /// Draws the plots on other threads while this one runs `work` and then joins in. No plot is started after `stop` is
 /// set.
-pub(super) fn draw_beside<T>(plots: &[Plot<'_>], stop: Option<&AtomicBool>, work: impl FnOnce() -> T) -> T {
+pub(super) fn draw_concurrently<T>(plots: &[Plot<'_>], stop: Option<&AtomicBool>, work: impl FnOnce() -> T) -> T {
     let next = AtomicUsize::new(0);
     let draw = || {
         while !stop.is_some_and(|stop| stop.load(Ordering::SeqCst)) {

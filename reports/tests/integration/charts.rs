@@ -14,7 +14,7 @@ fn chart(unit: Unit, log: bool, values: Vec<Option<f64>>) -> Chart {
     }
 }
 
-fn drawn(chart: Chart) -> String {
+fn render(chart: Chart) -> String {
     let figure = Figure { name: "x".into(), title: "X".into(), charts: vec![chart] };
     let picture = png(&figure).expect("a picture");
     assert_eq!(&picture[1..4], b"PNG");
@@ -25,7 +25,7 @@ fn drawn(chart: Chart) -> String {
 }
 
 /// Returns the SVG markup of a text element with exactly this content.
-fn written(text: &str) -> String {
+fn text_element(text: &str) -> String {
     format!(">\n{text}\n</text>")
 }
 
@@ -44,7 +44,7 @@ fn edge_case_values_still_render() {
     for values in awkward {
         for unit in [Unit::Share, Unit::Seconds, Unit::Count, Unit::PerSecond, Unit::Usd] {
             for log in [false, true] {
-                drawn(chart(unit, log, values.clone()));
+                render(chart(unit, log, values.clone()));
             }
         }
     }
@@ -52,33 +52,33 @@ fn edge_case_values_still_render() {
 
 #[test]
 fn axes_have_round_ticks_with_units() {
-    let latency = drawn(chart(Unit::Seconds, true, vec![Some(0.004), Some(12.0), Some(0.03)]));
+    let latency = render(chart(Unit::Seconds, true, vec![Some(0.004), Some(12.0), Some(0.03)]));
     for tick in ["10 ms", "100 ms", "1 s", "10 s"] {
-        assert!(latency.contains(&written(tick)), "{tick}: {latency}");
+        assert!(latency.contains(&text_element(tick)), "{tick}: {latency}");
     }
-    let share = drawn(chart(Unit::Share, false, vec![Some(1.0), Some(0.31)]));
-    assert!(share.contains(&written("0 %")) && share.contains(&written("100 %")));
-    let nearly = drawn(chart(Unit::Share, false, vec![Some(1.0), Some(0.9991)]));
-    assert!(nearly.contains(&written("100.00 %")) && nearly.contains(&written("99.90 %")), "{nearly}");
-    let hour = drawn(chart(Unit::Count, false, vec![Some(3.0); 360]));
-    assert!(hour.contains(&written("60 min")), "{hour}");
+    let share = render(chart(Unit::Share, false, vec![Some(1.0), Some(0.31)]));
+    assert!(share.contains(&text_element("0 %")) && share.contains(&text_element("100 %")));
+    let nearly = render(chart(Unit::Share, false, vec![Some(1.0), Some(0.9991)]));
+    assert!(nearly.contains(&text_element("100.00 %")) && nearly.contains(&text_element("99.90 %")), "{nearly}");
+    let hour = render(chart(Unit::Count, false, vec![Some(3.0); 360]));
+    assert!(hour.contains(&text_element("60 min")), "{hour}");
 }
 
 #[test]
 fn band_outside_0_to_100_percent_does_not_stretch_the_axis() {
     let mut availability = chart(Unit::Share, false, vec![Some(0.9), Some(0.5)]);
     availability.lines[0].band = Some(Band { low: vec![Some(0.7), Some(-0.2)], high: vec![Some(1.1), Some(1.2)] });
-    let text = drawn(availability);
-    assert!(text.contains(&written("100 %")) && !text.contains(&written("150 %")));
+    let text = render(availability);
+    assert!(text.contains(&text_element("100 %")) && !text.contains(&text_element("150 %")));
 }
 
 #[test]
 fn lines_have_distinct_dashes_and_labels() {
     let mut two = chart(Unit::Seconds, true, vec![Some(0.004), Some(0.005)]);
     two.lines.push(Line { label: "p50".into(), values: vec![Some(0.002); 2], ..two.lines[0].clone() });
-    let text = drawn(two);
+    let text = render(two);
     assert!(text.contains("stroke-dasharray=\"12 6\""));
-    assert!(text.contains(&written("p50")) && text.contains(&written("p99")));
+    assert!(text.contains(&text_element("p50")) && text.contains(&text_element("p99")));
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn many_marks_and_long_labels_do_not_overlap() {
             kind: MarkKind::Fault,
         })
         .collect();
-    let text = drawn(crowded);
+    let text = render(crowded);
     assert_eq!(text.matches("\nfault 0 ").count(), 1);
     assert!(!text.contains("\nfault 8 "), "three rows at most");
     assert!(text.contains('…') && !text.contains("<of>"), "{text}");

@@ -2,7 +2,7 @@
 
 use crate::common;
 
-use reports::{Document, WriteError, Writing, html};
+use reports::{Document, WriteError, WriteOptions, html};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -65,7 +65,7 @@ fn size_limit_holds_for_large_series_and_timelines() {
 }
 
 fn write_all(document: &Document, out: &Path) -> Result<Vec<PathBuf>, WriteError> {
-    reports::write_all(document, out, Writing::default())
+    reports::write_all(document, out, WriteOptions::default())
 }
 
 fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
@@ -128,7 +128,7 @@ fn run_log_is_written_last() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("out");
     let log = || "took 1 s".to_owned();
-    let written = reports::write_all(&common::document(1), &out, Writing { log: Some(&log), stop: None });
+    let written = reports::write_all(&common::document(1), &out, WriteOptions { log: Some(&log), stop: None });
     assert_eq!(written.expect("the output is written").last(), Some(&out.join("run.log")));
     assert_eq!(fs::read_to_string(out.join("run.log")).expect("written"), "took 1 s");
 }
@@ -143,7 +143,7 @@ fn stop_flag_cancels_writing_and_leaves_no_files() {
     };
     for log in [None, Some(&raise as &dyn Fn() -> String)] {
         stop.store(log.is_none(), Ordering::SeqCst);
-        let writing = Writing { log, stop: Some(&stop) };
+        let writing = WriteOptions { log, stop: Some(&stop) };
         let ended = reports::write_all(&common::document(1), &parent.path().join("out"), writing);
         assert!(matches!(ended, Err(WriteError::Stopped)));
         assert_eq!(fs::read_dir(parent.path()).expect("readable").count(), 0);

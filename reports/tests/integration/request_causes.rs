@@ -59,7 +59,7 @@ fn diagnose(metric: &str, sets: &str) -> Diagnosis {
 
 /// Asserts the main cause of a defect, one of its subjects and a part of its text, and that `fix` halves the loss.
 #[track_caller]
-fn assert_named(metric: &str, defect: &str, (cause, subject, text): (Cause, Subject, &str), fix: &str) {
+fn assert_main_cause(metric: &str, defect: &str, (cause, subject, text): (Cause, Subject, &str), fix: &str) {
     let found = diagnose(metric, defect);
     let main = found.main_cause().unwrap_or_else(|| panic!("no cause: {found:#?}"));
     assert!(main.cause == cause && main.subjects().contains(&&subject) && main.text().contains(text), "{found:#?}");
@@ -107,23 +107,28 @@ fn stages_add_up_to_the_metric() {
 #[test]
 fn rollout_failures_name_the_missing_pod_setting() {
     let expected = (Cause::PreStop, workload("web"), "web has no preStop hook, and ALB web keeps sending");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=0s"), expected, "web.pre_stop=15s");
+    assert_main_cause(FAILED, &format!("{ROLLOUT}; web.pre_stop=0s"), expected, "web.pre_stop=15s");
     let expected = (Cause::PreStop, workload("web"), "the preStop hook of web takes only 2s");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=2s"), expected, "web.pre_stop=15s");
+    assert_main_cause(FAILED, &format!("{ROLLOUT}; web.pre_stop=2s"), expected, "web.pre_stop=15s");
     let expected = (Cause::TerminationGracePeriod, workload("web"), "terminationGracePeriodSeconds of web is 3s");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.termination_grace=3s"), expected, "web.termination_grace=30s");
+    assert_main_cause(FAILED, &format!("{ROLLOUT}; web.termination_grace=3s"), expected, "web.termination_grace=30s");
     let ungated = "load_balancers.web.readiness_gate=false; alb.registration_time=60s; web.max_unavailable=0";
     let expected = (Cause::ReadinessGate, balancer(), "web has no readiness gate");
-    assert_named(FAILED, &format!("{ROLLOUT}; {ungated}"), expected, "load_balancers.web.readiness_gate=true");
+    assert_main_cause(FAILED, &format!("{ROLLOUT}; {ungated}"), expected, "load_balancers.web.readiness_gate=true");
 }
 
 #[test]
 fn callee_is_blamed_instead_of_the_caller_that_propagates_errors() {
     let rollout = "changes+=deployment.update,deployment=cart,at=1m; cart.pre_stop=0s";
-    assert_named(FAILED, rollout, (Cause::PreStop, workload("cart"), "kube-proxy keeps sending"), "cart.pre_stop=10s");
+    assert_main_cause(
+        FAILED,
+        rollout,
+        (Cause::PreStop, workload("cart"), "kube-proxy keeps sending"),
+        "cart.pre_stop=10s",
+    );
     let expected = (Cause::TooFewReplicas, workload("cart"), "cart has 3 replicas with 1 worker each");
-    assert_named(FAILED, SLOW_CART, expected.clone(), "cart.replicas=9");
-    assert_named(
+    assert_main_cause(FAILED, SLOW_CART, expected.clone(), "cart.replicas=9");
+    assert_main_cause(
         FAILED,
         &format!("{SLOW_CART}; web.blocking=true; web.workers=4; web.queue=4"),
         expected,
@@ -136,35 +141,35 @@ fn requests_to_dead_pods_are_traced_to_the_stale_routing() {
     let node = "faults+=node.stop,count=1,at=1m; calls.0.retries=3; calls.0.timeout=300ms";
     let expected = (Cause::HealthCheck, balancer(), "health check runs every 1m and must fail 2 times");
     let checks = "load_balancers.web.check_interval";
-    assert_named(FAILED, &format!("{node}; {checks}=60s"), expected, &format!("{checks}=6s"));
+    assert_main_cause(FAILED, &format!("{node}; {checks}=60s"), expected, &format!("{checks}=6s"));
     let cached = format!("{ZONE_OUTAGE}; duration=8m; elb.zone_detection=10s");
     let expected = (Cause::ZoneInDns, balancer(), "cache it for 1h");
-    assert_named(
+    assert_main_cause(
         "traffic.error_burst",
         &format!("{cached}; app_client.dns_cache=1h"),
         expected,
         "app_client.dns_cache=0s",
     );
     let grpc = "faults+=node.stop,count=1,at=1m; duration=8m; web.replicas=9; calls.0.connections=multiplexed";
-    assert_named(FAILED, grpc, (Cause::DeadConnections, call(), "for 15m24s"), "app_client.dead_after=20s");
+    assert_main_cause(FAILED, grpc, (Cause::DeadConnections, call(), "for 15m24s"), "app_client.dead_after=20s");
 }
 
 #[test]
 fn short_keep_alive_is_compared_with_the_load_balancer_timeout() {
     let expected = (Cause::IdleTimeout, workload("web"), "of web is 100ms, below the 1m of ALB web");
-    assert_named(FAILED, "web.keep_alive=100ms; traffic.web.rate=100/s", expected, "web.keep_alive=75s");
+    assert_main_cause(FAILED, "web.keep_alive=100ms; traffic.web.rate=100/s", expected, "web.keep_alive=75s");
 }
 
 #[test]
 fn overload_names_pinned_connections_retries_or_missing_headroom() {
     let pinned = format!("{SLOW_CART}; web.replicas=1; cart.replicas=8; calls.0.connections=multiplexed");
     let expected = (Cause::PinnedConnections, call(), "at most 1 of 8 pods");
-    assert_named(FAILED, &pinned, expected, "calls.0.connections=per-request");
+    assert_main_cause(FAILED, &pinned, expected, "calls.0.connections=per-request");
     let storm = "cart.workers=1; cart.service_time=120ms; calls.0.timeout=1s; calls.0.retries=3";
-    assert_named(FAILED, storm, (Cause::RetryStorm, call(), "retry up to 3 times"), "calls.0.retries=0");
+    assert_main_cause(FAILED, storm, (Cause::RetryStorm, call(), "retry up to 3 times"), "calls.0.retries=0");
     let missing = "cart.workers=1; cart.service_time=110ms; faults+=node.stop,count=1,at=1m; duration=6m";
     let expected = (Cause::TooFewReplicas, workload("cart"), "while some are missing");
-    assert_named(FAILED, missing, expected, "cart.replicas=9");
+    assert_main_cause(FAILED, missing, expected, "cart.replicas=9");
 }
 
 #[test]
@@ -172,25 +177,25 @@ fn hpa_overload_names_max_replicas_delay_or_wrong_metric() {
     let scaled = format!("{SLOW_CART}; cart.hpa_min=3; cart.hpa_max=12; cart.hpa_target=300%");
     let by_cpu = format!("{scaled}; cart.cpu_per_request=190ms");
     let expected = (Cause::HpaMaximum, workload("cart"), "maxReplicas 3");
-    assert_named(FAILED, &format!("{by_cpu}; cart.hpa_max=3"), expected, "cart.hpa_max=12");
+    assert_main_cause(FAILED, &format!("{by_cpu}; cart.hpa_max=3"), expected, "cart.hpa_max=12");
     let expected = (Cause::HpaDelay, workload("cart"), "minReplicas 3");
-    assert_named(FAILED, &by_cpu, expected, "cart.hpa_min=9; cart.replicas=9");
+    assert_main_cause(FAILED, &by_cpu, expected, "cart.hpa_min=9; cart.replicas=9");
     let expected = (Cause::TooFewReplicas, workload("cart"), "no metric of its HPA");
-    assert_named(FAILED, &scaled, expected, "cart.workers=4");
+    assert_main_cause(FAILED, &scaled, expected, "cart.workers=4");
 }
 
 #[test]
 fn cpu_shortage_names_the_limit_noisy_neighbor_or_credits() {
     let limited = "cart.cpu_limit=200m; cart.cpu_per_request=28ms; cart.service_time=30ms";
-    assert_named(P99, limited, (Cause::CpuLimit, workload("cart"), "CPU limit of 200m"), "cart.cpu_limit=1");
+    assert_main_cause(P99, limited, (Cause::CpuLimit, workload("cart"), "CPU limit of 200m"), "cart.cpu_limit=1");
     let crowded = "cart.cpu=10m; cart.cpu_per_request=20ms; cart.service_time=25ms; web.cpu=1; web.load=12";
     let expected = (Cause::NodeCpu, workload("cart"), "web, which requests 1000m of CPU and has no limit");
-    assert_named(FAILED, crowded, expected, "cart.cpu=500m");
+    assert_main_cause(FAILED, crowded, expected, "cart.cpu=500m");
     let group = "cluster.node_groups.general";
     let burstable = format!("{group}.instance_type=t3.medium; {group}.cpu_credits=standard");
     let busy = format!("{burstable}; cart.cpu_per_request=70ms; cart.service_time=75ms");
     let expected = (Cause::CpuCredits, workload("cart"), "throttled to 400m");
-    assert_named(P99, &busy, expected, &format!("{group}.cpu_credits=unlimited"));
+    assert_main_cause(P99, &busy, expected, &format!("{group}.cpu_credits=unlimited"));
 }
 
 #[test]
@@ -198,7 +203,7 @@ fn failed_health_checks_are_only_a_symptom_of_saturated_nodes() {
     let crowded =
         "duration=90s; traffic.web.rate=100/s; web.replicas=12; web.cpu_per_request=80ms; web.service_time=80ms";
     let expected = (Cause::NodeCpu, workload("web"), "web requests 200m of CPU");
-    assert_named(FAILED, crowded, expected, "cluster.node_groups.general.instance_type=m5.2xlarge");
+    assert_main_cause(FAILED, crowded, expected, "cluster.node_groups.general.instance_type=m5.2xlarge");
 }
 
 #[test]
@@ -206,7 +211,7 @@ fn pinned_connections_are_not_blamed_while_their_pod_is_idle() {
     let pinned = "web.replicas=1; calls.0.connections=multiplexed; traffic.web.rate=1/s";
     let limited = format!("{pinned}; cart.cpu_limit=200m; cart.cpu_per_request=60ms; cart.service_time=60ms");
     let expected = (Cause::CpuLimit, workload("cart"), "CPU limit of 200m");
-    assert_named("traffic.latency.p50", &limited, expected, "cart.cpu_limit=2");
+    assert_main_cause("traffic.latency.p50", &limited, expected, "cart.cpu_limit=2");
 }
 
 #[test]
@@ -214,18 +219,18 @@ fn probe_is_blamed_only_if_the_pods_could_serve_the_load() {
     let probed = r#"cart.workers=1; cart.liveness_probe={ period = "2s", timeout = "1s", failures = 2 }"#;
     let expected = (Cause::LivenessProbe, workload("cart"), "times out after 1s under load");
     let busy = format!("{probed}; cart.service_time=exponential(115ms); calls.0.timeout=10s");
-    assert_named(FAILED, &busy, expected, "cart.liveness_probe.timeout=30s");
+    assert_main_cause(FAILED, &busy, expected, "cart.liveness_probe.timeout=30s");
     let expected = (Cause::TooFewReplicas, workload("cart"), "too few for its load");
-    assert_named(FAILED, &format!("{probed}; {SLOW_CART}"), expected, "cart.replicas=12");
+    assert_main_cause(FAILED, &format!("{probed}; {SLOW_CART}"), expected, "cart.replicas=12");
 }
 
 #[test]
 fn service_without_endpoints_names_the_cause_of_the_pod_loss() {
     let expected = (Cause::RolloutStrategy, workload("web"), "Recreate");
-    assert_named(FAILED, &format!("{ROLLOUT}; web.strategy=Recreate"), expected, "web.strategy=RollingUpdate");
+    assert_main_cause(FAILED, &format!("{ROLLOUT}; web.strategy=Recreate"), expected, "web.strategy=RollingUpdate");
     let leak = "faults+=workload.leak,deployment=cart,per_minute=200Mi,up_to=800Mi,at=40s; cart.memory=512Mi";
     let expected = (Cause::MemoryLimit, workload("cart"), "limit");
-    assert_named(FAILED, &format!("{leak}; cart.memory_limit=512Mi"), expected, "cart.memory_limit=2Gi");
+    assert_main_cause(FAILED, &format!("{leak}; cart.memory_limit=512Mi"), expected, "cart.memory_limit=2Gi");
 }
 
 #[test]
@@ -235,8 +240,8 @@ fn database_without_standby_is_traced_through_two_calls() {
         format!(r#"{ZONE_OUTAGE}; duration=8m; dependencies=[{{ name = "db", type = "rds", zone = "b" }}]; {calls}"#);
     let expected =
         (Cause::DependencyOutage, Subject::Dependency("db".to_owned()), "no standby outside the failed zone");
-    assert_named(FAILED, &single, expected.clone(), "dependencies.db.type=rds-multi-az");
-    assert_named("dependency.downtime", &single, expected, "dependencies.db.type=rds-multi-az");
+    assert_main_cause(FAILED, &single, expected.clone(), "dependencies.db.type=rds-multi-az");
+    assert_main_cause("dependency.downtime", &single, expected, "dependencies.db.type=rds-multi-az");
 }
 
 #[test]
@@ -254,16 +259,21 @@ fn blocked_api_client_names_the_missing_network_rule() {
     let bastion = r#"network.access=private; clients=[{ name = "bastion", class = "admin", place = "vpc" }]"#;
     let expected =
         (Cause::SecurityGroup, client("bastion"), "no inbound rule of ControlPlaneSecurityGroup allows TCP 443");
-    assert_named("api.availability.admin", bastion, expected, r#"clients.bastion.security_groups=["eks-cluster-sg"]"#);
+    assert_main_cause(
+        "api.availability.admin",
+        bastion,
+        expected,
+        r#"clients.bastion.security_groups=["eks-cluster-sg"]"#,
+    );
     let listed = r#"network.public_access_cidrs=["198.51.100.0/24"]"#;
     let expected = (Cause::EndpointAccess, Subject::Cluster, "publicAccessCidrs does not include");
-    assert_named("api.availability.kubelet", listed, expected.clone(), "network.access=public-and-private");
-    assert_named(FAILED, listed, expected, "network.access=public-and-private");
+    assert_main_cause("api.availability.kubelet", listed, expected.clone(), "network.access=public-and-private");
+    assert_main_cause(FAILED, listed, expected, "network.access=public-and-private");
     let single = "network.nat=Single; faults+=zone.power_loss,zone=a,at=1m";
     let expected = (Cause::SingleNatGateway, Subject::Cluster, "the only NAT gateway, in eu-west-1a");
-    assert_named("api.availability.kubelet", single, expected.clone(), "network.nat=HighlyAvailable");
+    assert_main_cause("api.availability.kubelet", single, expected.clone(), "network.nat=HighlyAvailable");
     let cut_off = "network.nat=Single; faults+=zone.cut_off,zone=a,at=1m";
-    assert_named("api.availability.kubelet", cut_off, expected, "network.nat=HighlyAvailable");
+    assert_main_cause("api.availability.kubelet", cut_off, expected, "network.nat=HighlyAvailable");
 }
 
 #[test]
@@ -271,13 +281,13 @@ fn fail_closed_webhook_is_named() {
     let webhooks = r#"webhooks=[{ name = "other" }, { name = "policy", reviews = "all", timeout = "1s" }]"#;
     let down = format!(r#"clients=[{{ class = "ci" }}]; {webhooks}; faults+=webhook.down,webhook=policy,at=40s"#);
     let expected = (Cause::AdmissionWebhook, Subject::Webhook("policy".to_owned()), "failurePolicy is Fail");
-    assert_named("api.availability", &down, expected, "webhooks.policy.failure_policy=Ignore");
+    assert_main_cause("api.availability", &down, expected, "webhooks.policy.failure_policy=Ignore");
 }
 
 #[test]
 fn full_etcd_database_names_its_quota() {
     let filled = "etcd.quota_gb=0.05; faults+=etcd.fill,per_second=20,object_bytes=500000,at=1m";
-    assert_named(
+    assert_main_cause(
         "api.availability",
         filled,
         (Cause::EtcdQuota, Subject::Cluster, "quota of 0.05 GB"),
@@ -293,6 +303,6 @@ fn api_overload_names_the_client_and_its_priority_level() {
         "duration=40s; flow_control.seats=10; flow_control.workload_low_queues=1; flow_control.workload_low_hand_size=1; clients=[{quiet}, {hot}]"
     );
     let expected = (Cause::ApiClientLoad, client("hot"), "priority level workload-low");
-    assert_named("api.rejected", &flood, expected, "clients.hot.workers=1");
+    assert_main_cause("api.rejected", &flood, expected, "clients.hot.workers=1");
     assert_eq!(diagnose("api.rejected", &flood).stages()[0].0, Stage::Queueing);
 }

@@ -20,7 +20,7 @@ fn records_of_earlier_schemas_round_trip_without_loss() {
         let before: Value = serde_json::from_str(&written).expect("JSON");
         let after: Value = serde_json::from_str(&document.to_json()).expect("JSON");
         let mut lost = Vec::new();
-        look_for_losses("", &before, &after, &mut lost);
+        collect_losses("", &before, &after, &mut lost);
         assert!(lost.is_empty(), "{name}: {lost:#?}");
         assert!(html(&document).contains(&document.plan.title), "{name}");
     }
@@ -34,16 +34,16 @@ fn stored_records() -> Vec<PathBuf> {
 }
 
 /// Collects the path of each value in `before` that `after` lacks or changes. Additional values in `after` are allowed.
-fn look_for_losses(path: &str, before: &Value, after: &Value, lost: &mut Vec<String>) {
+fn collect_losses(path: &str, before: &Value, after: &Value, lost: &mut Vec<String>) {
     match (before, after) {
         (Value::Object(before), Value::Object(after)) => {
             for (key, value) in before {
-                look_for_losses(&format!("{path}/{key}"), value, after.get(key).unwrap_or(&Value::Null), lost);
+                collect_losses(&format!("{path}/{key}"), value, after.get(key).unwrap_or(&Value::Null), lost);
             }
         }
         (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
             for (index, (before, after)) in before.iter().zip(after).enumerate() {
-                look_for_losses(&format!("{path}/{index}"), before, after, lost);
+                collect_losses(&format!("{path}/{index}"), before, after, lost);
             }
         }
         _ if before == after => {}

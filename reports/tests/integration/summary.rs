@@ -19,7 +19,7 @@ fn summary(replications: u32) -> String {
 }
 
 /// Returns the number of lines below the title and headline, which must take at most six lines.
-fn below_the_answer(text: &str) -> usize {
+fn lines_below_headline(text: &str) -> usize {
     let answer = text.lines().take_while(|line| !line.is_empty()).count();
     assert!(answer <= 6, "{text}");
     text.lines().count() - answer
@@ -39,7 +39,7 @@ fn replicated_summary_lists_cases_and_total() {
 fn summary_fits_the_screen() {
     for replications in [1, 2, 8] {
         let text = terminal(&common::document(replications), PLAIN);
-        assert!(below_the_answer(&text) <= 42, "{} lines", text.lines().count());
+        assert!(lines_below_headline(&text) <= 42, "{} lines", text.lines().count());
         for width in [60, 80, 100, 200] {
             let text = terminal(&common::document(replications), Style { width, ..PLAIN });
             let longest = text.lines().map(|line| line.chars().count()).max().expect("it has lines");
@@ -65,13 +65,13 @@ fn long_names_and_many_objectives_add_few_lines() {
         event.text = format!("{} {}", event.text, "and what came of it ".repeat(8));
     }
     let text = terminal(&document, PLAIN);
-    assert!(below_the_answer(&text) <= 42 + 14, "{} lines:\n{text}", text.lines().count());
+    assert!(lines_below_headline(&text) <= 42 + 14, "{} lines:\n{text}", text.lines().count());
     assert!(text.contains("and 34 more: see the report") && text.contains("and 3 rarer cases"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
     document.plan.objectives.truncate(2);
     document.findings.cases.truncate(6);
     let text = terminal(&document, PLAIN);
-    assert!(below_the_answer(&text) <= 42 + 8, "{} lines:\n{text}", text.lines().count());
+    assert!(lines_below_headline(&text) <= 42 + 8, "{} lines:\n{text}", text.lines().count());
 }
 
 #[test]

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// A sample of all kinds of scenarios: zone and leader failures, updates, scaling, API access, memory, and cluster
 /// creation.
-const TOLD: [&str; 12] = [
+const SCENARIOS: [&str; 12] = [
     "az-failure",
     "apiserver-crash",
     "control-plane-upgrade",
@@ -30,7 +30,7 @@ const TOLD: [&str; 12] = [
 
 #[test]
 fn built_in_scenario_timelines_match_snapshots() {
-    for scenario in TOLD {
+    for scenario in SCENARIOS {
         let request = Request { scenario, cluster: None, sets: &[], still: false };
         let plan = Arc::new(load(&request).unwrap_or_else(|errors| panic!("{scenario}: {errors}")));
         let mut run = Run::start(&plan, 1, 0);
@@ -51,14 +51,14 @@ fn transcript(record: &Record) -> String {
     );
     for event in record.timeline.iter().filter(|event| event.weight >= Weight::Step) {
         let cause = event.cause.map_or_else(String::new, |cause| format!("<- {cause}"));
-        writeln!(text, "{:>4} {cause:<7} {}  {}  [{}]", event.id, when(event), event.text, event.kind)
+        writeln!(text, "{:>4} {cause:<7} {}  {}  [{}]", event.id, format_time(event), event.text, event.kind)
             .expect("writing to a String cannot fail");
     }
     text
 }
 
 /// Formats an event's time as `0:10:00.000`, adding the last occurrence and the count if it repeated.
-fn when(event: &Fact) -> String {
+fn format_time(event: &Fact) -> String {
     let clock = |time: SimTime| {
         let ms = time.as_nanos() / 1_000_000;
         format!("{}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000)

@@ -42,7 +42,7 @@ fn main() -> io::Result<()> {
 fn json_list(out: &mut impl Write, nodes: usize, pods: usize) -> io::Result<()> {
     write!(out, "{{\n    \"apiVersion\": \"v1\",\n    \"items\": [")?;
     let mut separator = "\n";
-    each(nodes, pods, &json_item, &mut |item| {
+    write_objects(nodes, pods, &json_item, &mut |item| {
         write!(out, "{separator}        {item}")?;
         separator = ",\n";
         Ok(())
@@ -55,7 +55,7 @@ fn json_list(out: &mut impl Write, nodes: usize, pods: usize) -> io::Result<()> 
 
 fn yaml_list(out: &mut impl Write, nodes: usize, pods: usize) -> io::Result<()> {
     writeln!(out, "apiVersion: v1\nitems:")?;
-    each(nodes, pods, &yaml::item, &mut |item| out.write_all(item.as_bytes()))?;
+    write_objects(nodes, pods, &yaml::item, &mut |item| out.write_all(item.as_bytes()))?;
     writeln!(out, "kind: List\nmetadata:\n  resourceVersion: \"\"")
 }
 
@@ -68,7 +68,7 @@ fn json_item(object: &Value) -> String {
 }
 
 /// Writes all nodes, then all pods. For speed, each template is formatted once and the names are filled in afterwards.
-fn each(
+fn write_objects(
     nodes: usize,
     pods: usize,
     format: &dyn Fn(&Value) -> String,

@@ -126,7 +126,7 @@ pub(super) static INPUTS: &[Assumption] = &[
         look_up: "read the socket timeout in the driver's connection settings",
         kind: Kind::Input {
             assumed: "10s",
-            sets: |model, specified, end| of_standbys(model, specified, "client_dead_after", end),
+            sets: |model, specified, end| failover_overrides(model, specified, "client_dead_after", end),
         },
     },
     Assumption {
@@ -139,7 +139,7 @@ pub(super) static INPUTS: &[Assumption] = &[
         look_up: "check the clients' DNS settings, such as networkaddress.cache.ttl in a JVM",
         kind: Kind::Input {
             assumed: "0s",
-            sets: |model, specified, end| of_standbys(model, specified, "client_dns_cache", end),
+            sets: |model, specified, end| failover_overrides(model, specified, "client_dns_cache", end),
         },
     },
 ];
@@ -183,18 +183,18 @@ fn instance_types(_: &Model, specified: &Specified, end: End) -> Vec<String> {
 }
 
 /// A Deployment or StatefulSet that the scenario lists, so that its keys can be set.
-struct Listed<'a> {
+struct ListedWorkload<'a> {
     index: usize,
     planned: &'a Deployment,
     table: &'a Item,
-    has_namesake: bool,
+    has_duplicate_name: bool,
 }
 
-impl<'a> Listed<'a> {
-    fn at(index: usize, model: &'a Model, specified: &'a Specified) -> Option<Listed<'a>> {
+impl<'a> ListedWorkload<'a> {
+    fn at(index: usize, model: &'a Model, specified: &'a Specified) -> Option<ListedWorkload<'a>> {
         let planned = model.deployments.get(index)?;
         let table = specified.workload(&planned.namespace, &planned.name)?;
-        Some(Listed { index, planned, table, has_namesake: specified.has_namesakes(&planned.name) })
+        Some(ListedWorkload { index, planned, table, has_duplicate_name: specified.is_ambiguous_name(&planned.name) })
     }
 
     fn lacks(&self, key: &str) -> bool {
@@ -203,13 +203,13 @@ impl<'a> Listed<'a> {
 
     fn set(&self, key: &str, value: &str) -> String {
         let Deployment { namespace, name, .. } = self.planned;
-        let name = if self.has_namesake { format!("{namespace}/{name}") } else { name.clone() };
+        let name = if self.has_duplicate_name { format!("{namespace}/{name}") } else { name.clone() };
         set("deployments", &name, key, value)
     }
 }
 
-fn workloads<'a>(model: &'a Model, specified: &'a Specified) -> impl Iterator<Item = Listed<'a>> {
-    (0..model.deployments.len()).filter_map(|index| Listed::at(index, model, specified))
+fn workloads<'a>(model: &'a Model, specified: &'a Specified) -> impl Iterator<Item = ListedWorkload<'a>> {
+    (0..model.deployments.len()).filter_map(|index| ListedWorkload::at(index, model, specified))
 }
 
 /// Whether a workload is an ingress controller or gateway, whose preset says how it shuts down.
@@ -219,7 +219,7 @@ fn is_gateway(model: &Model, workload: usize) -> bool {
 }
 
 /// Returns the workloads that serve requests, except gateways.
-fn servers<'a>(model: &'a Model, specified: &'a Specified) -> impl Iterator<Item = Listed<'a>> {
+fn servers<'a>(model: &'a Model, specified: &'a Specified) -> impl Iterator<Item = ListedWorkload<'a>> {
     let serves = |index: usize| model.traffic.servers.iter().any(|server| server.deployment == index);
     workloads(model, specified).filter(move |listed| serves(listed.index) && !is_gateway(model, listed.index))
 }
@@ -232,7 +232,7 @@ fn on_sigterm(model: &Model, specified: &Specified, end: End) -> Vec<String> {
 /// Applies to servers only. The termination time of other pods is covered by the `ends_after` assumption.
 fn pre_stop_scripts(model: &Model, specified: &Specified, _: End) -> Vec<String> {
     let unknown = servers(model, specified).filter(|it| is_true(it.table, "pre_stop_script") && it.lacks("pre_stop"));
-    let longest = |listed: Listed<'_>| {
+    let longest = |listed: ListedWorkload<'_>| {
         let grace = listed.planned.control.start.stop.grace.unwrap_or(model.parameters.pod.termination_grace);
         let second = SimDuration::from_secs(1);
         (grace > second).then(|| listed.set("pre_stop", &show_duration(grace - second)))
@@ -319,7 +319,7 @@ fn failover_times(model: &Model, specified: &Specified, end: End) -> Vec<String>
 }
 
 /// Returns an override of `key` for each dependency that can fail over.
-fn of_standbys(model: &Model, specified: &Specified, key: &str, end: End) -> Vec<String> {
+fn failover_overrides(model: &Model, specified: &Specified, key: &str, end: End) -> Vec<String> {
     let unknown = dependencies(model, specified, key).filter(|dependency| !dependency.standbys.is_empty());
     unknown.map(|dependency| set("dependencies", &dependency.name, key, end.value)).collect()
 }

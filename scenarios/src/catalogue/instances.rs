@@ -12,7 +12,7 @@ const TABLE: &str = include_str!("instances.txt");
 
 static TYPES: LazyLock<Vec<InstanceType>> = LazyLock::new(|| {
     let lines = TABLE.lines().filter(|line| !line.starts_with('#'));
-    lines.map(|line| InstanceType::of_line(line).expect("the embedded table is well-formed")).collect()
+    lines.map(|line| InstanceType::parse(line).expect("the embedded table is well-formed")).collect()
 });
 
 /// An EC2 instance type.
@@ -57,7 +57,7 @@ pub fn instance_type_names() -> impl Iterator<Item = &'static str> {
 }
 
 impl InstanceType {
-    fn of_line(line: &'static str) -> Option<Self> {
+    fn parse(line: &'static str) -> Option<Self> {
         let mut columns = line.split(' ');
         let name = columns.next()?;
         let vcpu = columns.next()?;
@@ -116,7 +116,7 @@ impl InstanceType {
         let memory_reserved = 255 + 11 * u64::from(max_pods) + 100;
         Resources {
             milli_cpu: milli_cpu.saturating_sub(milli_cpu_reserved(milli_cpu)),
-            memory_mib: self.memory_seen_mib().saturating_sub(memory_reserved),
+            memory_mib: self.memory_capacity_mib().saturating_sub(memory_reserved),
         }
     }
 
@@ -124,7 +124,7 @@ impl InstanceType {
     /// to nine types with 8 to 512 GiB on EKS (2i2c-org/infrastructure, instance_capacities.yaml, measured). Smaller
     /// types have less overhead: 135 MiB of 2 GiB (bottlerocket-os/bottlerocket issue 4472, measured on Amazon Linux
     /// 2023), 245 MiB of 4 GiB.
-    fn memory_seen_mib(&self) -> u64 {
+    fn memory_capacity_mib(&self) -> u64 {
         self.memory_mib.saturating_sub((self.memory_mib * 66 / 1000).min(307 + self.memory_mib * 26 / 1000))
     }
 
@@ -191,7 +191,7 @@ mod tests {
             ("r5.16xlarge", 498.372, 498.372),
         ];
         for (name, lowest, highest) in measured {
-            let seen = instance_type(name).expect("in the table").memory_seen_mib() as f64 / 1024.0;
+            let seen = instance_type(name).expect("in the table").memory_capacity_mib() as f64 / 1024.0;
             assert!((lowest - 0.06..=highest + 0.06).contains(&seen), "{name}: {seen}");
         }
     }

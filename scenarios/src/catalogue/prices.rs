@@ -32,11 +32,11 @@ pub fn on_demand(instance: &InstanceType, region: &str) -> Option<OnDemand> {
     let (type_entry, family) = (row(PRICES, instance.name), row(PRICES, family));
     let is_listed = type_entry.or(family).is_some_and(|line| cell(line, 0) == Some("l"));
     let type_entry = type_entry.and_then(|line| cell(line, column)).map(|price| price.parse().ok());
-    match type_entry.or_else(|| family.map(|line| by_family(instance, line, column))) {
+    match type_entry.or_else(|| family.map(|line| estimate_from_family(instance, line, column))) {
         Some(Some(usd)) if is_listed => Some(OnDemand::Listed(usd)),
         Some(Some(usd)) => Some(OnDemand::Scaled(usd)),
         Some(None) if is_listed => Some(OnDemand::NotSold),
-        _ => by_kind(instance, column).map(OnDemand::Scaled),
+        _ => estimate_from_category(instance, column).map(OnDemand::Scaled),
     }
 }
 
@@ -64,8 +64,8 @@ pub fn price(groups: &mut [NodeGroup], region: &str) -> Priced {
         let mut found = Vec::new();
         for offering in &mut group.offerings {
             let name = offering.instance_type.clone();
-            let prices = prices.entry(name).or_insert_with_key(|name| Asked::of(name, region));
-            prices.price(offering, region);
+            let prices = prices.entry(name).or_insert_with_key(|name| RegionalPrices::of(name, region));
+            prices.apply_to(offering, region);
             found.push(prices.on_demand);
         }
         let is_sold = |found: &Option<OnDemand>| *found != Some(OnDemand::NotSold);
@@ -111,23 +111,23 @@ impl Priced {
 }
 
 /// The prices of an instance type in one Region.
-struct Asked {
+struct RegionalPrices {
     reference: Option<f64>,
     on_demand: Option<OnDemand>,
     spot_share: Option<f64>,
 }
 
-impl Asked {
+impl RegionalPrices {
     fn of(name: &str, region: &str) -> Self {
         let instance = instance_type(name);
-        Asked {
+        RegionalPrices {
             reference: instance.and_then(|instance| instance.usd_per_hour_us_east_1),
             on_demand: instance.and_then(|instance| on_demand(instance, region)),
             spot_share: spot_share(name, region),
         }
     }
 
-    fn price(&self, offering: &mut Offering, region: &str) {
+    fn apply_to(&self, offering: &mut Offering, region: &str) {
         let regional = match self.on_demand {
             Some(OnDemand::Listed(usd) | OnDemand::Scaled(usd)) if region != Price::REFERENCE => Some(usd),
             _ => None,
@@ -138,13 +138,13 @@ impl Asked {
 }
 
 /// Estimates a price from the type's family, assuming that sizes have the same price ratios as in us-east-1.
-fn by_family(instance: &InstanceType, family: &str, column: usize) -> Option<f64> {
+fn estimate_from_family(instance: &InstanceType, family: &str, column: usize) -> Option<f64> {
     let price = |column: usize| cell(family, column)?.parse::<f64>().ok();
     Some(rounded(instance.usd_per_hour_us_east_1? * price(column)? / price(1)?))
 }
 
 /// Estimates the price of an unlisted type from the Region's ratio for its category, such as compute-optimized.
-fn by_kind(instance: &InstanceType, column: usize) -> Option<f64> {
+fn estimate_from_category(instance: &InstanceType, column: usize) -> Option<f64> {
     let letter = instance.name.chars().next().filter(|letter| "cmrtgi".contains(*letter)).unwrap_or('m');
     let arm = if instance.arm == Some(true) && !"gi".contains(letter) { "a" } else { "" };
     let ratio: f64 = cell(row(PRICES, &format!("~{letter}{arm}"))?, column)?.parse().ok()?;

@@ -1,11 +1,11 @@
 //! Validates the cluster-wide settings: API endpoint, NAT, CIDR blocks, Auto Mode, Karpenter, Outposts and add-ons. A
 //! conflict that eksctl rejects is an error if it affects the architecture, and a warning otherwise.
 
-use super::creation::of_vpc_cni;
+use super::creation::vpc_cni_parameters;
 use super::findings::Findings;
 use super::group;
 use super::network::Network;
-use super::vpc::{family, has_subnets, inner, is_fully_private, range, texts, truth};
+use super::vpc::{family, has_subnets, is_fully_private, nested, nested_bool, nested_strings, parse_cidr};
 use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node, documents, shortened};
 use ipnet::{IpNet, Ipv4Net};
@@ -26,21 +26,21 @@ pub(super) fn check(root: &Node, network: Option<&Network>, findings: &mut Findi
     check_services(root, network, findings);
     check_control_plane(root, network, findings);
     check_security(root, findings);
-    check_without_groups(root, findings);
+    check_auto_mode_and_karpenter(root, findings);
     check_outpost(root, findings);
     check_addons(root, findings);
     note_group_defaults(root, findings);
 }
 
-fn enabled(root: &Node, object: &str) -> bool {
-    truth(root, object, "enabled") == Some(true)
+fn is_enabled(root: &Node, object: &str) -> bool {
+    nested_bool(root, object, "enabled") == Some(true)
 }
 
 fn check_endpoints(root: &Node, private: bool, findings: &mut Findings<'_>) {
     let field = "vpc.clusterEndpoints";
-    let endpoints = inner(root, "vpc", "clusterEndpoints");
+    let endpoints = nested(root, "vpc", "clusterEndpoints");
     let setting = |name: &str| endpoints.and_then(|entry| entry.node.get(name));
-    let truth = |name: &str| setting(name).and_then(|entry| entry.node.truth());
+    let truth = |name: &str| setting(name).and_then(|entry| entry.node.boolean());
     let line = endpoints.map_or(0, |entry| entry.line);
     if private {
         if let Some(entry) = setting("publicAccess").or(setting("privateAccess")) {
@@ -51,11 +51,15 @@ fn check_endpoints(root: &Node, private: bool, findings: &mut Findings<'_>) {
                 "cannot be set, because a fully private cluster has only the private endpoint",
             );
         }
-        findings.filled(line, field, "private only, because the cluster is fully private (privateCluster.enabled)");
+        findings.default_applied(
+            line,
+            field,
+            "private only, because the cluster is fully private (privateCluster.enabled)",
+        );
         return;
     }
     if root.get("outpost").is_some() {
-        findings.filled(line, field, "private only, because the control plane is on an Outpost");
+        findings.default_applied(line, field, "private only, because the control plane is on an Outpost");
         return;
     }
     if truth("publicAccess") == Some(false) && truth("privateAccess") != Some(true) {
@@ -68,17 +72,17 @@ fn check_endpoints(root: &Node, private: bool, findings: &mut Findings<'_>) {
     }
     for (name, value) in [("publicAccess", "true"), ("privateAccess", "false")] {
         if setting(name).is_none() {
-            findings.filled(line, format!("{field}.{name}"), format!("{value} (eksctl's default)"));
+            findings.default_applied(line, format!("{field}.{name}"), format!("{value} (eksctl's default)"));
         }
     }
 }
 
 fn check_private_cluster(root: &Node, private: bool, findings: &mut Findings<'_>) {
     let Some(entry) = root.get("privateCluster").filter(|_| private) else { return };
-    let configured = inner(root, "vpc", "subnets");
+    let configured = nested(root, "vpc", "subnets");
     let has_no_private_subnets =
         configured.is_none_or(|subnets| subnets.node.get("private").is_none_or(|kind| kind.node.entries().is_empty()));
-    if let Some(id) = inner(root, "vpc", "id").filter(|_| has_no_private_subnets) {
+    if let Some(id) = nested(root, "vpc", "id").filter(|_| has_no_private_subnets) {
         findings.error(
             id.line,
             "vpc.subnets.private",
@@ -90,7 +94,7 @@ fn check_private_cluster(root: &Node, private: bool, findings: &mut Findings<'_>
     }
     let Some(services) = entry.node.get("additionalEndpointServices") else { return };
     let field = "privateCluster.additionalEndpointServices";
-    if entry.node.get("skipEndpointCreation").and_then(|skip| skip.node.truth()) == Some(true) {
+    if entry.node.get("skipEndpointCreation").and_then(|skip| skip.node.boolean()) == Some(true) {
         findings.error(services.line, field, "cannot be set together with skipEndpointCreation: true");
     }
     let known = ["autoscaling", "cloudformation", "logs"];
@@ -111,14 +115,14 @@ const NAT_OF_EXISTING_VPC: &str =
 fn check_nat(root: &Node, private: bool, findings: &mut Findings<'_>) {
     let modes = ["HighlyAvailable", "Single", "Disable"];
     let field = "vpc.nat.gateway";
-    let nat = inner(root, "vpc", "nat");
+    let nat = nested(root, "vpc", "nat");
     let Some(gateway) = nat.and_then(|nat| nat.node.get("gateway")) else {
         let text = match (private, has_subnets(root)) {
             (true, _) => "none, because the cluster is fully private",
             (false, true) => NAT_OF_EXISTING_VPC,
             (false, false) => "Single (eksctl's default): one NAT gateway for all zones",
         };
-        findings.filled(nat.map_or(0, |nat| nat.line), field, text);
+        findings.default_applied(nat.map_or(0, |nat| nat.line), field, text);
         return;
     };
     if family(root) == Family::IPv6 {
@@ -147,26 +151,26 @@ fn check_nat(root: &Node, private: bool, findings: &mut Findings<'_>) {
 
 fn check_addresses(root: &Node, findings: &mut Findings<'_>) {
     let subnets = has_subnets(root);
-    match inner(root, "vpc", "cidr") {
-        Some(cidr) => check_vpc_cidr(cidr, subnets || inner(root, "vpc", "id").is_some(), findings),
-        None if !subnets && inner(root, "vpc", "id").is_none() => {
-            findings.filled(0, "vpc.cidr", "192.168.0.0/16 (eksctl's default)");
+    match nested(root, "vpc", "cidr") {
+        Some(cidr) => check_vpc_cidr(cidr, subnets || nested(root, "vpc", "id").is_some(), findings),
+        None if !subnets && nested(root, "vpc", "id").is_none() => {
+            findings.default_applied(0, "vpc.cidr", "192.168.0.0/16 (eksctl's default)");
         }
         None => {}
     }
     for field in ["publicAccessCIDRs", "extraCIDRs", "extraIPv6CIDRs"] {
-        let Some(list) = inner(root, "vpc", field) else { continue };
+        let Some(list) = nested(root, "vpc", field) else { continue };
         for (index, item) in list.node.items() {
-            let Some(text) = item.text().filter(|text| range(text).is_none()) else {
+            let Some(text) = item.text().filter(|text| parse_cidr(text).is_none()) else {
                 continue;
             };
             let problem = format!("expected a CIDR block such as 203.0.113.0/24, found {}", shortened(text));
             findings.error(item.line, format!("vpc.{field}[{index}]"), problem);
         }
     }
-    let listed = texts(root, "vpc", "publicAccessCIDRs").len();
+    let listed = nested_strings(root, "vpc", "publicAccessCIDRs").len();
     if listed > EndpointAccess::CIDRS_MAX {
-        let line = inner(root, "vpc", "publicAccessCIDRs").map_or(0, |entry| entry.line);
+        let line = nested(root, "vpc", "publicAccessCIDRs").map_or(0, |entry| entry.line);
         let problem =
             format!("expected at most {} CIDR blocks (the EKS limit), found {listed}", EndpointAccess::CIDRS_MAX);
         findings.error(line, "vpc.publicAccessCIDRs", problem);
@@ -175,14 +179,14 @@ fn check_addresses(root: &Node, findings: &mut Findings<'_>) {
 
 fn check_family(root: &Node, findings: &mut Findings<'_>) {
     let is_ipv6 = family(root) == Family::IPv6;
-    if let Some(extra) = inner(root, "vpc", "extraIPv6CIDRs").filter(|_| !is_ipv6) {
+    if let Some(extra) = nested(root, "vpc", "extraIPv6CIDRs").filter(|_| !is_ipv6) {
         findings.error(extra.line, "vpc.extraIPv6CIDRs", "cannot be set when ipFamily is IPv4");
     }
     let self_managed = group::list(root).into_iter().find(|group| !group.managed);
     if let Some(group) = self_managed.filter(|_| is_ipv6) {
         findings.warning(group.node.line, group.path, "eksctl rejects self-managed node groups in an IPv6 cluster");
     }
-    let Some(family) = inner(root, "kubernetesNetworkConfig", "ipFamily") else { return };
+    let Some(family) = nested(root, "kubernetesNetworkConfig", "ipFamily") else { return };
     let Some(text) = family.node.text() else { return };
     if !["ipv4", "ipv6"].contains(&text.to_ascii_lowercase().as_str()) {
         let problem = format!("expected IPv4 or IPv6, found {}", shortened(text));
@@ -193,7 +197,7 @@ fn check_family(root: &Node, findings: &mut Findings<'_>) {
 /// Checks EKS's rules for the Service CIDR: private, /12 to /24, and not overlapping the VPC.
 fn check_services(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) {
     let field = "kubernetesNetworkConfig.serviceIPv4CIDR";
-    let Some(entry) = inner(root, "kubernetesNetworkConfig", "serviceIPv4CIDR") else { return };
+    let Some(entry) = nested(root, "kubernetesNetworkConfig", "serviceIPv4CIDR") else { return };
     let Some(text) = entry.node.text() else { return };
     if family(root) == Family::IPv6 {
         findings.error(entry.line, field, "cannot be set with IPv6, for which EKS chooses the CIDR block");
@@ -222,9 +226,9 @@ fn check_services(root: &Node, network: Option<&Network>, findings: &mut Finding
 /// Checks the control plane's subnets.
 fn check_control_plane(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) {
     let field = "vpc.controlPlaneOnPrivateSubnets";
-    let on_private = inner(root, "vpc", "controlPlaneOnPrivateSubnets");
-    let on_private = on_private.filter(|entry| entry.node.truth() == Some(true));
-    let ids = inner(root, "vpc", "controlPlaneSubnetIDs").filter(|ids| ids.node.items().count() > 0);
+    let on_private = nested(root, "vpc", "controlPlaneOnPrivateSubnets");
+    let on_private = on_private.filter(|entry| entry.node.boolean() == Some(true));
+    let ids = nested(root, "vpc", "controlPlaneSubnetIDs").filter(|ids| ids.node.items().count() > 0);
     if let (Some(entry), Some(ids)) = (on_private, ids) {
         findings.error(entry.line.max(ids.line), field, "cannot be set together with vpc.controlPlaneSubnetIDs");
     }
@@ -238,19 +242,19 @@ fn check_control_plane(root: &Node, network: Option<&Network>, findings: &mut Fi
         let problem = "the subnets are all in one zone, but EKS needs subnets in at least two zones";
         findings.error(ids.line, "vpc.controlPlaneSubnetIDs", problem);
     }
-    let vpc_id = inner(root, "vpc", "id").filter(|_| network.vpc.access.private);
+    let vpc_id = nested(root, "vpc", "id").filter(|_| network.vpc.access.private);
     if let Some(id) = vpc_id {
         let text = "enableDnsHostnames and enableDnsSupport are assumed to be enabled, because the private endpoint needs \
              them";
-        findings.filled(id.line, "vpc.id", text);
+        findings.default_applied(id.line, "vpc.id", text);
     }
 }
 
 fn check_security(root: &Node, findings: &mut Findings<'_>) {
     let field = "vpc.controlPlaneSecurityGroupIDs";
-    let listed = inner(root, "vpc", "controlPlaneSecurityGroupIDs");
+    let listed = nested(root, "vpc", "controlPlaneSecurityGroupIDs");
     let count = listed.map_or(0, |list| list.node.items().count());
-    if let (Some(single), true) = (inner(root, "vpc", "securityGroup"), count > 0) {
+    if let (Some(single), true) = (nested(root, "vpc", "securityGroup"), count > 0) {
         findings.error(single.line, "vpc.securityGroup", format!("cannot be set together with {field}"));
     }
     if count > CONTROL_PLANE_GROUPS_MAX {
@@ -258,9 +262,9 @@ fn check_security(root: &Node, findings: &mut Findings<'_>) {
             format!("expected at most {CONTROL_PLANE_GROUPS_MAX} security groups (the EKS limit), found {count}");
         findings.error(listed.map_or(0, |list| list.line), field, problem);
     }
-    let manage = inner(root, "vpc", "manageSharedNodeSecurityGroupRules");
-    let unmanaged = manage.filter(|manage| manage.node.truth() == Some(false));
-    if let (Some(entry), None) = (unmanaged, inner(root, "vpc", "sharedNodeSecurityGroup")) {
+    let manage = nested(root, "vpc", "manageSharedNodeSecurityGroupRules");
+    let unmanaged = manage.filter(|manage| manage.node.boolean() == Some(false));
+    if let (Some(entry), None) = (unmanaged, nested(root, "vpc", "sharedNodeSecurityGroup")) {
         let problem = "must be true when eksctl creates the security group (vpc.sharedNodeSecurityGroup is not set)";
         findings.error(entry.line, "vpc.manageSharedNodeSecurityGroupRules", problem);
     }
@@ -268,7 +272,7 @@ fn check_security(root: &Node, findings: &mut Findings<'_>) {
 
 fn check_vpc_cidr(cidr: &Entry, is_existing_vpc: bool, findings: &mut Findings<'_>) {
     let Some(text) = cidr.node.text() else { return };
-    match range(text) {
+    match parse_cidr(text) {
         Some(IpNet::V4(range)) if is_existing_vpc || (16..=24).contains(&range.prefix_len()) => {}
         Some(IpNet::V4(range)) => {
             let problem = format!("expected a prefix length of /16 to /24, found /{}", range.prefix_len());
@@ -282,9 +286,9 @@ fn check_vpc_cidr(cidr: &Entry, is_existing_vpc: bool, findings: &mut Findings<'
 }
 
 /// Checks the compute options other than node groups: Auto Mode and Karpenter.
-fn check_without_groups(root: &Node, findings: &mut Findings<'_>) {
+fn check_auto_mode_and_karpenter(root: &Node, findings: &mut Findings<'_>) {
     let groups = group::list(root);
-    if enabled(root, "autoModeConfig") {
+    if is_enabled(root, "autoModeConfig") {
         let line = root.get("autoModeConfig").map_or(0, |entry| entry.line);
         if !groups.is_empty() {
             let text = "eksctl rejects node groups together with Auto Mode when it creates a cluster";
@@ -299,7 +303,7 @@ fn check_without_groups(root: &Node, findings: &mut Findings<'_>) {
                 "missing required field; eksctl needs the version to install",
             );
         }
-        let oidc = inner(root, "iam", "withOIDC").and_then(|entry| entry.node.truth());
+        let oidc = nested(root, "iam", "withOIDC").and_then(|entry| entry.node.boolean());
         if oidc != Some(true) {
             findings.warning(karpenter.line, "iam.withOIDC", "must be true, or eksctl refuses to install Karpenter");
         }
@@ -340,12 +344,13 @@ fn check_addons(root: &Node, findings: &mut Findings<'_>) {
         } else if !name.eq_ignore_ascii_case("vpc-cni") {
             findings.not_modelled(values.line, field, "has no effect on the simulation");
         } else {
-            let read: Vec<String> = of_vpc_cni(root).iter().map(|(path, value)| format!("{path} = {value}")).collect();
+            let read: Vec<String> =
+                vpc_cni_parameters(root).iter().map(|(path, value)| format!("{path} = {value}")).collect();
             let text = match read.is_empty() {
                 true => "none of these settings affects the simulation".to_owned(),
                 false => format!("sets {}", read.join(", ")),
             };
-            findings.filled(values.line, field, text);
+            findings.default_applied(values.line, field, text);
         }
     }
 }
@@ -355,13 +360,13 @@ fn note_group_defaults(root: &Node, findings: &mut Findings<'_>) {
     for group in group::list(root) {
         let line = group.node.line;
         if group.get("amiFamily").is_none() {
-            findings.filled(line, group.path("amiFamily"), "AmazonLinux2023 (eksctl's default)");
+            findings.default_applied(line, group.path("amiFamily"), "AmazonLinux2023 (eksctl's default)");
         }
         if group.get("volumeSize").is_none() && group.get("launchTemplate").is_none() {
-            findings.filled(line, group.path("volumeSize"), "80 GiB (eksctl's default, see cost.volume_gib)");
+            findings.default_applied(line, group.path("volumeSize"), "80 GiB (eksctl's default, see cost.volume_gib)");
         }
         if group.get("volumeType").is_none() && group.get("launchTemplate").is_none() {
-            findings.filled(
+            findings.default_applied(
                 line,
                 group.path("volumeType"),
                 "gp3 with 3,000 IOPS and 125 MiB/s (eksctl's default), which only affects the cost",

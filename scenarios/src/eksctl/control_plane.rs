@@ -1,7 +1,7 @@
 //! The control plane settings that map to parameters: the scaling tier and the upgrade policy.
 
 use super::findings::Findings;
-use super::vpc::inner;
+use super::vpc::nested;
 use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node, shortened};
 
@@ -14,17 +14,17 @@ const SUPPORT_TYPES: [(&str, &str); 2] = [("STANDARD", "false"), ("EXTENDED", "t
 
 /// Returns the parameters that the file sets, as paths and values.
 pub(super) fn parameters(root: &Node, findings: &mut Findings<'_>) -> Vec<(String, String)> {
-    let tier = inner(root, "controlPlaneScalingConfig", "tier");
-    let support = inner(root, "upgradePolicy", "supportType");
+    let tier = nested(root, "controlPlaneScalingConfig", "tier");
+    let support = nested(root, "upgradePolicy", "supportType");
     let read = [
-        ("control_plane.tier", word(tier, "controlPlaneScalingConfig.tier", &TIERS, findings)),
-        ("control_plane.extended_support", word(support, "upgradePolicy.supportType", &SUPPORT_TYPES, findings)),
+        ("control_plane.tier", map_enum(tier, "controlPlaneScalingConfig.tier", &TIERS, findings)),
+        ("control_plane.extended_support", map_enum(support, "upgradePolicy.supportType", &SUPPORT_TYPES, findings)),
     ];
     read.into_iter().filter_map(|(path, value)| Some((path.to_owned(), value?.to_owned()))).collect()
 }
 
 /// Maps an enum field to its parameter value. An unknown value is an error.
-fn word(
+fn map_enum(
     entry: Option<&Entry>,
     field: &str,
     words: &[(&'static str, &'static str)],

@@ -1,6 +1,6 @@
 //! The extra resources that eksctl creates with a cluster: service accounts and add-ons.
 
-use super::vpc::{has_subnets, inner, is_fully_private, truth};
+use super::vpc::{has_subnets, is_fully_private, nested, nested_bool};
 use crate::yaml::{Node, documents};
 use sim_eks::Parameters;
 use sim_eks::plan::Wishes;
@@ -10,22 +10,22 @@ use std::path::Path;
 const WITH_POLICIES: [&str; 2] = ["aws-ebs-csi-driver", "aws-efs-csi-driver"];
 
 /// Reads the cluster creation options.
-pub(super) fn wishes(root: &Node) -> Wishes {
+pub(super) fn options(root: &Node) -> Wishes {
     Wishes {
-        vpc_is_given: has_subnets(root) || inner(root, "vpc", "id").is_some(),
+        vpc_is_given: has_subnets(root) || nested(root, "vpc", "id").is_some(),
         ends_private: is_fully_private(root) && root.get("outpost").is_none(),
-        with_oidc: truth(root, "iam", "withOIDC") == Some(true),
+        with_oidc: nested_bool(root, "iam", "withOIDC") == Some(true),
         service_accounts: service_accounts(root),
         addons: addons(root),
-        no_default_addons: truth(root, "addonsConfig", "disableDefaultAddons") == Some(true),
-        auto_mode: truth(root, "autoModeConfig", "enabled") == Some(true),
+        no_default_addons: nested_bool(root, "addonsConfig", "disableDefaultAddons") == Some(true),
+        auto_mode: nested_bool(root, "autoModeConfig", "enabled") == Some(true),
         karpenter: root.get("karpenter").is_some(),
-        parameters: of_vpc_cni(root),
+        parameters: vpc_cni_parameters(root),
     }
 }
 
 fn service_accounts(root: &Node) -> Vec<String> {
-    let listed = inner(root, "iam", "serviceAccounts").into_iter().flat_map(|list| list.node.items());
+    let listed = nested(root, "iam", "serviceAccounts").into_iter().flat_map(|list| list.node.items());
     let name = |(_, account): (usize, &Node)| {
         let metadata = account.get("metadata")?;
         let text = |field: &str| metadata.node.get(field).and_then(|entry| entry.node.text());
@@ -46,12 +46,12 @@ pub(crate) const VPC_CNI: [(&str, &str); 6] = [
 ];
 
 /// Whether the vpc-cni add-on enables prefix delegation.
-pub(super) fn has_prefixes(root: &Node) -> bool {
-    of_vpc_cni(root).iter().any(|(path, value)| path == "vpc_cni.prefix_delegation" && value == "true")
+pub(super) fn has_prefix_delegation(root: &Node) -> bool {
+    vpc_cni_parameters(root).iter().any(|(path, value)| path == "vpc_cni.prefix_delegation" && value == "true")
 }
 
 /// Returns the parameters that the vpc-cni add-on sets. Invalid values are skipped.
-pub(super) fn of_vpc_cni(root: &Node) -> Vec<(String, String)> {
+pub(super) fn vpc_cni_parameters(root: &Node) -> Vec<(String, String)> {
     let addons = root.get("addons").into_iter().flat_map(|list| list.node.items()).map(|(_, addon)| addon);
     let text = |node: &Node, field: &str| Some(node.get(field)?.node.text()?.to_owned());
     let mut vpc_cni =

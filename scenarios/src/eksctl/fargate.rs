@@ -24,7 +24,7 @@ pub(super) fn read(root: &Node, network: Option<&Network>, findings: &mut Findin
         let path = format!("fargateProfiles[{index}]");
         let name = name(profile, &path, &mut seen, findings);
         let selectors = selectors(profile, &path, findings);
-        let places = network.map_or_else(Vec::new, |network| places(profile, &path, network, findings));
+        let places = network.map_or_else(Vec::new, |network| profile_subnets(profile, &path, network, findings));
         let (zones, subnets) = places.into_iter().unzip();
         read.push(FargateProfile { name, selectors, zones, subnets });
     }
@@ -70,24 +70,24 @@ fn selectors(profile: &Node, path: &str, findings: &mut Findings<'_>) -> Vec<Far
 }
 
 /// A zone, and the index of the private subnet that the pods use there.
-type Place = (ZoneId, usize);
+type ZonalSubnet = (ZoneId, usize);
 
 /// Returns a profile's subnets: those that it lists, or else all private ones.
-fn places(profile: &Node, path: &str, network: &Network, findings: &mut Findings<'_>) -> Vec<Place> {
+fn profile_subnets(profile: &Node, path: &str, network: &Network, findings: &mut Findings<'_>) -> Vec<ZonalSubnet> {
     let subnets = profile.get("subnets").filter(|entry| entry.node.items().count() > 0);
     let Some(entry) = subnets else {
         let zones = network.cluster_zones().into_iter();
         return zones.filter_map(|zone| Some((zone, network.vpc.subnet_in(zone, false)?))).collect();
     };
-    of_subnets(entry, path, network, findings)
+    resolve_subnets(entry, path, network, findings)
 }
 
-fn of_subnets(entry: &Entry, path: &str, network: &Network, findings: &mut Findings<'_>) -> Vec<Place> {
-    let mut places: Vec<Place> = Vec::new();
+fn resolve_subnets(entry: &Entry, path: &str, network: &Network, findings: &mut Findings<'_>) -> Vec<ZonalSubnet> {
+    let mut places: Vec<ZonalSubnet> = Vec::new();
     for (index, item) in entry.node.items() {
         let Some(name) = item.text() else { continue };
         let path = format!("{path}.subnets[{index}]");
-        let Some(place) = of_subnet(name, item.line, &path, places.len(), network, findings) else { continue };
+        let Some(place) = resolve_subnet(name, item.line, &path, places.len(), network, findings) else { continue };
         if places.iter().all(|known| known.0 != place.0) {
             places.push(place);
         } else if !places.contains(&place) {
@@ -103,14 +103,14 @@ fn of_subnets(entry: &Entry, path: &str, network: &Network, findings: &mut Findi
 }
 
 /// Resolves a subnet that a profile names by ID or key.
-fn of_subnet(
+fn resolve_subnet(
     name: &str,
     line: usize,
     path: &str,
     position: usize,
     network: &Network,
     findings: &mut Findings<'_>,
-) -> Option<Place> {
+) -> Option<ZonalSubnet> {
     let is_named = |name: &str, index: usize| {
         network.subnets[index].name == name || network.subnets[index].id.as_deref() == Some(name)
     };
@@ -140,6 +140,6 @@ fn of_subnet(
         "{} is assumed, because the file does not give the zone of {name} (zones are assigned in order)",
         network.names(&[zone])
     );
-    findings.filled(line, path, text);
+    findings.default_applied(line, path, text);
     Some((zone, network.vpc.subnet_in(zone, false)?))
 }

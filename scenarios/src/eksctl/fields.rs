@@ -17,7 +17,7 @@ static OBJECTS: LazyLock<BTreeMap<&'static str, Vec<Field>>> = LazyLock::new(obj
 const CLUSTER_NAME: &str = "metadata.name";
 
 /// The objects that are searched for a misplaced field, each with its name in messages.
-const HOMES: [(&str, &str); 6] = [
+const PARENT_OBJECTS: [(&str, &str); 6] = [
     ("ClusterConfig", "the top level"),
     ("ClusterMeta", "metadata"),
     ("ClusterVPC", "vpc"),
@@ -51,7 +51,7 @@ enum Class {
     /// Used, at least in part.
     Used,
     /// Validated, but without effect on a run.
-    Later,
+    Validated,
     /// Irrelevant to the simulation.
     Accepted,
 }
@@ -68,7 +68,7 @@ enum Kind {
     Any,
     Object(&'static str),
     List(Box<Kind>),
-    Named(Box<Kind>),
+    Map(Box<Kind>),
     /// A list of taints, or the legacy mapping `key: value:effect`.
     Taints,
 }
@@ -83,29 +83,29 @@ fn objects() -> BTreeMap<&'static str, Vec<Field>> {
         };
         let mut columns = row.splitn(3, ' ');
         let mut column = || columns.next().expect("the embedded table is well-formed");
-        let (name, class, kind) = (column(), Class::of_sign(column()), Kind::of_text(column()));
+        let (name, class, kind) = (column(), Class::from_symbol(column()), Kind::parse(column()));
         objects.entry(current).or_default().push(Field { name, class, kind });
     }
     objects
 }
 
 impl Class {
-    fn of_sign(sign: &str) -> Self {
+    fn from_symbol(sign: &str) -> Self {
         match sign {
             "=" => Class::Used,
-            ">" => Class::Later,
+            ">" => Class::Validated,
             _ => Class::Accepted,
         }
     }
 }
 
 impl Kind {
-    fn of_text(text: &'static str) -> Self {
+    fn parse(text: &'static str) -> Self {
         if let Some(inner) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            return Kind::List(Box::new(Kind::of_text(inner)));
+            return Kind::List(Box::new(Kind::parse(inner)));
         }
         if let Some(inner) = text.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
-            return Kind::Named(Box::new(Kind::of_text(inner)));
+            return Kind::Map(Box::new(Kind::parse(inner)));
         }
         if let Some(names) = text.strip_prefix("string(").and_then(|rest| rest.strip_suffix(')')) {
             return Kind::String(names.split('|').collect());
@@ -123,14 +123,14 @@ impl Kind {
     }
 
     /// Describes the expected type, for messages.
-    fn wanted(&self) -> &'static str {
+    fn expected(&self) -> &'static str {
         match self {
             Kind::String(_) | Kind::Text => "a string",
             Kind::Bool => "true or false without quotes",
             Kind::Int => "an integer without quotes",
             Kind::Number => "a number without quotes",
             Kind::Any => "anything",
-            Kind::Object(_) | Kind::Named(_) => "a mapping (`name: value` lines)",
+            Kind::Object(_) | Kind::Map(_) => "a mapping (`name: value` lines)",
             Kind::List(_) => "a list (`- ...` lines)",
             Kind::Taints => "a list of taints (`- key: ...` lines)",
         }
@@ -157,13 +157,13 @@ fn check_object(node: &Node, object: &str, path: &str, noting: bool, findings: &
         if findings.is_full() {
             return;
         }
-        let path = joined(path, &entry.key);
+        let path = join_path(path, &entry.key);
         let Some(field) = fields.iter().find(|field| field.name == entry.key) else {
             findings.error(entry.line, path, unknown(&entry.key, object, fields));
             continue;
         };
-        if noting && field.class == Class::Later {
-            findings.not_modelled(entry.line, path.as_str(), format!("validated, but {}", later(&entry.key)));
+        if noting && field.class == Class::Validated {
+            findings.not_modelled(entry.line, path.as_str(), format!("validated, but {}", unused_reason(&entry.key)));
         } else if noting && field.class == Class::Accepted {
             findings.not_modelled(entry.line, path.as_str(), "has no effect on the simulation");
         }
@@ -175,7 +175,7 @@ fn check_object(node: &Node, object: &str, path: &str, noting: bool, findings: &
 }
 
 /// Explains why a validated field has no effect.
-fn later(field: &str) -> &'static str {
+fn unused_reason(field: &str) -> &'static str {
     match field {
         "karpenter" => {
             "its NodePools are not in this file, so it launches nodes only in scenarios that have an autoscaler"
@@ -193,13 +193,13 @@ fn check_value(node: &Node, kind: &Kind, path: &str, walk: Walk, findings: &mut 
     let noting = walk.noting;
     let plain = !matches!(kind, Kind::Any | Kind::Text);
     if let Some(found) = node.text().filter(|_| plain).and_then(placeholder) {
-        meet_placeholder(&found, node.line, path, walk, findings);
+        report_placeholder(&found, node.line, path, walk, findings);
         return;
     }
     match (kind, &node.value) {
         (Kind::Any, _) | (Kind::Text, Value::Scalar { .. }) => {}
-        (Kind::String(allowed), Value::Scalar { text, .. }) => check_name(text, allowed, node.line, path, findings),
-        (Kind::Bool, _) if node.truth().is_some() => {}
+        (Kind::String(allowed), Value::Scalar { text, .. }) => check_enum(text, allowed, node.line, path, findings),
+        (Kind::Bool, _) if node.boolean().is_some() => {}
         (Kind::Int, _) if node.integer().is_some() => {}
         (Kind::Number, _) if node.number().is_some() => {}
         (Kind::Object(object), Value::Map(_)) => check_object(node, object, path, noting, findings),
@@ -214,30 +214,30 @@ fn check_value(node: &Node, kind: &Kind, path: &str, walk: Walk, findings: &mut 
                 check_value(item, &element, &format!("{path}[{index}]"), walk, findings);
             }
         }
-        (Kind::Named(element), Value::Map(_)) => check_named(node, element, path, walk, findings),
-        (Kind::Taints, Value::Map(_)) => check_named(node, &Kind::String(Vec::new()), path, walk, findings),
+        (Kind::Map(element), Value::Map(_)) => check_map(node, element, path, walk, findings),
+        (Kind::Taints, Value::Map(_)) => check_map(node, &Kind::String(Vec::new()), path, walk, findings),
         _ => {
             // Scripts and tags may hold credentials.
-            let is_free_form = matches!(kind, Kind::Named(_))
-                || matches!(kind, Kind::List(element) if matches!(**element, Kind::Text));
+            let is_free_form =
+                matches!(kind, Kind::Map(_)) || matches!(kind, Kind::List(element) if matches!(**element, Kind::Text));
             let found = if is_free_form { node.described() } else { node.shown() };
-            findings.error(node.line, path, format!("expected {}, found {found}", kind.wanted()));
+            findings.error(node.line, path, format!("expected {}, found {found}", kind.expected()));
         }
     }
 }
 
-fn check_named(node: &Node, element: &Kind, path: &str, walk: Walk, findings: &mut Findings<'_>) {
+fn check_map(node: &Node, element: &Kind, path: &str, walk: Walk, findings: &mut Findings<'_>) {
     for entry in node.entries() {
-        let path = joined(path, &entry.key);
+        let path = join_path(path, &entry.key);
         match placeholder(&entry.key) {
-            Some(found) => meet_placeholder(&found, entry.line, &path, walk, findings),
+            Some(found) => report_placeholder(&found, entry.line, &path, walk, findings),
             None => check_value(&entry.node, element, &path, walk, findings),
         }
     }
 }
 
 /// Reports a placeholder: as an error if the value is needed, and as a note otherwise.
-fn meet_placeholder(found: &str, line: usize, path: &str, walk: Walk, findings: &mut Findings<'_>) {
+fn report_placeholder(found: &str, line: usize, path: &str, walk: Walk, findings: &mut Findings<'_>) {
     if !walk.used {
         findings.not_modelled(
             line,
@@ -255,7 +255,7 @@ fn meet_placeholder(found: &str, line: usize, path: &str, walk: Walk, findings: 
 }
 
 /// Warns about an unknown enum value. It is not an error, because the value does not affect a run.
-fn check_name(text: &str, allowed: &[&'static str], line: usize, path: &str, findings: &mut Findings<'_>) {
+fn check_enum(text: &str, allowed: &[&'static str], line: usize, path: &str, findings: &mut Findings<'_>) {
     let fits = allowed.iter().any(|name| name.eq_ignore_ascii_case(text));
     // These fields are validated where they are used, and give errors there.
     if allowed.is_empty()
@@ -279,7 +279,7 @@ fn unknown(key: &str, object: &str, fields: &[Field]) -> String {
     if let Some(hint) = nearest(key, names()) {
         return format!("unknown field; did you mean {hint}");
     }
-    let elsewhere = HOMES.iter().filter(|(home, _)| *home != object);
+    let elsewhere = PARENT_OBJECTS.iter().filter(|(home, _)| *home != object);
     let mut holders = elsewhere.filter(|(home, _)| OBJECTS[home].iter().any(|field| field.name == key));
     if let Some((_, home)) = holders.next() {
         return format!("unknown field here; it belongs in {home}");
@@ -293,7 +293,7 @@ fn unknown(key: &str, object: &str, fields: &[Field]) -> String {
 }
 
 /// Appends a key to a field path: `vpc` and `cidr` give `vpc.cidr`.
-pub(super) fn joined(path: &str, key: &str) -> String {
+pub(super) fn join_path(path: &str, key: &str) -> String {
     if path.is_empty() { shortened(key) } else { format!("{path}.{}", shortened(key)) }
 }
 
@@ -337,7 +337,7 @@ mod tests {
         fn object_of(kind: &Kind) -> Option<&'static str> {
             match kind {
                 Kind::Object(name) => Some(name),
-                Kind::List(element) | Kind::Named(element) => object_of(element),
+                Kind::List(element) | Kind::Map(element) => object_of(element),
                 _ => None,
             }
         }

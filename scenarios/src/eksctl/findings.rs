@@ -1,6 +1,6 @@
 //! Collects the errors and notes of one eksctl file, each with its line.
 
-use crate::problem::{InputError, InputErrors, legible};
+use crate::problem::{InputError, InputErrors, abbreviated};
 use sim_eks::plan::{Note, NoteKind};
 use std::path::Path;
 
@@ -27,7 +27,7 @@ impl<'a> Findings<'a> {
     /// Adds an error. Only the first error on a field is kept, so that a placeholder or wrong type causes no follow-up
     /// errors.
     pub fn error(&mut self, line: usize, field: impl Into<String>, problem: impl Into<String>) {
-        let error = InputError::new(self.file, line, field, legible(&problem.into()));
+        let error = InputError::new(self.file, line, field, abbreviated(&problem.into()));
         let is_duplicate = |earlier: &InputError| earlier.line == line && earlier.field == error.field;
         if !self.is_full() && !self.errors.iter().any(is_duplicate) {
             self.errors.push(error);
@@ -40,7 +40,7 @@ impl<'a> Findings<'a> {
     }
 
     /// Notes an applied default.
-    pub fn filled(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
+    pub fn default_applied(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
         self.note(NoteKind::Filled, line, field, text);
     }
 
@@ -59,7 +59,7 @@ impl<'a> Findings<'a> {
             0 => self.file.display().to_string(),
             _ => format!("{}:{line}", self.file.display()),
         };
-        self.notes.push((line, Note { kind, place, field: field.into(), text: legible(&text.into()) }));
+        self.notes.push((line, Note { kind, place, field: field.into(), text: abbreviated(&text.into()) }));
     }
 
     /// Returns the notes sorted by line, or all errors if there are any.

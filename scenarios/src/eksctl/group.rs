@@ -1,6 +1,6 @@
 //! Access to the raw YAML of node groups.
 
-use super::fields::joined;
+use super::fields::join_path;
 use crate::yaml::{Entry, Node};
 
 /// An unvalidated node group.
@@ -19,12 +19,12 @@ impl<'a> Group<'a> {
 
     /// The path of a field of the group.
     pub fn path(&self, field: &str) -> String {
-        joined(&self.path, field)
+        join_path(&self.path, field)
     }
 
     /// Returns a boolean field, or `None` if it is absent or not a boolean.
-    pub fn truth(&self, field: &str) -> Option<bool> {
-        self.get(field).and_then(|entry| entry.node.truth())
+    pub fn boolean(&self, field: &str) -> Option<bool> {
+        self.get(field).and_then(|entry| entry.node.boolean())
     }
 }
 

@@ -1,6 +1,6 @@
 //! Node groups: names, sizes, zones, labels and taints, each with eksctl's defaults.
 
-use super::fields::joined;
+use super::fields::join_path;
 use super::findings::Findings;
 use super::group::{Group, list};
 use super::instances;
@@ -58,7 +58,7 @@ fn node_group(
     findings: &mut Findings<'_>,
 ) -> NodeGroup {
     let (min, desired, max) = sizes(group, findings);
-    let places = network.as_deref().map_or_else(Vec::new, |network| places(group, network, root, findings));
+    let places = network.as_deref().map_or_else(Vec::new, |network| group_subnets(group, network, root, findings));
     let (zones, subnets) = places.into_iter().unzip();
     let security_groups = network.map(|network| security::groups(group, &mut network.vpc, findings));
     let instance = instances::read(group, findings);
@@ -80,7 +80,7 @@ fn node_group(
         labels: labels(group, cluster),
         taints: taints(group, findings),
         auto_repair: is_enabled(group.node, "nodeRepairConfig"),
-        stays_uneven: stays_uneven(group, findings),
+        stays_uneven: is_az_rebalance_suspended(group, findings),
         ami: AmiFamily::named(group.get("amiFamily").and_then(|family| family.node.text()).unwrap_or_default()),
         volume_gib: volume_gib(group),
         max_pods_given: max_pods.is_final,
@@ -111,7 +111,7 @@ fn is_windows(group: &Group<'_>) -> bool {
 }
 
 /// Whether the Auto Scaling group's AZRebalance process is suspended.
-fn stays_uneven(group: &Group<'_>, findings: &mut Findings<'_>) -> bool {
+fn is_az_rebalance_suspended(group: &Group<'_>, findings: &mut Findings<'_>) -> bool {
     let mut suspended = false;
     for (index, node) in group.get("asgSuspendProcesses").into_iter().flat_map(|entry| entry.node.items()) {
         match node.text() {
@@ -146,7 +146,7 @@ fn price(groups: &mut [NodeGroup], network: Option<&Network>, findings: &mut Fin
     for (kind, text) in catalogue::price(groups, region).notes(region) {
         match kind {
             NoteKind::Warning => findings.warning(0, "metadata.region", text),
-            _ => findings.filled(0, "metadata.region", text),
+            _ => findings.default_applied(0, "metadata.region", text),
         }
     }
 }
@@ -209,18 +209,22 @@ fn sizes(group: &Group<'_>, findings: &mut Findings<'_>) -> (u32, u32, u32) {
     let mut max_size = max.or(desired).map_or(min_size, |(size, _)| size);
     if group.managed && max_size == 0 {
         max_size = 1;
-        findings.filled(max.map_or(line, |(_, line)| line), group.path("maxSize"), "1 (the minimum that EKS allows)");
+        findings.default_applied(
+            max.map_or(line, |(_, line)| line),
+            group.path("maxSize"),
+            "1 (the minimum that EKS allows)",
+        );
     } else if max.is_none() {
         let why = if desired.is_some() { "desiredCapacity" } else { "minSize" };
-        findings.filled(line, group.path("maxSize"), format!("{max_size} (eksctl defaults to {why})"));
+        findings.default_applied(line, group.path("maxSize"), format!("{max_size} (eksctl defaults to {why})"));
     }
     if min.is_none() {
         let why = if desired.is_some() { "eksctl defaults to desiredCapacity" } else { "eksctl's default" };
-        findings.filled(line, group.path("minSize"), format!("{min_size} ({why})"));
+        findings.default_applied(line, group.path("minSize"), format!("{min_size} ({why})"));
     }
     if desired.is_none() {
         let text = format!("{desired_size} (the group starts at its minSize)");
-        findings.filled(line, group.path("desiredCapacity"), text);
+        findings.default_applied(line, group.path("desiredCapacity"), text);
     }
     check_sizes(group, min, desired, max, findings);
     (min_size, desired_size, max_size)
@@ -257,10 +261,10 @@ fn check_sizes(group: &Group<'_>, min: Size, desired: Size, max: Size, findings:
 }
 
 /// A zone, and the index of the subnet that a group's nodes use there.
-type Place = (ZoneId, usize);
+type ZonalSubnet = (ZoneId, usize);
 
 /// Returns a group's subnet in each of its zones.
-fn places(group: &Group<'_>, network: &Network, root: &Node, findings: &mut Findings<'_>) -> Vec<Place> {
+fn group_subnets(group: &Group<'_>, network: &Network, root: &Node, findings: &mut Findings<'_>) -> Vec<ZonalSubnet> {
     check_private_cluster(group, root, findings);
     let local = group.get("localZones").filter(|entry| entry.node.items().count() > 0);
     let named = group.get("availabilityZones").filter(|entry| entry.node.items().count() > 0);
@@ -277,20 +281,28 @@ fn places(group: &Group<'_>, network: &Network, root: &Node, findings: &mut Find
             Vec::new()
         }
         (Some(entry), None, _) => {
-            in_zones(group, network, of_named_zones(group, entry, "localZones", network, findings), findings)
+            subnets_in_zones(group, network, resolve_zones(group, entry, "localZones", network, findings), findings)
         }
-        (None, Some(entry), None) => {
-            in_zones(group, network, of_named_zones(group, entry, "availabilityZones", network, findings), findings)
-        }
-        (None, None, Some(entry)) => of_subnets(group, entry, network, findings),
-        (None, None, None) => in_zones(group, network, of_all_subnets(group, network, findings), findings),
+        (None, Some(entry), None) => subnets_in_zones(
+            group,
+            network,
+            resolve_zones(group, entry, "availabilityZones", network, findings),
+            findings,
+        ),
+        (None, None, Some(entry)) => resolve_subnets(group, entry, network, findings),
+        (None, None, None) => subnets_in_zones(group, network, default_zones(group, network, findings), findings),
     };
-    one_for_efa(group, places, network, findings)
+    restrict_for_efa(group, places, network, findings)
 }
 
 /// Returns a group's subnets in `zones`: public ones, or private ones with `privateNetworking`.
-fn in_zones(group: &Group<'_>, network: &Network, zones: Vec<ZoneId>, findings: &mut Findings<'_>) -> Vec<Place> {
-    let public = group.truth("privateNetworking") != Some(true);
+fn subnets_in_zones(
+    group: &Group<'_>,
+    network: &Network,
+    zones: Vec<ZoneId>,
+    findings: &mut Findings<'_>,
+) -> Vec<ZonalSubnet> {
+    let public = group.boolean("privateNetworking") != Some(true);
     let subnets = &network.vpc.subnets;
     let with_several_subnets = zones.iter().filter(|zone| {
         let matching = network.subnets.iter().filter(|subnet| subnet.zone == **zone && subnet.public == public);
@@ -310,36 +322,36 @@ fn in_zones(group: &Group<'_>, network: &Network, zones: Vec<ZoneId>, findings: 
 }
 
 /// Keeps only the first subnet of a group with EFA, because eksctl puts all its nodes in one.
-fn one_for_efa(
+fn restrict_for_efa(
     group: &Group<'_>,
-    mut places: Vec<Place>,
+    mut places: Vec<ZonalSubnet>,
     network: &Network,
     findings: &mut Findings<'_>,
-) -> Vec<Place> {
-    if group.truth("efaEnabled") == Some(true) && places.len() > 1 {
+) -> Vec<ZonalSubnet> {
+    if group.boolean("efaEnabled") == Some(true) && places.len() > 1 {
         places.truncate(1);
         let text = format!(
             "{} is assumed, because eksctl puts all EFA nodes in one arbitrary subnet",
             network.names(&[places[0].0])
         );
-        findings.filled(group.node.line, group.path("availabilityZones"), text);
+        findings.default_applied(group.node.line, group.path("availabilityZones"), text);
     }
     places
 }
 
 fn check_private_cluster(group: &Group<'_>, root: &Node, findings: &mut Findings<'_>) {
     let enabled = root.get("privateCluster").and_then(|private| private.node.get("enabled"));
-    if enabled.and_then(|entry| entry.node.truth()) != Some(true) {
+    if enabled.and_then(|entry| entry.node.boolean()) != Some(true) {
         return;
     }
-    if group.truth("privateNetworking") != Some(true) {
+    if group.boolean("privateNetworking") != Some(true) {
         let line = group.get("privateNetworking").map_or(group.node.line, |entry| entry.line);
         let problem = "must be true, because the cluster is fully private (privateCluster.enabled)";
         findings.error(line, group.path("privateNetworking"), problem);
     }
 }
 
-fn of_named_zones(
+fn resolve_zones(
     group: &Group<'_>,
     entry: &Entry,
     field: &str,
@@ -360,7 +372,7 @@ fn of_named_zones(
             }
         }
     }
-    let private = group.truth("privateNetworking") == Some(true);
+    let private = group.boolean("privateNetworking") == Some(true);
     let has_subnet =
         |zone: &ZoneId| network.subnets.iter().any(|subnet| subnet.zone == *zone && subnet.public != private);
     if let Some(zone) = zones.iter().find(|zone| !network.subnets.is_empty() && !has_subnet(zone)) {
@@ -375,12 +387,19 @@ fn private_hint(private: bool) -> &'static str {
     if private { "" } else { "; to use the private subnets, set privateNetworking: true" }
 }
 
-fn of_subnets(group: &Group<'_>, entry: &Entry, network: &Network, findings: &mut Findings<'_>) -> Vec<Place> {
-    let mut places: Vec<Place> = Vec::new();
+fn resolve_subnets(
+    group: &Group<'_>,
+    entry: &Entry,
+    network: &Network,
+    findings: &mut Findings<'_>,
+) -> Vec<ZonalSubnet> {
+    let mut places: Vec<ZonalSubnet> = Vec::new();
     for (index, item) in entry.node.items() {
         let Some(name) = item.text() else { continue };
         let path = format!("{}[{index}]", group.path("subnets"));
-        let Some(place) = of_subnet(group, name, item.line, &path, places.len(), network, findings) else { continue };
+        let Some(place) = resolve_subnet(group, name, item.line, &path, places.len(), network, findings) else {
+            continue;
+        };
         if places.iter().all(|known| known.0 != place.0) {
             places.push(place);
         } else if !places.contains(&place) {
@@ -393,7 +412,7 @@ fn of_subnets(group: &Group<'_>, entry: &Entry, network: &Network, findings: &mu
 }
 
 /// Resolves a subnet that a group names by key or ID.
-fn of_subnet(
+fn resolve_subnet(
     group: &Group<'_>,
     name: &str,
     line: usize,
@@ -401,8 +420,8 @@ fn of_subnet(
     position: usize,
     network: &Network,
     findings: &mut Findings<'_>,
-) -> Option<Place> {
-    let private = group.truth("privateNetworking") == Some(true);
+) -> Option<ZonalSubnet> {
+    let private = group.boolean("privateNetworking") == Some(true);
     let in_zone = |zone: ZoneId| Some((zone, *network.vpc.subnets_in(&[zone], !private).first()?));
     let subnets = network.subnets.iter().enumerate();
     let named = subnets.filter(|(_, subnet)| subnet.name == name || subnet.id.as_deref() == Some(name));
@@ -425,7 +444,7 @@ fn of_subnet(
             "{} is assumed, because the file does not give the zone of {name} (zones are assigned in order)",
             network.names(&[zone])
         );
-        findings.filled(line, path, text);
+        findings.default_applied(line, path, text);
         return in_zone(zone);
     }
     findings.error(line, path, format!("unknown subnet {name}; {}", known_subnets(name, network)));
@@ -442,10 +461,10 @@ fn known_subnets(name: &str, network: &Network) -> String {
 }
 
 /// Returns the zones of a group that lists neither zones nor subnets: every zone with a subnet of its type.
-fn of_all_subnets(group: &Group<'_>, network: &Network, findings: &mut Findings<'_>) -> Vec<ZoneId> {
-    let private = group.truth("privateNetworking") == Some(true);
+fn default_zones(group: &Group<'_>, network: &Network, findings: &mut Findings<'_>) -> Vec<ZoneId> {
+    let private = group.boolean("privateNetworking") == Some(true);
     if group.get("privateNetworking").is_none() {
-        findings.filled(
+        findings.default_applied(
             group.node.line,
             group.path("privateNetworking"),
             "false, so the nodes are in the public subnets",
@@ -493,7 +512,7 @@ fn labels(group: &Group<'_>, cluster: &str) -> BTreeMap<String, String> {
 fn taints(group: &Group<'_>, findings: &mut Findings<'_>) -> Vec<Taint> {
     let Some(entry) = group.get("taints") else { return Vec::new() };
     if let Value::Map(_) = entry.node.value {
-        return old_taints(group, &entry.node, findings);
+        return legacy_taints(group, &entry.node, findings);
     }
     let mut taints = Vec::new();
     for (index, node) in entry.node.items() {
@@ -502,13 +521,13 @@ fn taints(group: &Group<'_>, findings: &mut Findings<'_>) -> Vec<Taint> {
         let Some(key) = text("key") else {
             findings.error(
                 node.line,
-                joined(&path, "key"),
+                join_path(&path, "key"),
                 "missing required field; a taint needs a key and an effect",
             );
             continue;
         };
         let line = node.get("effect").map_or(node.line, |effect| effect.line);
-        let effect = taint_effect(text("effect").unwrap_or_default(), line, &joined(&path, "effect"), findings);
+        let effect = taint_effect(text("effect").unwrap_or_default(), line, &join_path(&path, "effect"), findings);
         let value = node.get("value").map_or_else(String::new, |value| value.node.as_string());
         taints.extend(effect.map(|effect| Taint { key: key.to_owned(), value, effect }));
     }
@@ -516,7 +535,7 @@ fn taints(group: &Group<'_>, findings: &mut Findings<'_>) -> Vec<Taint> {
 }
 
 /// Parses taints in the legacy format `key: value:effect`.
-fn old_taints(group: &Group<'_>, node: &Node, findings: &mut Findings<'_>) -> Vec<Taint> {
+fn legacy_taints(group: &Group<'_>, node: &Node, findings: &mut Findings<'_>) -> Vec<Taint> {
     let mut taints = Vec::new();
     if group.managed {
         let problem = "expected a list (`- key: ...`, `effect: ...`) in a managed node group, found a mapping";
@@ -526,7 +545,7 @@ fn old_taints(group: &Group<'_>, node: &Node, findings: &mut Findings<'_>) -> Ve
     for entry in node.entries() {
         let text = entry.node.text().unwrap_or_default();
         let (value, effect) = text.rsplit_once(':').unwrap_or(("", text));
-        let path = joined(&group.path("taints"), &entry.key);
+        let path = join_path(&group.path("taints"), &entry.key);
         if let Some(effect) = taint_effect(effect, entry.line, &path, findings) {
             taints.push(Taint { key: entry.key.clone(), value: value.to_owned(), effect });
         }

@@ -11,22 +11,22 @@ use sim_eks::plan::{Mix, Offering};
 const DEFAULT_TYPE: &str = "m5.large";
 
 /// The instance types and purchase option of a node group.
-pub(super) struct Chosen {
+pub(super) struct InstanceSelection {
     /// The instance types, the preferred one first. Never empty.
     pub types: Vec<&'static InstanceType>,
     /// The purchase option.
-    pub bought: Bought,
+    pub purchase_option: PurchaseOption,
 }
 
 /// The purchase option of a group's instances.
 #[derive(Clone, Copy)]
-pub(super) enum Bought {
+pub(super) enum PurchaseOption {
     OnDemand,
     Spot,
     Mixed(Mix),
 }
 
-impl Chosen {
+impl InstanceSelection {
     /// Returns the group's offerings: On-Demand in file order, and Spot from the cheapest. `max_pods` overrides each
     /// type's default.
     pub fn offerings(&self, max_pods: Option<u32>) -> Vec<Offering> {
@@ -37,41 +37,42 @@ impl Chosen {
             }
             types.into_iter().map(move |each| each.offering(max_pods.unwrap_or(each.max_pods), spot))
         };
-        match self.bought {
-            Bought::OnDemand => bought(false).collect(),
-            Bought::Spot => bought(true).collect(),
-            Bought::Mixed(_) => bought(false).chain(bought(true)).collect(),
+        match self.purchase_option {
+            PurchaseOption::OnDemand => bought(false).collect(),
+            PurchaseOption::Spot => bought(true).collect(),
+            PurchaseOption::Mixed(_) => bought(false).chain(bought(true)).collect(),
         }
     }
 
     /// Returns the On-Demand and Spot mix, if the group uses both.
     pub fn mix(&self) -> Option<Mix> {
-        if let Bought::Mixed(mix) = self.bought { Some(mix) } else { None }
+        if let PurchaseOption::Mixed(mix) = self.purchase_option { Some(mix) } else { None }
     }
 }
 
 /// Reads the instance types of a group.
-pub(super) fn read(group: &Group<'_>, findings: &mut Findings<'_>) -> Chosen {
+pub(super) fn read(group: &Group<'_>, findings: &mut Findings<'_>) -> InstanceSelection {
     check_conflicts(group, findings);
     let distribution = group.get("instancesDistribution");
     let single = group.get("instanceType").filter(|entry| entry.node.text() != Some("mixed"));
     let list = group.get("instanceTypes").map(|entry| (entry, group.path("instanceTypes")));
     let mixed = distribution.and_then(|entry| entry.node.get("instanceTypes"));
     let mixed = mixed.map(|entry| (entry, format!("{}.instanceTypes", group.path("instancesDistribution"))));
-    let named = single.and_then(|entry| known(&entry.node, &group.path("instanceType"), findings));
-    let listed = [list, mixed].into_iter().flatten().map(|(entry, path)| all(entry, &path, findings));
+    let named = single.and_then(|entry| resolve_type(&entry.node, &group.path("instanceType"), findings));
+    let listed = [list, mixed].into_iter().flatten().map(|(entry, path)| resolve_types(entry, &path, findings));
     let mut types: Vec<_> = listed.flatten().chain(named).collect();
     if types.is_empty() {
-        types.push(selected(group, findings).unwrap_or_else(|| default_type(group, single.is_some(), findings)));
+        types
+            .push(resolve_selector(group, findings).unwrap_or_else(|| default_type(group, single.is_some(), findings)));
     }
     for instance in types.iter().filter(|each| !each.size_documented) {
         let text = format!(
             "{}: its {} vCPU and {} MiB are not from a published specification",
             instance.name, instance.vcpu, instance.memory_mib
         );
-        findings.filled(group.node.line, group.path("instanceType"), text);
+        findings.default_applied(group.node.line, group.path("instanceType"), text);
     }
-    Chosen { types, bought: bought(group, distribution, findings) }
+    InstanceSelection { types, purchase_option: read_purchase_option(group, distribution, findings) }
 }
 
 /// Rejects `instanceType` together with another way of choosing types, as eksctl does.
@@ -91,7 +92,7 @@ fn check_conflicts(group: &Group<'_>, findings: &mut Findings<'_>) {
 }
 
 /// Looks up an instance type. An unknown name is an error that suggests the nearest one.
-fn known(node: &Node, path: &str, findings: &mut Findings<'_>) -> Option<&'static InstanceType> {
+fn resolve_type(node: &Node, path: &str, findings: &mut Findings<'_>) -> Option<&'static InstanceType> {
     let name = node.text()?;
     if findings.is_full() {
         return None;
@@ -125,11 +126,11 @@ fn remedy(name: &str) -> String {
 }
 
 /// Resolves a list of types and removes duplicates. All must be known and have the same architecture.
-fn all(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Vec<&'static InstanceType> {
+fn resolve_types(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Vec<&'static InstanceType> {
     let mut types: Vec<&'static InstanceType> = Vec::new();
     for (index, item) in entry.node.items() {
         let path = format!("{path}[{index}]");
-        let Some(found) = known(item, &path, findings) else { continue };
+        let Some(found) = resolve_type(item, &path, findings) else { continue };
         let first = *types.first().unwrap_or(&found);
         if first.arm != found.arm {
             let problem = format!("{} has a different CPU architecture than {}", found.name, first.name);
@@ -142,7 +143,7 @@ fn all(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Vec<&'static I
 }
 
 /// Resolves an `instanceSelector` to the cheapest type with the requested vCPUs and memory.
-fn selected(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<&'static InstanceType> {
+fn resolve_selector(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<&'static InstanceType> {
     let entry = group.get("instanceSelector")?;
     let selector = &entry.node;
     let vcpu = selector.get("vCPUs").and_then(|vcpu| vcpu.node.integer());
@@ -165,12 +166,12 @@ fn selected(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<&'static I
                 "{} (the cheapest type with these vCPUs and memory, whereas eksctl uses all matching types)",
                 found.name
             );
-            findings.filled(entry.line, path, text);
+            findings.default_applied(entry.line, path, text);
         }
         None => {
             let text =
                 format!("{DEFAULT_TYPE} is assumed, because ekssim's instance catalog cannot resolve this selector");
-            findings.filled(entry.line, path, text);
+            findings.default_applied(entry.line, path, text);
             return catalogue::instance_type(DEFAULT_TYPE);
         }
     }
@@ -203,18 +204,22 @@ fn default_type(group: &Group<'_>, has_invalid_type: bool, findings: &mut Findin
             Some(_) => format!("{DEFAULT_TYPE} is assumed, because the launch template is not in the file"),
             None => format!("{DEFAULT_TYPE} (eksctl's default)"),
         };
-        findings.filled(group.node.line, group.path("instanceType"), text);
+        findings.default_applied(group.node.line, group.path("instanceType"), text);
     }
     catalogue::instance_type(DEFAULT_TYPE).expect("the catalogue holds eksctl's default")
 }
 
 /// Reads a group's purchase option.
-fn bought(group: &Group<'_>, distribution: Option<&Entry>, findings: &mut Findings<'_>) -> Bought {
+fn read_purchase_option(
+    group: &Group<'_>,
+    distribution: Option<&Entry>,
+    findings: &mut Findings<'_>,
+) -> PurchaseOption {
     if group.managed {
-        let spot = group.get("spot").and_then(|entry| entry.node.truth()) == Some(true);
-        return if spot { Bought::Spot } else { Bought::OnDemand };
+        let spot = group.get("spot").and_then(|entry| entry.node.boolean()) == Some(true);
+        return if spot { PurchaseOption::Spot } else { PurchaseOption::OnDemand };
     }
-    let Some(distribution) = distribution else { return Bought::OnDemand };
+    let Some(distribution) = distribution else { return PurchaseOption::OnDemand };
     let path = group.path("instancesDistribution");
     let mut bounded = |field: &str, max: i64, default: i64| {
         let Some(entry) = distribution.node.get(field) else { return default };
@@ -226,8 +231,8 @@ fn bought(group: &Group<'_>, distribution: Option<&Entry>, findings: &mut Findin
     };
     let base = bounded("onDemandBaseCapacity", 100_000, 0);
     match (base, bounded("onDemandPercentageAboveBaseCapacity", 100, 100)) {
-        (0, 0) => Bought::Spot,
-        (_, 100) => Bought::OnDemand,
-        (base, percent) => Bought::Mixed(Mix { base: base as u32, percent: percent as u32 }),
+        (0, 0) => PurchaseOption::Spot,
+        (_, 100) => PurchaseOption::OnDemand,
+        (base, percent) => PurchaseOption::Mixed(Mix { base: base as u32, percent: percent as u32 }),
     }
 }

@@ -1,10 +1,10 @@
 //! Applies the network lint rules to an eksctl file, and locates the field that causes each problem.
 
-use super::creation::of_vpc_cni;
+use super::creation::vpc_cni_parameters;
 use super::findings::Findings;
 use super::group::list;
 use super::network::Network;
-use super::vpc::{has_subnets, inner};
+use super::vpc::{has_subnets, nested};
 use crate::lint::network::{Problem, Setup};
 use crate::yaml::{Entry, Node};
 use sim_eks::Parameters;
@@ -19,7 +19,7 @@ pub(super) fn check(
     findings: &mut Findings<'_>,
 ) {
     let mut parameters = Parameters::default();
-    for (path, value) in of_vpc_cni(root) {
+    for (path, value) in vpc_cni_parameters(root) {
         parameters.set(&path, &value).expect("the values were already validated");
     }
     let has_cluster_autoscaler = cluster_autoscaler(root).is_some();
@@ -35,12 +35,14 @@ pub(super) fn check(
 fn position(root: &Node, problem: &Problem) -> Option<(usize, String)> {
     let (index, fields): (usize, &[&str]) = match problem {
         Problem::LockedOut => {
-            return inner(root, "vpc", "publicAccessCIDRs")
+            return nested(root, "vpc", "publicAccessCIDRs")
                 .map(|entry| (entry.line, "vpc.publicAccessCIDRs".to_owned()));
         }
-        Problem::AutoscalerCutOff => return cluster_autoscaler(root).map(|(entry, field)| (entry.line, field)),
+        Problem::AutoscalingApiUnreachable => {
+            return cluster_autoscaler(root).map(|(entry, field)| (entry.line, field));
+        }
         Problem::NoPrefixes(index) => (*index, &["instanceType", "instanceTypes"]),
-        Problem::FewAddresses(index, _) => (*index, &["maxSize", "desiredCapacity", "minSize"]),
+        Problem::TooFewAddresses(index, _) => (*index, &["maxSize", "desiredCapacity", "minSize"]),
     };
     let groups = list(root);
     let group = groups.get(index)?;
@@ -55,20 +57,20 @@ fn remedy(root: &Node, problem: &Problem) -> &'static str {
             "; set clusterEndpoints.privateAccess to true, unless these are the addresses of the VPC's NAT gateways"
         }
         Problem::LockedOut => "; set clusterEndpoints.privateAccess to true",
-        Problem::AutoscalerCutOff => "; add autoscaling to privateCluster.additionalEndpointServices",
-        Problem::NoPrefixes(_) | Problem::FewAddresses(..) => "",
+        Problem::AutoscalingApiUnreachable => "; add autoscaling to privateCluster.additionalEndpointServices",
+        Problem::NoPrefixes(_) | Problem::TooFewAddresses(..) => "",
     }
 }
 
 /// Finds the field that grants IAM permissions to a Cluster Autoscaler.
 fn cluster_autoscaler(root: &Node) -> Option<(&Entry, String)> {
-    let is_on = |entry: &&Entry| entry.node.truth() == Some(true);
+    let is_on = |entry: &&Entry| entry.node.boolean() == Some(true);
     let in_group = list(root).into_iter().find_map(|group| {
         let policies = group.get("iam")?.node.get("withAddonPolicies")?;
         let entry = policies.node.get("autoScaler").filter(is_on)?;
         Some((entry, group.path("iam.withAddonPolicies.autoScaler")))
     });
-    let accounts = inner(root, "iam", "serviceAccounts").into_iter().flat_map(|list| list.node.items());
+    let accounts = nested(root, "iam", "serviceAccounts").into_iter().flat_map(|list| list.node.items());
     let in_account = accounts.into_iter().find_map(|(index, account)| {
         let entry = account.get("wellKnownPolicies")?.node.get("autoScaler").filter(is_on)?;
         Some((entry, format!("iam.serviceAccounts[{index}].wellKnownPolicies.autoScaler")))

@@ -1,9 +1,9 @@
 //! Reads a node group's `maxPods` setting.
 
-use super::creation::has_prefixes;
+use super::creation::has_prefix_delegation;
 use super::findings::Findings;
 use super::group::Group;
-use super::instances::Chosen;
+use super::instances::InstanceSelection;
 use crate::yaml::Node;
 use sim_eks::stations::compute::vpc_cni::pods_recommended;
 
@@ -20,7 +20,12 @@ pub(super) struct MaxPods {
 }
 
 /// Reads a group's `maxPods`, capped at the EKS limit for managed groups.
-pub(super) fn read(group: &Group<'_>, root: &Node, instance: &Chosen, findings: &mut Findings<'_>) -> MaxPods {
+pub(super) fn read(
+    group: &Group<'_>,
+    root: &Node,
+    instance: &InstanceSelection,
+    findings: &mut Findings<'_>,
+) -> MaxPods {
     warn_of_scripts(group, findings);
     let has_custom_ami = group.get("ami").and_then(|ami| ami.node.text()).is_some_and(|ami| ami.starts_with("ami-"));
     let is_set_by_eks = group.managed && !has_custom_ami;
@@ -35,7 +40,7 @@ pub(super) fn read(group: &Group<'_>, root: &Node, instance: &Chosen, findings: 
         findings.warning(*line, field.as_str(), text);
         *pods = eks_limit;
     }
-    if configured.is_none() && !group.managed && has_prefixes(root) {
+    if configured.is_none() && !group.managed && has_prefix_delegation(root) {
         let text = "prefix delegation does not raise the pod limit of self-managed nodes; set the limit here";
         findings.warning(group.node.line, group.path("maxPodsPerNode"), text);
     }

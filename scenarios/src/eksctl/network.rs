@@ -1,6 +1,6 @@
 //! Reads a cluster's zones and subnets.
 
-use super::fields::joined;
+use super::fields::join_path;
 use super::findings::Findings;
 use super::vpc;
 use crate::catalogue::{self, Region};
@@ -26,13 +26,13 @@ pub(super) struct Network {
     /// The cluster's zones, then those that only the control plane uses, then Local Zones.
     pub zones: Vec<Zone>,
     /// The existing subnets that the file lists. Empty if eksctl creates the VPC.
-    pub subnets: Vec<Given>,
+    pub subnets: Vec<ExistingSubnet>,
     /// The resolved VPC. Its first subnets are those of `subnets`.
     pub vpc: Vpc,
 }
 
 /// A subnet of an existing VPC.
-pub(super) struct Given {
+pub(super) struct ExistingSubnet {
     /// The subnet's key in the file.
     pub name: String,
     pub id: Option<String>,
@@ -44,7 +44,7 @@ pub(super) struct Given {
 }
 
 /// The type of a zone.
-enum ZoneName {
+enum ZoneType {
     Zone,
     Local,
 }
@@ -80,17 +80,17 @@ pub(super) fn read(root: &Node, region: &'static Region, findings: &mut Findings
         local_zones.clear();
     }
     let zones = with_control_plane(root, region, zones, local_zones, findings);
-    let subnets: Vec<Given> = drafts.into_iter().filter_map(|draft| draft.settled(&zones)).collect();
+    let subnets: Vec<ExistingSubnet> = drafts.into_iter().filter_map(|draft| draft.resolve(&zones)).collect();
     let vpc = vpc::build(root, &zones, &subnets, |zone| region.has_local_zone_form(zone), findings);
     Network { region, zones, subnets, vpc }
 }
 
 impl Draft {
-    fn settled(self, zones: &[Zone]) -> Option<Given> {
+    fn resolve(self, zones: &[Zone]) -> Option<ExistingSubnet> {
         let Draft { name, id, zone, public, cidr, line, path } = self;
         let zone = zone?;
         let zone = ZoneId(zones.iter().position(|known| known.name == zone)? as u8);
-        Some(Given { name, id, zone, public, cidr, line, path })
+        Some(ExistingSubnet { name, id, zone, public, cidr, line, path })
     }
 }
 
@@ -114,12 +114,12 @@ impl Network {
 }
 
 /// Classifies a zone name, or explains why it is invalid in this Region.
-fn zone_name(name: &str, region: &Region) -> Result<ZoneName, String> {
+fn zone_type(name: &str, region: &Region) -> Result<ZoneType, String> {
     if region.has_zone(name) {
-        return Ok(ZoneName::Zone);
+        return Ok(ZoneType::Zone);
     }
     if region.has_local_zone_form(name) {
-        return Ok(ZoneName::Local);
+        return Ok(ZoneType::Local);
     }
     let region_zones = region.zones();
     let allowed = region_zones.join(", ");
@@ -154,12 +154,12 @@ pub(super) fn listed_zones(
             findings.error(item.line, field, format!("more than {ZONES_MAX} zones"));
             break;
         }
-        match (zone_name(name, region), local) {
+        match (zone_type(name, region), local) {
             (Err(problem), _) => findings.error(item.line, field, problem),
-            (Ok(ZoneName::Local), false) => {
+            (Ok(ZoneType::Local), false) => {
                 findings.error(item.line, field, format!("{name} is a Local Zone; list it in localZones"));
             }
-            (Ok(ZoneName::Zone), true) => {
+            (Ok(ZoneType::Zone), true) => {
                 let problem =
                     format!("expected a Local Zone such as us-west-2-lax-1a, found the Availability Zone {name}");
                 findings.error(item.line, field, problem);
@@ -207,23 +207,23 @@ fn zones_of_new_vpc(
 ) -> Vec<String> {
     let on_outpost = root.get("outpost").is_some();
     let zones = match root.get("availabilityZones") {
-        Some(entry) if entry.node.items().count() > 0 => given_zones(entry, region, on_outpost, findings),
+        Some(entry) if entry.node.items().count() > 0 => configured_zones(entry, region, on_outpost, findings),
         _ if on_outpost => {
             let zone = region.eligible_zones()[0].clone();
-            findings.filled(
+            findings.default_applied(
                 0,
                 "availabilityZones",
                 format!("{zone} is assumed, because the file does not give the Outpost's zone"),
             );
             vec![zone]
         }
-        _ => chosen_zones(region, named, findings),
+        _ => default_zones(region, named, findings),
     };
     note_new_subnets(root, zones.len() + local_zones, findings);
     zones
 }
 
-fn given_zones(entry: &Entry, region: &Region, on_outpost: bool, findings: &mut Findings<'_>) -> Vec<String> {
+fn configured_zones(entry: &Entry, region: &Region, on_outpost: bool, findings: &mut Findings<'_>) -> Vec<String> {
     let field = "availabilityZones";
     if on_outpost {
         findings.error(entry.line, field, "cannot be set on an Outpost, which determines the zone");
@@ -245,7 +245,7 @@ fn given_zones(entry: &Entry, region: &Region, on_outpost: bool, findings: &mut 
 
 /// Chooses the default zones. eksctl picks at random; this takes those that node groups list, then the first
 /// alphabetically.
-fn chosen_zones(region: &Region, named: &[String], findings: &mut Findings<'_>) -> Vec<String> {
+fn default_zones(region: &Region, named: &[String], findings: &mut Findings<'_>) -> Vec<String> {
     let count = if region.name == "us-east-1" { 2 } else { 3 };
     let mut zones: Vec<String> = named.to_vec();
     for zone in region.eligible_zones() {
@@ -265,7 +265,7 @@ fn chosen_zones(region: &Region, named: &[String], findings: &mut Findings<'_>) 
         letters => format!(" ({}{letters} is skipped, going by its letter)", region.name),
     };
     let text = format!("{}: {how}{first}{skipped}. Zone letters differ between accounts", zones.join(", "));
-    findings.filled(0, "availabilityZones", text);
+    findings.default_applied(0, "availabilityZones", text);
     zones
 }
 
@@ -282,7 +282,7 @@ fn note_new_subnets(root: &Node, zones: usize, findings: &mut Findings<'_>) {
     let size = vpc::layout(root, &[]).subnet_prefix(zones);
     let kinds = if vpc::is_fully_private(root) { "one private subnet" } else { "one public and one private subnet" };
     let text = format!("{kinds} in each of {zones} zones, /{size} each (eksctl's default)");
-    findings.filled(0, "vpc.subnets", text);
+    findings.default_applied(0, "vpc.subnets", text);
 }
 
 /// Reads the subnets in `vpc.subnets`, with their zones where specified.
@@ -315,7 +315,7 @@ fn subnet_drafts(root: &Node, region: &Region, findings: &mut Findings<'_>) -> V
 }
 
 fn subnet_draft(entry: &Entry, path: &str, public: bool, region: &Region, findings: &mut Findings<'_>) -> Draft {
-    let path = joined(path, &entry.key);
+    let path = join_path(path, &entry.key);
     let az_entry = entry.node.get("az");
     let id = entry.node.get("id").and_then(|id| id.node.text()).map(str::to_owned);
     let like_zone = catalogue::region_names().any(|name| {
@@ -323,13 +323,13 @@ fn subnet_draft(entry: &Entry, path: &str, public: bool, region: &Region, findin
         rest.is_some_and(|rest| rest.len() == 1 && rest.as_bytes()[0].is_ascii_lowercase())
     });
     let (name, line, field) = match az_entry {
-        Some(az) => (az.node.text().map(str::to_owned), az.line, joined(&path, "az")),
+        Some(az) => (az.node.text().map(str::to_owned), az.line, join_path(&path, "az")),
         None if like_zone || region.has_local_zone_form(&entry.key) => {
             (Some(entry.key.clone()), entry.line, path.clone())
         }
         None => (None, entry.line, path.clone()),
     };
-    if let Some(Err(problem)) = name.as_deref().map(|name| zone_name(name, region)) {
+    if let Some(Err(problem)) = name.as_deref().map(|name| zone_type(name, region)) {
         findings.error(line, field, problem);
     }
     let cidr = subnet_range(entry, &path, findings);
@@ -343,7 +343,7 @@ fn subnet_range(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Optio
     let range = text.parse::<Ipv4Net>().ok().filter(|range| (16..=28).contains(&range.prefix_len()));
     if range.is_none() {
         let problem = format!("expected a CIDR block of /16 to /28, such as 10.10.0.0/19, found {}", shortened(text));
-        findings.error(cidr.line, joined(path, "cidr"), problem);
+        findings.error(cidr.line, join_path(path, "cidr"), problem);
     }
     range.map(|range| range.trunc())
 }
@@ -356,7 +356,7 @@ fn check_overlaps(drafts: &[Draft], findings: &mut Findings<'_>) {
             |earlier: &&Draft| earlier.cidr.is_some_and(|other| other.contains(&range) || range.contains(&other));
         if let Some(earlier) = drafts[..index].iter().find(overlaps) {
             let problem = format!("{range} overlaps the CIDR block of {} on line {}", earlier.path, earlier.line);
-            findings.error(later.line, joined(&later.path, "cidr"), problem);
+            findings.error(later.line, join_path(&later.path, "cidr"), problem);
         }
     }
 }
@@ -382,7 +382,7 @@ fn zones_of_subnets(
             let text = format!(
                 "{zone} is assumed, because the file does not give this subnet's zone (zones are assigned in order)"
             );
-            findings.filled(draft.line, joined(&draft.path, "az"), text);
+            findings.default_applied(draft.line, join_path(&draft.path, "az"), text);
             draft.zone = Some(zone);
         }
     }
@@ -420,7 +420,7 @@ fn with_control_plane(
             cluster_zones.len(),
             cluster_zones[..3].join(", ")
         );
-        findings.filled(line, "availabilityZones", text);
+        findings.default_applied(line, "availabilityZones", text);
     }
     let mut zones: Vec<Zone> = cluster_zones.into_iter().map(|name| Zone { name, in_cluster: true }).collect();
     for name in region.eligible_zones().into_iter().chain([format!("{}-third-zone", region.name)]) {
@@ -428,7 +428,7 @@ fn with_control_plane(
             break;
         }
         if zones.iter().all(|zone| zone.name != name) {
-            findings.filled(line, "availabilityZones", control_plane_text(&name, region));
+            findings.default_applied(line, "availabilityZones", control_plane_text(&name, region));
             zones.push(Zone { name, in_cluster: false });
         }
     }

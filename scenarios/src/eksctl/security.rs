@@ -14,7 +14,7 @@ const KEYS: [&str; 3] = ["publicKey", "publicKeyName", "publicKeyPath"];
 /// Adds a node group's security groups to the VPC, and returns their indices.
 pub(super) fn groups(group: &Group<'_>, vpc: &mut Network, findings: &mut Findings<'_>) -> Vec<usize> {
     let inner = |outer: &str, field: &str| group.get(outer).and_then(|entry| entry.node.get(field));
-    let flag = |field: &str| inner("securityGroups", field).and_then(|entry| entry.node.truth());
+    let flag = |field: &str| inner("securityGroups", field).and_then(|entry| entry.node.boolean());
     let name = group.get("name").and_then(|name| name.node.text()).unwrap_or_default();
     for field in ["withLocal", "withShared"] {
         if group.managed && flag(field) == Some(true) {
@@ -26,20 +26,20 @@ pub(super) fn groups(group: &Group<'_>, vpc: &mut Network, findings: &mut Findin
     let attached = inner("securityGroups", "attachIDs");
     if let Some(list) = attached.filter(|list| list.node.items().count() > 0) {
         let text = "their rules are not in the file, so they are assumed to allow no inbound and all outbound traffic";
-        findings.filled(list.line, format!("{}.attachIDs", group.path("securityGroups")), text);
+        findings.default_applied(list.line, format!("{}.attachIDs", group.path("securityGroups")), text);
     }
     let security = NodeSecurity {
         managed: group.managed,
-        attached: named(attached, vpc),
+        attached: resolve_ids(attached, vpc),
         with_shared: flag("withShared") != Some(false),
         with_local: flag("withLocal") != Some(false),
-        ssh: ssh(group, vpc),
+        ssh: ssh_sources(group, vpc),
     };
     vpc.secure_nodes(name, &security)
 }
 
 /// Resolves a list of security group IDs, adding unknown ones to the VPC.
-fn named(list: Option<&Entry>, vpc: &mut Network) -> Vec<usize> {
+fn resolve_ids(list: Option<&Entry>, vpc: &mut Network) -> Vec<usize> {
     let ids = list.into_iter().flat_map(|list| list.node.items());
     let mut groups: Vec<usize> = Vec::new();
     for id in ids.filter_map(|(_, id)| id.text()) {
@@ -52,18 +52,18 @@ fn named(list: Option<&Entry>, vpc: &mut Network) -> Vec<usize> {
 }
 
 /// Returns the peers that may connect by SSH.
-fn ssh(group: &Group<'_>, vpc: &mut Network) -> Vec<Peer> {
+fn ssh_sources(group: &Group<'_>, vpc: &mut Network) -> Vec<Peer> {
     let Some(ssh) = group.get("ssh") else { return Vec::new() };
-    let allow = ssh.node.get("allow").and_then(|entry| entry.node.truth());
+    let allow = ssh.node.get("allow").and_then(|entry| entry.node.boolean());
     let has_key = KEYS.iter().any(|key| ssh.node.get(key).is_some());
     if !allow.unwrap_or(has_key) {
         return Vec::new();
     }
-    let sources = named(ssh.node.get("sourceSecurityGroupIds"), vpc);
+    let sources = resolve_ids(ssh.node.get("sourceSecurityGroupIds"), vpc);
     if !sources.is_empty() {
         return sources.into_iter().map(Peer::Group).collect();
     }
-    match group.truth("privateNetworking") {
+    match group.boolean("privateNetworking") {
         Some(true) => vec![Peer::Cidr(IpNet::V4(vpc.cidr))],
         _ => vec![Peer::everywhere()],
     }

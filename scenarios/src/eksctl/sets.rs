@@ -7,7 +7,7 @@ use crate::scenario::tree;
 use crate::yaml::{Entry, Node, Value, shortened};
 
 /// Maps a scenario's cluster keys to eksctl fields.
-const OF_CLUSTER: [(&str, &[&str]); 7] = [
+const CLUSTER_FIELDS: [(&str, &[&str]); 7] = [
     ("name", &["metadata", "name"]),
     ("region", &["metadata", "region"]),
     ("version", &["metadata", "version"]),
@@ -18,7 +18,7 @@ const OF_CLUSTER: [(&str, &[&str]); 7] = [
 ];
 
 /// Maps a scenario's node group keys to eksctl fields.
-const OF_GROUP: [(&str, &str); 9] = [
+const GROUP_FIELDS: [(&str, &str); 9] = [
     ("min", "minSize"),
     ("desired", "desiredCapacity"),
     ("max", "maxSize"),
@@ -47,15 +47,15 @@ pub(super) fn apply(root: &mut Node, set: &Set) -> Result<(), String> {
         return Err("the cluster comes from an eksctl file; set one of its keys, such as cluster.version".to_owned());
     };
     let rest: Vec<&str> = rest.iter().map(String::as_str).collect();
-    match OF_CLUSTER.iter().find(|(name, _)| name == first) {
-        Some((_, [])) => in_group(root, &rest, &set.value),
+    match CLUSTER_FIELDS.iter().find(|(name, _)| name == first) {
+        Some((_, [])) => set_in_group(root, &rest, &set.value),
         Some((_, fields)) => put(root, &[fields, &rest[..]].concat(), &set.value),
         None => put(root, &[&[first.as_str()], &rest[..]].concat(), &set.value),
     }
 }
 
 /// Sets a field of the node group that a path names.
-fn in_group(root: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
+fn set_in_group(root: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
     let [name, key, rest @ ..] = path else {
         return Err("expected cluster.node_groups.NAME.KEY".to_owned());
     };
@@ -66,7 +66,7 @@ fn in_group(root: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
         let hint = if hint.is_empty() { format!("; expected one of {}", names.join(", ")) } else { hint };
         return Err(format!("unknown node group {}{hint}", shortened(name)));
     };
-    let field = OF_GROUP.iter().find(|(scenario_key, _)| scenario_key == key).map_or(*key, |(_, field)| *field);
+    let field = GROUP_FIELDS.iter().find(|(scenario_key, _)| scenario_key == key).map_or(*key, |(_, field)| *field);
     match field {
         // `instanceType` and `instanceTypes` replace each other.
         "instanceType" => remove(group, "instanceTypes"),
@@ -139,7 +139,7 @@ fn put(node: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
     };
     if rest.is_empty() {
         entries.retain(|entry| entry.key != *field);
-        entries.push(Entry { key: (*field).to_owned(), line, node: written(field, value, line) });
+        entries.push(Entry { key: (*field).to_owned(), line, node: parse_value(field, value, line) });
         return Ok(());
     }
     let index = entries.iter().position(|entry| entry.key == *field).unwrap_or_else(|| {
@@ -151,7 +151,7 @@ fn put(node: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
 }
 
 /// Parses a `--set` value as a YAML node.
-fn written(field: &str, value: &str, line: usize) -> Node {
+fn parse_value(field: &str, value: &str, line: usize) -> Node {
     let scalar = |text: &str| Node::new(line, Value::Scalar { text: text.trim().to_owned(), plain: true });
     let parsed = value.starts_with('[').then(|| tree::parse(&format!("list = {value}")).ok()).flatten();
     if let Some(list) = parsed.as_ref().and_then(|parsed| parsed.get("list")) {

@@ -6,7 +6,7 @@
 //! `pkg/vpc`.
 
 use super::findings::Findings;
-use super::network::Given;
+use super::network::ExistingSubnet;
 use crate::yaml::{Entry, Node};
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 use sim_eks::plan::{
@@ -20,55 +20,55 @@ const PREFIX_MAX: u8 = 28;
 const BITS_MAX: u8 = 12;
 
 /// Returns a nested field, such as `vpc.nat`.
-pub(super) fn inner<'a>(root: &'a Node, outer: &str, field: &str) -> Option<&'a Entry> {
+pub(super) fn nested<'a>(root: &'a Node, outer: &str, field: &str) -> Option<&'a Entry> {
     root.get(outer).and_then(|entry| entry.node.get(field))
 }
 
 /// Returns a nested boolean field, or `None` if it is absent or not a boolean.
-pub(super) fn truth(root: &Node, outer: &str, field: &str) -> Option<bool> {
-    inner(root, outer, field).and_then(|entry| entry.node.truth())
+pub(super) fn nested_bool(root: &Node, outer: &str, field: &str) -> Option<bool> {
+    nested(root, outer, field).and_then(|entry| entry.node.boolean())
 }
 
 /// Returns the strings of a nested list, each with its line.
-pub(super) fn texts<'a>(root: &'a Node, outer: &str, field: &str) -> Vec<(&'a str, usize)> {
-    let list = inner(root, outer, field).into_iter().flat_map(|entry| entry.node.items());
+pub(super) fn nested_strings<'a>(root: &'a Node, outer: &str, field: &str) -> Vec<(&'a str, usize)> {
+    let list = nested(root, outer, field).into_iter().flat_map(|entry| entry.node.items());
     list.filter_map(|(_, item)| Some((item.text()?, item.line))).collect()
 }
 
 /// Whether the file lists the subnets of an existing VPC.
 pub(super) fn has_subnets(root: &Node) -> bool {
-    inner(root, "vpc", "subnets").is_some_and(|subnets| {
+    nested(root, "vpc", "subnets").is_some_and(|subnets| {
         subnets.node.entries().iter().any(|kind| !kind.node.entries().is_empty() && !kind.node.is_null())
     })
 }
 
 /// Whether the cluster is fully private.
 pub(super) fn is_fully_private(root: &Node) -> bool {
-    truth(root, "privateCluster", "enabled") == Some(true)
+    nested_bool(root, "privateCluster", "enabled") == Some(true)
 }
 
 /// Returns the IP family of pods and Services.
 pub(super) fn family(root: &Node) -> Family {
-    let text = inner(root, "kubernetesNetworkConfig", "ipFamily").and_then(|entry| entry.node.text());
+    let text = nested(root, "kubernetesNetworkConfig", "ipFamily").and_then(|entry| entry.node.text());
     if text.is_some_and(|text| text.eq_ignore_ascii_case("ipv6")) { Family::IPv6 } else { Family::IPv4 }
 }
 
 /// Parses an IPv4 or IPv6 CIDR block and clears its host bits.
-pub(super) fn range(text: &str) -> Option<IpNet> {
+pub(super) fn parse_cidr(text: &str) -> Option<IpNet> {
     text.parse::<IpNet>().ok().map(|range| range.trunc())
 }
 
-fn range_v4(text: &str) -> Option<Ipv4Net> {
+fn parse_cidr_v4(text: &str) -> Option<Ipv4Net> {
     text.parse::<Ipv4Net>().ok().map(|range| range.trunc())
 }
 
-fn ranges(root: &Node, outer: &str, field: &str) -> Vec<IpNet> {
-    texts(root, outer, field).into_iter().filter_map(|(text, _)| range(text)).collect()
+fn nested_cidrs(root: &Node, outer: &str, field: &str) -> Vec<IpNet> {
+    nested_strings(root, outer, field).into_iter().filter_map(|(text, _)| parse_cidr(text)).collect()
 }
 
 /// Returns the VPC's layout. `existing` holds the subnets of an existing VPC.
-pub(super) fn layout(root: &Node, existing: &[Given]) -> VpcLayout {
-    let stated = inner(root, "vpc", "cidr").and_then(|entry| entry.node.text()).and_then(range_v4);
+pub(super) fn layout(root: &Node, existing: &[ExistingSubnet]) -> VpcLayout {
+    let stated = nested(root, "vpc", "cidr").and_then(|entry| entry.node.text()).and_then(parse_cidr_v4);
     let from_subnets = || {
         let first = existing.iter().find_map(|subnet| subnet.cidr)?;
         Ipv4Net::new(first.network(), first.prefix_len().min(16)).ok().map(|range| range.trunc())
@@ -84,8 +84,8 @@ pub(super) fn layout(root: &Node, existing: &[Given]) -> VpcLayout {
 }
 
 /// Returns the NAT mode. eksctl creates no gateway in an existing VPC, so one per zone is assumed there.
-fn nat_mode(root: &Node, existing: &[Given]) -> NatMode {
-    let text = inner(root, "vpc", "nat").and_then(|nat| nat.node.get("gateway")).and_then(|mode| mode.node.text());
+fn nat_mode(root: &Node, existing: &[ExistingSubnet]) -> NatMode {
+    let text = nested(root, "vpc", "nat").and_then(|nat| nat.node.get("gateway")).and_then(|mode| mode.node.text());
     match text {
         _ if !existing.is_empty() => NatMode::HighlyAvailable,
         _ if family(root) == Family::IPv6 => NatMode::Single,
@@ -97,11 +97,11 @@ fn nat_mode(root: &Node, existing: &[Given]) -> NatMode {
 
 /// Returns the API endpoint access once the cluster is created.
 fn access(root: &Node) -> EndpointAccess {
-    let endpoints = inner(root, "vpc", "clusterEndpoints");
+    let endpoints = nested(root, "vpc", "clusterEndpoints");
     let setting =
-        |name: &str| endpoints.and_then(|entry| entry.node.get(name)).and_then(|setting| setting.node.truth());
+        |name: &str| endpoints.and_then(|entry| entry.node.get(name)).and_then(|setting| setting.node.boolean());
     let private_only = is_fully_private(root) || root.get("outpost").is_some();
-    let mut public_cidrs = ranges(root, "vpc", "publicAccessCIDRs");
+    let mut public_cidrs = nested_cidrs(root, "vpc", "publicAccessCIDRs");
     if public_cidrs.is_empty() {
         public_cidrs = VpcLayout::default().access.public_cidrs;
         if family(root) == Family::IPv6 {
@@ -119,38 +119,38 @@ fn access(root: &Node) -> EndpointAccess {
 pub(super) fn build(
     root: &Node,
     zones: &[Zone],
-    existing: &[Given],
+    existing: &[ExistingSubnet],
     is_local: impl Fn(&str) -> bool,
     findings: &mut Findings<'_>,
 ) -> Network {
     let layout = layout(root, existing);
     let mut vpc = match existing {
         [] => Network::new(zones, &layout),
-        existing => Network::of_subnets(of_given(root, zones, existing, layout.cidr, findings), &layout),
+        existing => Network::of_subnets(existing_subnets(root, zones, existing, layout.cidr, findings), &layout),
     };
-    if let Some(services) = inner(root, "kubernetesNetworkConfig", "serviceIPv4CIDR")
-        && let Some(range) = services.node.text().and_then(range)
+    if let Some(services) = nested(root, "kubernetesNetworkConfig", "serviceIPv4CIDR")
+        && let Some(range) = services.node.text().and_then(parse_cidr)
     {
         vpc.service_cidr = range;
     }
     place_control_plane(root, zones, existing, &layout, is_local, &mut vpc, findings);
-    secure(root, &mut vpc, findings);
-    give_endpoints(root, existing, &mut vpc, findings);
+    configure_security_groups(root, &mut vpc, findings);
+    add_vpc_endpoints(root, existing, &mut vpc, findings);
     connect_remote_networks(root, existing, &mut vpc, findings);
     vpc
 }
 
 /// Converts the subnets of an existing VPC. Those without a CIDR block get a free block of the VPC.
-fn of_given(
+fn existing_subnets(
     root: &Node,
     zones: &[Zone],
-    existing: &[Given],
+    existing: &[ExistingSubnet],
     cidr: Ipv4Net,
     findings: &mut Findings<'_>,
 ) -> Vec<Subnet> {
     let taken: Vec<Ipv4Net> = existing.iter().filter_map(|subnet| subnet.cidr).collect();
-    let mut blocks = blocks(root, cidr, &taken, existing.len() - taken.len(), findings).into_iter();
-    let named = |subnet: &Given| {
+    let mut blocks = allocate_blocks(root, cidr, &taken, existing.len() - taken.len(), findings).into_iter();
+    let named = |subnet: &ExistingSubnet| {
         let kind = if subnet.public { "public" } else { "private" };
         let is_zone_name = zones.iter().any(|zone| zone.name == subnet.name);
         let is_duplicate = existing.iter().any(|other| other.name == subnet.name && other.public != subnet.public);
@@ -164,7 +164,7 @@ fn of_given(
                 "{block} is assumed, because the file does not give this subnet's CIDR block (blocks are \
                      assigned in order)"
             );
-            findings.filled(subnet.line, format!("{}.cidr", subnet.path), text);
+            findings.default_applied(subnet.line, format!("{}.cidr", subnet.path), text);
             Some(block)
         });
         subnets.push(Subnet {
@@ -181,7 +181,13 @@ fn of_given(
 
 /// Allocates `count` equal blocks of a VPC that do not overlap `taken`. They are as large as possible, up to an eighth
 /// of the VPC.
-fn blocks(root: &Node, cidr: Ipv4Net, taken: &[Ipv4Net], count: usize, findings: &mut Findings<'_>) -> Vec<Ipv4Net> {
+fn allocate_blocks(
+    root: &Node,
+    cidr: Ipv4Net,
+    taken: &[Ipv4Net],
+    count: usize,
+    findings: &mut Findings<'_>,
+) -> Vec<Ipv4Net> {
     let overlap = |one: &Ipv4Net, other: &Ipv4Net| one.contains(other) || other.contains(one);
     let prefix_max = PREFIX_MAX.min(cidr.prefix_len().saturating_add(BITS_MAX));
     for prefix in cidr.prefix_len().saturating_add(3)..=prefix_max {
@@ -193,7 +199,7 @@ fn blocks(root: &Node, cidr: Ipv4Net, taken: &[Ipv4Net], count: usize, findings:
         }
     }
     if count > 0 {
-        let line = inner(root, "vpc", "cidr").or(root.get("vpc")).map_or(0, |entry| entry.line);
+        let line = nested(root, "vpc", "cidr").or(root.get("vpc")).map_or(0, |entry| entry.line);
         findings.error(
             line,
             "vpc.cidr",
@@ -207,20 +213,21 @@ fn blocks(root: &Node, cidr: Ipv4Net, taken: &[Ipv4Net], count: usize, findings:
 fn place_control_plane(
     root: &Node,
     zones: &[Zone],
-    existing: &[Given],
+    existing: &[ExistingSubnet],
     layout: &VpcLayout,
     is_local: impl Fn(&str) -> bool,
     vpc: &mut Network,
     findings: &mut Findings<'_>,
 ) {
-    let ids = texts(root, "vpc", "controlPlaneSubnetIDs");
+    let ids = nested_strings(root, "vpc", "controlPlaneSubnetIDs");
     if !ids.is_empty() {
         vpc.control_plane_subnets = control_plane_subnets(root, zones, existing, &ids, layout, vpc, findings);
         return;
     }
-    let auto_mode = truth(root, "autoModeConfig", "enabled") == Some(true) && existing.is_empty();
-    let on_private =
-        auto_mode || root.get("outpost").is_some() || truth(root, "vpc", "controlPlaneOnPrivateSubnets") == Some(true);
+    let auto_mode = nested_bool(root, "autoModeConfig", "enabled") == Some(true) && existing.is_empty();
+    let on_private = auto_mode
+        || root.get("outpost").is_some()
+        || nested_bool(root, "vpc", "controlPlaneOnPrivateSubnets") == Some(true);
     let has_private = vpc.subnets.iter().any(|subnet| !subnet.public);
     let fits = |subnet: &Subnet| {
         let zone = zones.get(subnet.zone.index()).map_or("", |zone| zone.name.as_str());
@@ -234,7 +241,7 @@ fn place_control_plane(
 fn control_plane_subnets(
     root: &Node,
     zones: &[Zone],
-    existing: &[Given],
+    existing: &[ExistingSubnet],
     ids: &[(&str, usize)],
     layout: &VpcLayout,
     vpc: &mut Network,
@@ -245,7 +252,7 @@ fn control_plane_subnets(
     let known = |id: &str| existing.iter().position(|subnet| subnet.id.as_deref() == Some(id) || subnet.name == id);
     let taken: Vec<Ipv4Net> = vpc.subnets.iter().map(|subnet| subnet.cidr).collect();
     let unknown = ids.iter().filter(|(id, _)| known(id).is_none()).count();
-    let mut blocks = blocks(root, vpc.cidr, &taken, unknown, findings).into_iter();
+    let mut blocks = allocate_blocks(root, vpc.cidr, &taken, unknown, findings).into_iter();
     let mut chosen = Vec::new();
     for (id, line) in ids {
         if let Some(index) = known(id) {
@@ -259,7 +266,7 @@ fn control_plane_subnets(
         let name = zones[zone.index()].name.as_str();
         let text =
             format!("{id} is not described in the file, so it is assumed to be a private subnet in {name} with {cidr}");
-        findings.filled(*line, "vpc.controlPlaneSubnetIDs", text);
+        findings.default_applied(*line, "vpc.controlPlaneSubnetIDs", text);
         chosen.push(vpc.subnets.len());
         let name = (*id).to_owned();
         vpc.subnets.push(Subnet { name, zone: *zone, public: false, cidr, free: None, routes: Vec::new() });
@@ -274,12 +281,13 @@ fn control_plane_subnets(
 }
 
 /// Configures the control plane's security groups and the shared node security group.
-fn secure(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
-    let single = inner(root, "vpc", "securityGroup").and_then(|entry| Some((entry.node.text()?, entry.line)));
-    let listed = texts(root, "vpc", "controlPlaneSecurityGroupIDs");
+fn configure_security_groups(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
+    let single = nested(root, "vpc", "securityGroup").and_then(|entry| Some((entry.node.text()?, entry.line)));
+    let listed = nested_strings(root, "vpc", "controlPlaneSecurityGroupIDs");
     match single.map_or(listed, |single| vec![single])[..] {
         [] => {
-            let extra = ranges(root, "vpc", "extraCIDRs").into_iter().chain(ranges(root, "vpc", "extraIPv6CIDRs"));
+            let extra =
+                nested_cidrs(root, "vpc", "extraCIDRs").into_iter().chain(nested_cidrs(root, "vpc", "extraIPv6CIDRs"));
             let remote = remote_ranges(root).into_iter().map(|(_, range)| IpNet::V4(range));
             remote.chain(extra).for_each(|cidr| vpc.allow_extra_cidr(cidr));
         }
@@ -291,24 +299,24 @@ fn secure(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
             let field = if single.is_some() { "vpc.securityGroup" } else { "vpc.controlPlaneSecurityGroupIDs" };
             let text = "its rules are not in the file, so eksctl's defaults are assumed: inbound traffic only from node \
                  groups";
-            findings.filled(line, field, text);
-            if let Some(extra) = inner(root, "vpc", "extraCIDRs") {
+            findings.default_applied(line, field, text);
+            if let Some(extra) = nested(root, "vpc", "extraCIDRs") {
                 let text = "eksctl adds these only to a control plane security group that it creates itself";
                 findings.warning(extra.line, "vpc.extraCIDRs", text);
             }
         }
     }
-    share(root, vpc, findings);
+    configure_shared_node_group(root, vpc, findings);
 }
 
 /// Configures an existing shared node security group, and the rules between it and the cluster security group.
-fn share(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
-    let shared = inner(root, "vpc", "sharedNodeSecurityGroup");
+fn configure_shared_node_group(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
+    let shared = nested(root, "vpc", "sharedNodeSecurityGroup");
     let Some((name, line)) = shared.and_then(|entry| Some((entry.node.text()?, entry.line))) else { return };
     vpc.security_groups[Network::SHARED_NODE_GROUP].name = name.to_owned();
     let text = "its rules are not in the file, so eksctl's defaults are assumed: all traffic from the same group";
-    findings.filled(line, "vpc.sharedNodeSecurityGroup", text);
-    if truth(root, "vpc", "manageSharedNodeSecurityGroupRules") == Some(false) {
+    findings.default_applied(line, "vpc.sharedNodeSecurityGroup", text);
+    if nested_bool(root, "vpc", "manageSharedNodeSecurityGroupRules") == Some(false) {
         let (cluster, shared) = (Network::CLUSTER_GROUP, Network::SHARED_NODE_GROUP);
         vpc.security_groups[cluster].inbound.retain(|rule| rule.peer != Peer::Group(shared));
         vpc.security_groups[shared].inbound.retain(|rule| rule.peer != Peer::Group(cluster));
@@ -316,19 +324,19 @@ fn share(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
 }
 
 /// Adds the VPC endpoints of a fully private cluster.
-fn give_endpoints(root: &Node, existing: &[Given], vpc: &mut Network, findings: &mut Findings<'_>) {
+fn add_vpc_endpoints(root: &Node, existing: &[ExistingSubnet], vpc: &mut Network, findings: &mut Findings<'_>) {
     if !is_fully_private(root) {
         return;
     }
     let field = "privateCluster.skipEndpointCreation";
     let needed = VpcLayout::PRIVATE_SERVICES.map(AwsService::name).join(", ");
-    if truth(root, "privateCluster", "skipEndpointCreation") == Some(true) {
-        let line = inner(root, "privateCluster", "skipEndpointCreation").map_or(0, |entry| entry.line);
+    if nested_bool(root, "privateCluster", "skipEndpointCreation") == Some(true) {
+        let line = nested(root, "privateCluster", "skipEndpointCreation").map_or(0, |entry| entry.line);
         if existing.is_empty() {
             vpc.vpc_endpoints.clear();
             findings.warning(line, field, format!("the new VPC has no VPC endpoints, but the nodes need {needed}"));
         } else {
-            findings.filled(
+            findings.default_applied(
                 line,
                 field,
                 format!("the existing VPC is assumed to have the VPC endpoints that the nodes need: {needed}"),
@@ -336,9 +344,9 @@ fn give_endpoints(root: &Node, existing: &[Given], vpc: &mut Network, findings: 
         }
         return;
     }
-    let logs = inner(root, "cloudWatch", "clusterLogging").and_then(|entry| entry.node.get("enableTypes"));
+    let logs = nested(root, "cloudWatch", "clusterLogging").and_then(|entry| entry.node.get("enableTypes"));
     let logs = logs.filter(|types| types.node.items().count() > 0).map(|_| "logs");
-    let additional = texts(root, "privateCluster", "additionalEndpointServices");
+    let additional = nested_strings(root, "privateCluster", "additionalEndpointServices");
     for name in additional.into_iter().map(|(name, _)| name).chain(logs) {
         let service = AwsService::ALL.into_iter().find(|service| service.name() == name);
         vpc.vpc_endpoints.extend(service);
@@ -351,9 +359,9 @@ fn give_endpoints(root: &Node, existing: &[Given], vpc: &mut Network, findings: 
 fn remote_ranges(root: &Node) -> Vec<(String, Ipv4Net)> {
     let mut ranges = Vec::new();
     for (field, name) in [("remoteNodeNetworks", "remote-nodes"), ("remotePodNetworks", "remote-pods")] {
-        let networks = inner(root, "remoteNetworkConfig", field).into_iter().flat_map(|entry| entry.node.items());
+        let networks = nested(root, "remoteNetworkConfig", field).into_iter().flat_map(|entry| entry.node.items());
         let cidrs = networks.filter_map(|(_, network)| network.get("cidrs")).flat_map(|cidrs| cidrs.node.items());
-        for (index, range) in cidrs.filter_map(|(_, cidr)| cidr.text().and_then(range_v4)).enumerate() {
+        for (index, range) in cidrs.filter_map(|(_, cidr)| cidr.text().and_then(parse_cidr_v4)).enumerate() {
             let name = if index == 0 { name.to_owned() } else { format!("{name}-{}", index + 1) };
             ranges.push((name, range));
         }
@@ -363,10 +371,10 @@ fn remote_ranges(root: &Node) -> Vec<(String, Ipv4Net)> {
 
 /// Connects the networks of hybrid nodes. In a new VPC, eksctl routes to them only from private subnets, and only if
 /// the gateway is set.
-fn connect_remote_networks(root: &Node, existing: &[Given], vpc: &mut Network, findings: &mut Findings<'_>) {
+fn connect_remote_networks(root: &Node, existing: &[ExistingSubnet], vpc: &mut Network, findings: &mut Findings<'_>) {
     let Some(remote) = root.get("remoteNetworkConfig") else { return };
     let field = "remoteNetworkConfig.vpcGatewayID";
-    let gateway = inner(root, "remoteNetworkConfig", "vpcGatewayID");
+    let gateway = nested(root, "remoteNetworkConfig", "vpcGatewayID");
     let line = gateway.map_or(remote.line, |entry| entry.line);
     let text = gateway.and_then(|entry| entry.node.text()).unwrap_or_default();
     if existing.is_empty() && !(text.starts_with("tgw-") || text.starts_with("vgw-")) {
@@ -387,5 +395,9 @@ fn connect_remote_networks(root: &Node, existing: &[Given], vpc: &mut Network, f
     }
     let routes =
         if existing.is_empty() { "from the private subnets only, as eksctl creates them" } else { "from every subnet" };
-    findings.filled(line, field, format!("remote networks are assumed to be connected by a VPN, with routes {routes}"));
+    findings.default_applied(
+        line,
+        field,
+        format!("remote networks are assumed to be connected by a VPN, with routes {routes}"),
+    );
 }

@@ -9,9 +9,9 @@
 //!
 //! [`finish`] combines the results into scenario tables.
 
-mod answers;
 mod coredns;
 mod dependencies;
+mod eks;
 mod fargate;
 mod finish;
 mod network;
@@ -26,9 +26,9 @@ use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
-use answers::Answers;
 use dependencies::Dependencies;
 pub(crate) use dependencies::{Candidates, ExternalHost};
+use eks::EksResponses;
 use fargate::Fargate;
 use network::Network;
 use nodes::Nodes;
@@ -37,7 +37,7 @@ use pools::Pools;
 /// The cluster objects imported so far.
 #[derive(Debug, Default)]
 pub(crate) struct Cluster {
-    answers: Answers,
+    eks: EksResponses,
     network: Network,
     nodes: Nodes,
     pools: Pools,
@@ -54,11 +54,11 @@ impl Cluster {
             None => {
                 self.dependencies.take_output(object, diagnostics)
                     || self.network.take_output(object, diagnostics)
-                    || self.answers.take(object, &mut self.fargate, diagnostics)
+                    || self.eks.take(object, &mut self.fargate, diagnostics)
             }
             Some("Snapshot") => snapshot::take(object, diagnostics),
             Some("DaemonSet") => {
-                self.answers.vpc_cni.take_daemon_set(object, diagnostics);
+                self.eks.vpc_cni.take_daemon_set(object, diagnostics);
                 false
             }
             Some("Node") if object.text(&["metadata", "labels", nodes::COMPUTE_TYPE]) == Some("fargate") => {

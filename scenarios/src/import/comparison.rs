@@ -96,8 +96,8 @@ impl Comparison {
                 comparison.trees = Some(trees);
                 comparison.find_transitions_and_gaps(&sides, &resources, unread_fields);
             }
-            (None, None) => comparison.unsimulated = unsimulated::of_resources(&resources, &comparison),
-            (before, _) => comparison.changes.push(sentences::of_whole_cluster(&sides, before.is_none())),
+            (None, None) => comparison.unsimulated = unsimulated::resource_gaps(&resources, &comparison),
+            (before, _) => comparison.changes.push(sentences::whole_cluster_change(&sides, before.is_none())),
         }
         Ok(comparison)
     }
@@ -105,12 +105,12 @@ impl Comparison {
     fn find_transitions_and_gaps(&mut self, sides: &Sides<'_>, resources: &[ResourceChange], fields: Vec<Edit>) {
         let (transitions, mut gaps) = transitions::find(self, sides, resources);
         self.transitions = transitions;
-        gaps.extend(unsimulated::of_resources(resources, self));
-        gaps.extend(unsimulated::of_objects(sides));
-        gaps.extend(unsimulated::of_eksctl(&fields));
-        gaps.extend(unsimulated::of_overridden(sides, self));
-        gaps.extend(unsimulated::of_endpoint(self));
-        gaps.extend(unsimulated::of_version(self));
+        gaps.extend(unsimulated::resource_gaps(resources, self));
+        gaps.extend(unsimulated::object_gaps(sides));
+        gaps.extend(unsimulated::eksctl_gaps(&fields));
+        gaps.extend(unsimulated::overridden_gaps(sides, self));
+        gaps.extend(unsimulated::endpoint_gap(self));
+        gaps.extend(unsimulated::version_gap(self));
         gaps.sort();
         gaps.dedup_by(|next, first| next.subject == first.subject);
         self.unsimulated = gaps;

@@ -3,19 +3,19 @@
 //! The accessors of [`Node`] mark each value as read or invalid. `fields/known.txt` classifies the remaining fields and
 //! kinds by their impact.
 
+mod invalid;
 mod kinds;
 mod known;
-mod refused;
 mod trim;
 mod unread;
 
-pub(super) use kinds::{is_harmless_kind, render_command, report_untaken};
-pub(super) use refused::report_refused;
+pub(super) use invalid::report_invalid;
+pub(super) use kinds::{is_harmless_kind, render_command, report_unsupported};
 pub(crate) use trim::node_of;
 pub use trim::trim_object;
 pub(super) use unread::report_unread;
 
-use crate::diagnostics::Class;
+use crate::diagnostics::Impact;
 use crate::yaml::Node;
 use known::{Field, Type};
 
@@ -29,14 +29,14 @@ fn kind_of(object: &Node) -> Option<&str> {
 struct Scope {
     /// The known fields. Without them, every key has the impact `inherited`.
     fields: Option<&'static Type>,
-    inherited: Class,
+    inherited: Impact,
     /// Whether the mapping is the object itself.
     is_root: bool,
 }
 
 impl Scope {
     fn of_object(object: &Node) -> Scope {
-        Scope { fields: known::named(kind_of(object).unwrap_or("aws")), inherited: Class::Warn, is_root: true }
+        Scope { fields: known::named(kind_of(object).unwrap_or("aws")), inherited: Impact::Warn, is_root: true }
     }
 
     fn below(field: Field) -> Scope {
@@ -45,7 +45,7 @@ impl Scope {
 
     /// The field of a key, or `None` if the API has no such field.
     fn field(self, key: &str) -> Option<Field> {
-        let common = || known::of_every_object().listed(key).filter(|_| self.is_root);
+        let common = || known::common_fields().listed(key).filter(|_| self.is_root);
         match self.fields {
             Some(fields) => fields.field(key).or_else(common),
             None => common().or(Some(Field::of_class(self.inherited))),
@@ -54,7 +54,7 @@ impl Scope {
 
     /// Returns the valid keys, for suggestions.
     fn names(self) -> impl Iterator<Item = &'static str> {
-        let common = self.is_root.then(known::of_every_object);
+        let common = self.is_root.then(known::common_fields);
         self.fields.into_iter().chain(common).flat_map(Type::names)
     }
 }

@@ -5,12 +5,12 @@
 //! cluster dump, is streamed object by object, without its bulky fields ([`reading`]).
 
 mod content;
+mod dropped_fields;
+mod fast_yaml;
 mod helm;
 mod json;
 mod objects;
 mod paths;
-mod plain;
-mod reading;
 mod traces;
 mod yaml;
 
@@ -22,10 +22,10 @@ use crate::telemetry::metrics::{self, Reading};
 use crate::telemetry::traces::{Format, Traces};
 use crate::yaml::Node;
 use content::Content;
+pub(super) use dropped_fields::strip_object;
 use objects::Objects;
 use paths::Input;
 pub(super) use paths::STDIN;
-pub(super) use reading::strip_object;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -116,11 +116,11 @@ fn read_input(
 ) -> Result<(), InputError> {
     let input_error = |why: String| InputError::new(&input.path, 0, "", why);
     let opened = input.open(stdin).and_then(source::stream::decoded);
-    let opened = opened.map_err(|error| input_error(source::why_unreadable(&error)))?;
+    let opened = opened.map_err(|error| input_error(source::describe_io_error(&error)))?;
     let mut limited = Limited { reader: opened, bytes };
     let mut head = Vec::new();
     let read = limited.by_ref().take(WHOLE_MAX + 1).read_to_end(&mut head);
-    read.map_err(|error| input_error(source::why_unreadable(&error)))?;
+    read.map_err(|error| input_error(source::describe_io_error(&error)))?;
     match Format::of(&head) {
         Format::Traces if input.selector.is_none() => {
             objects.count += 1;
@@ -130,7 +130,7 @@ fn read_input(
         _ => content::check_bytes(&head).map_err(&input_error)?,
     }
     let start = String::from_utf8_lossy(&head[..head.len().min(1 << 16)]);
-    if let Some(problem) = metrics::near_miss(&start) {
+    if let Some(problem) = metrics::unsupported_format(&start) {
         return Err(input_error(problem.to_owned()));
     }
     if input.selector.is_none() && metrics::is_top(&start) {
@@ -153,7 +153,7 @@ fn is_terraform(input: &Input, start: &str) -> Result<bool, InputError> {
     }
     let has_selector =
         input.selector.as_ref().map(|_| "expected a Terraform plan or state before #, found another file");
-    match terraform::near_miss(&input.path, start).or(has_selector) {
+    match terraform::unsupported_format(&input.path, start).or(has_selector) {
         Some(problem) => Err(InputError::new(&input.path, 0, "", problem)),
         None => Ok(false),
     }
@@ -161,7 +161,7 @@ fn is_terraform(input: &Input, start: &str) -> Result<bool, InputError> {
 
 fn read_terraform(input: &Input, reader: impl Read, objects: &mut Objects<'_>) -> Result<(), InputError> {
     for document in terraform::read(&input.path, reader, input.selector.as_deref())? {
-        objects.hand_over(Piece::Terraform(Box::new(document)));
+        objects.emit(Piece::Terraform(Box::new(document)));
     }
     Ok(())
 }
@@ -172,25 +172,25 @@ fn read_top(path: &Path, reader: impl Read, objects: &mut Objects<'_>) -> Result
     reader
         .take(TOP_MAX + 1)
         .read_to_end(&mut bytes)
-        .map_err(|error| input_error(0, &source::why_unreadable(&error)))?;
+        .map_err(|error| input_error(0, &source::describe_io_error(&error)))?;
     if bytes.len() as u64 > TOP_MAX {
         return Err(input_error(0, &format!("the output of kubectl top exceeds the limit of {} MiB", TOP_MAX >> 20)));
     }
     let text = source::decoded(&bytes).map_err(|line| input_error(line, NOT_UTF8))?;
-    objects.hand_over(Piece::Readings(metrics::read_top(path, &text)?));
+    objects.emit(Piece::Readings(metrics::read_top(path, &text)?));
     Ok(())
 }
 
 fn read_text(path: &Path, text: String, objects: &mut Objects<'_>) -> Result<(), InputError> {
     let manifests = helm::manifests_of(&text);
     let explained = |error| content::template_error(path, &manifests).unwrap_or(error);
-    match content::of(path, &manifests)? {
-        Content::Scenario => objects.hand_over(Piece::Scenario(text)),
+    match content::detect(path, &manifests)? {
+        Content::Scenario => objects.emit(Piece::Scenario(text)),
         Content::Yaml => yaml::read(manifests.as_bytes(), objects).map_err(explained)?,
         Content::Json => {
             json::read(manifests.as_bytes(), objects).map_err(explained)?;
             if objects.has_eksctl {
-                objects.hand_over(Piece::Eksctl(manifests));
+                objects.emit(Piece::Eksctl(manifests));
             }
         }
     }
@@ -205,7 +205,7 @@ fn read_large(input: &Input, head: &[u8], rest: impl Read, objects: &mut Objects
         return read_terraform(input, head.chain(rest), objects);
     }
     let start = helm::manifests_of(&start);
-    let content = content::of(path, &start)?;
+    let content = content::detect(path, &start)?;
     match content {
         Content::Json => json::read(head.chain(rest), objects),
         Content::Yaml => yaml::read(io::BufReader::with_capacity(1 << 16, head.chain(rest)), objects),

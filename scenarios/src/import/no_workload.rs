@@ -6,7 +6,7 @@ use crate::scenario::tree::{Item, Line};
 use crate::yaml::Node;
 
 /// Kinds that describe a cluster. Input with only these runs the example pods on that cluster, as an eksctl file does.
-const OF_CLUSTER: [&str; 13] = [
+const CLUSTER_KINDS: [&str; 13] = [
     "Node",
     "NodePool",
     "NodeClass",
@@ -53,7 +53,7 @@ impl Hint {
     /// Keeps the strongest hint, and the first of equally strong ones.
     pub fn update(best: &mut Option<Hint>, file: u32, object: &Node) {
         let Some(kind) = object.peek("kind").and_then(Node::text) else { return };
-        if OF_CLUSTER.contains(&kind) {
+        if CLUSTER_KINDS.contains(&kind) {
             return;
         }
         let command = render_command(object);

@@ -36,8 +36,8 @@ use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::addresses::Addresses;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
-pub(super) use changes::{NewNodes, ResourceChange, Verb, compare, leave_to_sides};
-pub(super) use formats::{BINARY_PLAN, SOURCE, is_source, near_miss};
+pub(super) use changes::{NewNodes, ResourceChange, Verb, compare, remove_managed_by_sides};
+pub(super) use formats::{BINARY_PLAN, SOURCE, is_source, unsupported_format};
 use inventory::Inventory;
 use observed::Observed;
 pub(super) use observed::{Identity, RESPONSES, identities, is_workload, text as text_in};
@@ -100,7 +100,7 @@ impl Terraform {
 
     /// Returns the translated objects, and the resource address for each of their line numbers.
     pub fn finish(mut self, diagnostics: &mut Diagnostics) -> (Vec<Translated>, Addresses) {
-        self.observed.wins = true;
+        self.observed.takes_precedence = true;
         self.translate(diagnostics)
     }
 
@@ -122,14 +122,14 @@ impl Terraform {
                 helm::translate(&inventory, &cluster, &mut output);
             }
             Err((file, text)) => {
-                output.diagnostics.refused.push(Remark { line: Line { file, number: 0 }, about: String::new(), text });
+                output.diagnostics.errors.push(Remark { line: Line { file, number: 0 }, about: String::new(), text });
             }
         }
-        if !is_compared && output.is_empty() && output.diagnostics.refused.is_empty() {
+        if !is_compared && output.is_empty() && output.diagnostics.errors.is_empty() {
             let text = "expected an EKS cluster, a VPC or a database, found none of them; pass the plan or state of the \
                         root module that has aws_eks_cluster";
             let remarks = if self.observed.is_empty() {
-                &mut output.diagnostics.refused
+                &mut output.diagnostics.errors
             } else {
                 &mut output.diagnostics.warnings
             };

@@ -5,7 +5,7 @@ use crate::source::needs_escape;
 use std::fmt::Write;
 
 /// Formats a table as TOML, which [`crate::scenario::tree::parse`] reads back unchanged.
-pub(super) fn written(table: &Item) -> String {
+pub(super) fn to_toml(table: &Item) -> String {
     let mut text = String::new();
     if let Node::Table(entries) = &table.node {
         write_table(entries, "", &mut text);
@@ -155,7 +155,7 @@ mod tests {
         fn written_toml_round_trips(item in item()) {
             let node = Node::Table(vec![Entry { key: "x".to_owned(), line: Default::default(), item }]);
             let table = Item { line: Default::default(), node };
-            let text = written(&table);
+            let text = to_toml(&table);
             let read = parse(&text).map_err(|error| TestCaseError::fail(format!("{}\n{text}", error.why)))?;
             prop_assert_eq!(bare(&read), bare(&table), "{}", text);
         }
@@ -165,6 +165,6 @@ mod tests {
     fn scenario_is_written_as_conventional_toml() {
         let text = "duration = \"1h\"\n\n[cluster]\nname = \"shop\"\n\n[[cluster.node_groups]]\nname = \"a\"\n\
             labels = { role = \"web\" }\n\n[[deployments]]\nname = \"web\"\nreplicas = 3\n";
-        assert_eq!(written(&parse(text).expect("TOML")), text);
+        assert_eq!(to_toml(&parse(text).expect("TOML")), text);
     }
 }

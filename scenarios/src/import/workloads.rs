@@ -11,14 +11,15 @@ mod budgets;
 mod containers;
 mod hooks;
 mod jobs;
+mod lifecycle;
 mod limit_ranges;
 mod namespaces;
 mod node_autoscaler;
+mod node_rules;
 mod observed;
 mod operators;
 mod owners;
 mod part;
-mod placing;
 mod pod;
 mod priority;
 mod quotas;
@@ -27,7 +28,6 @@ mod resources;
 mod selectors;
 mod serving;
 mod sidecars;
-mod start;
 mod storage;
 mod strategy;
 mod summaries;
@@ -40,7 +40,7 @@ mod writing;
 mod tests;
 
 use super::cluster::ExternalHost;
-use crate::diagnostics::{Class, Diagnostics};
+use crate::diagnostics::{Diagnostics, Impact};
 use crate::scenario::table::Table;
 use crate::yaml::Node;
 use addresses::AddressBook;
@@ -48,14 +48,14 @@ pub use addresses::AddressFinder;
 use autoscaling::Scalers;
 use bare::BarePods;
 use budgets::Budgets;
-use jobs::Runs;
+use jobs::JobRunTimes;
 pub(super) use owners::DEFINED_TWICE;
 use owners::{Age, Key, Kind, Owners, Source, Workload, controller};
 use part::Part;
 use pod::Pod;
 use priority::Priorities;
 use quotas::Quotas;
-use remarks::{Remarks, about};
+use remarks::{Remarks, display_name};
 use strategy::ReferringRollouts;
 use templates::Templates;
 pub use traffic::trim_istio_config;
@@ -71,13 +71,13 @@ pub(crate) struct Workloads {
     referring_rollouts: ReferringRollouts,
     priorities: Priorities,
     templates: Templates,
-    runs: Runs,
+    runs: JobRunTimes,
     traffic: traffic::Traffic,
     address_book: AddressBook,
 }
 
 /// The supported kinds with their API groups, because a custom resource may reuse a kind name. The core group is `""`.
-const GROUPS: [(&str, &[&str]); 16] = [
+const WORKLOAD_KINDS: [(&str, &[&str]); 16] = [
     ("Deployment", &["apps", "extensions"]),
     ("StatefulSet", &["apps"]),
     ("DaemonSet", &["apps", "extensions"]),
@@ -97,7 +97,7 @@ const GROUPS: [(&str, &[&str]); 16] = [
 ];
 
 /// The kinds that are needed to resolve the addresses in a pod's configuration.
-const ADDRESSES: [(&str, &[&str]); 2] = [("ConfigMap", &[""]), ("Service", &[""])];
+const ADDRESS_KINDS: [(&str, &[&str]); 2] = [("ConfigMap", &[""]), ("Service", &[""])];
 
 /// The DaemonSets that every simulated cluster has.
 const BUILT_IN: [&str; 2] = ["aws-node", "kube-proxy"];
@@ -110,13 +110,13 @@ impl Workloads {
         if self.templates.take(kind, object, diagnostics) {
             return true;
         }
-        if is_of(&ADDRESSES, kind, object) {
+        if is_listed_kind(&ADDRESS_KINDS, kind, object) {
             self.address_book.note(kind, object);
         }
         if self.traffic.take(kind, object, diagnostics) {
             return true;
         }
-        if !is_of(&GROUPS, kind, object) {
+        if !is_listed_kind(&WORKLOAD_KINDS, kind, object) {
             return false;
         }
         let namespace =
@@ -137,11 +137,11 @@ impl Workloads {
                 self.quotas.take_priority_class(&name, object);
                 self.priorities.take(name, object);
             }
-            "CapacityBuffer" => diagnostics.leave_out_as(Class::Warn, kind, object.line()),
+            "CapacityBuffer" => diagnostics.leave_out_as(Impact::Warn, kind, object.line()),
             "Namespace" => {}
             _ => match object.at("spec.template") {
                 Some(template) => self.controller(kind, (object, template), namespace, name),
-                None => diagnostics.leave_out_as(Class::Warn, format!("{kind} without a template"), object.line()),
+                None => diagnostics.leave_out_as(Impact::Warn, format!("{kind} without a template"), object.line()),
             },
         }
         true
@@ -159,7 +159,7 @@ impl Workloads {
             && let Some((_, owner)) = controller(object)
         {
             let key = Key { namespace: namespace.clone(), kind: Kind::Deployment, name: owner.to_owned() };
-            let pod = Pod::read(template, &namespace, Remarks::new(key.about()));
+            let pod = Pod::read(template, &namespace, Remarks::new(key.display_name()));
             return self.owners.add_replica_set(key, replicas.unwrap_or(1), Age::of(object), pod);
         }
         let key = Key {
@@ -174,12 +174,12 @@ impl Workloads {
         if is_built_in(&key) {
             return;
         }
-        let mut pod = Pod::read(template, &key.namespace, Remarks::new(about(kind, &key.namespace, &key.name)));
+        let mut pod = Pod::read(template, &key.namespace, Remarks::new(display_name(kind, &key.namespace, &key.name)));
         // Messages point at the workload object, not at its pod template.
         pod.table = pod.table.at(object.line());
         strategy::strategy(kind, object, &mut pod);
         pod.volumes.read_templates(object);
-        self.owners.add(key, Workload { source: Source::Itself, replicas, pod });
+        self.owners.add(key, Workload { source: Source::Declared, replicas, pod });
     }
 
     /// Imports a pod, unless it has finished or is terminating.
@@ -209,7 +209,7 @@ impl Workloads {
         let claims = self.templates.finish(&mut self.owners, diagnostics);
         for (key, workload) in &mut self.owners.workloads {
             self.priorities.apply(&mut workload.pod);
-            self.traffic.give_credentials(key, workload);
+            self.traffic.apply_irsa(key, workload);
             serving::resolve_addresses(key, &mut workload.pod, &self.address_book);
         }
         self.scalers.apply(&mut self.owners, diagnostics);
@@ -227,7 +227,7 @@ impl Workloads {
     }
 }
 
-fn is_of(kinds: &[(&str, &[&str])], kind: &str, object: Part<'_>) -> bool {
+fn is_listed_kind(kinds: &[(&str, &[&str])], kind: &str, object: Part<'_>) -> bool {
     let group = object.text("apiVersion").map(|version| version.split_once('/').map_or("", |(group, _)| group));
     let known = kinds.iter().find(|(known, _)| *known == kind);
     known.is_some_and(|(_, groups)| group.is_none_or(|group| groups.contains(&group)))

@@ -5,7 +5,7 @@ mod fitting;
 mod node_steps;
 mod suites;
 
-pub(crate) use fitting::OF_THE_CLUSTER;
+pub(crate) use fitting::ADD_ON_NAMESPACES;
 pub use fitting::{applications, change_of, fitted, is_application};
 pub use suites::Suite;
 

@@ -27,11 +27,11 @@ pub(crate) enum Problem {
     /// The public endpoint's allowed CIDR blocks exclude the nodes.
     LockedOut,
     /// The Cluster Autoscaler has no route to the Auto Scaling API.
-    AutoscalerCutOff,
+    AutoscalingApiUnreachable,
     /// Prefix delegation is on, and the node group with this index cannot use it.
     NoPrefixes(usize),
     /// The subnets of the node group with this index are too small for its maximum size. The text has the numbers.
-    FewAddresses(usize, String),
+    TooFewAddresses(usize, String),
 }
 
 impl Problem {
@@ -41,11 +41,11 @@ impl Problem {
             Problem::LockedOut => {
                 "nodes cannot join the cluster: private endpoint access is disabled, and these CIDR blocks do not include the nodes' addresses"
             }
-            Problem::AutoscalerCutOff => "the Cluster Autoscaler cannot reach the Auto Scaling API",
+            Problem::AutoscalingApiUnreachable => "the Cluster Autoscaler cannot reach the Auto Scaling API",
             Problem::NoPrefixes(_) => {
                 "prefix delegation has no effect because the group has no Nitro instance type, so its nodes use secondary IP addresses"
             }
-            Problem::FewAddresses(_, text) => text,
+            Problem::TooFewAddresses(_, text) => text,
         }
     }
 }
@@ -61,15 +61,15 @@ impl Setup<'_> {
             problems.push(Problem::LockedOut);
         }
         if self.has_cluster_autoscaler && !can_reach(self.vpc, group_subnets(), AwsService::Autoscaling) {
-            problems.push(Problem::AutoscalerCutOff);
+            problems.push(Problem::AutoscalingApiUnreachable);
         }
         for (index, group) in self.groups.iter().enumerate() {
             if self.cni.prefix_delegation && !group.preferred().is_nitro() {
                 problems.push(Problem::NoPrefixes(index));
             }
         }
-        let shortages = short_of_addresses(self.groups, self.vpc, self.cni).into_iter();
-        problems.extend(shortages.map(|(index, text)| Problem::FewAddresses(index, text)));
+        let shortages = address_shortages(self.groups, self.vpc, self.cni).into_iter();
+        problems.extend(shortages.map(|(index, text)| Problem::TooFewAddresses(index, text)));
         problems
     }
 }
@@ -93,14 +93,14 @@ pub(super) fn warnings(model: &Model, places: &Places<'_>) -> Vec<Note> {
                 places.network_key("public_access_cidrs")?,
                 "; set access to \"public-and-private\", or add \"nat-gateways\" if all nodes are in private subnets",
             ),
-            Problem::AutoscalerCutOff => (
+            Problem::AutoscalingApiUnreachable => (
                 places.top_level_key("autoscaler"),
                 ": the VPC has no NAT gateway and no autoscaling endpoint; add \"autoscaling\" to vpc_endpoints",
             ),
             Problem::NoPrefixes(group) => (places.node_group_key(group, &["instance_types", "instance_type"])?, ""),
             // A scenario that sets `free_addresses` models an address shortage on purpose.
-            Problem::FewAddresses(..) if places.network_key("free_addresses").is_some() => return None,
-            Problem::FewAddresses(group, _) => (places.node_group_key(group, &["max", "desired"])?, ""),
+            Problem::TooFewAddresses(..) if places.network_key("free_addresses").is_some() => return None,
+            Problem::TooFewAddresses(group, _) => (places.node_group_key(group, &["max", "desired"])?, ""),
         };
         Some(warning(place, field, format!("{}{remedy}", problem.text())))
     };
@@ -142,7 +142,7 @@ fn are_locked_out(vpc: &Network, subnets: impl IntoIterator<Item = usize>) -> bo
 
 /// Returns the index and a message for each node group whose subnets have too few addresses for its maximum size.
 /// Groups in the same subnets are summed, and reported on the first of them.
-fn short_of_addresses(groups: &[NodeGroup], vpc: &Network, cni: &VpcCniParameters) -> Vec<(usize, String)> {
+fn address_shortages(groups: &[NodeGroup], vpc: &Network, cni: &VpcCniParameters) -> Vec<(usize, String)> {
     if vpc.family == Family::IPv6 {
         return Vec::new(); // IPv6 pods do not use the subnets' IPv4 addresses
     }
@@ -155,7 +155,8 @@ fn short_of_addresses(groups: &[NodeGroup], vpc: &Network, cni: &VpcCniParameter
         let inside =
             || groups.iter().zip(&subnet_sets).filter(|(_, set)| set.is_subset(subnets)).map(|(group, _)| group);
         let nodes: u64 = inside().map(|group| u64::from(group.max)).sum();
-        let needed: u64 = inside().map(|group| u64::from(group.max) * addresses_of(group.preferred(), cni)).sum();
+        let needed: u64 =
+            inside().map(|group| u64::from(group.max) * addresses_per_idle_node(group.preferred(), cni)).sum();
         let available: u64 = subnets.iter().map(|subnet| u64::from(vpc.subnets[*subnet].usable())).sum();
         if needed > available {
             let fit = nodes * available / needed;
@@ -169,7 +170,7 @@ fn short_of_addresses(groups: &[NodeGroup], vpc: &Network, cni: &VpcCniParameter
 }
 
 /// Returns the number of subnet addresses that a node with a single pod holds, including its warm pool.
-fn addresses_of(node: &Offering, cni: &VpcCniParameters) -> u64 {
+fn addresses_per_idle_node(node: &Offering, cni: &VpcCniParameters) -> u64 {
     let settings = PoolSettings::of(node, cni);
     let (pool, _) = AddressPool::settled(1, &settings, |_| true);
     u64::from(pool.addresses_of_subnet(&settings))

@@ -43,8 +43,9 @@ impl Fit {
                 || deployment.control.job.is_some()
                 || Spec::of(model).workload(found.workload).has_autoscaler()
         };
-        let mut warnings =
-            limited(workloads.into_iter().filter(has_pods).map(|found| fits_nowhere(found, model, places)).collect());
+        let mut warnings = limited(
+            workloads.into_iter().filter(has_pods).map(|found| unschedulable_warning(found, model, places)).collect(),
+        );
         if let Some(first) = shapes.first() {
             let text = format!(
                 "pods with {}, such as {}, do not fit any node group and stay Pending: {}",
@@ -103,14 +104,14 @@ fn labels_key(deployment: &Deployment) -> &'static str {
     if deployment.node_selector.is_empty() { "node_affinity" } else { "node_selector" }
 }
 
-fn fits_nowhere(found: &Unschedulable, model: &Model, places: &Places<'_>) -> Note {
+fn unschedulable_warning(found: &Unschedulable, model: &Model, places: &Places<'_>) -> Note {
     let deployment = &model.deployments[found.workload];
     let (key, detail) = match found.obstacle {
         Obstacle::Labels => (labels_key(deployment), selected_labels(deployment)),
         Obstacle::Taints => ("tolerations", String::new()),
-        Obstacle::Cpu => ("cpu", larger_type(model, deployment)),
-        Obstacle::Memory => ("memory", larger_type(model, deployment)),
-        Obstacle::Gpus => ("gpus", larger_type(model, deployment)),
+        Obstacle::Cpu => ("cpu", larger_type_hint(model, deployment)),
+        Obstacle::Memory => ("memory", larger_type_hint(model, deployment)),
+        Obstacle::Gpus => ("gpus", larger_type_hint(model, deployment)),
         _ => ("name", String::new()),
     };
     let profiles = if model.cluster.fargate_profiles.is_empty() { "" } else { " or Fargate profile" };
@@ -125,7 +126,7 @@ fn selected_labels(deployment: &Deployment) -> String {
 }
 
 /// Describes a pod's requests and the cheapest instance type that fits them.
-fn larger_type(model: &Model, deployment: &Deployment) -> String {
+fn larger_type_hint(model: &Model, deployment: &Deployment) -> String {
     let Resources { milli_cpu, memory_mib } = deployment.requests;
     let gpus = match deployment.control.placing.gpus {
         0 => String::new(),

@@ -36,5 +36,5 @@ pub fn check_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<Model
 pub fn check_at_rest(request: &Request<'_>, extras: Extras<'_>) -> Result<Model, InputErrors> {
     let has_cluster = request.cluster.is_some() || extras.imported.is_some_and(Imported::has_cluster);
     let text = if has_cluster { AT_REST.to_owned() } else { format!("{AT_REST}{EXAMPLE_CLUSTER}") };
-    load_source(&Source::made("at-rest", &text), request, extras, Depth::Full)
+    load_source(&Source::internal("at-rest", &text), request, extras, Depth::Full)
 }

@@ -16,7 +16,7 @@ const WORK_MAX: f64 = 3e6;
 const SECONDS: [f64; 2] = [10.0, 3600.0];
 /// The duration to simulate if the budget allows, even if fewer seconds give enough samples, because CPU usage is
 /// accounted once per second.
-const USUAL_SECONDS: f64 = 120.0;
+const PREFERRED_SECONDS: f64 = 120.0;
 
 /// Returns a copy of the model without faults, changes and objectives, with the measured pod counts and mean request
 /// rates. It runs just long enough to compare percentiles. Returns `None` if the model has no measurements or creates
@@ -28,10 +28,10 @@ pub fn healthy_at_measured_load(model: &Model) -> Option<Model> {
         return None;
     }
     let mut healthy = model.clone().without_variants();
-    remove_question(&mut healthy);
+    clear_scenario(&mut healthy);
     keep_measured_pods(&mut healthy);
     let flows = Flows::of(&healthy);
-    let rates = flows.matching(flows.everyday_rates(), |rate| rate.mean);
+    let rates = flows.matching(flows.baseline_rates(), |rate| rate.mean);
     let seconds = seconds(&healthy, &flows, &rates);
     for (source, rate) in healthy.plan.traffic.sources.iter_mut().zip(rates) {
         let (poisson, clients) = match source.demand {
@@ -42,7 +42,7 @@ pub fn healthy_at_measured_load(model: &Model) -> Option<Model> {
         (source.demand, source.surge) = (Demand::Open { rates, period: None, poisson, clients }, None);
     }
     // Both durations are multiples of the time series' window, which is 10s in a run of more than 100s.
-    healthy.warm_up = SimDuration::from_secs(if seconds < USUAL_SECONDS { 10 } else { 30 });
+    healthy.warm_up = SimDuration::from_secs(if seconds < PREFERRED_SECONDS { 10 } else { 30 });
     healthy.duration = healthy.warm_up + SimDuration::from_secs(10 * (seconds / 10.0).ceil() as u64);
     // Telemetry is collected inside the cluster, so it excludes the round trip to the clients.
     healthy.parameters.app_client.round_trip = SimDuration::ZERO;
@@ -50,7 +50,7 @@ pub fn healthy_at_measured_load(model: &Model) -> Option<Model> {
 }
 
 /// Removes the steps, faults and objectives of a scenario.
-fn remove_question(model: &mut Model) {
+fn clear_scenario(model: &mut Model) {
     let (plan, objects) = (&mut model.plan, &mut model.objects);
     plan.steps.clear();
     plan.stop_conditions.clear();
@@ -82,5 +82,5 @@ fn seconds(model: &Model, flows: &Flows<'_>, rates: &[f64]) -> f64 {
     let pods: f64 = model.deployments.iter().map(|planned| f64::from(planned.replicas)).sum();
     // Each node and pod causes about one event or CPU sample per second.
     let work_per_s = by_workload.values().sum::<f64>() + f64::from(model.cluster.nodes()) + pods;
-    (SAMPLES / lowest).max(USUAL_SECONDS).min(WORK_MAX / work_per_s).clamp(SECONDS[0], SECONDS[1])
+    (SAMPLES / lowest).max(PREFERRED_SECONDS).min(WORK_MAX / work_per_s).clamp(SECONDS[0], SECONDS[1])
 }

@@ -49,7 +49,7 @@ pub fn peak_usage_per_pod(model: &Model) -> BTreeMap<usize, PodUsage> {
 /// Scales the whole rate curve of each source, so that a threefold spike starts from the peak.
 fn raise_traffic(model: &mut Model) {
     let flows = Flows::of(model);
-    let configured = flows.everyday_rates();
+    let configured = flows.baseline_rates();
     let peaks = flows.matching(configured.clone(), MeanAndPeak::highest);
     let sources = model.plan.traffic.sources.iter_mut().zip(configured.into_iter().zip(peaks));
     for (source, (configured, peak)) in sources.filter(|(_, (configured, peak))| peak > configured) {
@@ -131,7 +131,7 @@ fn cpu_target(model: &Model, workload: usize, autoscaler: &HorizontalPodAutoscal
 
 fn cpu_of_requests(model: &Model) -> BTreeMap<usize, f64> {
     let flows = Flows::of(model);
-    flows.cpu_by_workload(&flows.everyday_rates())
+    flows.cpu_by_workload(&flows.baseline_rates())
 }
 
 /// Returns the total CPU demand of a workload in millicores: request handling, shared load and constant per-pod usage.
@@ -146,7 +146,7 @@ fn cpu_demand(model: &Model, workload: usize, request_cpu: &BTreeMap<usize, f64>
 
 /// Returns the number of pods that share a workload's CPU usage. Uses the measured count for a DaemonSet or Job.
 fn pods(model: &Model, workload: usize) -> u32 {
-    let measured = || super::of_workload(model, workload).and_then(|measured| measured.pods);
+    let measured = || super::workload_measurements(model, workload).and_then(|measured| measured.pods);
     match model.deployments.get(workload).map(|planned| (planned.replicas, &planned.control.job)) {
         Some((replicas, None)) => replicas,
         Some((_, Some(job))) => measured().unwrap_or(job.parallelism),

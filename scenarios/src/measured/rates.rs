@@ -1,6 +1,6 @@
 //! Converts between the request rates of traffic sources and those of workloads, by the forced flow law.
 
-use super::of_workload;
+use super::workload_measurements;
 use sim_eks::Model;
 use sim_eks::objects::MeanAndPeak;
 use sim_eks::plan::traffic::Source;
@@ -27,7 +27,7 @@ impl<'m> Flows<'m> {
     }
 
     /// Returns the normal busy rate of each source: the top of a rate curve, or the rate before a spike or ramp.
-    pub fn everyday_rates(&self) -> Vec<f64> {
+    pub fn baseline_rates(&self) -> Vec<f64> {
         let rate = |source: &Source| self.first_and_highest(source)[usize::from(source.surge.is_none())];
         self.model.traffic.sources.iter().map(rate).collect()
     }
@@ -40,7 +40,7 @@ impl<'m> Flows<'m> {
     /// Returns the requests per second at each workload, given the rates of the sources.
     pub fn by_workload(&self, rates: &[f64]) -> BTreeMap<usize, f64> {
         let at = |server: usize| rates.iter().zip(&self.visits).map(|(rate, visits)| rate * visits[server]).sum();
-        self.own_servers().map(|server| (self.model.traffic.servers[server].deployment, at(server))).collect()
+        self.workload_servers().map(|server| (self.model.traffic.servers[server].deployment, at(server))).collect()
     }
 
     /// Returns the millicores that each workload needs to serve the given source rates.
@@ -56,17 +56,19 @@ impl<'m> Flows<'m> {
             };
             (server.deployment, model.traffic.sources.iter().zip(rates).zip(&self.visits).map(source_cpu).sum())
         };
-        self.own_servers().map(milli_cpu).collect()
+        self.workload_servers().map(milli_cpu).collect()
     }
 
     /// Scales the source rates so that the first measured workload on each source's path gets its measured rate.
     /// Sources that share such a workload keep their proportions. A source that reaches none keeps its rate.
     pub fn matching(&self, mut rates: Vec<f64>, statistic: fn(MeanAndPeak) -> Option<f64>) -> Vec<f64> {
-        let measured: Vec<Option<f64>> = (0..self.members.len()).map(|server| self.measured(server, statistic)).collect();
+        let measured: Vec<Option<f64>> =
+            (0..self.members.len()).map(|server| self.measured(server, statistic)).collect();
         let entries: Vec<Option<usize>> = self.visits.iter().map(|visits| self.entry(visits, &measured)).collect();
         // Callers come before their callees, so the rates for earlier entries are already final.
         for entry in entries.iter().flatten().copied().collect::<BTreeSet<usize>>() {
-            let (entering, others): (Vec<usize>, Vec<usize>) = (0..rates.len()).partition(|at| entries[*at] == Some(entry));
+            let (entering, others): (Vec<usize>, Vec<usize>) =
+                (0..rates.len()).partition(|at| entries[*at] == Some(entry));
             let arriving = |rates: &[f64], sources: &[usize]| -> f64 {
                 sources.iter().map(|source| rates[*source] * self.visits[*source][entry]).sum()
             };
@@ -91,7 +93,7 @@ impl<'m> Flows<'m> {
     /// Returns the measured rate of a server. For a shared Service, it is the sum over its workloads.
     fn measured(&self, server: usize, statistic: fn(MeanAndPeak) -> Option<f64>) -> Option<f64> {
         let rate_of = |server: &usize| {
-            statistic(of_workload(self.model, self.model.traffic.servers[*server].deployment)?.requests_per_s)
+            statistic(workload_measurements(self.model, self.model.traffic.servers[*server].deployment)?.requests_per_s)
         };
         match &self.members[server][..] {
             [] => rate_of(&server),
@@ -100,7 +102,7 @@ impl<'m> Flows<'m> {
     }
 
     /// Returns the servers that are workloads, as opposed to shared Services.
-    fn own_servers(&self) -> impl Iterator<Item = usize> {
+    fn workload_servers(&self) -> impl Iterator<Item = usize> {
         (0..self.members.len()).filter(|server| self.members[*server].is_empty())
     }
 }

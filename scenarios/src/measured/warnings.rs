@@ -21,7 +21,7 @@ const HIGHER_LOAD: f64 = 1.25;
 /// time.
 const PEAK_INTERVAL_MAX: SimDuration = SimDuration::from_mins(15);
 /// The maximum number of workloads named in a warning.
-const NAMED: usize = 3;
+const NAMES_MAX: usize = 3;
 
 /// Recomputes a model's warnings about its measurements. Loading calls it; call it again after changing the model's
 /// load.
@@ -74,7 +74,7 @@ fn extrapolation(model: &Model, rates: &BTreeMap<usize, f64>) -> Option<String> 
     Some(format!(
         "the scenario {how}, but CPU per request was not measured for {}, so latency and capacity may be worse than \
          shown. Add CPU metrics with `ekssim snapshot --prometheus`",
-        short_list(&names, NAMED, ListStyle::Commas)
+        short_list(&names, NAMES_MAX, ListStyle::Commas)
     ))
 }
 
@@ -124,7 +124,7 @@ fn memory_above_limit(model: &Model) -> Option<String> {
     let likewise = if others.is_empty() {
         String::new()
     } else {
-        format!(" (likewise {})", short_list(&others, NAMED, ListStyle::Commas))
+        format!(" (likewise {})", short_list(&others, NAMES_MAX, ListStyle::Commas))
     };
     Some(format!(
         "{name} used {} of memory, more than its limit of {}{likewise}. The resulting OOM kills are not simulated",
@@ -160,7 +160,7 @@ fn averaged_peaks(model: &Model) -> Option<String> {
         return Some(format!(
             "the load of {} is a mean or a single sample, not a peak, so the real peak may need more capacity. Measure a \
              busy week with `ekssim snapshot --prometheus URL --window 7d`",
-            short_list(&names, NAMED, ListStyle::Commas)
+            short_list(&names, NAMES_MAX, ListStyle::Commas)
         ));
     }
     let interval = workloads(model).filter_map(|(_, measured)| measured.peak_interval).max()?;

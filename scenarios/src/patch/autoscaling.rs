@@ -1,6 +1,6 @@
 //! Edits the replica count of a workload, or the bounds of its HorizontalPodAutoscaler or ScaledObject if it has one.
 
-use super::editor::{Edit, Editor, Setting, Target, Unpatched};
+use super::editor::{Edit, Editor, PatchError, Setting, Target};
 use crate::manifests::value::{Value, map};
 
 /// The default of KEDA's `maxReplicaCount`. Source: kedacore/keda-docs, reference/scaledobject-spec.md.
@@ -33,7 +33,7 @@ impl Editor<'_> {
             [direction @ ("hpa_scale_up" | "hpa_scale_down"), ref key @ ..] => {
                 return set_behavior(scaler, direction, key, setting);
             }
-            _ => return Err(Unpatched::Unclear),
+            _ => return Err(PatchError::Unsupported),
         }
         let min_replicas = bound(scaler, min).unwrap_or(1);
         if bound(scaler, max).unwrap_or(KEDA_MAX) < min_replicas {
@@ -62,15 +62,18 @@ impl Editor<'_> {
 
     fn add_autoscaler(&mut self, workload: usize) -> usize {
         let object = &self.objects[workload];
-        let target =
-            map([("apiVersion", object.get("apiVersion").clone()), ("kind", object.kind().into()), ("name", object.name().into())]);
+        let target = map([
+            ("apiVersion", object.get("apiVersion").clone()),
+            ("kind", object.kind().into()),
+            ("name", object.name().into()),
+        ]);
         let spec = map([("scaleTargetRef", target), ("minReplicas", 1.into()), ("maxReplicas", 1.into())]);
         self.add_for(workload, "autoscaling/v2", "HorizontalPodAutoscaler", spec)
     }
 }
 
 fn set_cpu_target(scaler: &mut Value, setting: &Setting<'_>) -> Edit {
-    let percent: u64 = setting.value.trim_end_matches('%').parse().map_err(|_| Unpatched::Unclear)?;
+    let percent: u64 = setting.value.trim_end_matches('%').parse().map_err(|_| PatchError::Unsupported)?;
     match scaler.get("apiVersion").text() {
         "autoscaling/v1" => scaler.set(&["spec", "targetCPUUtilizationPercentage"], percent),
         "autoscaling/v2" | "autoscaling/v2beta2" => {
@@ -88,8 +91,12 @@ fn set_cpu_target(scaler: &mut Value, setting: &Setting<'_>) -> Edit {
                 let types = [trigger.get("metricType").text(), trigger.at(&["metadata", "type"]).text()];
                 trigger.get("type").text() == "cpu" && types.contains(&"Utilization")
             };
-            let index =
-                scaler.at(&["spec", "triggers"]).items().iter().position(is_utilization).ok_or(Unpatched::Unclear)?;
+            let index = scaler
+                .at(&["spec", "triggers"])
+                .items()
+                .iter()
+                .position(is_utilization)
+                .ok_or(PatchError::Unsupported)?;
             scaler.list(&["spec", "triggers"])[index].set(&["metadata", "value"], Value::Text(percent.to_string()));
         }
     }
@@ -100,7 +107,7 @@ fn set_behavior(scaler: &mut Value, direction: &str, key: &[&str], setting: &Set
     let mut path = match scaler.get("apiVersion").text() {
         "autoscaling/v2" | "autoscaling/v2beta2" => vec!["spec", "behavior"],
         _ if scaler.kind() == "ScaledObject" => vec!["spec", "advanced", "horizontalPodAutoscalerConfig", "behavior"],
-        _ => return Err(Unpatched::Unclear),
+        _ => return Err(PatchError::Unsupported),
     };
     path.push(if direction == "hpa_scale_up" { "scaleUp" } else { "scaleDown" });
     match key {
@@ -110,7 +117,7 @@ fn set_behavior(scaler: &mut Value, direction: &str, key: &[&str], setting: &Set
             scaler.entry(&path).set(&["stabilizationWindowSeconds"], seconds);
         }
         ["select_policy"] if !setting.is_null() => scaler.entry(&path).set(&["selectPolicy"], setting.value),
-        _ => return Err(Unpatched::Unclear),
+        _ => return Err(PatchError::Unsupported),
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! Edits PodDisruptionBudgets.
 
-use super::editor::{Edit, Editor, Setting, Target, Unpatched};
+use super::editor::{Edit, Editor, PatchError, Setting, Target};
 use crate::manifests::value::{Value, map};
 
 const KIND: &str = "PodDisruptionBudget";
@@ -14,7 +14,7 @@ impl Editor<'_> {
     }
 
     /// Edits the PodDisruptionBudget that selects a workload, and creates one if there is none.
-    pub fn edit_own_budget(&mut self, workload: usize, target: &Target<'_>) -> Edit {
+    pub fn edit_workload_budget(&mut self, workload: usize, target: &Target<'_>) -> Edit {
         let object = &self.objects[workload];
         let selects_workload = |it: &Value| {
             it.kind() == KIND
@@ -41,7 +41,7 @@ fn edit_spec(spec: &mut Value, key: &str, setting: &Setting<'_>) -> Edit {
             spec.set(&["unhealthyPodEvictionPolicy"], setting.value);
             return Ok(());
         }
-        _ => return Err(Unpatched::Unclear),
+        _ => return Err(PatchError::Unsupported),
     };
     if !setting.is_null() {
         spec.remove(&[other]);

@@ -19,29 +19,29 @@ pub(super) struct Setting<'s> {
 
 /// The reason why a setting cannot be turned into a patch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unpatched {
+pub(super) enum PatchError {
     /// No manifest field corresponds to the setting.
     NoField,
     NoManifest,
     /// A controller owns the object.
     Owned,
     /// The manifest has a form that cannot be edited safely.
-    Unclear,
+    Unsupported,
     /// The patch would contain a secret value.
     Secret,
 }
 
-pub(super) type Edit<T = ()> = Result<T, Unpatched>;
+pub(super) type Edit<T = ()> = Result<T, PatchError>;
 
-impl Unpatched {
+impl PatchError {
     /// Appends this reason to the text of a manual step.
-    pub fn after(self, text: String) -> String {
+    pub fn append_to(self, text: String) -> String {
         text + match self {
-            Unpatched::NoField => "",
-            Unpatched::NoManifest => " Its manifest is not in the input.",
-            Unpatched::Owned => " Change the resource that owns it, because its controller would undo a patch.",
-            Unpatched::Unclear => " Its manifest cannot be patched safely.",
-            Unpatched::Secret => " A patch would have to contain a secret value.",
+            PatchError::NoField => "",
+            PatchError::NoManifest => " Its manifest is not in the input.",
+            PatchError::Owned => " Change the resource that owns it, because its controller would undo a patch.",
+            PatchError::Unsupported => " Its manifest cannot be patched safely.",
+            PatchError::Secret => " A patch would have to contain a secret value.",
         }
     }
 }
@@ -61,12 +61,12 @@ impl<'s> Setting<'s> {
     }
 
     pub fn count(&self) -> Edit<u64> {
-        self.value.parse().map_err(|_| Unpatched::Unclear)
+        self.value.parse().map_err(|_| PatchError::Unsupported)
     }
 
     /// Parses the value as a duration in whole seconds, rounded up.
     pub fn seconds(&self) -> Edit<u64> {
-        let duration = parse_duration(self.value).map_err(|_| Unpatched::Unclear)?;
+        let duration = parse_duration(self.value).map_err(|_| PatchError::Unsupported)?;
         Ok(duration.as_nanos().div_ceil(1_000_000_000))
     }
 
@@ -157,10 +157,10 @@ impl<'a> Editor<'a> {
         let path = setting.path();
         let (list, name, key) = match path[..] {
             ["services", name, "traffic_distribution"] => return self.set_traffic_distribution(name, setting),
-            ["autoscaler", "kind"] => return Err(Unpatched::NoField),
+            ["autoscaler", "kind"] => return Err(PatchError::NoField),
             ["autoscaler", _, ..] => ("autoscaler", "", &path[1..]),
             [list, name, _, ..] => (list, name, &path[2..]),
-            _ => return Err(Unpatched::NoField),
+            _ => return Err(PatchError::NoField),
         };
         let edit = match list {
             "deployments" => Editor::edit_deployment,
@@ -171,13 +171,13 @@ impl<'a> Editor<'a> {
             "webhooks" => Editor::edit_webhook,
             "node_pools" => Editor::edit_node_pool,
             "proxies" => Editor::edit_proxy,
-            _ => return Err(Unpatched::NoField),
+            _ => return Err(PatchError::NoField),
         };
-        let before = self.table(list, name).ok_or(Unpatched::NoManifest)?.clone();
+        let before = self.table(list, name).ok_or(PatchError::NoManifest)?.clone();
         if !sets::apply(&mut self.tables, &sets::split(&[setting.text.to_owned()]).0, Line::default()).is_empty() {
-            return Err(Unpatched::NoField);
+            return Err(PatchError::NoField);
         }
-        let after = self.table(list, name).ok_or(Unpatched::NoField)?.clone();
+        let after = self.table(list, name).ok_or(PatchError::NoField)?.clone();
         edit(self, &Target { setting, key, before: &before, after: &after })
     }
 
@@ -206,8 +206,8 @@ impl<'a> Editor<'a> {
     /// Checks that a lookup found an object, and that no controller owns it.
     pub fn editable(&self, found: Option<usize>) -> Edit<usize> {
         match found.filter(|index| !self.objects[*index].name().is_empty()) {
-            None => Err(Unpatched::NoManifest),
-            Some(index) if self.objects[index].is_owned() => Err(Unpatched::Owned),
+            None => Err(PatchError::NoManifest),
+            Some(index) if self.objects[index].is_owned() => Err(PatchError::Owned),
             Some(index) => Ok(index),
         }
     }
@@ -237,7 +237,10 @@ impl<'a> Editor<'a> {
         let object = &self.objects[workload];
         let labels = object.pod_labels();
         let is_neighbour = |other: &&Value| {
-            other.namespace() == object.namespace() && !std::ptr::eq(*other, object) && !other.is_owned() && !other.is_hook()
+            other.namespace() == object.namespace()
+                && !std::ptr::eq(*other, object)
+                && !other.is_owned()
+                && !other.is_hook()
         };
         let others: Vec<&Value> = self.objects.iter().filter(is_neighbour).map(Value::pod_labels).collect();
         let selected_other = |selector: &Value| others.iter().find(|other| other.exists() && selector.selects(other));
@@ -246,13 +249,13 @@ impl<'a> Editor<'a> {
             return Ok(existing.clone());
         }
         if labels.entries().is_empty() {
-            return Err(Unpatched::Unclear);
+            return Err(PatchError::Unsupported);
         }
         // A canary often has all labels of the stable pods, and one more.
         let mut selector = map([("matchLabels", labels.clone())]);
         while let Some(other) = selected_other(&selector) {
             let (key, _) =
-                other.entries().iter().find(|(key, _)| !labels.get(key).exists()).ok_or(Unpatched::Unclear)?;
+                other.entries().iter().find(|(key, _)| !labels.get(key).exists()).ok_or(PatchError::Unsupported)?;
             let does_not_exist = map([("key", key.as_str().into()), ("operator", "DoesNotExist".into())]);
             selector.list(&["matchExpressions"]).push(does_not_exist);
         }

@@ -27,7 +27,7 @@ pub(super) struct ClusterFile {
 }
 
 /// Whether a setting belongs in an eksctl file.
-pub(super) fn is_about_cluster(setting: &Setting<'_>) -> bool {
+pub(super) fn is_cluster_setting(setting: &Setting<'_>) -> bool {
     matches!(setting.path()[..], ["cluster" | "network", ..] | ["control_plane", "tier"] | ["node_group", "rebalance"])
 }
 

@@ -46,16 +46,16 @@ pub(super) fn write(manifests: &Manifests, edited: &[Value], patches: &mut Patch
     root.list(&["resources"]).extend((!copy.is_empty()).then(|| COPY.into()));
     if !patches.objects.is_empty() {
         root.list(&["components"]).push(COMPONENT.into());
-        patches.files.push((format!("{COMPONENT}/kustomization.yaml"), signed(&component)));
+        patches.files.push((format!("{COMPONENT}/kustomization.yaml"), with_signature(&component)));
     }
-    patches.files.push(("kustomization.yaml".to_owned(), signed(&root)));
+    patches.files.push(("kustomization.yaml".to_owned(), with_signature(&root)));
     let warning = "# A copy of your manifests without secrets, to preview and simulate the changes. Do not apply it to a cluster.";
     if !copy.is_empty() {
         patches.files.push((COPY.to_owned(), format!("# {SIGNATURE}\n{warning}\n{}", copy.join("---\n"))));
     }
 }
 
-fn signed(value: &Value) -> String {
+fn with_signature(value: &Value) -> String {
     format!("# {SIGNATURE}\n{}", value.to_block())
 }
 
@@ -90,7 +90,7 @@ fn add_object(before: Option<&Value>, after: &Value, component: &mut Value, patc
     let file = format!("{COMPONENT}/{name}");
     let kind = if is_built_in { after.kind().to_owned() } else { format!("{}.{}", after.kind(), after.group()) };
     let (name, namespace) = (after.name().to_owned(), namespace.map(str::to_owned));
-    patches.files.push((file.clone(), signed(&content)));
+    patches.files.push((file.clone(), with_signature(&content)));
     patches.objects.push(ObjectPatch { file, kind, name, namespace, patch_type });
 }
 

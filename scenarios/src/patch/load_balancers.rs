@@ -3,7 +3,7 @@
 //! Sources: kubernetes-sigs/aws-load-balancer-controller, docs/guide/{ingress,service}/annotations.md and
 //! docs/deploy/pod_readiness_gate.md; kubernetes/cloud-provider-aws, pkg/providers/v1/aws.go.
 
-use super::editor::{Edit, Editor, Setting, Target, Unpatched};
+use super::editor::{Edit, Editor, PatchError, Setting, Target};
 use crate::manifests::value::{Value, map};
 
 const ALB: &str = "alb.ingress.kubernetes.io/";
@@ -19,7 +19,7 @@ impl Editor<'_> {
             return self.enable_readiness_gates(target.namespace());
         }
         if target.key == ["capacity"] {
-            return Err(Unpatched::NoField);
+            return Err(PatchError::NoField);
         }
         let kind = target.before.text("type").unwrap_or("alb");
         let object_kind = if kind == "alb" { "Ingress" } else { "Service" };
@@ -28,12 +28,12 @@ impl Editor<'_> {
         };
         let source = self.source_of(target.before, is_source)?;
         if kind != "alb" {
-            for annotation in of_service(&self.objects[source], kind, target.key[0], target.setting)? {
+            for annotation in service_annotations(&self.objects[source], kind, target.key[0], target.setting)? {
                 annotate(&mut self.objects[source], SERVICE, &annotation);
             }
             return Ok(());
         }
-        let annotation = of_ingress(target.key[0], target.setting)?;
+        let annotation = ingress_annotation(target.key[0], target.setting)?;
         annotate(&mut self.objects[source], ALB, &annotation);
         // The same annotation on the backend Service would take precedence.
         let (backend, name) = (target.before.text("service"), format!("{ALB}{}", annotation.0));
@@ -97,15 +97,15 @@ impl Editor<'_> {
             let (service, path) = (&mut self.objects[*service], ["spec", "trafficDistribution"]);
             if setting.is_null() { service.remove(&path) } else { service.set(&path, setting.value) }
         }
-        if services.is_empty() { Err(Unpatched::NoManifest) } else { Ok(()) }
+        if services.is_empty() { Err(PatchError::NoManifest) } else { Ok(()) }
     }
 }
 
-fn of_ingress(key: &str, setting: &Setting<'_>) -> Edit<Annotation> {
+fn ingress_annotation(key: &str, setting: &Setting<'_>) -> Edit<Annotation> {
     let seconds = || setting.seconds().map(|seconds| seconds.to_string());
     let value = setting.value.to_owned();
     let (name, attribute, value) = match key {
-        _ if setting.is_null() => return Err(Unpatched::Unclear),
+        _ if setting.is_null() => return Err(PatchError::Unsupported),
         "check_interval" => ("healthcheck-interval-seconds", None, seconds()?),
         "check_timeout" => ("healthcheck-timeout-seconds", None, seconds()?),
         "healthy_threshold" => ("healthy-threshold-count", None, value),
@@ -117,17 +117,17 @@ fn of_ingress(key: &str, setting: &Setting<'_>) -> Edit<Annotation> {
         "algorithm" => ("target-group-attributes", Some("load_balancing.algorithm.type"), value),
         "slow_start" => ("target-group-attributes", Some("slow_start.duration_seconds"), seconds()?),
         "deregistration_delay" => ("target-group-attributes", Some("deregistration_delay.timeout_seconds"), seconds()?),
-        _ => return Err(Unpatched::Unclear),
+        _ => return Err(PatchError::Unsupported),
     };
     Ok((name.to_owned(), attribute, value))
 }
 
-fn of_service(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> Edit<Vec<Annotation>> {
+fn service_annotations(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> Edit<Vec<Annotation>> {
     let seconds = || setting.seconds().map(|seconds| seconds.to_string());
     let value = setting.value.to_owned();
     let has = |name: &str| service.at(&["metadata", "annotations", &format!("{SERVICE}{name}")]).exists();
     let (name, attribute, value) = match (key, kind) {
-        _ if setting.is_null() => return Err(Unpatched::Unclear),
+        _ if setting.is_null() => return Err(PatchError::Unsupported),
         ("check_interval", _) => ("healthcheck-interval", None, seconds()?),
         ("check_timeout", _) => ("healthcheck-timeout", None, seconds()?),
         ("healthy_threshold", _) => ("healthcheck-healthy-threshold", None, value),
@@ -141,7 +141,8 @@ fn of_service(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> 
         ("idle_timeout", "classic" | "classic-http") => ("connection-idle-timeout", None, seconds()?),
         ("deregistration_delay", "nlb") => {
             let termination = Some("deregistration_delay.connection_termination.enabled");
-            let attributes = [(termination, "true".to_owned()), (Some("deregistration_delay.timeout_seconds"), seconds()?)];
+            let attributes =
+                [(termination, "true".to_owned()), (Some("deregistration_delay.timeout_seconds"), seconds()?)];
             return Ok(attributes
                 .map(|(attribute, value)| ("target-group-attributes".to_owned(), attribute, value))
                 .into());
@@ -157,7 +158,7 @@ fn of_service(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> 
             let name = |port: &Value| format!("listener-attributes.TCP-{}", port.get("port").text());
             return ports.map(|port| Ok((name(port), Some("tcp.idle_timeout.seconds"), seconds()?))).collect();
         }
-        _ => return Err(Unpatched::Unclear),
+        _ => return Err(PatchError::Unsupported),
     };
     Ok(vec![(name.to_owned(), attribute, value)])
 }

@@ -36,7 +36,7 @@ pub(super) fn step(change: &str, setting: &Setting<'_>, model: &Model) -> Manual
         }
         _ => add_on(&path, value).map(without_command),
     };
-    let (text, command) = known.unwrap_or_else(|| without_command(in_general(&path, value)));
+    let (text, command) = known.unwrap_or_else(|| without_command(generic_instruction(&path, value)));
     ManualStep { change: change.to_owned(), text, command, sets: vec![setting.text.to_owned()] }
 }
 
@@ -44,7 +44,7 @@ fn without_command(text: String) -> Step {
     (text, Vec::new())
 }
 
-fn in_general(path: &[&str], value: &str) -> String {
+fn generic_instruction(path: &[&str], value: &str) -> String {
     let what = match path {
         [_, name, key @ ..] if !key.is_empty() => format!("{} of {name}", key.join(".")),
         _ => path.join("."),
@@ -94,7 +94,10 @@ fn node_group(name: &str, key: &str, setting: &Setting<'_>, model: &Model) -> Op
                 "--name",
                 name,
             ];
-            (text, words(&[&base_command[..], &["--nodes", &desired, "--nodes-min", &min, "--nodes-max", &max]].concat()))
+            (
+                text,
+                words(&[&base_command[..], &["--nodes", &desired, "--nodes-min", &min, "--nodes-max", &max]].concat()),
+            )
         }
         "max_unavailable" => (
             format!("Allow updates of the node group {name} to replace {} nodes at a time.", setting.value),

@@ -1,6 +1,6 @@
 //! Edits ResourceQuotas, admission webhooks and Karpenter NodePools.
 
-use super::editor::{Edit, Editor, Target, Unpatched};
+use super::editor::{Edit, Editor, PatchError, Target};
 use crate::manifests::value::{Value, map};
 use sim_eks::objects::{ZONE_LABEL, canonical_label};
 
@@ -15,7 +15,7 @@ impl Editor<'_> {
             ["cpu_limit"] => &["limits.cpu"],
             ["memory_limit"] => &["limits.memory"],
             ["gpus"] => &["requests.nvidia.com/gpu"],
-            _ => return Err(Unpatched::Unclear),
+            _ => return Err(PatchError::Unsupported),
         };
         let quota = self.editable(self.find(|it| {
             it.kind() == "ResourceQuota" && it.namespace() == target.namespace() && it.name() == target.name()
@@ -36,7 +36,7 @@ impl Editor<'_> {
             prefixes.max_by_key(|(_, name)| name.len()).map(|(index, _)| index)
         };
         let configuration = self.source_of(target.before, |object| index_in(object).is_some())?;
-        let index = index_in(&self.objects[configuration]).ok_or(Unpatched::Unclear)?;
+        let index = index_in(&self.objects[configuration]).ok_or(PatchError::Unsupported)?;
         let (path, value): (&[&str], Value) = match (target.key, target.setting.value) {
             (["failure_policy"], policy @ ("Fail" | "Ignore")) => (&["failurePolicy"], policy.into()),
             (["timeout"], _) => (&["timeoutSeconds"], target.setting.seconds()?.into()),
@@ -45,7 +45,7 @@ impl Editor<'_> {
                 let known = self.objects[configuration].get("webhooks").items()[index].at(path).items();
                 (path, known.iter().cloned().chain([self.exemption(target)?]).collect())
             }
-            _ => return Err(Unpatched::Unclear),
+            _ => return Err(PatchError::Unsupported),
         };
         self.objects[configuration].list(&["webhooks"])[index].set(path, value);
         Ok(())
@@ -54,12 +54,13 @@ impl Editor<'_> {
     /// Returns a selector requirement that excludes only the webhook's own pods.
     fn exemption(&self, webhook: &Target<'_>) -> Edit<Value> {
         let table = webhook.before.text("deployment").and_then(|name| self.table("deployments", name));
-        let backend = &self.objects[self.workload_of(table.ok_or(Unpatched::Unclear)?)?];
+        let backend = &self.objects[self.workload_of(table.ok_or(PatchError::Unsupported)?)?];
         let others = || self.objects.iter().filter(|other| !std::ptr::eq(*other, backend) && !other.is_owned());
         let is_unique = |(key, value): &&(String, Value)| others().all(|other| other.pod_labels().get(key) != value);
         // Prefer the selector's labels, which are immutable.
-        let labels = backend.at(&["spec", "selector", "matchLabels"]).entries().iter().chain(backend.pod_labels().entries());
-        let (key, value) = { labels }.find(is_unique).ok_or(Unpatched::Unclear)?;
+        let labels =
+            backend.at(&["spec", "selector", "matchLabels"]).entries().iter().chain(backend.pod_labels().entries());
+        let (key, value) = { labels }.find(is_unique).ok_or(PatchError::Unsupported)?;
         Ok(requirement(key, "NotIn", &[value.text()]))
     }
 
@@ -88,7 +89,7 @@ impl Editor<'_> {
             ("consolidate_after", _) => {
                 (["spec", "disruption", "consolidateAfter"], Value::Text(format!("{}s", setting.seconds()?)))
             }
-            _ => return Err(Unpatched::Unclear),
+            _ => return Err(PatchError::Unsupported),
         };
         if setting.is_null() {
             pool.remove(&path)
@@ -117,9 +118,9 @@ fn requirement(key: &str, operator: &str, values: &[&str]) -> Value {
 /// Parses a requirement such as `key in a,b`.
 fn parse_requirement(text: &str) -> Edit<Value> {
     let mut words = text.split([' ', ',']).filter(|word| !word.is_empty());
-    let (key, written) = words.next().zip(words.next()).ok_or(Unpatched::Unclear)?;
+    let (key, written) = words.next().zip(words.next()).ok_or(PatchError::Unsupported)?;
     let operators = ["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"];
-    let operator = operators.into_iter().find(|it| it.eq_ignore_ascii_case(written)).ok_or(Unpatched::Unclear)?;
+    let operator = operators.into_iter().find(|it| it.eq_ignore_ascii_case(written)).ok_or(PatchError::Unsupported)?;
     Ok(requirement(key, operator, &words.collect::<Vec<_>>()))
 }
 

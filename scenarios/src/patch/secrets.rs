@@ -5,9 +5,11 @@ use crate::manifests::value::Value;
 const REDACTED: &str = "REDACTED";
 
 /// Words that mark a name as secret at any position.
-const ANYWHERE: [&str; 7] = ["password", "passwd", "passphrase", "secret", "credentials", "apikey", "authorization"];
+const SECRET_WORDS: [&str; 7] =
+    ["password", "passwd", "passphrase", "secret", "credentials", "apikey", "authorization"];
 /// Words that mark a name as secret when they are its last word.
-const AT_THE_END: [&str; 10] = ["token", "tokens", "key", "keys", "pass", "pwd", "pw", "salt", "cookie", "credential"];
+const SECRET_SUFFIXES: [&str; 10] =
+    ["token", "tokens", "key", "keys", "pass", "pwd", "pw", "salt", "cookie", "credential"];
 /// Last words of names whose values only refer to a secret or describe its use.
 const REFERENCES: [&str; 17] = [
     "name",
@@ -105,8 +107,8 @@ fn is_secret_name(name: &str) -> bool {
         spaced.push(if letter.is_ascii_alphabetic() { letter.to_ascii_lowercase() } else { ' ' });
     }
     let last = spaced.split_whitespace().next_back().unwrap_or_default();
-    let is_marked =
-        AT_THE_END.contains(&last) && spaced.trim() != "key" || ANYWHERE.iter().any(|word| spaced.contains(word));
+    let is_marked = SECRET_SUFFIXES.contains(&last) && spaced.trim() != "key"
+        || SECRET_WORDS.iter().any(|word| spaced.contains(word));
     is_marked && !REFERENCES.contains(&last) && !spaced.starts_with("checksum")
 }
 

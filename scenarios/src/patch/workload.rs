@@ -3,7 +3,7 @@
 mod containers;
 mod scheduling;
 
-use super::editor::{Edit, Editor, Target, Unpatched};
+use super::editor::{Edit, Editor, PatchError, Target};
 use crate::manifests::value::Value;
 use crate::scenario::tree::Item;
 
@@ -54,7 +54,7 @@ impl Editor<'_> {
     /// Switches the meshed workloads to Istio's native sidecar.
     pub fn edit_proxy(&mut self, target: &Target<'_>) -> Edit {
         if target.key != ["native"] {
-            return Err(Unpatched::NoField);
+            return Err(PatchError::NoField);
         }
         let tables = self.tables.list("deployments").unwrap_or_default().iter();
         let meshed = tables.filter(|table| table.text("sidecar") == Some(target.name()));
@@ -63,7 +63,7 @@ impl Editor<'_> {
             let annotations = self.objects[*workload].entry(&POD_ANNOTATIONS);
             annotations.set(&["sidecar.istio.io/nativeSidecar"], target.setting.value);
         }
-        if workloads.is_empty() { Err(Unpatched::NoManifest) } else { Ok(()) }
+        if workloads.is_empty() { Err(PatchError::NoManifest) } else { Ok(()) }
     }
 
     /// Applies a setting to a workload. A setting without a manifest field fails with `NoField`, even if the manifest
@@ -73,18 +73,18 @@ impl Editor<'_> {
             "replicas" | "hpa_min" | "hpa_max" | "hpa_target" | "hpa_scale_up" | "hpa_scale_down" => {
                 return self.edit_scaling(workload?, target);
             }
-            key if key.starts_with("pdb_") => return self.edit_own_budget(workload?, target),
+            key if key.starts_with("pdb_") => return self.edit_workload_budget(workload?, target),
             "strategy" | "max_surge" | "max_unavailable" | "min_ready" | "pod_management" => Editor::edit_strategy,
             "do_not_disrupt" | "safe_to_evict" => Editor::edit_annotation,
             key if containers::KEYS.contains(&key) => Editor::edit_containers,
             key if scheduling::KEYS.contains(&key) => Editor::edit_scheduling,
-            _ => return Err(Unpatched::NoField),
+            _ => return Err(PatchError::NoField),
         };
         let workload = workload?;
         let unchanged = self.objects[workload].clone();
         // A Rollout with a workloadRef has no template.
         let done =
-            if unchanged.at(&POD_SPEC).exists() { edit(self, workload, target) } else { Err(Unpatched::Unclear) };
+            if unchanged.at(&POD_SPEC).exists() { edit(self, workload, target) } else { Err(PatchError::Unsupported) };
         done.inspect_err(|_| self.objects[workload] = unchanged)
     }
 
@@ -110,7 +110,7 @@ impl Editor<'_> {
         let spec = self.objects[workload].entry(&["spec"]);
         let bound = if key == "max_surge" { "maxSurge" } else { "maxUnavailable" };
         match (kind.as_str(), key) {
-            _ if setting.is_null() => return Err(Unpatched::Unclear),
+            _ if setting.is_null() => return Err(PatchError::Unsupported),
             (_, "min_ready") => spec.set(&["minReadySeconds"], setting.seconds()?),
             ("Deployment" | "StatefulSet", "strategy") => {
                 let strategy = spec.entry(&[if kind == "Deployment" { "strategy" } else { "updateStrategy" }]);
@@ -131,7 +131,7 @@ impl Editor<'_> {
                     "podManagementPolicy is immutable. Delete the StatefulSet {name} with --cascade=orphan, which keeps its pods, and apply it again."
                 ));
             }
-            _ => return Err(Unpatched::Unclear),
+            _ => return Err(PatchError::Unsupported),
         }
         Ok(())
     }

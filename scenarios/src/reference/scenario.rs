@@ -95,7 +95,7 @@ impl Sections {
             text += &format!("\n### `{name}`\n\n{}\n\n", shape.about);
             for key in specific {
                 let default = match key.absent {
-                    Absent::Refused => "Required".to_owned(),
+                    Absent::Required => "Required".to_owned(),
                     _ => format!("Default: {}", default(key)),
                 };
                 text += &format!("- {} ({}): {} {default}.\n", names(key), self.type_name(key), key.about);
@@ -147,9 +147,9 @@ fn names(key: &Key) -> String {
 
 fn default(key: &Key) -> String {
     match key.absent {
-        Absent::Refused => "**required**".to_owned(),
+        Absent::Required => "**required**".to_owned(),
         Absent::Default(text) => format!("`{text}`"),
-        Absent::Then(words) => words.to_owned(),
+        Absent::Derived(words) => words.to_owned(),
     }
 }
 

@@ -3,7 +3,7 @@
 use super::cluster::text_map;
 use super::fields::{Errors, Fields, not_one_of};
 use super::network::routing::can_reach;
-use super::placing::placing;
+use super::scheduling::placing;
 use super::workload::{budget, tolerations};
 use crate::problem::quoted;
 use sim_eks::Model;
@@ -14,7 +14,7 @@ use sim_eks::plan::{
 use sim_eks::quantity::Resources;
 
 /// The keys that only the Cluster Autoscaler has.
-const OF_CLUSTER_AUTOSCALER: &[&str] = &[
+const CLUSTER_AUTOSCALER_KEYS: &[&str] = &[
     "expander",
     "priorities",
     "scale_down",
@@ -25,7 +25,7 @@ const OF_CLUSTER_AUTOSCALER: &[&str] = &[
     "expendable_pods_priority_cutoff",
 ];
 /// The keys that only Karpenter has.
-const OF_KARPENTER: &[&str] = &["interruption_queue", "cluster_endpoint"];
+const KARPENTER_KEYS: &[&str] = &["interruption_queue", "cluster_endpoint"];
 const CLUSTER_AUTOSCALER_REQUESTS: Resources = Resources { milli_cpu: 100, memory_mib: 600 };
 
 /// Returns the kind of the node autoscaler. If the user's cluster replaces the scenario's (`is_user_cluster`), its
@@ -54,14 +54,14 @@ pub(crate) fn resolve(
     if let Some(scenarios) = replaced.and_then(|fields| fields.text("kind")) {
         let text = format!(
             "your cluster's nodes are scaled by {}, so the scenario's {} is ignored",
-            words(kind),
-            words(scenarios)
+            display_name(kind),
+            display_name(scenarios)
         );
         notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "autoscaler".to_owned(), text });
     }
     let planned = match kind {
         "auto-mode" => {
-            for (fields, key) in those_of(fields, &["replicas", "cpu", "memory", "node_selector", "tolerations"]) {
+            for (fields, key) in present_keys(fields, &["replicas", "cpu", "memory", "node_selector", "tolerations"]) {
                 errors.add(
                     fields.line_of(key),
                     fields.field(key),
@@ -71,14 +71,14 @@ pub(crate) fn resolve(
             None
         }
         "karpenter" => Some(karpenter(fields, errors)),
-        _ => Some(pods(fields, "cluster-autoscaler", 1, CLUSTER_AUTOSCALER_REQUESTS, errors)),
+        _ => Some(autoscaler_deployment(fields, "cluster-autoscaler", 1, CLUSTER_AUTOSCALER_REQUESTS, errors)),
     };
     let kind = match fields {
         Some(fields) if kind == "cluster-autoscaler" => cluster_autoscaler(fields, cluster, notes, errors),
         _ => AutoscalerKind::Karpenter,
     };
     if kind == AutoscalerKind::Karpenter {
-        for (fields, key) in those_of(fields, OF_CLUSTER_AUTOSCALER) {
+        for (fields, key) in present_keys(fields, CLUSTER_AUTOSCALER_KEYS) {
             errors.add(fields.line_of(key), fields.field(key), "applies only to the Cluster Autoscaler");
         }
     }
@@ -102,13 +102,13 @@ fn add_deployment(
     deployments.len() - 1
 }
 
-fn is_of_kind(fields: &Fields, kind: &str) -> bool {
+fn has_kind(fields: &Fields, kind: &str) -> bool {
     fields.text("kind").is_some_and(|configured| configured == kind)
 }
 
 /// Whether a table is a Cluster Autoscaler from the user's files. It keeps running if their eksctl file adds Karpenter.
 fn is_users_cluster_autoscaler(fields: &Fields) -> bool {
-    is_of_kind(fields, "cluster-autoscaler") && fields.line.file > 0
+    has_kind(fields, "cluster-autoscaler") && fields.line.file > 0
 }
 
 /// Reads the Cluster Autoscaler that runs in addition to the autoscaler of `kind`, and adds its Deployment.
@@ -123,12 +123,12 @@ pub(super) fn second(
     let is_karpenter = matches!(kind, Some("karpenter" | "auto-mode"));
     let displaced = file.table("autoscaler").filter(|fields| is_karpenter && is_users_cluster_autoscaler(fields));
     let fields = file.table("second_autoscaler").or(displaced)?;
-    if !is_karpenter || !is_of_kind(fields, "cluster-autoscaler") {
+    if !is_karpenter || !has_kind(fields, "cluster-autoscaler") {
         let problem = "requires kind = \"cluster-autoscaler\", and autoscaler.kind = \"karpenter\" or \"auto-mode\"";
         errors.add(file.line_of("second_autoscaler"), "second_autoscaler", problem);
         return None;
     }
-    let planned = pods(Some(fields), "cluster-autoscaler", 1, CLUSTER_AUTOSCALER_REQUESTS, errors);
+    let planned = autoscaler_deployment(Some(fields), "cluster-autoscaler", 1, CLUSTER_AUTOSCALER_REQUESTS, errors);
     let deployment = Some(add_deployment(planned, (file, "second_autoscaler"), deployments, errors));
     Some(NodeAutoscaler { deployment, kind: cluster_autoscaler(fields, cluster, notes, errors) })
 }
@@ -137,7 +137,7 @@ pub(super) fn second(
 pub(super) fn settings(file: &Fields, model: &mut Model, errors: &mut Errors) {
     let table = |kind: &str| {
         let mut both = ["autoscaler", "second_autoscaler"].into_iter().filter_map(|key| file.table(key));
-        both.find(|fields| is_of_kind(fields, kind))
+        both.find(|fields| has_kind(fields, kind))
     };
     if let Some(fields) = table("cluster-autoscaler") {
         let flags = &mut model.objects.node_autoscaling.cluster_autoscaler;
@@ -212,7 +212,7 @@ pub(super) fn warn_of_endpoints(model: &mut Model) {
 }
 
 /// Returns an autoscaler's display name.
-fn words(kind: &str) -> &'static str {
+fn display_name(kind: &str) -> &'static str {
     match kind {
         "auto-mode" => "EKS Auto Mode",
         "karpenter" => "Karpenter",
@@ -221,7 +221,7 @@ fn words(kind: &str) -> &'static str {
 }
 
 /// Returns those of `keys` that are set.
-fn those_of<'f>(
+fn present_keys<'f>(
     fields: Option<&'f Fields>,
     keys: &'static [&'static str],
 ) -> impl Iterator<Item = (&'f Fields, &'static str)> {
@@ -234,7 +234,7 @@ fn cluster_autoscaler(
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> AutoscalerKind {
-    for (fields, key) in those_of(Some(fields), OF_KARPENTER) {
+    for (fields, key) in present_keys(Some(fields), KARPENTER_KEYS) {
         errors.add(fields.line_of(key), fields.field(key), "applies only to Karpenter");
     }
     if !cluster.node_groups.iter().any(|group| group.max > group.min) {
@@ -252,7 +252,13 @@ fn cluster_autoscaler(
 }
 
 /// Builds an autoscaler's Deployment. `replicas` and `requests` are the defaults.
-fn pods(fields: Option<&Fields>, name: &str, replicas: u64, requests: Resources, errors: &mut Errors) -> Deployment {
+fn autoscaler_deployment(
+    fields: Option<&Fields>,
+    name: &str,
+    replicas: u64,
+    requests: Resources,
+    errors: &mut Errors,
+) -> Deployment {
     let count = |key: &str, default: u64| fields.and_then(|fields| fields.count(key)).copied().unwrap_or(default);
     Deployment {
         namespace: fields.and_then(|fields| fields.text("namespace")).map_or("kube-system", String::as_str).to_owned(),
@@ -285,8 +291,9 @@ fn control(fields: &Fields, errors: &mut Errors) -> Control {
 /// Builds Karpenter's Deployment with the defaults of its Helm chart: one pod per node, not on nodes that Karpenter
 /// launched, and tolerating `CriticalAddonsOnly`. Source: aws/karpenter-provider-aws charts/karpenter/values.yaml.
 fn karpenter(fields: Option<&Fields>, errors: &mut Errors) -> Deployment {
-    let mut planned = pods(fields, "karpenter", 2, Resources { milli_cpu: 1000, memory_mib: 1024 }, errors);
-    let sets_any = |keys| those_of(fields, keys).next().is_some();
+    let mut planned =
+        autoscaler_deployment(fields, "karpenter", 2, Resources { milli_cpu: 1000, memory_mib: 1024 }, errors);
+    let sets_any = |keys| present_keys(fields, keys).next().is_some();
     if !sets_any(&["tolerations"]) {
         planned.tolerations.push(Toleration { key: Some("CriticalAddonsOnly".to_owned()), value: None, effect: None });
     }

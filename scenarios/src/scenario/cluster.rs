@@ -22,7 +22,7 @@ pub(crate) fn inline(
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Option<Cluster> {
-    let mut defaults = Filled { notes, place: errors.place(fields.line) };
+    let mut defaults = DefaultNotes { notes, place: errors.place(fields.line) };
     let region = region(fields, &mut defaults, errors)?;
     let version = version(fields, &mut defaults, errors);
     let cluster_zones = zones(fields, region, &mut defaults, errors)?;
@@ -56,13 +56,13 @@ pub(crate) fn inline(
     Some(cluster)
 }
 
-struct Filled<'a> {
+struct DefaultNotes<'a> {
     notes: &'a mut Vec<Note>,
     /// The source position of the cluster table.
     place: String,
 }
 
-impl Filled<'_> {
+impl DefaultNotes<'_> {
     /// Notes that a key uses its default, unless it is set.
     fn default(&mut self, fields: &Fields, key: &str, value: &str) {
         if !fields.has(key) {
@@ -75,7 +75,7 @@ impl Filled<'_> {
     }
 }
 
-fn region(fields: &Fields, defaults: &mut Filled<'_>, errors: &mut Errors) -> Option<&'static Region> {
+fn region(fields: &Fields, defaults: &mut DefaultNotes<'_>, errors: &mut Errors) -> Option<&'static Region> {
     let name = fields.text("region")?;
     defaults.default(fields, "region", name);
     let found = catalogue::region(name);
@@ -91,7 +91,7 @@ fn region(fields: &Fields, defaults: &mut Filled<'_>, errors: &mut Errors) -> Op
     found
 }
 
-fn version(fields: &Fields, defaults: &mut Filled<'_>, errors: &mut Errors) -> Option<KubernetesVersion> {
+fn version(fields: &Fields, defaults: &mut DefaultNotes<'_>, errors: &mut Errors) -> Option<KubernetesVersion> {
     let text = fields.text("version")?;
     defaults.default(fields, "version", text);
     let minor = text.strip_prefix("1.").and_then(|minor| minor.parse().ok()).filter(|minor| VERSIONS.contains(minor));
@@ -100,7 +100,7 @@ fn version(fields: &Fields, defaults: &mut Filled<'_>, errors: &mut Errors) -> O
             format!("unsupported version {}; expected 1.{} to 1.{}", quoted(text), VERSIONS.start(), VERSIONS.end());
         errors.add(fields.line_of("version"), fields.field("version"), problem);
     }
-    if let Some(text) = minor.and_then(beyond_eks) {
+    if let Some(text) = minor.and_then(unsupported_version_warning) {
         let place = errors.place(fields.line_of("version"));
         defaults.notes.push(Note { kind: NoteKind::Warning, place, field: fields.field("version"), text });
     }
@@ -108,7 +108,7 @@ fn version(fields: &Fields, defaults: &mut Filled<'_>, errors: &mut Errors) -> O
 }
 
 /// Returns a warning if EKS does not support this minor version.
-fn beyond_eks(minor: u32) -> Option<String> {
+fn unsupported_version_warning(minor: u32) -> Option<String> {
     let (oldest, newest) = (*VERSIONS_OF_EKS.start(), *VERSIONS_OF_EKS.end());
     if minor > newest {
         return Some(format!(
@@ -123,9 +123,14 @@ fn beyond_eks(minor: u32) -> Option<String> {
 }
 
 /// Returns the names of the zones in which the cluster has subnets.
-fn zones(fields: &Fields, region: &Region, defaults: &mut Filled<'_>, errors: &mut Errors) -> Option<Vec<String>> {
+fn zones(
+    fields: &Fields,
+    region: &Region,
+    defaults: &mut DefaultNotes<'_>,
+    errors: &mut Errors,
+) -> Option<Vec<String>> {
     let Some(texts) = fields.texts("zones") else {
-        if fields.is_spoilt("zones") {
+        if fields.is_invalid("zones") {
             return None;
         }
         let names: Vec<String> = region.eligible_zones().into_iter().take(CONTROL_PLANE_ZONES).collect();
@@ -286,7 +291,7 @@ fn security_groups(
 ) -> Option<Vec<usize>> {
     match fields.texts("security_groups") {
         Some(names) => network::groups(fields, names, vpc, errors),
-        None if fields.is_spoilt("security_groups") => None,
+        None if fields.is_invalid("security_groups") => None,
         None => Some(vpc.secure_nodes(name?, &NodeSecurity::new(managed?))),
     }
 }
@@ -297,7 +302,7 @@ fn sizes(fields: &Fields, errors: &mut Errors) -> Option<[u32; 3]> {
     let desired = count("desired")?;
     let min = count("min").unwrap_or(desired);
     let max = count("max").unwrap_or(desired);
-    if ["min", "max"].iter().any(|key| fields.is_spoilt(key)) {
+    if ["min", "max"].iter().any(|key| fields.is_invalid(key)) {
         return None;
     }
     let mut reject = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
@@ -314,28 +319,28 @@ fn sizes(fields: &Fields, errors: &mut Errors) -> Option<[u32; 3]> {
 }
 
 /// Returns the zones in which the cluster has subnets. Local Zones come after the control-plane-only zones.
-fn own_zones(cluster: &Cluster) -> Vec<ZoneId> {
+fn cluster_zone_ids(cluster: &Cluster) -> Vec<ZoneId> {
     let zones = (0..).map(ZoneId).zip(&cluster.zones);
     zones.filter(|(_, zone)| zone.in_cluster).map(|(id, _)| id).collect()
 }
 
 /// Lists the cluster's zones, for messages.
-pub(crate) fn own_zone_names(cluster: &Cluster) -> String {
+pub(crate) fn cluster_zone_names(cluster: &Cluster) -> String {
     let cluster_zones = cluster.zones.iter().filter(|zone| zone.in_cluster);
     cluster_zones.map(|zone| zone.name.as_str()).collect::<Vec<_>>().join(", ")
 }
 
 /// The zones of a node group or a Fargate profile.
 pub(crate) fn group_zones(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Vec<ZoneId>> {
-    let cluster_zones = own_zones(cluster);
-    let Some(texts) = fields.texts("zones") else { return (!fields.is_spoilt("zones")).then_some(cluster_zones) };
+    let cluster_zones = cluster_zone_ids(cluster);
+    let Some(texts) = fields.texts("zones") else { return (!fields.is_invalid("zones")).then_some(cluster_zones) };
     let mut zones = Vec::new();
     let mut is_valid = true;
     for (index, item) in texts.iter().enumerate() {
         let found = cluster.zone(&item.text).filter(|zone| cluster_zones.contains(zone));
         let problem = match found {
             None => {
-                format!("unknown zone {}; the cluster's zones are {}", quoted(&item.text), own_zone_names(cluster))
+                format!("unknown zone {}; the cluster's zones are {}", quoted(&item.text), cluster_zone_names(cluster))
             }
             Some(zone) if zones.contains(&zone) => format!("duplicate zone {}", quoted(&item.text)),
             Some(zone) => {
@@ -371,7 +376,7 @@ pub(crate) fn taints(fields: &Fields, errors: &mut Errors) -> Option<Vec<Taint>>
             }
         }
     }
-    (taints.len() == texts.len() && !fields.is_spoilt("taints")).then_some(taints)
+    (taints.len() == texts.len() && !fields.is_invalid("taints")).then_some(taints)
 }
 
 pub(crate) fn taint(text: &str) -> Option<Taint> {

@@ -2,7 +2,7 @@
 
 use super::fields::{Errors, Fields, not_one_of};
 use super::settings::zone_names;
-use super::traffic::values::{HOUR, MONTH, law, refuse, time};
+use super::traffic::values::{HOUR, MONTH, distribution, reject, time};
 use crate::problem::{did_you_mean, quoted, shortened};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
@@ -24,7 +24,7 @@ pub(super) fn resolve(file: &Fields, still: bool, model: &mut Model, errors: &mu
     let tables = file.tables("dependencies").map_or(&[][..], Vec::as_slice);
     if tables.len() > DEPENDENCIES_MAX {
         let problem = format!("expected at most {DEPENDENCIES_MAX} dependencies, found {}", tables.len());
-        return refuse(file, "dependencies", problem, errors);
+        return reject(file, "dependencies", problem, errors);
     }
     for fields in tables {
         let Some(mut dependency) = read(fields, &model.cluster, errors) else { continue };
@@ -36,7 +36,7 @@ pub(super) fn resolve(file: &Fields, still: bool, model: &mut Model, errors: &mu
         }
         model.objects.dependencies.push(dependency);
     }
-    if model.objects.dependencies.len() == tables.len() && !file.is_spoilt("dependencies") {
+    if model.objects.dependencies.len() == tables.len() && !file.is_invalid("dependencies") {
         check_objectives(file, model, errors);
         note_assumptions(tables, model, errors);
         check_faults(file, &model.objects.dependencies, errors);
@@ -50,7 +50,7 @@ fn read(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Depen
     dependency.source = errors.place(fields.line);
     if *kind == DependencyKind::Regional {
         for key in ZONAL_KEYS.into_iter().filter(|key| fields.has(key)) {
-            refuse(fields, key, "does not apply to a regional service, which has no zone or standby", errors);
+            reject(fields, key, "does not apply to a regional service, which has no zone or standby", errors);
         }
     } else {
         read_zones(fields, cluster, &mut dependency, errors);
@@ -60,10 +60,10 @@ fn read(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Depen
         ("restart_time", &mut dependency.restart_time),
         ("latency", &mut dependency.latency),
     ] {
-        *value = law(fields, key, errors).unwrap_or_else(|| value.clone());
+        *value = distribution(fields, key, errors).unwrap_or_else(|| value.clone());
     }
     if dependency.latency.mean() <= 0.0 {
-        refuse(fields, "latency", "must be greater than 0", errors);
+        reject(fields, "latency", "must be greater than 0", errors);
     }
     for (key, max, value) in [
         ("detection_time", HOUR, &mut dependency.detection_time),
@@ -83,7 +83,7 @@ fn read_zones(fields: &Fields, cluster: &Cluster, dependency: &mut Dependency, e
             let zone = find_zone(name, cluster);
             if zone.is_none() {
                 let problem = format!("unknown zone {}; the zones are {}", quoted(name), zone_names(&cluster.zones));
-                refuse(fields, key, problem, errors);
+                reject(fields, key, problem, errors);
             }
             zone
         });
@@ -95,7 +95,7 @@ fn read_zones(fields: &Fields, cluster: &Cluster, dependency: &mut Dependency, e
     let (kind, configured) = (dependency.kind, fields.count("standbys").map(|count| *count as usize));
     let count = kind.fixed_standbys().or(configured).unwrap_or(known.len().min(STANDBYS_MAX));
     if configured.is_some_and(|configured| configured != count) {
-        refuse(
+        reject(
             fields,
             "standbys",
             format!("the number of standbys is always {count} for the type {}; remove the key", kind.name()),
@@ -104,11 +104,11 @@ fn read_zones(fields: &Fields, cluster: &Cluster, dependency: &mut Dependency, e
     }
     if known.len() > count {
         let problem = format!("the number of zones ({}) is greater than the number of standbys ({count})", known.len());
-        refuse(fields, "standby_zones", problem, errors);
+        reject(fields, "standby_zones", problem, errors);
     }
     let has_own_zones = matches!(kind, DependencyKind::RdsMultiAz | DependencyKind::RdsMultiAzCluster);
     if has_own_zones && dependency.primary.as_ref().is_some_and(|primary| known.contains(primary)) {
-        refuse(fields, "standby_zones", "a Multi-AZ standby cannot be in the same zone as the primary", errors);
+        reject(fields, "standby_zones", "a Multi-AZ standby cannot be in the same zone as the primary", errors);
     }
     dependency.standbys = known.into_iter().map(Some).chain(std::iter::repeat(None)).take(count).collect();
 }
@@ -150,7 +150,7 @@ fn check_name(fields: &Fields, file: &Fields, model: &Model, errors: &mut Errors
     } else {
         return;
     };
-    refuse(fields, "name", format!("{other} is also named {}; choose another name", quoted(name)), errors);
+    reject(fields, "name", format!("{other} is also named {}; choose another name", quoted(name)), errors);
 }
 
 fn check_faults(file: &Fields, all: &[Dependency], errors: &mut Errors) {
@@ -166,7 +166,7 @@ fn check_faults(file: &Fields, all: &[Dependency], errors: &mut Errors) {
             }
             None => not_one_of(name, all.iter().map(|dependency| dependency.name.as_str())),
         };
-        refuse(fields, "dependency", problem, errors);
+        reject(fields, "dependency", problem, errors);
     }
 }
 

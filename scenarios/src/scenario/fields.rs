@@ -19,7 +19,7 @@ pub(crate) struct Errors {
     addresses: Arc<Addresses>,
     found: Vec<InputError>,
     /// The number of errors beyond [`ERRORS_MAX`], which are dropped.
-    more: usize,
+    dropped: usize,
 }
 
 /// Maximum number of errors kept per request, so that garbage input cannot fill the memory.
@@ -35,7 +35,7 @@ impl Errors {
     /// If `files` is empty.
     pub fn new(files: &[PathBuf]) -> Errors {
         assert!(!files.is_empty(), "a scenario has at least one file");
-        Errors { files: files.to_vec(), addresses: Arc::default(), found: Vec::new(), more: 0 }
+        Errors { files: files.to_vec(), addresses: Arc::default(), found: Vec::new(), dropped: 0 }
     }
 
     /// Reports the pseudo-lines of Terraform resources by their resource addresses.
@@ -64,13 +64,13 @@ impl Errors {
     }
 
     /// Adds the errors of another file.
-    pub fn adopt(&mut self, others: InputErrors) {
+    pub fn merge(&mut self, others: InputErrors) {
         others.0.into_iter().for_each(|error| self.keep(error));
     }
 
     /// Adds those errors of a variant that the base scenario does not have.
-    pub fn adopt_of_variant(&mut self, name: &str, variant_errors: Errors) {
-        self.more += variant_errors.more;
+    pub fn merge_variant(&mut self, name: &str, variant_errors: Errors) {
+        self.dropped += variant_errors.dropped;
         for error in variant_errors.found {
             if !self.found.contains(&error) {
                 let problem = format!("{} (in the variant {})", error.problem, quoted(name));
@@ -85,7 +85,7 @@ impl Errors {
     }
 
     /// Whether there are no errors.
-    pub fn are_none(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.found.is_empty()
     }
 
@@ -95,12 +95,12 @@ impl Errors {
     }
 
     /// Whether the error limit is reached, so that callers can skip computing hints.
-    pub fn are_full(&self) -> bool {
+    pub fn is_full(&self) -> bool {
         self.found.len() >= ERRORS_MAX
     }
 
     fn keep(&mut self, error: InputError) {
-        if self.are_full() { self.more += 1 } else { self.found.push(error) }
+        if self.is_full() { self.dropped += 1 } else { self.found.push(error) }
     }
 
     /// Returns `value` if there are no errors, and the errors otherwise.
@@ -109,8 +109,13 @@ impl Errors {
             return Ok(value);
         }
         let mut errors = InputErrors::new(self.found);
-        if self.more > 0 {
-            errors.0.push(InputError::new(&self.files[0], 0, "", format!("and {}", counted(self.more, "more error"))));
+        if self.dropped > 0 {
+            errors.0.push(InputError::new(
+                &self.files[0],
+                0,
+                "",
+                format!("and {}", counted(self.dropped, "more error")),
+            ));
         }
         Err(errors)
     }
@@ -137,7 +142,7 @@ pub(crate) enum Value {
     Count(u64),
     Flag(bool),
     Duration(SimDuration),
-    Texts(Vec<Placed>),
+    Texts(Vec<LocatedText>),
     Leaves(Vec<Leaf>),
     Table(Fields),
     Tables(Vec<Fields>),
@@ -145,7 +150,7 @@ pub(crate) enum Value {
 
 /// A string and its line.
 #[derive(Clone, Debug)]
-pub(crate) struct Placed {
+pub(crate) struct LocatedText {
     pub line: Line,
     pub text: String,
 }
@@ -171,9 +176,9 @@ pub(crate) struct Fields {
     pub variant: &'static str,
     present: Vec<(&'static str, Line, Value)>,
     /// Keys that were absent and got their default.
-    filled: Vec<&'static str>,
+    defaulted: Vec<&'static str>,
     /// Keys that have an invalid value, or are required but missing.
-    spoilt: Vec<&'static str>,
+    invalid: Vec<&'static str>,
     /// Keys that were written as their alias, which errors then use.
     aliased: Vec<Key>,
 }
@@ -209,7 +214,7 @@ impl Fields {
     }
     getter! {
         /// Returns a list of strings.
-        texts, Texts, Vec<Placed>
+        texts, Texts, Vec<LocatedText>
     }
     getter! {
         /// Returns the scalar values nested under a key.
@@ -226,12 +231,12 @@ impl Fields {
 
     /// Whether the key is set, even if its value is invalid.
     pub fn has(&self, key: &str) -> bool {
-        self.value(key).is_some() && !self.filled.contains(&key) || self.spoilt.contains(&key)
+        self.value(key).is_some() && !self.defaulted.contains(&key) || self.invalid.contains(&key)
     }
 
     /// Whether the key is invalid, or required but missing. An error has then been reported already.
-    pub fn is_spoilt(&self, key: &str) -> bool {
-        self.spoilt.contains(&key)
+    pub fn is_invalid(&self, key: &str) -> bool {
+        self.invalid.contains(&key)
     }
 
     /// The line of a key, or of the table if the key is absent.
@@ -269,18 +274,17 @@ fn check_with(
     let mut fields = Fields { line: item.line, path: path.to_owned(), ..Fields::default() };
     let Node::Table(entries) = &item.node else {
         errors.add(item.line, path, expected("a table", item.node.describe()));
-        fields.spoilt.extend(shape.names());
+        fields.invalid.extend(shape.names());
         return fields;
     };
     for entry in entries.iter().filter(|entry| Some(entry.key.as_str()) != tag) {
         let field = fields.field(&shortened(&entry.key));
         let Some(key) = keys().find(|key| key.is_named(&entry.key)) else {
-            let suggestion =
-                if errors.are_full() { None } else { nearest(&entry.key, keys().flat_map(Key::spellings)) };
+            let suggestion = if errors.is_full() { None } else { nearest(&entry.key, keys().flat_map(Key::spellings)) };
             errors.add(entry.line, field, unknown_key(suggestion, shape));
             // A misspelled key is not also reported as missing.
             fields
-                .spoilt
+                .invalid
                 .extend(keys().find(|key| suggestion.is_some_and(|name| key.is_named(name))).map(|key| key.name));
             continue;
         };
@@ -294,28 +298,28 @@ fn check_with(
         }
         match read(&entry.item, key, &field, errors) {
             Some(value) => fields.present.push((key.name, entry.line, value)),
-            None => fields.spoilt.push(key.name),
+            None => fields.invalid.push(key.name),
         }
     }
     for key in keys() {
         if !fields.has(key.name) {
-            fill_in(&mut fields, key, errors);
+            apply_default(&mut fields, key, errors);
         }
     }
     fields
 }
 
 /// Applies the default of an absent key, or reports it as missing.
-fn fill_in(fields: &mut Fields, key: &'static Key, errors: &mut Errors) {
+fn apply_default(fields: &mut Fields, key: &'static Key, errors: &mut Errors) {
     match key.absent {
-        Absent::Then(_) => {}
-        Absent::Refused => {
+        Absent::Derived(_) => {}
+        Absent::Required => {
             errors.add(
                 fields.line,
                 fields.field(key.name),
                 format!("missing required key. {}", key.about.trim_end_matches('.')),
             );
-            fields.spoilt.push(key.name);
+            fields.invalid.push(key.name);
         }
         Absent::Default(text) => {
             let node = match key.kind {
@@ -327,7 +331,7 @@ fn fill_in(fields: &mut Fields, key: &'static Key, errors: &mut Errors) {
             let item = Item { line: fields.line, node };
             let value = read(&item, key, key.name, errors).expect("a declared default is valid (tested)");
             fields.present.push((key.name, fields.line, value));
-            fields.filled.push(key.name);
+            fields.defaulted.push(key.name);
         }
     }
 }
@@ -461,12 +465,12 @@ fn type_name(kind: &Kind) -> &'static str {
     }
 }
 
-fn texts(items: &[Item], field: &str, errors: &mut Errors) -> Option<Vec<Placed>> {
+fn texts(items: &[Item], field: &str, errors: &mut Errors) -> Option<Vec<LocatedText>> {
     let mut read = Vec::with_capacity(items.len());
     for (index, item) in items.iter().enumerate() {
         match &item.node {
             Node::Text(text) if plain_text(text).is_some() => {
-                read.push(Placed { line: item.line, text: plain_text(text).unwrap_or_default() });
+                read.push(LocatedText { line: item.line, text: plain_text(text).unwrap_or_default() });
             }
             node => errors.add(item.line, format!("{field}[{index}]"), expected("a non-empty string", node.describe())),
         }
@@ -531,7 +535,7 @@ fn variant(
     };
     let Some((name, shape)) = variants.iter().find(|(name, _)| name == word) else {
         let advice =
-            super::steps::other_names::advice(word).map(|advice| format!("unknown value {}; {advice}", quoted(word)));
+            super::steps::kind_hints::advice(word).map(|advice| format!("unknown value {}; {advice}", quoted(word)));
         errors.add(kind.line, format!("{path}.kind"), advice.unwrap_or_else(|| not_one_of(word, names)));
         return None;
     };

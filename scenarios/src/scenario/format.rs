@@ -60,11 +60,11 @@ pub(crate) struct Key {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Absent {
     /// The key is required.
-    Refused,
+    Required,
     /// A default value, as a user would write it.
     Default(&'static str),
     /// A default that depends on other keys, described in words.
-    Then(&'static str),
+    Derived(&'static str),
 }
 
 /// The type of a key's value.
@@ -112,7 +112,7 @@ const fn key(name: &'static str, kind: Kind, absent: Absent, about: &'static str
 
 /// Concatenates lists of keys. `N` is the total length, which `keys!` computes.
 const fn concat<const N: usize>(parts: &[&[Key]]) -> [Key; N] {
-    let mut all = [key("", Kind::Flag, Absent::Refused, ""); N];
+    let mut all = [key("", Kind::Flag, Absent::Required, ""); N];
     let (mut part, mut filled) = (0, 0);
     while part < parts.len() {
         let mut index = 0;
@@ -125,11 +125,11 @@ const fn concat<const N: usize>(parts: &[&[Key]]) -> [Key; N] {
     all
 }
 
-use Absent::{Default, Refused, Then};
+use Absent::{Default, Derived, Required};
 use Kind::{Count, Duration, Flag, Objectives, Parameters, Tables, Text, TextMap, Texts, Variants};
 
 /// Upper bound on the nodes of a group, the pods of a Deployment and the clients of a class.
-const MANY: u64 = 100_000;
+const COUNT_MAX: u64 = 100_000;
 
 /// The top-level keys that hold Kubernetes objects. They describe the user's cluster, and a variant may have its own.
 pub(crate) const OBJECT_KEYS: &[Key] =
@@ -142,13 +142,13 @@ pub(crate) static SCENARIO: Shape = Shape {
 };
 
 const SCENARIO_KEYS: &[Key] = &[
-    key("title", Text, Then("the scenario's name"), "The title in reports."),
-    key("question", Text, Then("the title"), "The question that the run answers, in one or two sentences."),
-    key("duration", Duration, Refused, "The simulated time, 1s to 31d."),
+    key("title", Text, Derived("the scenario's name"), "The title in reports."),
+    key("question", Text, Derived("the title"), "The question that the run answers, in one or two sentences."),
+    key("duration", Duration, Required, "The simulated time, 1s to 31d."),
     key(
         "warm_up",
         Duration,
-        Then(
+        Derived(
             "a tenth of the duration, at most 5m; half the time to the first fault, change, Job, spike or ramp if that is shorter; none with recorded rates",
         ),
         "The initial period that metrics exclude. Must be shorter than the duration.",
@@ -168,7 +168,7 @@ const SCENARIO_KEYS: &[Key] = &[
     key(
         "cluster",
         Kind::PathOrTable(&CLUSTER),
-        Then("the cluster given with --cluster"),
+        Derived("the cluster given with --cluster"),
         "The cluster, as a table or as the path of an eksctl file relative to this file.",
     ),
     key(
@@ -180,7 +180,7 @@ const SCENARIO_KEYS: &[Key] = &[
     key(
         "network",
         Kind::Table(&NETWORK),
-        Then("the VPC in the cluster file, or eksctl's default VPC"),
+        Derived("the VPC in the cluster file, or eksctl's default VPC"),
         "Overrides for the cluster's VPC and its API server endpoint access.",
     ),
     key(
@@ -192,45 +192,45 @@ const SCENARIO_KEYS: &[Key] = &[
     key(
         "deployments",
         Tables(&DEPLOYMENT),
-        Then("generated from `workload`"),
+        Derived("generated from `workload`"),
         "The Deployments and StatefulSets that run on the cluster.",
     ),
-    key("jobs", Tables(&JOB), Then("none"), "The Jobs and CronJobs that run on the cluster."),
+    key("jobs", Tables(&JOB), Derived("none"), "The Jobs and CronJobs that run on the cluster."),
     key(
         "daemon_sets",
         Tables(&DAEMON_SET),
-        Then("none"),
+        Derived("none"),
         "DaemonSets in addition to aws-node and kube-proxy, which always run.",
     ),
     key(
         "clients",
         Tables(&CLIENT),
-        Then("one administrator and one CI system"),
+        Derived("one administrator and one CI system"),
         "Clients of the Kubernetes API, in addition to the kubelets and controllers.",
     ),
     key(
         "autoscaler",
         Kind::Table(&AUTOSCALER),
-        Then("none"),
+        Derived("none"),
         "The node autoscaler. The Cluster Autoscaler scales the node groups whose max is greater than their min.",
     ),
     key(
         "node_pools",
         Tables(&NODE_POOL),
-        Then("general-purpose if the autoscaler is Karpenter"),
+        Derived("general-purpose if the autoscaler is Karpenter"),
         "Karpenter NodePools. Karpenter chooses the instance types that fit the pending pods.",
     ),
     key(
         "capacity_buffers",
         Tables(&CAPACITY_BUFFER),
-        Then("none"),
+        Derived("none"),
         "Karpenter CapacityBuffers, which keep spare capacity for additional pods.",
     ),
-    key("webhooks", Tables(&WEBHOOK), Then("none"), "Admission webhooks, in the order in which they are called."),
+    key("webhooks", Tables(&WEBHOOK), Derived("none"), "Admission webhooks, in the order in which they are called."),
     key(
         "target",
         Text,
-        Then("none"),
+        Derived("none"),
         "The name of the workload and traffic that the scenario tests. It is replaced by the workload that --traffic names, or else by the largest workload from -f that has a load balancer or route.",
     ),
     key(
@@ -239,41 +239,41 @@ const SCENARIO_KEYS: &[Key] = &[
         Default("false"),
         "Whether the scenario's Deployments, with their Services, load balancers and calls, are dropped when -f provides workloads.",
     ),
-    key("traffic", Tables(&TRAFFIC), Then("none"), "The requests that applications receive."),
-    key("services", Tables(&SERVICE), Then("none"), "The Services that traffic passes through."),
-    key("load_balancers", Tables(&LOAD_BALANCER), Then("none"), "The load balancers that traffic passes through."),
-    key("calls", Tables(&CALL), Then("none"), "The calls that workloads make to serve a request."),
-    key("faults", Variants(FAULTS), Then("none"), "The faults to inject."),
+    key("traffic", Tables(&TRAFFIC), Derived("none"), "The requests that applications receive."),
+    key("services", Tables(&SERVICE), Derived("none"), "The Services that traffic passes through."),
+    key("load_balancers", Tables(&LOAD_BALANCER), Derived("none"), "The load balancers that traffic passes through."),
+    key("calls", Tables(&CALL), Derived("none"), "The calls that workloads make to serve a request."),
+    key("faults", Variants(FAULTS), Derived("none"), "The faults to inject."),
     key(
         "changes",
         Variants(CHANGES),
-        Then("none"),
+        Derived("none"),
         "The planned changes, such as scaling, updates and configuration changes.",
     ),
-    key("stop_conditions", Tables(&STOP_CONDITION), Then("none"), "Alarms that end the faults early."),
+    key("stop_conditions", Tables(&STOP_CONDITION), Derived("none"), "Alarms that end the faults early."),
     key(
         "objectives",
         Objectives,
-        Then("none"),
+        Derived("none"),
         "The objectives, each a metric with its target, such as \">= 99.95%\" or \"<= 1s\". An objective on requests, CPU or memory usage that ends in \"if measured\" is skipped if the run does not have that metric.",
     ),
     key(
         "parameters",
         Parameters,
-        Then("the parameter defaults"),
+        Derived("the parameter defaults"),
         "Model parameters by path. `ekssim explain` lists them.",
     ),
     key(
         "notes",
         Tables(&NOTE),
-        Then("none"),
+        Derived("none"),
         "Notes to include in every report. `ekssim import` records its assumptions and omissions here.",
     ),
     key("base", Text, Default("base"), "The name of the unmodified scenario when it is compared with its variants."),
     key(
         "variants",
         Tables(&VARIANT),
-        Then("none"),
+        Derived("none"),
         "Modified copies of the scenario, run with the same random draws and reported side by side.",
     ),
 ];
@@ -286,7 +286,7 @@ static VARIANT: Shape = Shape {
 };
 
 const VARIANT_KEYS: &[Key] = &[
-    key("name", Text, Refused, "The variant's name in reports."),
+    key("name", Text, Required, "The variant's name in reports."),
     key("parameters", Parameters, AS_THE_SCENARIO, "Parameter overrides, by path."),
     key("network", Kind::Table(&NETWORK), AS_THE_SCENARIO, "Overrides for the cluster's VPC."),
     key(
@@ -325,12 +325,12 @@ const VARIANT_KEYS: &[Key] = &[
     key(
         "objectives",
         Objectives,
-        Then("only the scenario's objectives"),
+        Derived("only the scenario's objectives"),
         "Additional objectives for this variant. They count toward the verdict and the exit code.",
     ),
 ];
 
-const AS_THE_SCENARIO: Absent = Then("inherited from the scenario");
+const AS_THE_SCENARIO: Absent = Derived("inherited from the scenario");
 
 static NOTE: Shape = Shape {
     about: "A note that appears in every report.",
@@ -338,22 +338,22 @@ static NOTE: Shape = Shape {
         key(
             "kind",
             Kind::OneOf(&["assumed", "not-modelled", "warning", "warning-with-traffic"]),
-            Refused,
+            Required,
             "The kind of note. warning-with-traffic is a warning if the scenario has traffic, and otherwise not-modelled.",
         ),
-        key("place", Text, Then("none"), "The file and line that the note refers to."),
-        key("about", Text, Refused, "The subject of the note: an object, a kind or a field."),
-        key("text", Text, Refused, "The text of the note."),
+        key("place", Text, Derived("none"), "The file and line that the note refers to."),
+        key("about", Text, Required, "The subject of the note: an object, a kind or a field."),
+        key("text", Text, Required, "The text of the note."),
         key(
             "until_databases",
-            Count(1, MANY),
-            Then("the note is always shown"),
+            Count(1, COUNT_MAX),
+            Derived("the note is always shown"),
             "Drops the note once `dependencies` lists this many databases.",
         ),
         key(
             "until_caches",
-            Count(1, MANY),
-            Then("the note is always shown"),
+            Count(1, COUNT_MAX),
+            Derived("the note is always shown"),
             "Drops the note once `dependencies` lists this many caches.",
         ),
     ],
@@ -368,7 +368,7 @@ static CLUSTER: Shape = Shape {
         key(
             "zones",
             Texts,
-            Then("the first three zones of the Region"),
+            Derived("the first three zones of the Region"),
             "The Availability Zones of the cluster's subnets, as letters or as names such as eu-west-1a.",
         ),
         key(
@@ -377,17 +377,17 @@ static CLUSTER: Shape = Shape {
             Default("false"),
             "Whether zonal shift is enabled, so that AWS shifts the cluster away from an impaired zone.",
         ),
-        key("node_groups", Tables(&NODE_GROUP), Then("none"), "The node groups."),
+        key("node_groups", Tables(&NODE_GROUP), Derived("none"), "The node groups."),
         key(
             "fargate_profiles",
             Tables(&FARGATE_PROFILE),
-            Then("none"),
+            Derived("none"),
             "The Fargate profiles, which select the pods that run on Fargate.",
         ),
         key(
             "coredns",
             Kind::Table(&COREDNS),
-            Then("the add-on's defaults"),
+            Derived("the add-on's defaults"),
             "The configuration of the CoreDNS add-on.",
         ),
     ],
@@ -399,36 +399,36 @@ static NODE_GROUP: Shape = Shape {
 };
 
 const NODE_GROUP_KEYS: &[Key] = &[
-    key("name", Text, Refused, "The name, unique in the cluster."),
+    key("name", Text, Required, "The name, unique in the cluster."),
     key("instance_type", Text, Default("m5.large"), "The EC2 instance type."),
     key(
         "instance_types",
         Texts,
-        Then("only instance_type"),
+        Derived("only instance_type"),
         "Several instance types instead of instance_type. If EC2 has no capacity for one, the group tries the next.",
     ),
-    key("min", Count(0, MANY), Then("same as desired"), "The minimum number of nodes."),
-    key("desired", Count(0, MANY), Refused, "The number of nodes at the start of the run."),
-    key("max", Count(0, MANY), Then("same as desired"), "The maximum number of nodes."),
-    key("zones", Texts, Then("all zones of the cluster"), "The Availability Zones in which it launches nodes."),
-    key("labels", TextMap, Then("none"), "The node labels."),
-    key("taints", Texts, Then("none"), "The node taints, in kubectl syntax: \"key=value:NoSchedule\"."),
+    key("min", Count(0, COUNT_MAX), Derived("same as desired"), "The minimum number of nodes."),
+    key("desired", Count(0, COUNT_MAX), Required, "The number of nodes at the start of the run."),
+    key("max", Count(0, COUNT_MAX), Derived("same as desired"), "The maximum number of nodes."),
+    key("zones", Texts, Derived("all zones of the cluster"), "The Availability Zones in which it launches nodes."),
+    key("labels", TextMap, Derived("none"), "The node labels."),
+    key("taints", Texts, Derived("none"), "The node taints, in kubectl syntax: \"key=value:NoSchedule\"."),
     key(
         "gpus",
         Count(0, 64),
-        Then("the GPUs of the instance type"),
+        Derived("the GPUs of the instance type"),
         "The GPUs per node that the device plugin advertises as nvidia.com/gpu.",
     ),
     key(
         "allocatable",
         TextMap,
-        Then("the instance type's capacity minus what the EKS AMI reserves"),
+        Derived("the instance type's capacity minus what the EKS AMI reserves"),
         "Overrides some or all allocatable resources, by instance type: { \"m5.large\" = \"cpu=1930m,memory=6900Mi,pods=29\" }.",
     ),
     key("spot", Flag, Default("false"), "Whether the nodes are Spot Instances."),
     key(
         "on_demand_base",
-        Count(0, MANY),
+        Count(0, COUNT_MAX),
         Default("0"),
         "The number of On-Demand nodes before on_demand_percent applies.",
     ),
@@ -451,7 +451,7 @@ const NODE_GROUP_KEYS: &[Key] = &[
         Default("true"),
         "Whether the Auto Scaling group rebalances across zones. Set it to false if AZRebalance is suspended.",
     ),
-    key("version", Text, Then("the cluster's version"), "The kubelet version, if it is older than the cluster's."),
+    key("version", Text, Derived("the cluster's version"), "The kubelet version, if it is older than the cluster's."),
     key(
         "ami_family",
         Kind::OneOf(&["AmazonLinux2023", "AmazonLinux2", "Bottlerocket", "Ubuntu", "Windows"]),
@@ -460,7 +460,12 @@ const NODE_GROUP_KEYS: &[Key] = &[
     ),
     cpu::CPU_CREDITS,
     cpu::NETWORK_MBPS,
-    key("volume_gib", Count(1, 65_536), Then("parameter cost.volume_gib"), "The size of a node's root volume in GiB."),
+    key(
+        "volume_gib",
+        Count(1, 65_536),
+        Derived("parameter cost.volume_gib"),
+        "The size of a node's root volume in GiB.",
+    ),
     key(
         "max_unavailable",
         Count(1, 100),
@@ -471,7 +476,7 @@ const NODE_GROUP_KEYS: &[Key] = &[
     key(
         "security_groups",
         Texts,
-        Then("the groups that eksctl creates"),
+        Derived("the groups that eksctl creates"),
         "The security groups of the nodes. They replace the groups that eksctl creates.",
     ),
 ];
@@ -479,26 +484,26 @@ const NODE_GROUP_KEYS: &[Key] = &[
 static COREDNS: Shape = Shape {
     about: "The configuration of the CoreDNS add-on. A Deployment named kube-system/coredns replaces it.",
     keys: &[
-        key("replicas", Count(0, MANY), Default("2"), "The number of pods."),
+        key("replicas", Count(0, COUNT_MAX), Default("2"), "The number of pods."),
         key(
             "tolerations",
             Texts,
-            Then("those of the add-on"),
+            Derived("those of the add-on"),
             "The taints that the pods tolerate, as key=value:effect.",
         ),
-        key("node_selector", Kind::TextMap, Then("any node"), "The labels that a node must have."),
+        key("node_selector", Kind::TextMap, Derived("any node"), "The labels that a node must have."),
     ],
 };
 
 static FARGATE_PROFILE: Shape = Shape {
     about: "A Fargate profile. Each pod that it selects runs on its own Fargate node.",
     keys: &[
-        key("name", Text, Refused, "The name, unique in the cluster."),
-        key("selectors", Tables(&FARGATE_SELECTOR), Refused, "One to five selectors. A pod must match at least one."),
+        key("name", Text, Required, "The name, unique in the cluster."),
+        key("selectors", Tables(&FARGATE_SELECTOR), Required, "One to five selectors. A pod must match at least one."),
         key(
             "zones",
             Texts,
-            Then("all zones of the cluster"),
+            Derived("all zones of the cluster"),
             "The Availability Zones of the profile's private subnets.",
         ),
     ],
@@ -510,10 +515,10 @@ static FARGATE_SELECTOR: Shape = Shape {
         key(
             "namespace",
             Text,
-            Refused,
+            Required,
             "The pod's namespace. \"*\" matches any characters and \"?\" matches one character.",
         ),
-        key("labels", TextMap, Then("any"), "The labels that a pod must all have."),
+        key("labels", TextMap, Derived("any"), "The labels that a pod must all have."),
     ],
 };
 

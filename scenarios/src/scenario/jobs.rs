@@ -4,8 +4,8 @@ mod schedule;
 
 use super::cluster::text_map;
 use super::fields::{Errors, Fields};
-use super::placing::placing;
 use super::pod_start::image;
+use super::scheduling::placing;
 use super::workload::{priority, requests, tolerations};
 use crate::problem::quoted;
 use schedule::Schedule;

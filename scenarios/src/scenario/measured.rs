@@ -1,7 +1,7 @@
 //! Reads measurements from the real cluster into the model's objects.
 
 use super::fields::{Errors, Fields};
-use super::traffic::values::{HOUR, rate, refuse, time};
+use super::traffic::values::{HOUR, rate, reject, time};
 use crate::measured;
 use crate::problem::{did_you_mean, quoted};
 use sim_eks::Model;
@@ -18,9 +18,9 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
         _ => MeasuredLoad::AsWritten,
     });
     if tables.is_empty() {
-        if load == Some(MeasuredLoad::Peak) && !file.is_spoilt("measured") {
+        if load == Some(MeasuredLoad::Peak) && !file.is_invalid("measured") {
             let problem = "there are no measurements; add telemetry with -f, or [[measured]] tables";
-            refuse(file, "measured_load", problem, errors);
+            reject(file, "measured_load", problem, errors);
         }
         return;
     }
@@ -34,11 +34,11 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
         values.cpu_basis = cpu_basis(fields, workload, model);
         let name = model.workload_full_name(workload);
         if model.objects.measured.workloads.insert(name.clone(), values).is_some() {
-            refuse(fields, "name", format!("duplicate measurements of {}", quoted(&name)), errors);
+            reject(fields, "name", format!("duplicate measurements of {}", quoted(&name)), errors);
         }
     }
     model.objects.measured.load = load;
-    if !errors.are_none() {
+    if !errors.is_empty() {
         return;
     }
     if load == Some(MeasuredLoad::Peak) {
@@ -69,7 +69,7 @@ fn find(
         *index >= model.deployments.len() || namespace.is_none_or(|it| it == model.namespace_of(*index))
     });
     if found.len() > 1 && namespace.is_none() {
-        refuse(fields, "name", format!("several workloads are named {}; add the namespace", quoted(name)), errors);
+        reject(fields, "name", format!("several workloads are named {}; add the namespace", quoted(name)), errors);
         return None;
     }
     if found.is_empty() {
@@ -109,7 +109,7 @@ fn read(fields: &Fields, errors: &mut Errors) -> MeasuredWorkload {
 /// Checks that the peak is not below the mean. `key` is the mean's key.
 fn mean_and_peak(fields: &Fields, key: &str, [mean, peak]: [Option<f64>; 2], errors: &mut Errors) -> MeanAndPeak {
     if mean.zip(peak).is_some_and(|(mean, peak)| peak < mean) {
-        refuse(fields, &format!("peak_{key}"), format!("expected a peak of at least {key}, found a lower one"), errors);
+        reject(fields, &format!("peak_{key}"), format!("expected a peak of at least {key}, found a lower one"), errors);
     }
     let mut values = MeanAndPeak::default();
     (values.mean, values.peak) = (mean, peak);
@@ -126,7 +126,7 @@ fn latency(fields: &Fields, errors: &mut Errors) -> LatencySummary {
     let percentiles = [("p50", latency.p50_s), ("p95", latency.p95_s), ("p99", latency.p99_s)];
     let present: Vec<(&str, f64)> = percentiles.into_iter().filter_map(|(key, value)| Some((key, value?))).collect();
     for pair in present.windows(2).filter(|pair| pair[1].1 < pair[0].1) {
-        refuse(fields, pair[1].0, format!("expected a latency of at least {}, found a lower one", pair[0].0), errors);
+        reject(fields, pair[1].0, format!("expected a latency of at least {}, found a lower one", pair[0].0), errors);
     }
     latency
 }

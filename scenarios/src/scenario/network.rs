@@ -4,8 +4,8 @@ pub(crate) mod routing;
 pub(crate) mod subnets;
 pub(crate) mod unknown;
 
-use super::cluster::own_zone_names;
-use super::fields::{Errors, Fields, Placed, not_one_of};
+use super::cluster::cluster_zone_names;
+use super::fields::{Errors, Fields, LocatedText, not_one_of};
 use crate::problem::quoted;
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 use sim_eks::plan::{
@@ -71,7 +71,7 @@ fn warn(fields: &Fields, key: &str, text: &str, notes: &mut Vec<Note>, errors: &
 }
 
 /// Warns about keys that have no effect when the cluster comes from an eksctl file.
-pub(crate) fn note_of_file(network: Option<&Fields>, notes: &mut Vec<Note>, errors: &Errors) {
+pub(crate) fn warn_of_ignored_keys(network: Option<&Fields>, notes: &mut Vec<Note>, errors: &Errors) {
     let Some(fields) = network else { return };
     if fields.has("cidr") && !fields.has("subnets") {
         warn(fields, "cidr", "ignored because the cluster file takes precedence", notes, errors);
@@ -91,14 +91,14 @@ pub(crate) fn declare_groups(network: Option<&Fields>, vpc: &mut Network, errors
             errors.add(group.line_of("name"), group.field("name"), problem);
         }
         seen.push(name);
-        if let Some(index) = group.text("replaces").and_then(|built_in| group_of(vpc, built_in)) {
+        if let Some(index) = group.text("replaces").and_then(|built_in| find_security_group(vpc, built_in)) {
             // Rules for other groups are kept: they represent nodes whose real security groups are unknown.
             vpc.security_groups[index].inbound.retain(|rule| matches!(rule.peer, Peer::Group(peer) if peer != index));
             if vpc.group(name).is_none() {
                 vpc.security_groups[index].name = name.clone();
             }
         }
-        if group_of(vpc, name).is_none() {
+        if find_security_group(vpc, name).is_none() {
             vpc.group_named(name);
         }
     }
@@ -118,12 +118,12 @@ pub(crate) fn apply(
     }
     connect(network, &mut cluster.network, errors);
     place_clients(file, clients, cluster, errors);
-    amend(network, &mut cluster.network, notes, errors);
+    apply_overrides(network, &mut cluster.network, notes, errors);
 }
 
 /// Finishes the network once the NodePools exist: assigns their subnets, attaches security groups, and warns about
 /// unknown parts.
-pub(crate) fn settle(
+pub(crate) fn finish(
     file: &Fields,
     is_user_cluster: bool,
     cluster: &mut Cluster,
@@ -134,7 +134,7 @@ pub(crate) fn settle(
     let Some(network) = file.table("network") else { return };
     let vpc = &mut cluster.network;
     let tables = network.tables("security_groups").map_or(&[][..], Vec::as_slice);
-    let index = |table: &Fields| group_of(vpc, table.text("name")?);
+    let index = |table: &Fields| find_security_group(vpc, table.text("name")?);
     for group in &mut cluster.node_groups {
         if group.pool.is_some() {
             subnets::place_pool(file, vpc, group);
@@ -148,7 +148,7 @@ pub(crate) fn settle(
     let attached: Vec<usize> =
         control_plane_tables.filter_map(index).filter(|at| !vpc.control_plane_groups.contains(at)).collect();
     vpc.control_plane_groups.extend(attached);
-    unknown::settle(network, is_user_cluster || file.text("cluster").is_some(), cluster, notes, errors);
+    unknown::apply_assumptions(network, is_user_cluster || file.text("cluster").is_some(), cluster, notes, errors);
 }
 
 /// Connects the networks that the scenario names.
@@ -185,12 +185,12 @@ fn connect(network: Option<&Fields>, vpc: &mut Network, errors: &mut Errors) {
 
 /// Looks up a security group. The built-in groups also match eksctl's names, so that scenarios can refer to them even
 /// if the user's files rename them.
-fn group_of(vpc: &Network, name: &str) -> Option<usize> {
+fn find_security_group(vpc: &Network, name: &str) -> Option<usize> {
     vpc.group(name).or_else(|| BUILT_IN_GROUPS.iter().position(|built_in| *built_in == name))
 }
 
 /// Applies the scenario's overrides to the VPC.
-fn amend(network: Option<&Fields>, vpc: &mut Network, notes: &mut Vec<Note>, errors: &mut Errors) {
+fn apply_overrides(network: Option<&Fields>, vpc: &mut Network, notes: &mut Vec<Note>, errors: &mut Errors) {
     let Some(fields) = network else { return };
     let listed: Vec<IpAddr> = vpc.nat_gateways.iter().map(|nat| nat.address).collect();
     if let Some(mode) = fields.text("nat") {
@@ -243,12 +243,12 @@ pub(crate) fn access(
         return None;
     }
     let cidrs = public_cidrs(fields, vpc, notes, errors);
-    if fields.is_spoilt("access") || fields.is_spoilt("public_access_cidrs") {
+    if fields.is_invalid("access") || fields.is_invalid("public_access_cidrs") {
         return None;
     }
     let mut access = vpc.access.clone();
     if let Some(mode) = fields.text("access") {
-        (access.public, access.private) = mode_of(mode);
+        (access.public, access.private) = endpoints_of_mode(mode);
     }
     access.public_cidrs = cidrs.unwrap_or(access.public_cidrs);
     if fields.has("public_access_cidrs") && !access.public {
@@ -261,7 +261,7 @@ pub(crate) fn access(
 }
 
 /// Returns whether an access mode enables the public and the private endpoint.
-fn mode_of(mode: &str) -> (bool, bool) {
+fn endpoints_of_mode(mode: &str) -> (bool, bool) {
     (mode != "private", mode != "public")
 }
 
@@ -271,7 +271,7 @@ pub(crate) const NAT_GATEWAYS: &str = "nat-gateways";
 /// Reads the 1 to 40 CIDR blocks that may use the public endpoint.
 fn public_cidrs(fields: &Fields, vpc: &Network, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Vec<IpNet>> {
     let key = "public_access_cidrs";
-    let cidrs = ranges_or(fields, key, errors, |text| {
+    let cidrs = ranges_with_keywords(fields, key, errors, |text| {
         let addresses = || vpc.nat_gateways.iter().map(|nat| IpNet::from(nat.address)).collect();
         (text == NAT_GATEWAYS).then(addresses)
     })?;
@@ -295,11 +295,11 @@ fn public_cidrs(fields: &Fields, vpc: &Network, notes: &mut Vec<Note>, errors: &
 
 /// Reads a list of CIDR blocks. Returns `None` if it is absent or has an invalid entry.
 fn ranges(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Vec<IpNet>> {
-    ranges_or(fields, key, errors, |_| None)
+    ranges_with_keywords(fields, key, errors, |_| None)
 }
 
 /// Like [`ranges`], but `keyword` may expand an entry into CIDR blocks.
-fn ranges_or(
+fn ranges_with_keywords(
     fields: &Fields,
     key: &str,
     errors: &mut Errors,
@@ -325,7 +325,7 @@ fn range(text: &str) -> Option<IpNet> {
     range.or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
 }
 
-fn services(fields: &Fields, names: &[Placed], errors: &mut Errors) -> Vec<AwsService> {
+fn services(fields: &Fields, names: &[LocatedText], errors: &mut Errors) -> Vec<AwsService> {
     let mut services = Vec::new();
     for (index, item) in names.iter().enumerate() {
         match AwsService::ALL.into_iter().find(|service| service.name() == item.text) {
@@ -362,7 +362,7 @@ fn limit_addresses(fields: &Fields, vpc: &mut Network, errors: &mut Errors) {
 fn add_rules(fields: &Fields, vpc: &mut Network, errors: &mut Errors) {
     for group in fields.tables("security_groups").into_iter().flatten() {
         let Some(name) = group.text("name") else { continue };
-        let Some(index) = group_of(vpc, name) else {
+        let Some(index) = find_security_group(vpc, name) else {
             let known = vpc.security_groups.iter().map(|group| group.name.as_str());
             errors.add(group.line_of("name"), group.field("name"), not_one_of(name, known));
             continue;
@@ -380,7 +380,7 @@ fn rules(fields: &Fields, key: &str, direction: &str, vpc: &Network, errors: &mu
     let texts = fields.texts(key)?;
     let mut rules = Vec::new();
     for (index, item) in texts.iter().enumerate() {
-        match rule_of(&item.text, direction, vpc, &[]) {
+        match parse_rule(&item.text, direction, vpc, &[]) {
             Ok(rule) => rules.push(rule),
             Err(problem) => errors.add(item.line, format!("{}[{index}]", fields.field(key)), problem),
         }
@@ -389,7 +389,7 @@ fn rules(fields: &Fields, key: &str, direction: &str, vpc: &Network, errors: &mu
 }
 
 /// Reads the security group and inbound rule of a change. The peer may be a client, which is matched by its address.
-pub(crate) fn change_of_rule(
+pub(crate) fn read_rule_change(
     fields: &Fields,
     vpc: &Network,
     clients: &[Client],
@@ -397,7 +397,7 @@ pub(crate) fn change_of_rule(
 ) -> Option<(usize, Rule)> {
     let (name, text) = (fields.text("group"), fields.text("rule"));
     let group = name.and_then(|name| {
-        let found = group_of(vpc, name);
+        let found = find_security_group(vpc, name);
         if found.is_none() {
             let known = vpc.security_groups.iter().map(|group| group.name.as_str());
             errors.add(fields.line_of("group"), fields.field("group"), not_one_of(name, known));
@@ -405,7 +405,7 @@ pub(crate) fn change_of_rule(
         found
     });
     let rule = text.and_then(|text| {
-        let read = rule_of(text, "from", vpc, clients);
+        let read = parse_rule(text, "from", vpc, clients);
         read.map_err(|problem| errors.add(fields.line_of("rule"), fields.field("rule"), problem)).ok()
     });
     Some((group?, rule?))
@@ -413,7 +413,7 @@ pub(crate) fn change_of_rule(
 
 /// Parses a rule such as `443 from 10.0.0.0/8`, `1025-65535 from ControlPlaneSecurityGroup`, `all from web` or `443
 /// from admin host`.
-fn rule_of(text: &str, direction: &str, vpc: &Network, clients: &[Client]) -> Result<Rule, String> {
+fn parse_rule(text: &str, direction: &str, vpc: &Network, clients: &[Client]) -> Result<Rule, String> {
     let syntax_error = || {
         format!(
             "expected a rule such as \"443 {direction} 10.0.0.0/8\", \"1025-65535 {direction} eks-cluster-sg\" or \"all {direction} eks-cluster-sg\", found {}",
@@ -430,7 +430,7 @@ fn rule_of(text: &str, direction: &str, vpc: &Network, clients: &[Client]) -> Re
     };
     let (from_port, to_port) = bounds.ok_or_else(syntax_error)?;
     let client = clients.iter().find(|client| client.name == peer).map(|client| client.place.address());
-    let peer = match (range(peer), group_of(vpc, peer), client) {
+    let peer = match (range(peer), find_security_group(vpc, peer), client) {
         (Some(range), ..) => Peer::Cidr(range),
         (None, Some(group), _) => Peer::Group(group),
         (None, None, Some(address)) => Peer::Cidr(address.into()),
@@ -487,16 +487,16 @@ fn place(fields: &Fields, client: &str, nth: u32, cluster: &mut Cluster, errors:
         reject("zone", "applies only if place is public-subnet, private-subnet or vpc", errors);
     }
     if let Some(subnet) = subnet {
-        return in_subnet(fields, client, nth, subnet?, address, &mut cluster.network, errors);
+        return place_in_subnet(fields, client, nth, subnet?, address, &mut cluster.network, errors);
     }
-    let place = outside(fields, &name, address, &cluster.network, errors)?;
+    let place = place_outside_vpc(fields, &name, address, &cluster.network, errors)?;
     reject("security_groups", "applies only to a client in the VPC", errors);
     Some(place)
 }
 
 /// Reads a client's address. Returns `Some(None)` if it is unset.
 fn address(fields: &Fields, errors: &mut Errors) -> Option<Option<IpAddr>> {
-    let Some(text) = fields.text("address") else { return (!fields.is_spoilt("address")).then_some(None) };
+    let Some(text) = fields.text("address") else { return (!fields.is_invalid("address")).then_some(None) };
     let address = text.parse::<IpAddr>().ok();
     if address.is_none() {
         let problem = format!("expected an IP address such as 203.0.113.7, found {}", quoted(text));
@@ -516,7 +516,7 @@ fn subnet_of(fields: &Fields, name: &str, cluster: &Cluster, errors: &mut Errors
     let zone = fields.text("zone").map_or("first", String::as_str);
     let found = cluster.zone(zone);
     let Some(zone) = found.filter(|zone| zone.index() < cluster.zones.len()) else {
-        let names = own_zone_names(cluster);
+        let names = cluster_zone_names(cluster);
         let problem = format!("unknown zone {}; expected one of {names}, \"first\" or \"second\"", quoted(zone));
         errors.add(fields.line_of("zone"), fields.field("zone"), problem);
         return Some(None);
@@ -534,7 +534,7 @@ fn subnet_of(fields: &Fields, name: &str, cluster: &Cluster, errors: &mut Errors
 }
 
 /// Places a client on a host in a subnet. Without `security_groups`, it gets a dedicated group.
-fn in_subnet(
+fn place_in_subnet(
     fields: &Fields,
     client: &str,
     nth: u32,
@@ -559,7 +559,7 @@ fn in_subnet(
         return None;
     }
     let groups = match fields.texts("security_groups") {
-        _ if fields.is_spoilt("security_groups") => return None,
+        _ if fields.is_invalid("security_groups") => return None,
         Some(names) => groups(fields, names, vpc, errors)?,
         None => vec![vpc.group_named(&format!("{client}-sg"))],
     };
@@ -567,10 +567,10 @@ fn in_subnet(
 }
 
 /// Resolves a list of security group names.
-pub(crate) fn groups(fields: &Fields, names: &[Placed], vpc: &Network, errors: &mut Errors) -> Option<Vec<usize>> {
+pub(crate) fn groups(fields: &Fields, names: &[LocatedText], vpc: &Network, errors: &mut Errors) -> Option<Vec<usize>> {
     let mut groups = Vec::new();
     for (index, item) in names.iter().enumerate() {
-        match group_of(vpc, &item.text) {
+        match find_security_group(vpc, &item.text) {
             Some(group) => groups.push(group),
             None => {
                 let known = vpc.security_groups.iter().map(|group| group.name.as_str());
@@ -587,7 +587,7 @@ pub(crate) fn groups(fields: &Fields, names: &[Placed], vpc: &Network, errors: &
 }
 
 /// Places a client on the internet or in a connected network.
-fn outside(
+fn place_outside_vpc(
     fields: &Fields,
     name: &str,
     address: Option<IpAddr>,
@@ -621,4 +621,4 @@ fn outside(
 }
 
 /// The location keys, which do not apply to clients that run on the nodes.
-pub(crate) const OF_PLACES: [&str; 5] = ["place", "zone", "address", "security_groups", "login"];
+pub(crate) const LOCATION_KEYS: [&str; 5] = ["place", "zone", "address", "security_groups", "login"];

@@ -4,7 +4,7 @@ pub(super) mod requirements;
 
 use super::cluster::{group_zones, taints, text_map};
 use super::fields::{Errors, Fields};
-use super::placing;
+use super::scheduling;
 use crate::catalogue;
 use crate::problem::quoted;
 use requirements::{Subject, allow_zone, instance_filter, subject};
@@ -33,16 +33,16 @@ pub(super) fn resolve(
         }
         return;
     }
-    let provider = if kind == Some("auto-mode") { AUTO_MODE.of(cluster.version) } else { KARPENTER };
+    let provider = if kind == Some("auto-mode") { AUTO_MODE.for_version(cluster.version) } else { KARPENTER };
     for fields in listed {
-        rename_namesake(fields, cluster, notes);
+        rename_conflicting_group(fields, cluster, notes);
         if let Some(pool) = pool(fields, provider, cluster, notes, errors) {
             cluster.node_groups.push(pool);
         }
     }
     if kind == Some("auto-mode") {
         cluster.node_groups.extend([general_purpose(cluster, provider, 4), system(cluster, provider)]);
-    } else if listed.is_empty() && !file.is_spoilt("node_pools") {
+    } else if listed.is_empty() && !file.is_invalid("node_pools") {
         cluster.node_groups.push(general_purpose(cluster, provider, 2));
         let text = "general-purpose, as in the Karpenter documentation: On-Demand, amd64, instance categories c, m and r, generation 3 or later";
         notes.push(Note {
@@ -56,7 +56,7 @@ pub(super) fn resolve(
 
 /// Renames a node group that has the same name as a NodePool, because the model needs unique names. Its nodes keep
 /// their original label.
-fn rename_namesake(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>) {
+fn rename_conflicting_group(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>) {
     let Some(name) = pool.text("name").filter(|_| pool.line.file > 0) else { return };
     let has_same_name = |group: &&mut NodeGroup| group.pool.is_none() && group.name == *name;
     let Some(group) = cluster.node_groups.iter_mut().find(has_same_name) else { return };
@@ -70,46 +70,49 @@ fn rename_namesake(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>) 
 
 /// The defaults and limits that differ between self-managed Karpenter and EKS Auto Mode.
 #[derive(Clone, Copy)]
-struct Flavour {
+struct ProviderDefaults {
     /// Minimum vCPUs of an instance. A value above 1 also excludes the sizes nano, micro and small.
-    least_vcpu: u64,
+    min_vcpu: u64,
     /// Whether nodes use private subnets if the VPC has any.
     private: bool,
     /// The default `expireAfter`.
     expire_after: SimDuration,
     termination_grace_period: Option<SimDuration>,
     /// The maximum sum of `expire_after` and `termination_grace_period`.
-    most: Option<SimDuration>,
+    max_lifetime: Option<SimDuration>,
     /// The default consolidation policy.
     consolidation: Consolidation,
 }
 
 /// Source: aws/karpenter-provider-aws concepts/disruption.md.
-const KARPENTER: Flavour = Flavour {
-    least_vcpu: 1,
+const KARPENTER: ProviderDefaults = ProviderDefaults {
+    min_vcpu: 1,
     private: false,
     expire_after: hours(720),
     termination_grace_period: None,
-    most: None,
+    max_lifetime: None,
     consolidation: Consolidation::WhenEmptyOrUnderutilized,
 };
 
 /// Source: awsdocs/amazon-eks-user-guide, create-node-pool and automode-learn-instances: 21 days at most.
-const AUTO_MODE: Flavour = Flavour {
-    least_vcpu: 2,
+const AUTO_MODE: ProviderDefaults = ProviderDefaults {
+    min_vcpu: 2,
     private: true,
     expire_after: hours(336),
     termination_grace_period: Some(hours(24)),
-    most: Some(hours(21 * 24)),
+    max_lifetime: Some(hours(21 * 24)),
     ..KARPENTER
 };
 
-impl Flavour {
+impl ProviderDefaults {
     /// Adjusts the defaults of EKS Auto Mode to a Kubernetes version.
     /// Source: awsdocs/amazon-eks-user-guide, automode/auto-change.adoc, October 1, 2026.
-    fn of(self, version: KubernetesVersion) -> Flavour {
+    fn for_version(self, version: KubernetesVersion) -> ProviderDefaults {
         let is_balanced = (version.major, version.minor) >= (1, 37);
-        Flavour { consolidation: if is_balanced { Consolidation::Balanced } else { self.consolidation }, ..self }
+        ProviderDefaults {
+            consolidation: if is_balanced { Consolidation::Balanced } else { self.consolidation },
+            ..self
+        }
     }
 }
 
@@ -118,7 +121,7 @@ const fn hours(hours: u64) -> SimDuration {
 }
 
 /// Reads a pool's `expire_after` and `termination_grace_period`.
-fn life(fields: &Fields, default: Flavour, errors: &mut Errors) -> Flavour {
+fn read_lifetime(fields: &Fields, default: ProviderDefaults, errors: &mut Errors) -> ProviderDefaults {
     let duration = |key: &str| fields.duration(key).copied();
     let expire_after = duration("expire_after").unwrap_or(default.expire_after);
     let termination_grace_period = duration("termination_grace_period").or(default.termination_grace_period);
@@ -127,19 +130,19 @@ fn life(fields: &Fields, default: Flavour, errors: &mut Errors) -> Flavour {
         errors.add(line, fields.field("expire_after"), "must be greater than 0");
     }
     let lifetime = expire_after + termination_grace_period.unwrap_or_default();
-    if default.most.is_some_and(|most| lifetime > most) {
+    if default.max_lifetime.is_some_and(|most| lifetime > most) {
         let problem = format!(
             "together with termination_grace_period it is {}, but EKS Auto Mode limits a node's lifetime to 21d",
             show_duration(lifetime)
         );
         errors.add(line, fields.field("expire_after"), problem);
     }
-    Flavour { expire_after, termination_grace_period, ..default }
+    ProviderDefaults { expire_after, termination_grace_period, ..default }
 }
 
 fn pool(
     fields: &Fields,
-    default: Flavour,
+    default: ProviderDefaults,
     cluster: &Cluster,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
@@ -149,7 +152,7 @@ fn pool(
         let problem = format!("duplicate node group or NodePool {}", quoted(&name));
         errors.add(fields.line_of("name"), fields.field("name"), problem);
     }
-    let requirements = placing::requirements(fields, "requirements", errors);
+    let requirements = scheduling::requirements(fields, "requirements", errors);
     let (line, field) = (fields.line_of("requirements"), fields.field("requirements"));
     let place = errors.place(line);
     let mut warn =
@@ -179,7 +182,7 @@ fn pool(
         Some(_) => Consolidation::WhenEmptyOrUnderutilized,
         None => default.consolidation,
     };
-    let Flavour { expire_after, termination_grace_period, .. } = life(fields, default, errors);
+    let ProviderDefaults { expire_after, termination_grace_period, .. } = read_lifetime(fields, default, errors);
     let pool = NodePool {
         weight: *fields.count("weight")? as u32,
         cpu_limit: fields.count("cpu_limit").copied(),
@@ -225,13 +228,19 @@ pub(super) fn allows(file: &Fields, pool: &str, offering: &Offering, errors: &mu
     let mut listed = file.tables("node_pools").into_iter().flatten();
     let fields = listed.find(|fields| fields.text("name").is_some_and(|name| name == pool));
     // Reading invalid requirements again would repeat their errors.
-    let Some(fields) = fields.filter(|_| errors.are_none()) else { return true };
-    let requirements = placing::requirements(fields, "requirements", errors);
+    let Some(fields) = fields.filter(|_| errors.is_empty()) else { return true };
+    let requirements = scheduling::requirements(fields, "requirements", errors);
     instance_filter(&requirements)(offering)
 }
 
 /// Builds a pool that spans all zones of the cluster.
-fn group(name: &str, offerings: Vec<Offering>, pool: NodePool, provider: Flavour, cluster: &Cluster) -> NodeGroup {
+fn group(
+    name: &str,
+    offerings: Vec<Offering>,
+    pool: NodePool,
+    provider: ProviderDefaults,
+    cluster: &Cluster,
+) -> NodeGroup {
     let in_cluster = (0..).map(ZoneId).zip(&cluster.zones).filter(|(_, zone)| zone.in_cluster);
     let zones: Vec<_> = in_cluster.map(|(id, _)| id).collect();
     NodeGroup {
@@ -259,7 +268,7 @@ fn group(name: &str, offerings: Vec<Offering>, pool: NodePool, provider: Flavour
 
 /// Returns a pool's default subnets. Karpenter discovers subnets by tag, and those of the node groups, or else of the
 /// control plane, are assumed to be tagged.
-fn subnets(cluster: &Cluster, zones: &[ZoneId], provider: Flavour) -> Vec<usize> {
+fn subnets(cluster: &Cluster, zones: &[ZoneId], provider: ProviderDefaults) -> Vec<usize> {
     let private = cluster.network.subnets_in(zones, false);
     if provider.private && !private.is_empty() {
         return private;
@@ -276,25 +285,25 @@ fn require(key: &str, operator: Operator, values: &[&str]) -> NodeRequirement {
 
 /// Builds the general-purpose pool of Karpenter's getting-started guide and of EKS Auto Mode, with instance generations
 /// above `generation`.
-fn general_purpose(cluster: &Cluster, provider: Flavour, generation: u32) -> NodeGroup {
+fn general_purpose(cluster: &Cluster, provider: ProviderDefaults, generation: u32) -> NodeGroup {
     let requirements = [
         require("kubernetes.io/arch", Operator::In, &["amd64"]),
         require("karpenter.sh/capacity-type", Operator::In, &["on-demand"]),
         require("karpenter.k8s.aws/instance-category", Operator::In, &["c", "m", "r"]),
         require("karpenter.k8s.aws/instance-generation", Operator::Gt, &[&generation.to_string()]),
     ];
-    group("general-purpose", offerings(&requirements, provider), usual_pool(provider), provider, cluster)
+    group("general-purpose", offerings(&requirements, provider), default_pool(provider), provider, cluster)
 }
 
 /// Builds EKS Auto Mode's `system` pool, which is tainted for critical add-ons.
-fn system(cluster: &Cluster, provider: Flavour) -> NodeGroup {
+fn system(cluster: &Cluster, provider: ProviderDefaults) -> NodeGroup {
     let (key, value, effect) = ("CriticalAddonsOnly".to_owned(), String::new(), TaintEffect::NoSchedule);
     let general = general_purpose(cluster, provider, 4);
     NodeGroup { name: "system".to_owned(), taints: vec![Taint { key, value, effect }], ..general }
 }
 
 /// Returns a NodePool with Karpenter's defaults.
-fn usual_pool(provider: Flavour) -> NodePool {
+fn default_pool(provider: ProviderDefaults) -> NodePool {
     NodePool {
         weight: 0,
         cpu_limit: None,
@@ -308,14 +317,14 @@ fn usual_pool(provider: Flavour) -> NodePool {
 
 /// Returns the priced offerings that meet all requirements. The capacity type defaults to On-Demand. As in Karpenter,
 /// bare metal is excluded unless nothing else matches.
-fn offerings(requirements: &[NodeRequirement], provider: Flavour) -> Vec<Offering> {
+fn offerings(requirements: &[NodeRequirement], provider: ProviderDefaults) -> Vec<Offering> {
     let has_requirement = |key: &str| requirements.iter().any(|requirement| requirement.key == key);
     let kinds: &[bool] = if has_requirement("karpenter.sh/capacity-type") { &[false, true] } else { &[false] };
     let priced = catalogue::instance_types().iter().filter(|each| each.usd_per_hour_us_east_1.is_some());
     let all = priced.flat_map(|each| kinds.iter().map(|spot| each.offering(each.max_pods, *spot)));
     let is_small = |offering: &Offering| {
         let size = offering.instance_type.rsplit('.').next().unwrap_or_default();
-        offering.vcpu() < provider.least_vcpu || provider.least_vcpu > 1 && matches!(size, "nano" | "micro" | "small")
+        offering.vcpu() < provider.min_vcpu || provider.min_vcpu > 1 && matches!(size, "nano" | "micro" | "small")
     };
     let fits = instance_filter(requirements);
     let (metal, others): (Vec<Offering>, Vec<Offering>) = all

@@ -16,7 +16,7 @@ const IF_MEASURED: &str = "if measured";
 
 /// Resolves the objectives marked "if measured". Those on requests, CPU or memory usage are removed if the scenario has
 /// none, and the others lose the suffix.
-pub(crate) fn settle_conditions(scenario: &mut Item) {
+pub(crate) fn resolve_conditional(scenario: &mut Item) {
     let has_traffic = scenario.list("traffic").is_some_and(|traffic| !traffic.is_empty());
     let any_has = |key| scenario.list("deployments").unwrap_or_default().iter().any(|table| table.get(key).is_some());
     let (has_load, has_memory_use) = (any_has("load"), any_has("memory_used"));
@@ -50,7 +50,7 @@ pub(crate) fn resolve(
     let measures: Vec<&str> = names.into_iter().chain(client_metrics.iter().map(String::as_str)).collect();
     let mut objectives: Vec<Objective> = Vec::with_capacity(leaves.len());
     for leaf in leaves {
-        let is_known = if is_of_workload(&leaf.path)
+        let is_known = if is_workload_metric(&leaf.path)
             || service_metric(&leaf.path).is_some()
             || is_about_requests(&leaf.path)
             || is_about_dependencies(&leaf.path)
@@ -60,7 +60,7 @@ pub(crate) fn resolve(
             let workload_metrics = metrics_of_named_workload(&leaf.path);
             let hint = did_you_mean(&leaf.path, workload_metrics.iter().map(String::as_str));
             let or_nearest = |problem| if hint.is_empty() { problem } else { format!("unknown metric{hint}") };
-            check_measure(&leaf.path, &measures).map_err(or_nearest)
+            check_metric(&leaf.path, &measures).map_err(or_nearest)
         };
         match is_known.and_then(|()| objective(&leaf.path, &leaf.text)) {
             Ok(objective) => objectives.push(objective),
@@ -74,15 +74,15 @@ pub(crate) fn resolve(
 pub(crate) fn check_workloads(leaves: &[Leaf], deployments: &[Deployment], errors: &mut Errors) {
     let measures = [workload_measures(deployments), replica_measures(deployments)].concat();
     let measures: Vec<&str> = measures.iter().map(String::as_str).collect();
-    for leaf in leaves.iter().filter(|leaf| is_of_workload(&leaf.path)) {
-        if let Err(problem) = check_measure(&leaf.path, &measures) {
+    for leaf in leaves.iter().filter(|leaf| is_workload_metric(&leaf.path)) {
+        if let Err(problem) = check_metric(&leaf.path, &measures) {
             errors.add(leaf.line, format!("objectives.{}", shortened(&leaf.path)), problem);
         }
     }
 }
 
 /// Whether a metric belongs to a named workload, such as `workload.web.recovery`.
-fn is_of_workload(measure: &str) -> bool {
+fn is_workload_metric(measure: &str) -> bool {
     let workload_name = |what: &&str| measure.strip_prefix("workload.").and_then(|rest| rest.strip_suffix(*what));
     WORKLOAD_MEASURES
         .iter()
@@ -100,7 +100,7 @@ fn metrics_of_named_workload(metric: &str) -> Vec<String> {
 }
 
 /// Checks that a metric exists.
-fn check_measure(name: &str, measures: &[&str]) -> Result<(), String> {
+fn check_metric(name: &str, measures: &[&str]) -> Result<(), String> {
     if measures.contains(&name) {
         return Ok(());
     }
@@ -148,7 +148,9 @@ fn threshold(text: &str, unit: Unit) -> Result<(Bound, f64), String> {
     let plain = |text: &str| text.trim().parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0);
     let percent = || amount.strip_suffix('%').and_then(plain).map(|percent| percent / 100.0);
     let threshold = match unit {
-        Unit::Share => percent().or_else(|| some_of(amount)).or_else(|| plain(amount).filter(|share| *share <= 1.0)),
+        Unit::Share => {
+            percent().or_else(|| parse_quorum(amount)).or_else(|| plain(amount).filter(|share| *share <= 1.0))
+        }
         // Zero needs no unit.
         Unit::Seconds => plain(amount).filter(|seconds| *seconds == 0.0).or_else(|| seconds(amount)),
         Unit::Usd => plain(amount.trim_end_matches("USD")),
@@ -162,7 +164,7 @@ fn threshold(text: &str, unit: Unit) -> Result<(Bound, f64), String> {
 }
 
 /// Parses `2 of 3` as a fraction.
-fn some_of(text: &str) -> Option<f64> {
+fn parse_quorum(text: &str) -> Option<f64> {
     let (some, all) = text.split_once(" of ")?;
     let (some, all) = (some.trim().parse::<u32>().ok()?, all.trim().parse::<u32>().ok()?);
     (all > 0).then(|| f64::from(some) / f64::from(all))
@@ -178,7 +180,7 @@ mod tests {
 
     #[test]
     fn unknown_metric_suggests_the_nearest_or_lists_all() {
-        let check_measure = |name: &str| super::check_measure(name, MEASURES);
+        let check_measure = |name: &str| super::check_metric(name, MEASURES);
         assert_eq!(check_measure("workload.recovery"), Ok(()));
         let error = |name: &str| check_measure(name).expect_err("no measure");
         assert_eq!(error("api.availabilty"), "unknown metric; did you mean api.availability");
@@ -188,9 +190,9 @@ mod tests {
 
     #[test]
     fn workload_metrics_contain_a_workload_name() {
-        assert!(is_of_workload("workload.web.recovery") && is_of_workload("workload.shop/web.v2.availability"));
+        assert!(is_workload_metric("workload.web.recovery") && is_workload_metric("workload.shop/web.v2.availability"));
         for other in ["workload.recovery", "workload..recovery", "workload.web.outage", "client.web.availability"] {
-            assert!(!is_of_workload(other), "{other}");
+            assert!(!is_workload_metric(other), "{other}");
         }
     }
 

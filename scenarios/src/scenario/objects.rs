@@ -13,7 +13,7 @@ mod webhooks;
 
 use super::cluster::text_map;
 use super::fields::{Errors, Fields};
-use super::placing::requirements;
+use super::scheduling::requirements;
 use sim_eks::Model;
 use sim_eks::objects::{PodSelector, Workload};
 use sim_eks::plan::{NodeRequirement, Operator};

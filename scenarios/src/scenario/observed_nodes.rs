@@ -14,17 +14,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Where the node groups are declared.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Groups {
+pub(super) enum GroupSource {
     /// In the scenario or by `--set`. The groups then take precedence over the observed nodes.
-    Chosen,
+    Scenario,
     /// In an eksctl file, whose sizes may be outdated. The observed node counts then take precedence.
-    Declared,
+    Eksctl,
 }
 
 /// Reads `observed_nodes`. Each node that is returned has an offering and a zone of its group.
 pub(super) fn resolve(
     file: &Fields,
-    groups: Groups,
+    groups: GroupSource,
     cluster: &mut Cluster,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
@@ -52,7 +52,7 @@ pub(super) fn resolve(
         }
     }
     for group in cluster.node_groups.iter_mut().filter(|group| group.pool.is_none()) {
-        if let (Groups::Declared, Some(&count)) = (groups, seen.get(&group.name)) {
+        if let (GroupSource::Eksctl, Some(&count)) = (groups, seen.get(&group.name)) {
             (group.min, group.desired, group.max) = (group.min.min(count), count, group.max.max(count));
         }
         if let Some(nodes) = by_group.get_mut(&group.name).filter(|nodes| nodes.len() > group.desired as usize) {
@@ -65,7 +65,7 @@ pub(super) fn resolve(
     }
     for ((name, why), count) in left_out {
         let is_group = cluster.node_groups.iter().any(|group| group.name == name && group.pool.is_none());
-        let kind = if is_group && groups == Groups::Chosen { NoteKind::Filled } else { NoteKind::Warning };
+        let kind = if is_group && groups == GroupSource::Scenario { NoteKind::Filled } else { NoteKind::Warning };
         let text = format!("ignored {} of {name} because {why}. Their pods are rescheduled", counted(count, "node"));
         notes.push(Note { kind, place: String::new(), field: "observed_nodes".to_owned(), text });
     }

@@ -1,7 +1,7 @@
 //! Merges a variant's workload lists into the scenario's by name, so that a variant can change one Deployment without
 //! removing the others.
 
-use super::sets::related::changed_by;
+use super::sets::related::merged_with;
 use super::tree::{Entry, Item, Line, Node};
 use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeMap;
@@ -22,34 +22,34 @@ const BY_NAME: [&str; 11] = [
 ];
 
 /// The Deployment that every cluster has. A variant that lists only this one keeps all others.
-const OF_EVERY_CLUSTER: &str = "coredns";
+const COREDNS: &str = "coredns";
 
 /// Lists of named tables that a variant replaces.
-const INSTEAD: [&str; 4] = ["clients", "webhooks", "node_pools", "capacity_buffers"];
+const REPLACED_LISTS: [&str; 4] = ["clients", "webhooks", "node_pools", "capacity_buffers"];
 
 /// Lists within `cluster` that a variant replaces.
-const INSTEAD_OF_CLUSTER: [&str; 2] = ["node_groups", "fargate_profiles"];
+const REPLACED_CLUSTER_LISTS: [&str; 2] = ["node_groups", "fargate_profiles"];
 
 /// Entries of the scenario that a variant drops.
-pub(crate) struct LeftOut {
+pub(crate) struct Dropped {
     /// The list's path, such as `cluster.node_groups`.
     pub key: String,
     /// The line of the variant's list.
     pub line: Line,
     /// Whether the entries run on the cluster, so that dropping them is probably unintended.
-    pub runs: bool,
+    pub is_workload: bool,
     /// The dropped entries, for messages.
-    pub what: String,
+    pub names: String,
 }
 
 /// Returns a variant's table with the scenario's lists merged in.
-pub(crate) fn completed(variant: &Item, scenario: &Item) -> Item {
+pub(crate) fn merge_lists(variant: &Item, scenario: &Item) -> Item {
     let Node::Table(entries) = &variant.node else { return variant.clone() };
     let complete = |entry: &Entry| {
         let base = BY_NAME.contains(&entry.key.as_str()).then(|| scenario.list(&entry.key)).flatten();
         match (base, &entry.item.node) {
-            (Some(base), Node::List(overrides)) if speaks_of(overrides, base) => {
-                let item = Item { line: entry.item.line, node: Node::List(laid_by_name(base, overrides)) };
+            (Some(base), Node::List(overrides)) if overrides_any(overrides, base) => {
+                let item = Item { line: entry.item.line, node: Node::List(merge_tables_by_name(base, overrides)) };
                 Entry { item, ..entry.clone() }
             }
             _ => entry.clone(),
@@ -59,12 +59,13 @@ pub(crate) fn completed(variant: &Item, scenario: &Item) -> Item {
 }
 
 /// Returns the scenario's entries that a merged variant does not have.
-pub(crate) fn left_out(variant: &Item, scenario: &Item) -> Vec<LeftOut> {
+pub(crate) fn dropped_entries(variant: &Item, scenario: &Item) -> Vec<Dropped> {
     fn cluster_table(item: &Item) -> Option<&Item> {
         item.get("cluster")
     }
-    let on_top = BY_NAME.iter().chain(&INSTEAD).map(|key| (*key, (*key).to_owned(), Some(variant), Some(scenario)));
-    let in_cluster = INSTEAD_OF_CLUSTER.iter();
+    let on_top =
+        BY_NAME.iter().chain(&REPLACED_LISTS).map(|key| (*key, (*key).to_owned(), Some(variant), Some(scenario)));
+    let in_cluster = REPLACED_CLUSTER_LISTS.iter();
     let in_cluster =
         in_cluster.map(|key| (*key, format!("cluster.{key}"), cluster_table(variant), cluster_table(scenario)));
     // A scenario with a pod trace has no generated workload.
@@ -79,7 +80,7 @@ pub(crate) fn left_out(variant: &Item, scenario: &Item) -> Vec<LeftOut> {
             None if key == BY_NAME[0] && !has_trace => "the generated workload".to_owned(),
             None => return None,
         };
-        Some(LeftOut { key: path, line: variant.line, runs: BY_NAME.contains(&key), what })
+        Some(Dropped { key: path, line: variant.line, is_workload: BY_NAME.contains(&key), names: what })
     });
     dropped.collect()
 }
@@ -106,7 +107,7 @@ impl<'i> ByName<'i> {
     }
 
     /// Returns the index of the table that `item` overrides. Its name may be `NAMESPACE/NAME`, as in reports and calls.
-    fn changed_by(&self, item: &Item) -> Option<usize> {
+    fn target_of(&self, item: &Item) -> Option<usize> {
         self.find(item, |other| is_in_namespace(item, other)).or_else(|| {
             let (namespace, name) = item.text("name")?.split_once('/')?;
             let is_match = |other| namespace_of(other) == namespace && is_in_namespace(item, other);
@@ -122,19 +123,19 @@ impl<'i> ByName<'i> {
 }
 
 /// Whether a variant's list overrides entries of the scenario's list, and so is merged instead of replacing it.
-fn speaks_of(overrides: &[Item], base: &[Item]) -> bool {
+fn overrides_any(overrides: &[Item], base: &[Item]) -> bool {
     let base = ByName::of(base);
-    let has_match = |item: &Item| base.changed_by(item).is_some();
-    overrides.iter().any(|item| item.text("name") == Some(OF_EVERY_CLUSTER) || has_match(item))
+    let has_match = |item: &Item| base.target_of(item).is_some();
+    overrides.iter().any(|item| item.text("name") == Some(COREDNS) || has_match(item))
 }
 
 /// Merges two lists by name. Matching tables are updated in place, and new ones are appended.
-pub(super) fn laid_by_name(base: &[Item], overrides: &[Item]) -> Vec<Item> {
+pub(super) fn merge_tables_by_name(base: &[Item], overrides: &[Item]) -> Vec<Item> {
     let by_name = ByName::of(base);
     let mut merged = base.to_vec();
     for item in overrides {
-        match by_name.changed_by(item) {
-            Some(index) => merged[index] = changed_by(&merged[index], &without_qualified_name(item, &merged[index])),
+        match by_name.target_of(item) {
+            Some(index) => merged[index] = merged_with(&merged[index], &without_qualified_name(item, &merged[index])),
             None => merged.push(item.clone()),
         }
     }
@@ -164,7 +165,7 @@ mod tests {
     /// Merges a variant into a scenario. Returns the Deployments as `name replicas memory`, and the dropped names.
     fn merge(scenario: &str, variant: &str) -> (Vec<String>, Vec<String>) {
         let scenario = parse(scenario).expect("TOML");
-        let merged = completed(&parse(variant).expect("TOML"), &scenario);
+        let merged = merge_lists(&parse(variant).expect("TOML"), &scenario);
         let shown = |item: &Item| {
             let number = |key| match item.get(key).map(|item| &item.node) {
                 Some(Node::Integer(number) | Node::Text(number)) => number.clone(),
@@ -173,7 +174,7 @@ mod tests {
             format!("{} {} {}", item.text("name").unwrap_or("?"), number("replicas"), number("memory"))
         };
         let deployments = merged.list("deployments").unwrap_or_default().iter().map(shown).collect();
-        (deployments, left_out(&merged, &scenario).into_iter().map(|left_out| left_out.what).collect())
+        (deployments, dropped_entries(&merged, &scenario).into_iter().map(|left_out| left_out.names).collect())
     }
 
     #[test]

@@ -114,7 +114,7 @@ pub(crate) fn check_shared(file: &Fields, deployments: &[Deployment], errors: &m
         for (key, image) in images.filter(|(_, image)| image.name.is_some()) {
             let is_other = |other: &&Image| (other.size_mib, other.registry) != (image.size_mib, image.registry);
             match known.iter().find(|other| other.name == image.name).copied() {
-                Some(other) if is_other(&other) => refuse_other(fields, key, image, other, errors),
+                Some(other) if is_other(&other) => report_conflict(fields, key, image, other, errors),
                 Some(_) => {}
                 None => known.push(image),
             }
@@ -122,7 +122,7 @@ pub(crate) fn check_shared(file: &Fields, deployments: &[Deployment], errors: &m
     }
 }
 
-fn refuse_other(fields: &Fields, key: &str, image: &Image, other: &Image, errors: &mut Errors) {
+fn report_conflict(fields: &Fields, key: &str, image: &Image, other: &Image, errors: &mut Errors) {
     let name = image.name.as_deref().unwrap_or_default();
     let size = other.size_mib.map_or("the default size".to_owned(), show_memory);
     let problem = format!("the image {} is already defined with a different size or registry ({size})", quoted(name));

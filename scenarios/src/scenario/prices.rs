@@ -4,7 +4,7 @@ use crate::catalogue;
 use sim_eks::plan::{Cluster, Note};
 
 /// Sets the Regional price of every offering, and notes unavailable types unless the eksctl reader already has.
-pub(super) fn of_region(cluster: &mut Cluster, notes: &mut Vec<Note>) {
+pub(super) fn apply(cluster: &mut Cluster, notes: &mut Vec<Note>) {
     let price_notes = catalogue::price(&mut cluster.node_groups, &cluster.region).notes(&cluster.region);
     for (kind, text) in price_notes {
         if notes.iter().all(|note| note.text != text) {

@@ -27,7 +27,7 @@ pub(crate) struct Set {
 
 impl Set {
     /// Whether it comes from `--fault`, `--change` or `--objective`.
-    pub fn is_of_flag(&self) -> bool {
+    pub fn is_addition(&self) -> bool {
         additions::added_to(&self.segments).is_some()
     }
 }
@@ -81,7 +81,7 @@ pub(crate) fn apply<'s>(tree: &mut Item, sets: &'s [Set], line: Line) -> Vec<(&'
         let added = set.addition.and_then(|addition| additions::apply(tree, set, addition));
         let done = added.unwrap_or_else(|| match set.segments[0].as_str() {
             NODES => set_nodes(tree, set, line),
-            _ => in_table(tree, &SCENARIO, &set.segments, &set.value, line),
+            _ => set_in_table(tree, &SCENARIO, &set.segments, &set.value, line),
         });
         done.err().map(|problem| (set, problem))
     };
@@ -126,7 +126,13 @@ pub(crate) fn several_groups(names: &[&str]) -> String {
 }
 
 /// Sets a key below a table.
-fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &str, line: Line) -> Result<(), String> {
+fn set_in_table(
+    table: &mut Item,
+    shape: &'static Shape,
+    path: &[String],
+    value: &str,
+    line: Line,
+) -> Result<(), String> {
     let Some((name, rest)) = path.split_first() else { return Err("expected a key".to_owned()) };
     let Some(key) = shape.key(name) else {
         let suggestion = nearest(name, shape.keys.iter().flat_map(Key::spellings));
@@ -146,21 +152,21 @@ fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &st
     }
     match &key.kind {
         Kind::Table(shape) | Kind::PathOrTable(shape) => {
-            in_table(child_or_new(table, name, line)?, shape, rest, value, line)
+            set_in_table(child_or_new(table, name, line)?, shape, rest, value, line)
         }
         Kind::Tables(shape) => {
             if CREATED.contains(&key.name) {
                 create(table, name, &rest[0], line);
             }
             implied::add(table, name, &rest[0], line);
-            let (item, rest) = listed(table, name, rest)?;
+            let (item, rest) = list_entry(table, name, rest)?;
             if related::WORKLOADS.contains(&key.name) || key.name == "dependencies" {
-                return in_workload(item, shape, rest, value, line);
+                return set_in_workload(item, shape, rest, value, line);
             }
-            in_table(item, shape, rest, value, line)
+            set_in_table(item, shape, rest, value, line)
         }
         Kind::Variants(kinds) => {
-            let (item, rest) = listed(table, name, rest)?;
+            let (item, rest) = list_entry(table, name, rest)?;
             if rest == ["kind"] {
                 additions::change_kind(item, kinds, value, line);
                 return Ok(());
@@ -170,11 +176,11 @@ fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &st
             let is_common = rest.first().is_some_and(|key| super::format::STEP.iter().any(|common| common.name == key));
             match is_common {
                 true => set_common(item, rest, value, line),
-                false => in_table(item, shape, rest, value, line),
+                false => set_in_table(item, shape, rest, value, line),
             }
         }
         Kind::Parameters | Kind::Objectives | Kind::TextMap | Kind::Counts => {
-            let item = Item { line, node: plain(&key.kind, value) };
+            let item = Item { line, node: scalar(&key.kind, value) };
             put(child_or_new(table, name, line)?, &rest.join("."), item);
             Ok(())
         }
@@ -183,7 +189,7 @@ fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &st
 }
 
 /// Sets a key below a workload's table, and updates the keys that depend on it.
-fn in_workload(
+fn set_in_workload(
     table: &mut Item,
     shape: &'static Shape,
     path: &[String],
@@ -191,13 +197,13 @@ fn in_workload(
     line: Line,
 ) -> Result<(), String> {
     let parts: Vec<&str> = path.iter().map(String::as_str).collect();
-    let twin = related::twin(table, &parts, value);
-    in_table(table, shape, path, value, line)?;
+    let twin = related::mirrored_path(table, &parts, value);
+    set_in_table(table, shape, path, value, line)?;
     // If the containers are removed, the pod's totals must stay, because they are its only requests.
     if parts != ["containers"] || table.list("containers").is_some_and(|containers| !containers.is_empty()) {
         related::remove_outdated(table, &parts);
     }
-    twin.map_or(Ok(()), |twin| in_table(table, shape, &twin, value, line))
+    twin.map_or(Ok(()), |twin| set_in_table(table, shape, &twin, value, line))
 }
 
 /// Adds a table with this name to a list, unless it exists or the name is an index.
@@ -230,21 +236,21 @@ fn set_key(table: &mut Item, name: &str, key: &Key, value: &str, line: Line) -> 
     }
     if let Some(node) = node {
         let mut item = Item { line, node };
-        move_to(&mut item, line);
+        set_line(&mut item, line);
         put(table, name, item);
     }
     Ok(())
 }
 
 /// Sets the line of a value and all nested values, so that their errors point at `--set` instead of the file.
-fn move_to(item: &mut Item, line: Line) {
+fn set_line(item: &mut Item, line: Line) {
     item.line = line;
     match &mut item.node {
-        Node::List(items) => items.iter_mut().for_each(|item| move_to(item, line)),
+        Node::List(items) => items.iter_mut().for_each(|item| set_line(item, line)),
         Node::Table(entries) => {
             for entry in entries {
                 entry.line = line;
-                move_to(&mut entry.item, line);
+                set_line(&mut entry.item, line);
             }
         }
         _ => {}
@@ -262,14 +268,14 @@ fn typed(kind: &Kind, value: &str) -> Result<Node, String> {
             Ok(Node::List(items.collect()))
         }
         Kind::PathOrTable(_) if !value.starts_with('{') => Ok(Node::Text(value.to_owned())),
-        Kind::Texts | Kind::TextMap | Kind::Counts | Kind::Table(_) | Kind::PathOrTable(_) => in_toml(value),
-        Kind::Tables(_) | Kind::Variants(_) | Kind::Parameters | Kind::Objectives => in_toml(value),
-        _ => Ok(plain(kind, value)),
+        Kind::Texts | Kind::TextMap | Kind::Counts | Kind::Table(_) | Kind::PathOrTable(_) => parse_toml(value),
+        Kind::Tables(_) | Kind::Variants(_) | Kind::Parameters | Kind::Objectives => parse_toml(value),
+        _ => Ok(scalar(kind, value)),
     }
 }
 
 /// Parses an inline TOML table or list.
-fn in_toml(value: &str) -> Result<Node, String> {
+fn parse_toml(value: &str) -> Result<Node, String> {
     let invalid = |why: String| format!("expected a TOML value, found {}: {why}", quoted(value));
     let tree = tree::parse(&format!("v = {value}")).map_err(|error| invalid(error.why))?;
     match tree.node {
@@ -279,7 +285,7 @@ fn in_toml(value: &str) -> Result<Node, String> {
 }
 
 /// Parses a scalar value.
-fn plain(kind: &Kind, value: &str) -> Node {
+fn scalar(kind: &Kind, value: &str) -> Node {
     let digits = value.strip_prefix('-').unwrap_or(value);
     let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_');
     match (kind, value) {
@@ -290,7 +296,11 @@ fn plain(kind: &Kind, value: &str) -> Node {
 }
 
 /// Returns the list entry that the first path segment selects, and the remaining segments.
-fn listed<'t, 'p>(table: &'t mut Item, list: &str, path: &'p [String]) -> Result<(&'t mut Item, &'p [String]), String> {
+fn list_entry<'t, 'p>(
+    table: &'t mut Item,
+    list: &str,
+    path: &'p [String],
+) -> Result<(&'t mut Item, &'p [String]), String> {
     let (selector, rest) = path.split_first().expect("the path is not empty");
     if rest.is_empty() {
         return Err(format!("the path ends at an entry of {list}; add a key: {list}.{selector}.KEY"));

@@ -18,56 +18,56 @@ pub(crate) const CONTROL_PLANE_ZONES: usize = 3;
 const LONGER_GRACE_SINCE: KubernetesVersion = KubernetesVersion { major: 1, minor: 32 };
 
 /// A constraint between several parameters.
-struct Order {
+struct Constraint {
     paths: &'static [&'static str],
     rule: &'static str,
-    broken: fn(&Parameters) -> bool,
+    is_violated: fn(&Parameters) -> bool,
 }
 
 /// Sources: etcd's flag validation, client-go's leader election validation, and the Elastic Load Balancing API.
-static ORDERS: [Order; 8] = [
-    Order {
+static CONSTRAINTS: [Constraint; 8] = [
+    Constraint {
         paths: &["etcd.election_timeout", "etcd.heartbeat_interval"],
         rule: "etcd requires an election timeout of at least five heartbeat intervals",
-        broken: |p| p.etcd.heartbeat_interval * 5 > p.etcd.election_timeout,
+        is_violated: |p| p.etcd.heartbeat_interval * 5 > p.etcd.election_timeout,
     },
-    Order {
+    Constraint {
         paths: &["leader_election.renew_deadline", "leader_election.lease_duration"],
         rule: "the lease duration must be longer than the renew deadline",
-        broken: |p| p.leader_election.renew_deadline >= p.leader_election.lease_duration,
+        is_violated: |p| p.leader_election.renew_deadline >= p.leader_election.lease_duration,
     },
-    Order {
+    Constraint {
         paths: &["leader_election.retry_period", "leader_election.jitter", "leader_election.renew_deadline"],
         rule: "the renew deadline must be longer than the retry period times its jitter",
-        broken: |p| {
+        is_violated: |p| {
             let retry = p.leader_election.retry_period.as_secs_f64() * p.leader_election.jitter;
             retry >= p.leader_election.renew_deadline.as_secs_f64()
         },
     },
-    Order {
+    Constraint {
         paths: &["nlb.health_check_timeout", "nlb.health_check_interval"],
         rule: "the health check timeout must not exceed the interval",
-        broken: |p| p.nlb.health_check_timeout > p.nlb.health_check_interval,
+        is_violated: |p| p.nlb.health_check_timeout > p.nlb.health_check_interval,
     },
-    Order {
+    Constraint {
         paths: &["kubelet.lease_retry_backoff_base", "kubelet.lease_retry_backoff_max"],
         rule: "the initial backoff must not exceed the maximum backoff",
-        broken: |p| p.kubelet.lease_retry_backoff_base > p.kubelet.lease_retry_backoff_max,
+        is_violated: |p| p.kubelet.lease_retry_backoff_base > p.kubelet.lease_retry_backoff_max,
     },
-    Order {
+    Constraint {
         paths: &["scheduler.backoff_base", "scheduler.backoff_max"],
         rule: "the initial backoff must not exceed the maximum backoff",
-        broken: |p| p.scheduler.backoff_base > p.scheduler.backoff_max,
+        is_violated: |p| p.scheduler.backoff_base > p.scheduler.backoff_max,
     },
-    Order {
+    Constraint {
         paths: &["controllers.work_backoff_base", "controllers.work_backoff_max"],
         rule: "the initial backoff must not exceed the maximum backoff",
-        broken: |p| p.controllers.work_backoff_base > p.controllers.work_backoff_max,
+        is_violated: |p| p.controllers.work_backoff_base > p.controllers.work_backoff_max,
     },
-    Order {
+    Constraint {
         paths: &["node_lifecycle.grace_period", "kubelet.lease_renew_interval"],
         rule: "the grace period must be longer than the heartbeat interval, or every node becomes NotReady",
-        broken: |p| p.node_lifecycle.grace_period <= p.kubelet.lease_renew_interval,
+        is_violated: |p| p.node_lifecycle.grace_period <= p.kubelet.lease_renew_interval,
     },
 ];
 
@@ -119,21 +119,21 @@ pub(crate) fn resolve(
             errors.add_for(Path::new("--set"), 0, shortened(path.trim()), problem);
         }
     }
-    settings.follow_tier();
+    settings.apply_tier();
     settings
 }
 
 impl Settings {
     fn set(&mut self, path: &str, text: &str, origin: Origin) -> Result<(), String> {
         let declared = declaration(path).ok_or_else(|| no_such_parameter(path))?;
-        self.parameters.set(declared.path, text).map_err(|error| refusal(error, text))?;
+        self.parameters.set(declared.path, text).map_err(|error| value_error(error, text))?;
         self.set.retain(|(set, _)| *set != declared.path);
         self.set.push((declared.path, origin));
         Ok(())
     }
 
     /// Applies the control plane tier's values to the parameters that are not set explicitly.
-    fn follow_tier(&mut self) {
+    fn apply_tier(&mut self) {
         let tier = self.parameters.control_plane.tier;
         for (path, value) in tier_settings(tier) {
             if self.set.iter().all(|(set, _)| set != path) {
@@ -165,14 +165,14 @@ impl Settings {
     }
 
     /// Replaces every distribution by its median and disables jitter.
-    pub fn still(&mut self, notes: &mut Vec<Note>) {
+    pub fn remove_jitter(&mut self, notes: &mut Vec<Note>) {
         self.parameters = self.parameters.clone().still();
         let text = "every distribution is replaced by its median, and jitter is disabled".to_owned();
         notes.push(Note { kind: NoteKind::Filled, place: "--still".to_owned(), field: "parameters".to_owned(), text });
     }
 
     /// Reports a problem at the origin of whichever of `paths` was set last.
-    fn blame(&self, paths: &[&str], problem: String, errors: &mut Errors) {
+    fn report_at_origin(&self, paths: &[&str], problem: String, errors: &mut Errors) {
         let blamed = self.set.iter().rev().find(|(path, _)| paths.contains(path));
         match blamed {
             Some((path, Origin::File(line))) => errors.add(*line, format!("parameters.{path}"), problem),
@@ -186,18 +186,18 @@ impl Settings {
 
     /// Rejects values that conflict with each other or with the cluster.
     pub fn check(&self, cluster: &Cluster, errors: &mut Errors) {
-        self.check_orders(errors);
+        self.check_constraints(errors);
         self.check_placement(cluster, errors);
     }
 
     /// Checks the constraints that the real components enforce between parameters.
-    fn check_orders(&self, errors: &mut Errors) {
+    fn check_constraints(&self, errors: &mut Errors) {
         let p = &self.parameters;
-        for constraint in &ORDERS {
-            if (constraint.broken)(p) {
+        for constraint in &CONSTRAINTS {
+            if (constraint.is_violated)(p) {
                 let value = |path: &&str| format!("{path} is {}", p.get(path).expect("declared"));
                 let values: Vec<String> = constraint.paths.iter().map(value).collect();
-                self.blame(constraint.paths, format!("{}; {}", constraint.rule, values.join(", ")), errors);
+                self.report_at_origin(constraint.paths, format!("{}; {}", constraint.rule, values.join(", ")), errors);
             }
         }
     }
@@ -216,13 +216,13 @@ impl Settings {
                 "placement.api_server_zones has {} zones, but api_server.count is {count}; expected one zone for each of the first {CONTROL_PLANE_ZONES} API servers",
                 zones.len()
             );
-            self.blame(&["placement.api_server_zones", "api_server.count"], problem, errors);
+            self.report_at_origin(&["placement.api_server_zones", "api_server.count"], problem, errors);
         }
         for (path, zones) in [("placement.etcd_leader_zone", &leader), ("placement.controllers_zone", &controllers)] {
             if let Some(zones) = zones
                 && zones.len() > 1
             {
-                self.blame(&[path], "expected `drawn` or one zone, found several zones".to_owned(), errors);
+                self.report_at_origin(&[path], "expected `drawn` or one zone, found several zones".to_owned(), errors);
             }
         }
         if let (Some(servers), Some(controllers)) = (&servers, &controllers)
@@ -230,7 +230,11 @@ impl Settings {
         {
             let problem =
                 "the controllers run on an API server instance, but this zone is not in placement.api_server_zones";
-            self.blame(&["placement.controllers_zone", "placement.api_server_zones"], problem.to_owned(), errors);
+            self.report_at_origin(
+                &["placement.controllers_zone", "placement.api_server_zones"],
+                problem.to_owned(),
+                errors,
+            );
         }
     }
 
@@ -249,11 +253,11 @@ impl Settings {
             let Some(index) = found else {
                 let allowed = zone_names(&cluster.zones[..CONTROL_PLANE_ZONES.min(cluster.zones.len())]);
                 let problem = format!("unknown zone {}; the control plane's zones are {allowed}", quoted(name));
-                self.blame(&[path], problem, errors);
+                self.report_at_origin(&[path], problem, errors);
                 return None;
             };
             if zones.contains(&index) {
-                self.blame(&[path], format!("duplicate zone {}", quoted(name)), errors);
+                self.report_at_origin(&[path], format!("duplicate zone {}", quoted(name)), errors);
                 return None;
             }
             zones.push(index);
@@ -321,6 +325,6 @@ pub(crate) fn no_such_parameter(path: &str) -> String {
 }
 
 /// Formats a value error, and truncates the user's text in it.
-fn refusal(error: ValueError, text: &str) -> String {
+fn value_error(error: ValueError, text: &str) -> String {
     error.to_string().replace(text, &shortened(text)).replace('\n', " ")
 }

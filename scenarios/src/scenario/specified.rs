@@ -2,7 +2,7 @@
 //! distinguish a default from an explicit value that equals it.
 
 use super::tree::{self, Item, Line};
-use super::{Overrides, Source, given, sets, traffic};
+use super::{Overrides, Source, sets, traffic, user_input};
 use crate::problem::{InputError, InputErrors};
 use std::collections::BTreeMap;
 
@@ -23,8 +23,8 @@ impl Specified {
         let imported = overrides.imported.map(|imported| imported.tables);
         sets::additions::prepare(&mut overrides.keys, &base, &mut Vec::new());
         traffic::stand_in::retarget(&mut base, imported, &overrides.keys, &mut Vec::new());
-        let mut tree = imported.map_or_else(|| base.clone(), |imported| given::under(&base, imported));
-        overrides.sort_keys(&tree);
+        let mut tree = imported.map_or_else(|| base.clone(), |imported| user_input::merge_into(&base, imported));
+        overrides.split_eksctl_keys(&tree);
         sets::apply(&mut tree, &overrides.keys, Line::default());
 
         let mut workloads: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
@@ -33,7 +33,7 @@ impl Specified {
                 (table.text("name").unwrap_or_default(), table.text("namespace").unwrap_or("default"));
             workloads.entry(name.to_owned()).or_default().insert(namespace.to_owned(), index);
         }
-        let has_known_node_groups = overrides.cluster.is_some() || source.is_built_in() && !overrides.brings_cluster;
+        let has_known_node_groups = overrides.cluster.is_some() || source.is_built_in() && !overrides.replaces_cluster;
         Ok(Specified { tree, parameters: overrides.parameters, workloads, has_known_node_groups })
     }
 
@@ -60,7 +60,7 @@ impl Specified {
     }
 
     /// Whether several namespaces have a Deployment or StatefulSet of this name.
-    pub fn has_namesakes(&self, name: &str) -> bool {
+    pub fn is_ambiguous_name(&self, name: &str) -> bool {
         self.workloads.get(name).is_some_and(|namespaces| namespaces.len() > 1)
     }
 

@@ -1,12 +1,12 @@
 //! Reads the faults and changes of a scenario, and resolves their targets.
 
 mod chaos;
+mod component_faults;
 mod control_plane;
-mod disturbances;
 mod every_zone;
+pub(super) mod kind_hints;
 mod network;
 pub(super) mod objects;
-pub(super) mod other_names;
 mod repetition;
 mod sequence;
 pub(super) mod stop_conditions;
@@ -16,12 +16,12 @@ use super::fields::{Errors, Fields, not_one_of};
 use super::settings::CONTROL_PLANE_ZONES;
 use super::times;
 use super::tree::Line;
-use super::variants::Column;
+use super::variants::PlanRole;
 use crate::problem::{did_you_mean, quoted};
 use crate::quantity::show_memory;
-use control_plane::{cut_off, member, storage};
-use network::{change_of_network, interface_loss, latency, loss, nat_loss, service_endpoint_loss, shift_cluster};
-use sequence::{keep_ranges, refuse_lost_rules, refuse_overlaps};
+use control_plane::{member, partition_target, storage};
+use network::{interface_loss, latency, loss, nat_loss, network_change, service_endpoint_loss, shift_cluster};
+use sequence::{inherit_public_cidrs, reject_overlaps, reject_unknown_revocations};
 use sim_eks::Parameters;
 use sim_eks::plan::{
     Change, Client, Cluster, Deployment, NodeGroup, Note, NoteKind, Step, StsTrouble, Webhook, WebhookTrouble,
@@ -30,10 +30,10 @@ use sim_eks::plan::{
 use sim_eks::quantity::show_duration;
 use sim_kernel::{SimDuration, SimTime};
 pub(crate) use targets::deployment;
-use targets::{daemon_set, instances, node_group, node_group_of, share, webhook, workload, zone};
+use targets::{daemon_set, instances, matching_node_group, node_group, share, webhook, workload, zone};
 
 /// The context that steps refer to.
-pub(crate) struct Stage<'a> {
+pub(crate) struct StepContext<'a> {
     /// The whole scenario.
     pub file: &'a Fields,
     pub cluster: &'a Cluster,
@@ -41,14 +41,14 @@ pub(crate) struct Stage<'a> {
     pub workloads: &'a [WorkloadClient],
     pub webhooks: &'a [Webhook],
     pub clients: &'a [Client],
-    pub column: &'a Column<'a>,
+    pub column: &'a PlanRole<'a>,
     pub duration: SimDuration,
     pub warm_up: SimDuration,
 }
 
 /// A step with its source position.
 #[derive(Clone)]
-struct Written {
+struct LocatedStep {
     step: Step,
     line: Line,
     field: String,
@@ -62,7 +62,7 @@ struct Written {
 /// Also returns the indices of those that studies run in every zone.
 pub(crate) fn resolve(
     file: &Fields,
-    context: &Stage<'_>,
+    context: &StepContext<'_>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> (Vec<Step>, Vec<usize>) {
@@ -72,19 +72,19 @@ pub(crate) fn resolve(
     for (fields, at) in tables.into_iter().zip(times) {
         let at = at.and_then(|at| time(fields, at, context, notes, errors));
         let change = change(fields, context, notes, errors);
-        let start_times = repetition::beginnings(fields, at, context.duration, steps.len(), errors);
+        let start_times = repetition::start_times(fields, at, context.duration, steps.len(), errors);
         for (at, change) in start_times.into_iter().filter_map(|at| Some((at, change.clone()?))) {
             let keeps_ranges = !fields.has("public_access_cidrs");
             let (line, field) = (fields.line, fields.path.clone());
-            let is_in_every_zone = every_zone::is_meant(fields);
-            steps.push(Written { step: Step { at, change }, line, field, keeps_ranges, is_in_every_zone });
+            let is_in_every_zone = every_zone::is_every_zone(fields);
+            steps.push(LocatedStep { step: Step { at, change }, line, field, keeps_ranges, is_in_every_zone });
         }
     }
-    refuse_overlaps(&steps, errors);
-    every_zone::refuse_overlaps_in_other_zones(&steps, context.cluster, errors);
-    refuse_lost_rules(&steps, context.cluster, errors);
+    reject_overlaps(&steps, errors);
+    every_zone::reject_overlaps_in_other_zones(&steps, context.cluster, errors);
+    reject_unknown_revocations(&steps, context.cluster, errors);
     steps.sort_by_key(|located| located.step.at);
-    keep_ranges(&mut steps, context.cluster, notes, errors);
+    inherit_public_cidrs(&mut steps, context.cluster, notes, errors);
     let every_zone = (0..steps.len()).filter(|index| steps[*index].is_in_every_zone).collect();
     (steps.into_iter().map(|located| located.step).collect(), every_zone)
 }
@@ -98,7 +98,7 @@ fn tables(file: &Fields) -> Vec<&Fields> {
 fn time(
     fields: &Fields,
     at: SimDuration,
-    context: &Stage<'_>,
+    context: &StepContext<'_>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Option<SimTime> {
@@ -126,7 +126,7 @@ fn time(
     Some(SimTime::ZERO + at)
 }
 
-fn change(fields: &Fields, context: &Stage<'_>, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Change> {
+fn change(fields: &Fields, context: &StepContext<'_>, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Change> {
     if fields.duration("duration").is_some_and(|lasts| lasts.as_nanos() == 0) {
         errors.add(
             fields.line_of("duration"),
@@ -159,7 +159,9 @@ fn change(fields: &Fields, context: &Stage<'_>, notes: &mut Vec<Note>, errors: &
             Some(Change::Traffic { what: super::traffic::faults::read(fields, context.deployments, errors)?, lasts })
         }
         "sts.slow" => Some(Change::StsTrouble { trouble: StsTrouble::Slow(*fields.duration("by")?), lasts }),
-        "etcd.partition" => Some(Change::EtcdPartition { target: cut_off(fields, context.cluster, errors)?, lasts }),
+        "etcd.partition" => {
+            Some(Change::EtcdPartition { target: partition_target(fields, context.cluster, errors)?, lasts })
+        }
         "etcd.slow_disk" | "etcd.stalled_disk" | "etcd.fill" | "etcd.space_repair" => {
             Some(Change::EtcdStorage { what: storage(fields, context.cluster, errors)?, lasts })
         }
@@ -188,7 +190,7 @@ fn change(fields: &Fields, context: &Stage<'_>, notes: &mut Vec<Note>, errors: &
         }
         "node_group.update" => {
             let is_managed = |group: &NodeGroup| group.managed && group.pool.is_none();
-            let node_group = node_group_of(fields, context.cluster, "managed node group", is_managed, errors)?;
+            let node_group = matching_node_group(fields, context.cluster, "managed node group", is_managed, errors)?;
             let default = context.cluster.node_groups[node_group].max_unavailable;
             let max_unavailable = fields.count("max_unavailable").map_or(default, |count| *count as u32);
             let force = *fields.flag("force")?;
@@ -214,7 +216,7 @@ fn change(fields: &Fields, context: &Stage<'_>, notes: &mut Vec<Note>, errors: &
             Some(Change::ZoneCut { zone, internet: *fields.flag("internet")?, lasts })
         }
         "endpoint.access" | "security_group.allow" | "security_group.revoke" | "cluster.delete" => {
-            change_of_network(fields, context, notes, errors)
+            network_change(fields, context, notes, errors)
         }
         "capacity.shortage" => {
             let (zone, node_group) = instances(fields, context.cluster, errors)?;
@@ -260,7 +262,7 @@ fn change(fields: &Fields, context: &Stage<'_>, notes: &mut Vec<Note>, errors: &
         // These faults are stored in the model's objects; see `objects`.
         "dependency.failover" | "dependency.down" => None,
         "parameter.set" => parameter(fields, errors),
-        _ => Some(Change::Disturbance { what: disturbances::read(fields, context, errors)?, lasts }),
+        _ => Some(Change::Disturbance { what: component_faults::read(fields, context, errors)?, lasts }),
     }
 }
 
@@ -284,7 +286,7 @@ fn new_ami(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Ch
         return None;
     }
     let Some(name) = fields.text("node_pool") else {
-        return (!fields.is_spoilt("node_pool")).then_some(Change::NewAmi { node_pool: None });
+        return (!fields.is_invalid("node_pool")).then_some(Change::NewAmi { node_pool: None });
     };
     let found = pools().find(|(_, group)| group.name == *name).map(|(index, _)| index);
     if found.is_none() {
@@ -296,7 +298,7 @@ fn new_ami(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Ch
 
 /// Reads the optional instance type of a capacity shortage. Some node group must launch it.
 fn launched_type(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Option<String>> {
-    let Some(name) = fields.text("instance_type") else { return (!fields.is_spoilt("instance_type")).then_some(None) };
+    let Some(name) = fields.text("instance_type") else { return (!fields.is_invalid("instance_type")).then_some(None) };
     let mut launched: Vec<&str> = cluster.offerings().map(|(_, offering)| offering.instance_type.as_str()).collect();
     launched.sort_unstable();
     launched.dedup();

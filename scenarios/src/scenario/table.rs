@@ -115,19 +115,19 @@ impl Table {
         let place = |entry: &Entry| shape.names().position(|name| name == entry.key);
         let (mut entries, others): (Vec<Entry>, Vec<Entry>) =
             self.entries.into_iter().partition(|entry| place(entry).is_some());
-        entries.retain(|entry| ALWAYS.contains(&entry.key.as_str()) || !is_default(shape, entry));
+        entries.retain(|entry| ALWAYS_WRITTEN.contains(&entry.key.as_str()) || !is_default(shape, entry));
         entries.sort_by_key(place);
         (Table { line: self.line, entries }, others)
     }
 
     /// Whether another table has the same content, ignoring source lines.
-    pub fn says_the_same(&self, other: &Table) -> bool {
-        say_the_same(&self.entries, &other.entries)
+    pub fn has_same_content(&self, other: &Table) -> bool {
+        have_same_entries(&self.entries, &other.entries)
     }
 }
 
 /// The workload keys that are written even if they have their default, because readers look for them.
-const ALWAYS: [&str; 4] = ["name", "replicas", "cpu", "memory"];
+const ALWAYS_WRITTEN: [&str; 4] = ["name", "replicas", "cpu", "memory"];
 
 /// Returns the shape of a scenario list's entries.
 fn shape_of(list: &str) -> &'static Shape {
@@ -148,14 +148,14 @@ fn is_default(shape: &Shape, entry: &Entry) -> bool {
     }
 }
 
-fn say_the_same(these: &[Entry], those: &[Entry]) -> bool {
+fn have_same_entries(these: &[Entry], those: &[Entry]) -> bool {
     let pairs = || these.iter().zip(those);
     these.len() == those.len() && pairs().all(|(a, b)| a.key == b.key && is_same(&a.item.node, &b.item.node))
 }
 
 fn is_same(this: &Node, that: &Node) -> bool {
     match (this, that) {
-        (Node::Table(these), Node::Table(those)) => say_the_same(these, those),
+        (Node::Table(these), Node::Table(those)) => have_same_entries(these, those),
         (Node::List(these), Node::List(those)) => {
             these.len() == those.len() && these.iter().zip(those).all(|(a, b)| is_same(&a.node, &b.node))
         }

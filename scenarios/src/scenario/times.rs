@@ -8,20 +8,20 @@ use sim_kernel::SimDuration;
 #[derive(Clone, Copy)]
 enum Time {
     /// Not visited yet.
-    Open,
+    Unvisited,
     /// On the current chain. Reaching it again means that there is a cycle.
-    Sought,
+    Visiting,
     Known(Option<SimDuration>),
 }
 
 /// Returns each step's time since the start of the run, or `None` after reporting an error.
 pub(crate) fn resolve(steps: &[&Fields], errors: &mut Errors) -> Vec<Option<SimDuration>> {
-    refuse_equal_names(steps, errors);
-    let mut times = vec![Time::Open; steps.len()];
+    reject_duplicate_names(steps, errors);
+    let mut times = vec![Time::Unvisited; steps.len()];
     (0..steps.len()).map(|index| time_of(index, steps, &mut times, errors)).collect()
 }
 
-fn refuse_equal_names(steps: &[&Fields], errors: &mut Errors) {
+fn reject_duplicate_names(steps: &[&Fields], errors: &mut Errors) {
     for (index, step) in steps.iter().enumerate() {
         let Some(name) = step.text("name") else { continue };
         if let Some(first) = steps[..index].iter().find(|other| other.text("name") == Some(name)) {
@@ -43,14 +43,14 @@ fn time_of(index: usize, steps: &[&Fields], times: &mut [Time], errors: &mut Err
     let mut time = loop {
         match times[at] {
             Time::Known(time) => break time,
-            Time::Sought => {
-                refuse(steps[at], "after", "the `after` references form a cycle".to_owned(), errors);
+            Time::Visiting => {
+                reject(steps[at], "after", "the `after` references form a cycle".to_owned(), errors);
                 break None;
             }
-            Time::Open => times[at] = Time::Sought,
+            Time::Unvisited => times[at] = Time::Visiting,
         }
         chain.push(at);
-        match earlier(steps[at], steps, errors) {
+        match start_of(steps[at], steps, errors) {
             Start::At(time) => break time,
             Start::After(other) => at = other,
         }
@@ -58,7 +58,7 @@ fn time_of(index: usize, steps: &[&Fields], times: &mut [Time], errors: &mut Err
     let is_relative = |step: &Fields| step.has("after");
     while let Some(step) = chain.pop() {
         if is_relative(steps[step]) {
-            time = time.and_then(|time| later(time, steps[step], errors));
+            time = time.and_then(|time| add_wait(time, steps[step], errors));
         }
         times[step] = Time::Known(time);
     }
@@ -68,11 +68,11 @@ fn time_of(index: usize, steps: &[&Fields], times: &mut [Time], errors: &mut Err
     }
 }
 
-fn later(time: SimDuration, step: &Fields, errors: &mut Errors) -> Option<SimDuration> {
+fn add_wait(time: SimDuration, step: &Fields, errors: &mut Errors) -> Option<SimDuration> {
     let wait = step.duration("wait").map_or(0, |wait| wait.as_nanos());
     let sum = time.as_nanos().checked_add(wait).map(SimDuration::from_nanos);
     if sum.is_none() {
-        refuse(step, "wait", "the delay is too long".to_owned(), errors);
+        reject(step, "wait", "the delay is too long".to_owned(), errors);
     }
     sum
 }
@@ -83,16 +83,16 @@ enum Start {
     After(usize),
 }
 
-fn earlier(step: &Fields, steps: &[&Fields], errors: &mut Errors) -> Start {
+fn start_of(step: &Fields, steps: &[&Fields], errors: &mut Errors) -> Start {
     if step.has("at") && step.has("after") {
-        refuse(step, "after", "cannot be set together with `at`".to_owned(), errors);
+        reject(step, "after", "cannot be set together with `at`".to_owned(), errors);
         return Start::At(None);
     }
     if step.has("wait") && !step.has("after") {
-        refuse(step, "wait", "requires `after`".to_owned(), errors);
+        reject(step, "wait", "requires `after`".to_owned(), errors);
     }
     let Some(name) = step.text("after") else {
-        if !step.has("at") && !step.is_spoilt("after") {
+        if !step.has("at") && !step.is_invalid("after") {
             let problem =
                 "missing start time; set `at`, or set `after` to the name of another fault or change".to_owned();
             errors.add(step.line, step.field("at"), problem);
@@ -103,16 +103,16 @@ fn earlier(step: &Fields, steps: &[&Fields], errors: &mut Errors) -> Start {
     match steps.iter().position(|other| other.text("name") == Some(name)) {
         Some(other) => Start::After(other),
         None if names().next().is_none() => {
-            refuse(step, "after", format!("unknown name {}; no fault or change has a name", quoted(name)), errors);
+            reject(step, "after", format!("unknown name {}; no fault or change has a name", quoted(name)), errors);
             Start::At(None)
         }
         None => {
-            refuse(step, "after", not_one_of(name, names()), errors);
+            reject(step, "after", not_one_of(name, names()), errors);
             Start::At(None)
         }
     }
 }
 
-fn refuse(step: &Fields, key: &str, problem: String, errors: &mut Errors) {
+fn reject(step: &Fields, key: &str, problem: String, errors: &mut Errors) {
     errors.add(step.line_of(key), step.field(key), problem);
 }

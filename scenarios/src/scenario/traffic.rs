@@ -36,7 +36,7 @@ const WAITING_MAX: f64 = 3e7;
 /// Maximum total requests per second in a run with a fault. Above it, even timeouts of a second or two take gigabytes.
 const RATE_WITH_FAULT_MAX: f64 = 2e6;
 /// The default objective of a scenario with traffic.
-const USUAL_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
+const DEFAULT_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
 
 /// Adds a scenario's traffic to its model. Without traffic, load balancers and calls are unused.
 pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
@@ -49,11 +49,11 @@ pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &m
     if !listed.is_empty() {
         read(file, folder, plan, errors);
     }
-    if listed.is_empty() && !file.is_spoilt("traffic") || errors.are_none() {
+    if listed.is_empty() && !file.is_invalid("traffic") || errors.is_empty() {
         servers::check_unreached(file, plan, errors);
         check_objectives(file, plan, errors);
     }
-    if plan.has_traffic() && errors.are_none() {
+    if plan.has_traffic() && errors.is_empty() {
         add_objective(plan, errors);
         check_limits(file, plan, errors);
         tails::warn(plan);
@@ -88,13 +88,13 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
             continue;
         };
         if plan.traffic.sources.iter().any(|other| other.name == *name) {
-            values::refuse(fields, "name", format!("duplicate traffic name {}", quoted(name)), errors);
+            values::reject(fields, "name", format!("duplicate traffic name {}", quoted(name)), errors);
         }
         plan.traffic.sources.push(Source { name: name.clone(), server, load_balancer, demand, surge, client });
     }
     load_balancers::apply_zonal_shift(file, &listed, plan);
     paths.add_routes(&mut calls);
-    calls::guesses::settle(&mut calls, &directory, plan, errors);
+    calls::guesses::resolve(&mut calls, &directory, plan, errors);
     paths.add_sidecars(&mut calls);
     let entries = plan.traffic.sources.iter().map(|source| source.server);
     let Some(mut reached) = calls::reached(entries, &calls, &directory, errors) else { return };
@@ -110,7 +110,7 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = server_index(balancer.server));
     for &target in &reached {
         let mut server = match directory.shared.get(&target) {
-            Some(service) => servers::of_shared_service(target, service, &directory, plan),
+            Some(service) => servers::shared_service_server(target, service, &directory, plan),
             None => servers::read(file, target, &directory, plan, errors),
         };
         server.calls = calls.iter().filter(|call| call.from == target).map(|call| call.call.clone()).collect();
@@ -207,7 +207,7 @@ fn add_objective(plan: &mut Plan, errors: &mut Errors) {
     if plan.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
         return;
     }
-    let (path, text) = USUAL_OBJECTIVE;
+    let (path, text) = DEFAULT_OBJECTIVE;
     let leaf = Leaf { line: 0.into(), path: path.to_owned(), text: text.to_owned() };
     plan.objectives.splice(..0, super::objectives::resolve(&[leaf], (&[], &[]), errors));
     assume(&mut plan.notes, "objectives", format!("{path} {text}, because no objective covers requests"));

@@ -1,7 +1,7 @@
 //! A TOML tree that keeps the line of every value and the order of the file.
 
 use super::format::other_name;
-use crate::problem::{hint_of_copy, quoted, shortened};
+use crate::problem::{copy_paste_hint, quoted, shortened};
 use std::collections::{BTreeMap, BTreeSet};
 use toml::de::{DeTable, DeValue};
 
@@ -53,7 +53,7 @@ pub(crate) struct Entry {
 
 /// A TOML syntax error, with its line (0 for the whole text).
 #[derive(Debug)]
-pub(crate) struct NotToml {
+pub(crate) struct SyntaxError {
     pub line: usize,
     pub why: String,
 }
@@ -62,7 +62,7 @@ pub(crate) struct NotToml {
 ///
 /// # Errors
 /// Returns the first syntax error.
-pub(crate) fn parse(text: &str) -> Result<Item, NotToml> {
+pub(crate) fn parse(text: &str) -> Result<Item, SyntaxError> {
     parse_file(text, 0)
 }
 
@@ -70,19 +70,19 @@ pub(crate) fn parse(text: &str) -> Result<Item, NotToml> {
 ///
 /// # Errors
 /// Returns the first syntax error.
-pub(crate) fn parse_file(text: &str, file: u32) -> Result<Item, NotToml> {
+pub(crate) fn parse_file(text: &str, file: u32) -> Result<Item, SyntaxError> {
     let lines = Lines::of(text, file);
     match DeTable::parse(text) {
         Ok(table) => Ok(Item { line: lines.line(0), node: lines.table(table.into_inner()) }),
         Err(error) => {
             let why = error.message().lines().collect::<Vec<_>>().join(", ");
-            let Some(span) = error.span() else { return Err(NotToml { line: 0, why }) };
+            let Some(span) = error.span() else { return Err(SyntaxError { line: 0, why }) };
             let line = lines.at(span.start);
             // The text is not quoted, because it may be a credentials file, which looks much like TOML.
             let before = text.get(lines.starts[line - 1]..span.start).unwrap_or_default();
             let why = format!("{why}, at column {}", before.chars().count() + 1);
-            let hint = hint_of_copy(text.lines().nth(line - 1).unwrap_or_default());
-            Err(NotToml { line, why: why + hint })
+            let hint = copy_paste_hint(text.lines().nth(line - 1).unwrap_or_default());
+            Err(SyntaxError { line, why: why + hint })
         }
     }
 }
@@ -126,12 +126,12 @@ impl Item {
 
     /// Merges `over` into this item. Two tables are merged key by key, unless their `kind` differs. In all other cases
     /// `over` replaces the item.
-    pub fn under(&self, over: &Item) -> Item {
+    pub fn overridden_by(&self, over: &Item) -> Item {
         match (&self.node, &over.node) {
             (Node::Table(base), Node::Table(overrides))
                 if kind(base).zip(kind(overrides)).is_none_or(|(a, b)| a == b) =>
             {
-                Item { line: self.line, node: Node::Table(laid_together(base, overrides)) }
+                Item { line: self.line, node: Node::Table(merge_entries(base, overrides)) }
             }
             _ => over.clone(),
         }
@@ -148,13 +148,13 @@ fn kind(entries: &[Entry]) -> Option<&str> {
 
 /// Merges the entries of two tables. The overrides come last, so that they win if a parameter is spelled both as
 /// `"a.b"` and as `a.b`.
-fn laid_together(base: &[Entry], overrides: &[Entry]) -> Vec<Entry> {
+fn merge_entries(base: &[Entry], overrides: &[Entry]) -> Vec<Entry> {
     let base_by_key: BTreeMap<&str, &Entry> = base.iter().map(|entry| (entry.key.as_str(), entry)).collect();
     let spellings = overrides.iter().flat_map(|entry| [Some(entry.key.as_str()), other_name(&entry.key)]);
     let overridden: BTreeSet<&str> = spellings.flatten().collect();
     let kept = base.iter().filter(|entry| !overridden.contains(entry.key.as_str())).cloned();
     let merged = overrides.iter().map(|entry| match base_by_key.get(entry.key.as_str()) {
-        Some(base) => Entry { item: base.item.under(&entry.item), ..entry.clone() },
+        Some(base) => Entry { item: base.item.overridden_by(&entry.item), ..entry.clone() },
         None => entry.clone(),
     });
     kept.chain(merged).collect()

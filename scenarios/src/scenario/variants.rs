@@ -2,7 +2,7 @@
 //! result is resolved like any scenario.
 
 use super::fields::{Errors, Fields};
-use super::overlay::{LeftOut, completed, left_out};
+use super::overlay::{Dropped, dropped_entries, merge_lists};
 use super::sets::{self, Set};
 use super::tree::{Item, Line, Node};
 use crate::problem::{InputError, quoted};
@@ -12,11 +12,11 @@ use sim_eks::plan::{Network, Note, NoteKind, Plan, Variant};
 const VARIANTS_MAX: usize = 8;
 
 /// A variant's complete scenario tree, not validated yet.
-pub(crate) struct Written {
+pub(crate) struct VariantSource {
     pub name: String,
     pub tree: Item,
     /// A fallback tree in which the variant's lists replace the scenario's, instead of being merged by name.
-    pub alone: Option<Item>,
+    pub unmerged: Option<Item>,
     /// The variant's source position.
     place: String,
     /// The variant's field path.
@@ -24,22 +24,24 @@ pub(crate) struct Written {
     /// Whether the variant uses the scenario's faults and changes.
     pub inherits_steps: bool,
     /// The metrics on which the variant has its own objectives.
-    bounded: Vec<String>,
+    objective_metrics: Vec<String>,
 }
 
-impl Written {
+impl VariantSource {
     /// Applies `--set` overrides, and skips those that do not apply to this variant.
     pub fn set(&mut self, keys: &[Set], line: Line) {
-        let trees = std::iter::once(&mut self.tree).chain(&mut self.alone);
+        let trees = std::iter::once(&mut self.tree).chain(&mut self.unmerged);
         for tree in trees {
             sets::apply(tree, keys, line);
-            super::objectives::settle_conditions(tree);
+            super::objectives::resolve_conditional(tree);
         }
     }
 
     /// Builds the variant from its resolved plan, and labels its own objectives with its name.
     pub fn resolved(&self, mut plan: Plan) -> Variant {
-        for objective in plan.objectives.iter_mut().filter(|objective| self.bounded.contains(&objective.measure)) {
+        for objective in
+            plan.objectives.iter_mut().filter(|objective| self.objective_metrics.contains(&objective.measure))
+        {
             objective.text = format!("{} in the variant {}", objective.text, quoted(&self.name));
             objective.variant = Some(self.name.clone());
         }
@@ -47,7 +49,7 @@ impl Written {
     }
 
     /// Returns the warning that the variant's lists could not be merged with the scenario's.
-    pub fn stands_alone(&self, error: &InputError) -> Note {
+    pub fn unmerged_warning(&self, error: &InputError) -> Note {
         let text = format!(
             "the lists of the variant {} replace the scenario's lists because merging them fails: {}: {}",
             quoted(&self.name),
@@ -59,20 +61,20 @@ impl Written {
 }
 
 /// The plan that is being resolved: the base scenario or a variant.
-pub(crate) enum Column<'a> {
+pub(crate) enum PlanRole<'a> {
     /// The base scenario, with its resolved variants.
     Scenario(&'a [Variant]),
     /// A variant.
-    Variant(&'a Written),
+    Variant(&'a VariantSource),
 }
 
-impl Column<'_> {
+impl PlanRole<'_> {
     /// Whether a fault's target exists in this plan's network, or may exist in another plan that shares the fault.
-    pub fn finds(&self, network: &Network, has: impl Fn(&Network) -> bool) -> bool {
+    pub fn has_target(&self, network: &Network, has: impl Fn(&Network) -> bool) -> bool {
         has(network)
             || match self {
-                Column::Scenario(variants) => variants.iter().any(|variant| has(&variant.plan.cluster.network)),
-                Column::Variant(variant) => variant.inherits_steps,
+                PlanRole::Scenario(variants) => variants.iter().any(|variant| has(&variant.plan.cluster.network)),
+                PlanRole::Variant(variant) => variant.inherits_steps,
             }
     }
 }
@@ -85,7 +87,7 @@ pub(crate) fn read(
     is_user_cluster: bool,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
-) -> Vec<Written> {
+) -> Vec<VariantSource> {
     let tables = file.tables("variants").map_or(&[][..], Vec::as_slice);
     if tables.len() > VARIANTS_MAX {
         errors.add(
@@ -113,18 +115,18 @@ pub(crate) fn read(
             let overrides = without(overrides, &["name"]);
             // The scenario's objectives are added to the variant's after both are resolved.
             let scenario = without(&scenario, if table.has("objectives") { &["objectives"] } else { &[] });
-            let completed = completed(&overrides, &scenario);
-            let left_out = left_out(&completed, &scenario).into_iter();
-            notes.extend(left_out.map(|left_out| note_of(left_out, name, table, errors)));
+            let completed = merge_lists(&overrides, &scenario);
+            let left_out = dropped_entries(&completed, &scenario).into_iter();
+            notes.extend(left_out.map(|left_out| dropped_note(left_out, name, table, errors)));
             let inherits_steps = !table.has("faults") && !table.has("changes");
-            sources.push(Written {
+            sources.push(VariantSource {
                 name: name.clone(),
-                tree: scenario.under(&completed),
-                alone: (completed != overrides).then(|| scenario.under(&overrides)),
+                tree: scenario.overridden_by(&completed),
+                unmerged: (completed != overrides).then(|| scenario.overridden_by(&overrides)),
                 place: errors.place(table.line),
                 field: table.path.clone(),
                 inherits_steps,
-                bounded: super::leaves_of(table, "objectives").iter().map(|leaf| leaf.path.clone()).collect(),
+                objective_metrics: super::leaves_of(table, "objectives").iter().map(|leaf| leaf.path.clone()).collect(),
             });
         }
     }
@@ -132,12 +134,12 @@ pub(crate) fn read(
 }
 
 /// Returns a note about the scenario's entries that a variant drops.
-fn note_of(left_out: LeftOut, variant: &str, table: &Fields, errors: &Errors) -> Note {
-    let (kind, hint) = match left_out.runs {
+fn dropped_note(left_out: Dropped, variant: &str, table: &Fields, errors: &Errors) -> Note {
+    let (kind, hint) = match left_out.is_workload {
         true => (NoteKind::Warning, "; list them in the variant to keep them"),
         false => (NoteKind::Filled, ""),
     };
-    let text = format!("the variant {} drops {} from the scenario{hint}", quoted(variant), left_out.what);
+    let text = format!("the variant {} drops {} from the scenario{hint}", quoted(variant), left_out.names);
     let place = errors.place(left_out.line);
     Note { kind, place, field: table.field(&left_out.key), text }
 }

@@ -47,7 +47,7 @@ fn webhook(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> 
         None => None,
     };
     let exempts_itself = *fields.flag("exempts_itself")?;
-    if exempts_itself && deployment.is_none() && !fields.is_spoilt("deployment") {
+    if exempts_itself && deployment.is_none() && !fields.is_invalid("deployment") {
         let problem = "requires deployment, because a webhook outside the cluster has no pods";
         errors.add(fields.line_of("exempts_itself"), fields.field("exempts_itself"), problem);
     }

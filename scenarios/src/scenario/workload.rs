@@ -6,8 +6,8 @@ pub(super) mod containers;
 use super::cluster::{taint_effect, text_map};
 use super::fields::{Errors, Fields, not_one_of};
 use super::network;
-use super::placing;
 use super::pod_start;
+use super::scheduling;
 use crate::problem::quoted;
 use crate::quantity::show_memory;
 use sim_eks::plan::{
@@ -51,13 +51,13 @@ pub(crate) fn deployments(
             deployments.extend(read);
         }
         pod_start::check_shared(file, &deployments, errors);
-        placing::neighbours(file, &mut deployments, errors);
+        scheduling::resolve_pod_affinity(file, &mut deployments, errors);
         let generates =
             |workload: &Fields| ["pods_per_node", "deployments", "cpu", "memory"].map(|key| workload.has(key));
         if file.has("workload") && file.table("workload").is_none_or(|workload| generates(workload).contains(&true)) {
             errors.add(file.line_of("workload"), "workload", "cannot be set together with deployments");
         }
-    } else if let Some(workload) = file.table("workload").filter(|_| !file.is_spoilt("deployments")) {
+    } else if let Some(workload) = file.table("workload").filter(|_| !file.is_invalid("deployments")) {
         // A cluster that is created during the run gets no workload for nodes that it might provision.
         let is_new = file.flag("created").is_some_and(|created| *created);
         let may_launch = !is_new && cluster.nodes() == 0;
@@ -68,9 +68,11 @@ pub(crate) fn deployments(
         let mut add_on = coredns(deployments.len());
         match file.table("cluster").and_then(|cluster| cluster.table("coredns")) {
             Some(fields) => configure_coredns(&mut add_on, fields, errors),
-            None => {
-                filled(notes, "deployments", "kube-system/coredns with 2 replicas, as in every EKS cluster".to_owned())
-            }
+            None => note_default(
+                notes,
+                "deployments",
+                "kube-system/coredns with 2 replicas, as in every EKS cluster".to_owned(),
+            ),
         }
         deployments.push(add_on);
     }
@@ -86,7 +88,7 @@ fn configure_coredns(add_on: &mut Deployment, fields: &Fields, errors: &mut Erro
     }
 }
 
-fn filled(notes: &mut Vec<Note>, field: &str, text: String) {
+fn note_default(notes: &mut Vec<Note>, field: &str, text: String) {
     notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: field.to_owned(), text });
 }
 
@@ -117,7 +119,7 @@ fn deployment(fields: &Fields, before: &[Deployment], errors: &mut Errors) -> Op
             autoscaler: autoscaler(fields, errors),
             load_milli_cpu: fields.count("load").copied(),
             priority: priority(fields, errors).unwrap_or(0),
-            placing: placing::placing(fields, errors),
+            placing: scheduling::placing(fields, errors),
             labels: text_map(fields, "labels"),
             max_unavailable: pods_of(fields, "max_unavailable", f64::floor, errors),
             max_surge: pods_of(fields, "max_surge", f64::ceil, errors),
@@ -194,7 +196,7 @@ pub(crate) fn daemon_sets(file: &Fields, cluster: &mut Cluster, duration: SimDur
             name,
             requests,
             node_selector: text_map(fields, "node_selector"),
-            node_affinity: placing::requirements(fields, "node_affinity", errors),
+            node_affinity: scheduling::requirements(fields, "node_affinity", errors),
             tolerations: tolerations(fields, errors),
             host_network: fields.flag("host_network").is_some_and(|flag| *flag),
             brings_network: false,
@@ -313,9 +315,9 @@ fn generated(
     let on_nodes: u64 = cluster
         .node_groups
         .iter()
-        .map(|group| u64::from(group.desired) * pods_per_node.min(room(group, cluster, requests) * 2 / 3))
+        .map(|group| u64::from(group.desired) * pods_per_node.min(pod_capacity(group, cluster, requests) * 2 / 3))
         .sum();
-    let provisions_nodes = may_launch && launches_for(cluster, requests);
+    let provisions_nodes = may_launch && can_provision(cluster, requests);
     let pods = if provisions_nodes { NODES_FOR_PODS * pods_per_node } else { on_nodes };
     let (all, deployment_count) = (counted(pods as usize, "pod"), counted(kinds as usize, "Deployment"));
     let text = match pods {
@@ -326,7 +328,7 @@ fn generated(
         ),
         _ => format!("{all} in {deployment_count} ({pods_per_node} per node, up to two thirds of its capacity)"),
     };
-    filled(notes, "workload", text);
+    note_default(notes, "workload", text);
     let share = |kind: u64| pods / kinds + u64::from(kind < pods % kinds);
     let kinds = (0..kinds).filter(|&kind| share(kind) > 0);
     Some(kinds.map(|kind| service(kind, u32::try_from(share(kind)).unwrap_or(u32::MAX), requests)).collect())
@@ -347,15 +349,15 @@ pub(super) fn service(kind: u64, replicas: u32, requests: Resources) -> Deployme
 }
 
 /// Whether the cluster can provision capacity for such a pod, from a NodePool or on Fargate.
-fn launches_for(cluster: &Cluster, requests: Resources) -> bool {
+fn can_provision(cluster: &Cluster, requests: Resources) -> bool {
     let pools = cluster.node_groups.iter().filter(|group| group.pool.is_some());
-    pools.into_iter().any(|group| room(group, cluster, requests) > 0)
+    pools.into_iter().any(|group| pod_capacity(group, cluster, requests) > 0)
         || cluster.fargate_profile_of(&service(0, 1, requests)).is_some()
 }
 
 /// Returns how many pods with these requests fit on an empty node, in addition to its DaemonSets. Tainted and Windows
 /// nodes fit none.
-pub(super) fn room(group: &NodeGroup, cluster: &Cluster, requests: Resources) -> u64 {
+pub(super) fn pod_capacity(group: &NodeGroup, cluster: &Cluster, requests: Resources) -> u64 {
     if group.is_windows() || group.taints.iter().any(|taint| taint.effect != TaintEffect::PreferNoSchedule) {
         return 0;
     }
@@ -411,11 +413,11 @@ pub(crate) fn churn(workload: &Fields, errors: &mut Errors) -> f64 {
 }
 
 /// The client keys that apply only to agents and operators.
-const OF_WORKLOADS: [&str; 10] =
+const IN_CLUSTER_KEYS: [&str; 10] =
     ["does", "interval", "workers", "qps", "burst", "back_off", "system", "namespace", "labels", "own_node"];
 
 /// The client keys that apply only to LIST requests.
-const OF_LISTS: [&str; 3] = ["namespace", "labels", "own_node"];
+const LIST_KEYS: [&str; 3] = ["namespace", "labels", "own_node"];
 
 /// Reads the in-cluster API clients: agents and operators.
 pub(crate) fn workloads(file: &Fields, errors: &mut Errors) -> Vec<WorkloadClient> {
@@ -425,7 +427,7 @@ pub(crate) fn workloads(file: &Fields, errors: &mut Errors) -> Vec<WorkloadClien
 
 fn workload_client(fields: &Fields, errors: &mut Errors) -> Option<WorkloadClient> {
     let class = fields.text("class").filter(|class| is_on_nodes(class))?;
-    for key in network::OF_PLACES.iter().filter(|key| fields.has(key)) {
+    for key in network::LOCATION_KEYS.iter().filter(|key| fields.has(key)) {
         let problem = format!("does not apply to the class {class}, which runs on the nodes");
         errors.add(fields.line_of(key), fields.field(key), problem);
     }
@@ -443,7 +445,7 @@ fn workload_client(fields: &Fields, errors: &mut Errors) -> Option<WorkloadClien
         None if agents => WorkloadCall::List,
         _ => WorkloadCall::Get,
     };
-    for key in OF_LISTS.iter().filter(|key| does != WorkloadCall::List && fields.has(key)) {
+    for key in LIST_KEYS.iter().filter(|key| does != WorkloadCall::List && fields.has(key)) {
         let problem = "applies only with does = \"list\"";
         errors.add(fields.line_of(key), fields.field(key), problem);
     }
@@ -496,8 +498,8 @@ fn is_on_nodes(class: &str) -> bool {
 pub(crate) fn clients(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> Vec<Client> {
     let is_user_defined = |fields: &Fields| fields.flag("measured") != Some(&true);
     let Some(listed) = file.tables("clients").filter(|all| all.is_empty() || all.iter().any(is_user_defined)) else {
-        if !file.is_spoilt("clients") {
-            filled(notes, "clients", "one administrator and one CI system".to_owned());
+        if !file.is_invalid("clients") {
+            note_default(notes, "clients", "one administrator and one CI system".to_owned());
         }
         return [("admin", ExternalClient::Admin), ("ci", ExternalClient::Ci)]
             .map(|(name, class)| Client {
@@ -527,7 +529,7 @@ pub(crate) fn clients(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors)
         if is_on_nodes(word) {
             continue;
         }
-        for key in OF_WORKLOADS.iter().filter(|key| fields.has(key)) {
+        for key in IN_CLUSTER_KEYS.iter().filter(|key| fields.has(key)) {
             let problem = format!("applies only to agents and operators, not to the class {word}");
             errors.add(fields.line_of(key), fields.field(key), problem);
         }

@@ -19,7 +19,7 @@ pub(super) fn show_calls(page: &mut Page, model: &Model) {
             let is_step = operations.iter().flat_map(|it| &it.steps).any(|step| step.call == call.name);
             let when = if is_step { "in operations".to_owned() } else { format!("stage {stage}") };
             let route = format!("{} to {}", server.name, traffic.servers[call.to].name);
-            rows.push(vec![call.name.clone(), route, when, of_call(call, config).join(", ")]);
+            rows.push(vec![call.name.clone(), route, when, describe_call(call, config).join(", ")]);
         }
     }
     if !rows.is_empty() {
@@ -31,7 +31,7 @@ pub(super) fn show_calls(page: &mut Page, model: &Model) {
         let class = config.class.as_ref().map(|class| format!("class {class}"));
         (format!("traffic {name}"), class.into_iter().chain(age(config.max_connection_age)).collect())
     });
-    let servers = settings.servers.iter().map(|(name, config)| (format!("server {name}"), of_server(config)));
+    let servers = settings.servers.iter().map(|(name, config)| (format!("server {name}"), describe_server(config)));
     let special = sources.chain(servers).filter(|(_, words): &(String, Vec<String>)| !words.is_empty());
     let rows: Vec<Vec<String>> = special.map(|(name, words)| vec![name, words.join("; ")]).collect();
     if !rows.is_empty() {
@@ -44,7 +44,7 @@ fn age(limit: Option<SimDuration>) -> Option<String> {
     limit.map(|limit| format!("max connection age {}", show_duration(limit)))
 }
 
-fn of_call(call: &Call, config: &CallSettings) -> Vec<String> {
+fn describe_call(call: &Call, config: &CallSettings) -> Vec<String> {
     let balancing = config.balancing.map(|balancing| {
         let algorithm = match balancing.algorithm {
             Algorithm::RoundRobin => "round robin",
@@ -71,7 +71,7 @@ fn of_call(call: &Call, config: &CallSettings) -> Vec<String> {
     words.into_iter().flatten().collect()
 }
 
-fn of_server(config: &ServerSettings) -> Vec<String> {
+fn describe_server(config: &ServerSettings) -> Vec<String> {
     let classes = config.classes.iter().map(|(class, cost)| {
         let time = cost.service_time.as_ref().map(|distribution| format!(" {:.1}ms", distribution.mean() * 1e3));
         let cpu = cost.cpu_per_request.map(|cpu| format!(" with {} of CPU", show_duration(cpu)));

@@ -87,14 +87,14 @@ impl<'t> Table<'t> {
     }
 
     /// Returns the indices of the columns with this key.
-    pub fn places(&self, key: &str) -> Vec<usize> {
+    pub fn column_indices(&self, key: &str) -> Vec<usize> {
         (0..self.keys.len()).filter(|column| self.keys[*column] == key).collect()
     }
 
     /// Returns the index and key of the first of `keys` that is a column. A duplicate column is an error.
     pub fn column(&self, keys: &[&'static str]) -> Result<Option<(usize, &'static str)>, InputError> {
         for key in keys {
-            match self.places(key)[..] {
+            match self.column_indices(key)[..] {
                 [] => {}
                 [column] => return Ok(Some((column, key))),
                 _ => return Err(InputError::new(self.path, self.line, *key, "the header has this column twice")),

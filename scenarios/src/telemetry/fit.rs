@@ -38,7 +38,7 @@ use findings::Findings;
 use graph::{Graph, Node};
 pub(super) use inventory::Editor;
 use inventory::{Inventory, Target};
-use measured::{Known, Periods};
+use measured::{Measurements, Periods};
 use names::{Matcher, Query};
 use sim_eks::Parameters;
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,7 +75,7 @@ pub(super) fn fit(
     fit_calls(visits.as_ref(), !metrics.workloads.is_empty(), &ends, &inventory, &mut graph, &mut findings);
     rates::fit(traces, !metrics.edges.is_empty(), &mut graph, &mut findings);
     drop_unrelated(&mut inventory, &mut graph, &mut findings);
-    guesses::settle(&ends, &mut inventory, &mut graph, &mut findings);
+    guesses::reconcile(&ends, &mut inventory, &mut graph, &mut findings);
     let usages = usage::find(metrics, &matcher, &inventory, &mut findings);
     fit_cpu(&usages, &inventory, &mut graph);
     write_usage(&usages, &graph, &mut inventory, &mut findings);
@@ -87,10 +87,10 @@ pub(super) fn fit(
         .filter(|it| !it.operations.is_empty())
         .for_each(|it| writer.write_server(it));
     writer.write_traffic(&mut findings);
-    let periods = Periods { of_metrics: metrics.window, seconds_of_traces: traces.map(|it| it.window.as_secs_f64()) };
+    let periods = Periods { metrics: metrics.window, trace_seconds: traces.map(|it| it.window.as_secs_f64()) };
     write_measured(&usages, &graph, &periods, &mut inventory);
     api::add_clients(&metrics.api, &mut inventory, &mut findings);
-    findings.tell(&graph, &inventory, diagnostics);
+    findings.report(&graph, &inventory, diagnostics);
     inventory.into_tables()
 }
 
@@ -238,9 +238,9 @@ fn write_measured(usages: &Usages<'_>, graph: &Graph, periods: &Periods, invento
         let share =
             |node: &Node| replicas(workload) / inventory.members(node.target).into_iter().map(replicas).sum::<f64>();
         let node = nodes.get(&workload).map(|node| (*node, share(node)));
-        measured::table(&Known { workload, usage: usages.get(&workload).copied(), node }, periods, inventory)
+        measured::table(&Measurements { workload, usage: usages.get(&workload).copied(), node }, periods, inventory)
     });
     let (line, mut fitted) = (inventory.editor.line, inventory.editor.table());
     fitted.tables("measured", line, tables);
-    inventory.lay_under(fitted);
+    inventory.add_as_defaults(fitted);
 }

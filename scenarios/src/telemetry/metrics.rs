@@ -3,20 +3,20 @@
 //! Each value comes from a single named source, so nothing is counted twice. An absent value was not measured, which is
 //! different from zero.
 
-mod near_miss;
 mod reader;
 mod readings;
 mod requests;
 mod saved;
 mod top;
+mod unsupported;
 mod usage;
 
-pub(crate) use near_miss::near_miss;
 pub(crate) use reader::Reader;
 pub(crate) use readings::Reading;
 use std::collections::BTreeMap;
 use std::fmt;
 pub(crate) use top::{is_top, is_top_of_pods, read_top};
+pub(crate) use unsupported::unsupported_format;
 
 /// The measurements of one or more files.
 #[derive(Clone, Debug, Default, PartialEq)]

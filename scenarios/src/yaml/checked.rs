@@ -175,7 +175,7 @@ impl Node {
 
     /// A boolean, quoted or not.
     pub fn checked_flag(&self) -> Option<bool> {
-        let flag = self.truth().or_else(|| self.text()?.to_ascii_lowercase().parse().ok());
+        let flag = self.boolean().or_else(|| self.text()?.to_ascii_lowercase().parse().ok());
         self.or_refuse(flag, "true or false")
     }
 

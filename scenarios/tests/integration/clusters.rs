@@ -10,13 +10,13 @@ fn data(name: &str) -> String {
 }
 
 /// Loads a built-in scenario on an eksctl file from the test data.
-fn asked_of(scenario: &str, file: &str) -> Plan {
+fn load_on_cluster(scenario: &str, file: &str) -> Plan {
     load(&Request { scenario, cluster: Some(Path::new(&data(file))), sets: &[], still: false })
         .unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 /// Writes a one-hour scenario to a file and loads it.
-fn written(name: &str, text: &str) -> Plan {
+fn load_text(name: &str, text: &str) -> Plan {
     let file = format!("{}/{name}.toml", env!("CARGO_TARGET_TMPDIR"));
     std::fs::write(&file, format!("duration = \"1h\"\n{text}")).expect("the scratch folder");
     load(&Request { scenario: &file, cluster: None, sets: &[], still: false })
@@ -29,7 +29,7 @@ fn services(plan: &Plan) -> u32 {
 }
 
 /// Built-in scenarios with a prerequisite that some clusters lack, and the expected error.
-const LACKS: [(&str, &str); 8] = [
+const PREREQUISITES: [(&str, &str); 8] = [
     ("balancer-without-addresses", "the cluster has no node group"),
     ("botched-node-rollover", "the cluster has no node group"),
     ("node-update-with-traffic", "the cluster has no managed node group"),
@@ -53,7 +53,7 @@ fn every_eksctl_file_loads_with_every_scenario_or_reports_the_missing_prerequisi
     for (file, built_in) in files.iter().flat_map(|file| library().iter().map(move |built_in| (file, built_in))) {
         let plan = match load(&Request { scenario: built_in.name, cluster: Some(file), sets: &[], still: false }) {
             Err(errors) => {
-                let missing = LACKS.iter().find(|(name, _)| *name == built_in.name);
+                let missing = PREREQUISITES.iter().find(|(name, _)| *name == built_in.name);
                 let missing = missing.unwrap_or_else(|| panic!("{}: {errors}", built_in.name)).1;
                 let expected = format!("{}: {} cannot run on this cluster: {missing}", file.display(), built_in.name);
                 assert!(errors.to_string().lines().all(|line| line.starts_with(&expected)), "{expected}: {errors}");
@@ -85,10 +85,10 @@ fn every_eksctl_file_loads_with_every_scenario_or_reports_the_missing_prerequisi
 
 #[test]
 fn clusters_that_provision_nodes_get_the_default_workload() {
-    let auto_mode = written("auto-mode-alone", "cluster = {}\nautoscaler = { kind = \"auto-mode\" }\n");
+    let auto_mode = load_text("auto-mode-alone", "cluster = {}\nautoscaler = { kind = \"auto-mode\" }\n");
     let profile = "{ name = \"f\", selectors = [{ namespace = \"default\" }] }";
-    let fargate = written("fargate-alone", &format!("cluster = {{ fargate_profiles = [{profile}] }}\n"));
-    let load_file = |file: &str| asked_of("az-failure", file);
+    let fargate = load_text("fargate-alone", &format!("cluster = {{ fargate_profiles = [{profile}] }}\n"));
+    let load_file = |file: &str| load_on_cluster("az-failure", file);
     for plan in [load_file("eksctl/own/auto-mode.yaml"), fargate, auto_mode] {
         assert_eq!((plan.cluster.nodes(), services(&plan)), (0, 60), "{}", plan.cluster.name);
     }
@@ -97,14 +97,14 @@ fn clusters_that_provision_nodes_get_the_default_workload() {
 
 #[test]
 fn scenario_resolves_a_custom_control_plane_security_group() {
-    let plan = asked_of("private-endpoint-switch", "eksctl/own/cloudformation-vpc.yaml");
+    let plan = load_on_cluster("private-endpoint-switch", "eksctl/own/cloudformation-vpc.yaml");
     let Change::SecurityRule { group, .. } = plan.steps[0].change else { panic!("{:?}", plan.steps[0]) };
     assert_eq!(plan.cluster.network.security_groups[group].name, "sg-1");
 }
 
 /// Returns the warnings of a scenario, each as `line field`.
-fn warned(name: &str, text: &str) -> Vec<String> {
-    let plan = written(name, text);
+fn warnings_of(name: &str, text: &str) -> Vec<String> {
+    let plan = load_text(name, text);
     let warnings = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning);
     warnings.map(|note| format!("{} {}", note.place.rsplit(':').next().unwrap_or_default(), note.field)).collect()
 }
@@ -113,7 +113,7 @@ fn warned(name: &str, text: &str) -> Vec<String> {
 fn nodes_that_cannot_join_get_a_warning() {
     let warnings_for = |more: &str| {
         let group = "cluster = { node_groups = [{ name = \"a\", desired = 2, private = true }] }\n";
-        warned("locked-out", &format!("{group}[network]\n{more}\n"))
+        warnings_of("locked-out", &format!("{group}[network]\n{more}\n"))
     };
     assert_eq!(warnings_for("public_access_cidrs = [\"198.51.100.7\"]"), ["4 network.public_access_cidrs"]);
     assert!(warnings_for("public_access_cidrs = [\"198.51.100.7\", \"nat-gateways\"]").is_empty());
@@ -126,7 +126,7 @@ fn cluster_autoscaler_without_a_route_to_aws_gets_a_warning() {
         let group = "cluster = { node_groups = [{ name = \"a\", desired = 2, max = 4, private = true }] }\n";
         let network = "[network]\naccess = \"private\"\nnat = \"Disable\"\n";
         let endpoints = format!("vpc_endpoints = [\"ec2\", \"ecr.api\", \"ecr.dkr\", \"s3\", \"sts\"{endpoints}]\n");
-        warned("no-way", &format!("autoscaler = {{ kind = \"cluster-autoscaler\" }}\n{group}{network}{endpoints}"))
+        warnings_of("no-way", &format!("autoscaler = {{ kind = \"cluster-autoscaler\" }}\n{group}{network}{endpoints}"))
     };
     assert_eq!(warnings_for(""), ["2 autoscaler"]);
     assert!(warnings_for(", \"autoscaling\"").is_empty());
@@ -136,7 +136,7 @@ fn cluster_autoscaler_without_a_route_to_aws_gets_a_warning() {
 fn subnets_too_small_for_max_size_get_a_warning() {
     let warnings_for = |max: u32| {
         let group = format!("[[cluster.node_groups]]\nname = \"a\"\ndesired = 2\nmax = {max}\n");
-        warned("small-subnets", &format!("[network]\ncidr = \"10.0.0.0/22\"\n{group}"))
+        warnings_of("small-subnets", &format!("[network]\ncidr = \"10.0.0.0/22\"\n{group}"))
     };
     assert!(warnings_for(18).is_empty());
     assert_eq!(warnings_for(19), ["7 cluster.node_groups[0].max"]);

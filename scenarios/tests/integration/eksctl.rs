@@ -2,15 +2,15 @@
 
 mod defaults;
 mod examples;
+mod invalid;
+mod lints;
 mod max_pods;
 mod network;
-mod pitfalls;
 mod properties;
-mod refused_by_eksctl;
+mod rejected_by_eksctl;
 mod valid;
 mod versions;
 mod windows;
-mod wrong;
 
 use scenarios::eksctl::{ClusterFile, parse, read};
 use sim_eks::plan::{NodeGroup, Note, NoteKind};
@@ -32,7 +32,7 @@ fn parsed(text: &str) -> ClusterFile {
 }
 
 /// A ClusterConfig in `region`, with `rest` starting on line 5.
-fn with(region: &str, rest: &str) -> String {
+fn cluster_config(region: &str, rest: &str) -> String {
     format!(
         "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {{name: c, region: {region},\n  version: \"1.34\"}}\n{rest}"
     )
@@ -45,7 +45,7 @@ fn zones(file: &ClusterFile) -> String {
 }
 
 /// Summarizes a node group as `ng-1 self m5.large 1/1/1 012`, where the last digits are its zone indices.
-fn shown(group: &NodeGroup) -> String {
+fn group_summary(group: &NodeGroup) -> String {
     let kind = if group.managed { "managed" } else { "self" };
     let spot = if group.preferred().spot { " spot" } else { "" };
     let zones: String = group.zones.iter().map(|zone| zone.0.to_string()).collect();
@@ -54,7 +54,7 @@ fn shown(group: &NodeGroup) -> String {
 }
 
 /// Returns the notes of a kind, each as `line field`.
-fn fields(file: &ClusterFile, kind: NoteKind) -> Vec<String> {
+fn noted_fields(file: &ClusterFile, kind: NoteKind) -> Vec<String> {
     let of_kind = |note: &&Note| note.kind == kind;
     let line = |note: &Note| note.place.rsplit_once(':').map_or("0", |(_, line)| line).to_owned();
     file.notes.iter().filter(of_kind).map(|note| format!("{} {}", line(note), note.field)).collect()

@@ -63,7 +63,7 @@ name = "idle"
 replicas = 12
 "#;
 
-fn is_wide() -> bool {
+fn compares_all_scenarios() -> bool {
     std::env::var_os("EKSSIM_ALL_SCENARIOS").is_some()
 }
 
@@ -142,7 +142,8 @@ fn disagreements(name: &str, models: &[Arc<Model>; 2]) -> Vec<String> {
 #[test]
 fn built_in_scenarios_agree_within_their_intervals() {
     let usual = ["az-failure", "etcd-leader-loss", "sts-outage", "private-endpoint-lockout"];
-    let names = library().iter().map(|scenario| scenario.name).filter(|name| is_wide() || usual.contains(name));
+    let names =
+        library().iter().map(|scenario| scenario.name).filter(|name| compares_all_scenarios() || usual.contains(name));
     let found: Vec<Vec<String>> = names.map(|name| disagreements(name, &models(name, &[]).expect(name))).collect();
     assert!(found.len() >= usual.len());
     assert_eq!(found.concat(), Vec::<String>::new());
@@ -157,7 +158,7 @@ fn random_scenarios_agree_within_their_intervals() {
         let words: Vec<&str> = sets.iter().map(String::as_str).collect();
         Some((format!("{path} {sets:?}"), models(&path, &words).filter(|_| !fuzz::is_busy(&sets))?))
     });
-    let compared = accepted.take(if is_wide() { 200 } else { 12 });
+    let compared = accepted.take(if compares_all_scenarios() { 200 } else { 12 });
     let found: Vec<String> = compared.flat_map(|(name, models)| disagreements(&name, &models)).collect();
     assert_eq!(found, Vec::<String>::new());
 }

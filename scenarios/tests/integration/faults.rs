@@ -1,8 +1,8 @@
 //! Properties of every kind of fault: target selection, overlap and ending.
 
+mod equivalence;
 mod every_kind;
 mod random;
-mod spellings;
 
 use crate::step_kinds::CLUSTER;
 use scenarios::{Extras, InputErrors, Request};

@@ -14,7 +14,7 @@ use std::sync::Arc;
 const SCENARIO: Purpose = Purpose::new("fuzz/scenario");
 
 /// The number of generated scenarios. Most are accepted.
-const TRIES: u64 = 60;
+const ATTEMPTS: u64 = 60;
 
 fn one_of<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {
     choices[draw.below(choices.len() as u64) as usize]
@@ -77,7 +77,7 @@ pub fn is_busy(sets: &[String]) -> bool {
 }
 
 /// Whether `set` overrides a distribution. A constant makes delays equal, which causes systematic ties.
-fn is_law(set: &str) -> bool {
+fn sets_distribution(set: &str) -> bool {
     let path = set.split('=').next().unwrap_or(set);
     DECLARATIONS.iter().any(|declared| declared.path == path && declared.kind.starts_with("distribution"))
 }
@@ -94,7 +94,7 @@ fn record(plan: &Arc<Plan>, context: &str) -> Record {
 fn extreme_random_scenarios_complete_and_ignore_tie_order() {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
     let mut accepted = 0;
-    for number in 0..TRIES {
+    for number in 0..ATTEMPTS {
         let mut draw = RunKey::new(1, 0).draw(SCENARIO, number, 0);
         let (text, sets) = (scenario(&mut draw), settings(&mut draw));
         if is_busy(&sets) {
@@ -108,7 +108,7 @@ fn extreme_random_scenarios_complete_and_ignore_tie_order() {
         accepted += 1;
         let context = format!("{number} {sets:?} still: {}\n{text}", request.still);
         let plain = record(&Arc::new(plan.clone()), &context);
-        if request.still || sets.iter().any(|set| is_law(set)) {
+        if request.still || sets.iter().any(|set| sets_distribution(set)) {
             continue;
         }
         plan.modes.shuffle_ties = true;
@@ -117,5 +117,5 @@ fn extreme_random_scenarios_complete_and_ignore_tie_order() {
         assert_eq!(differs, None, "{context}");
         assert_eq!(shuffled.measures, plain.measures, "{context}");
     }
-    assert!(accepted > TRIES / 2, "{accepted}");
+    assert!(accepted > ATTEMPTS / 2, "{accepted}");
 }

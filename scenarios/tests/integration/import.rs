@@ -18,7 +18,7 @@ fn read(paths: &[PathBuf]) -> Imported {
     import(&filenames).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-fn asked(scenario: &str, imported: &Imported) -> Result<Plan, String> {
+fn load_scenario(scenario: &str, imported: &Imported) -> Result<Plan, String> {
     let request = Request { scenario, cluster: None, sets: &[], still: false };
     let extras = Extras { imported: Some(imported), ..Extras::default() };
     load_with(&request, extras).map_err(|errors| errors.to_string())
@@ -29,7 +29,7 @@ fn the_dump_of_a_cluster_runs_under_every_built_in_scenario() {
     for file in ["dump.json", "dump.yaml"] {
         let imported = read(&[data(file)]);
         for scenario in library() {
-            let plan = asked(scenario.name, &imported).unwrap_or_else(|errors| panic!("{file}: {errors}"));
+            let plan = load_scenario(scenario.name, &imported).unwrap_or_else(|errors| panic!("{file}: {errors}"));
             assert_eq!(
                 !plan.steps.is_empty(),
                 scenario.text.contains("\n[[faults]]") || scenario.text.contains("\n[[changes]]")
@@ -48,7 +48,7 @@ fn saved_import_round_trips_to_the_same_plan() {
         fs::write(&written, imported.scenario()).expect("a file");
         let again = read(&[written]);
         assert_eq!(again.scenario(), imported.scenario(), "{paths:?}");
-        let plans = [&imported, &again].map(|imported| asked("az-failure", imported).expect("a plan"));
+        let plans = [&imported, &again].map(|imported| load_scenario("az-failure", imported).expect("a plan"));
         assert_eq!(plans[0].hash(), plans[1].hash(), "{paths:?}");
         assert_eq!(plans[0].deployments, plans[1].deployments);
         if imported.has_cluster() {
@@ -62,7 +62,7 @@ fn saved_import_round_trips_to_the_same_plan() {
 fn scenario_adds_its_target_deployment_to_imported_ones() {
     let imported = read(&[data("manifests")]);
     let names = |scenario: &str| -> Vec<String> {
-        let plan = asked(scenario, &imported).expect("a plan");
+        let plan = load_scenario(scenario, &imported).expect("a plan");
         plan.deployments.into_iter().map(|deployment| deployment.name).collect()
     };
     let (with_zone_failure, with_scale_out) = (names("az-failure"), names("scale-out-10x"));

@@ -24,7 +24,7 @@ fn fixture() -> [PathBuf; 2] {
     ["manifests.yaml", "cluster.yaml"].map(|name| Path::new(FIXTURE).join(name))
 }
 
-fn of_text(text: &str, sets: &[&str]) -> Patches {
+fn patches_for_text(text: &str, sets: &[&str]) -> Patches {
     let folder = tempfile::tempdir().expect("a temporary directory");
     fs::write(folder.path().join("input"), text).expect("writable");
     patches(&[folder.path().join("input")], sets)
@@ -86,7 +86,7 @@ fn deployment(name: &str, metadata: &str, labels: &str, container: &str) -> Stri
 fn new_budget_selects_only_its_own_workload() {
     let items = [deployment("web", "", "", ""), deployment("web-canary", "", r#","track":"canary""#, "")].join(",");
     let sets = ["deployments.web.pdb_max_unavailable=1", "deployments.web-canary.replicas=3"];
-    let patches = of_text(&format!(r#"{{"kind":"List","items":[{items}]}}"#), &sets);
+    let patches = patches_for_text(&format!(r#"{{"kind":"List","items":[{items}]}}"#), &sets);
     let budget = file(&patches, "changes/poddisruptionbudget-web.yaml");
     assert!(
         budget.contains("- key: track\n      operator: DoesNotExist\n") && !budget.contains("namespace"),
@@ -101,7 +101,8 @@ fn spread_selector_ignores_the_labels_of_test_hooks() {
     let web = deployment("web", "", "", "").replace(r#""spec":{"containers""#, constraint);
     let hook =
         r#"{"kind":"Pod","metadata":{"name":"test","labels":{"app":"web"},"annotations":{"helm.sh/hook":"test"}}}"#;
-    let patches = of_text(&format!("{web}\n{hook}"), &["deployments.web.topology_spread.0.selects_nothing=null"]);
+    let patches =
+        patches_for_text(&format!("{web}\n{hook}"), &["deployments.web.topology_spread.0.selects_nothing=null"]);
     let patch = file(&patches, "changes/deployment-web.yaml");
     assert!(patch.ends_with("matchLabels:\n            app: web\n      - $patch: replace\n"), "{patch}");
 }
@@ -113,7 +114,7 @@ fn owned_objects_and_secret_hooks_are_left_to_the_user() {
     for (text, reason) in
         [(deployment("web", owner, "", ""), "resource that owns it"), (deployment("web", "", "", hook), "secret")]
     {
-        let patches = of_text(&text, &["deployments.web.pre_stop=15s"]);
+        let patches = patches_for_text(&text, &["deployments.web.pre_stop=15s"]);
         assert!(patches.objects.is_empty() && patches.manual_steps[0].text.contains(reason), "{patches:#?}");
     }
 }
@@ -122,7 +123,7 @@ fn owned_objects_and_secret_hooks_are_left_to_the_user() {
 fn copy_keeps_the_fields_that_an_import_drops_and_one_definition_of_each_object() {
     let config = r#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"logo"},"binaryData":{"png":"iVBO"}}"#;
     let web = deployment("web", "", "", "");
-    let patches = of_text(&[config, &web, &web].join("\n"), &[]);
+    let patches = patches_for_text(&[config, &web, &web].join("\n"), &[]);
     let copy = file(&patches, COPY);
     assert!(copy.contains("binaryData:\n  png: REDACTED\n") && copy.matches("kind: Deployment").count() == 1, "{copy}");
 }

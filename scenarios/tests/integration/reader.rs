@@ -44,13 +44,13 @@ fn scenario(text: &str) -> String {
     imported(text).scenario().split("[[notes]]").next().unwrap_or_default().trim_end().to_owned()
 }
 
-fn shown(notes: &[Note], kind: NoteKind) -> Vec<String> {
+fn note_lines(notes: &[Note], kind: NoteKind) -> Vec<String> {
     let notes = notes.iter().filter(|note| note.kind == kind);
     notes.map(|note| format!("{}: {}: {}", note.place, note.field, note.text)).collect()
 }
 
 fn warnings(text: &str) -> Vec<String> {
-    shown(imported(text).notes(), NoteKind::Warning)
+    note_lines(imported(text).notes(), NoteKind::Warning)
 }
 
 /// The notes of `az-failure` on a text.

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 const CASES: &str = include_str!("../../../tests/real-software/cpu_cases.json");
 const MEASURED: &str = include_str!("../../../tests/real-software/cpu_measured.json");
-const FIGURES: [&str; 3] = ["failed", "throughput", "p95_ms"];
+const QUANTITIES: [&str; 3] = ["failed", "throughput", "p95_ms"];
 /// The measurement lasts one minute, and the simulation five.
 const MINUTES: f64 = 5.0;
 
@@ -53,7 +53,7 @@ fn errors_throughput_and_p95_are_within_a_quarter_of_those_of_linux() {
                 .map(|suffix| metric(&record, &format!("traffic.p{index}.{suffix}")));
             let model = [failed / MINUTES, answered / MINUTES / 60.0, p95 * 1000.0];
             println!("{name}, server {index}: predicted {model:.1?}, measured {real}");
-            for (quantity, model) in FIGURES.into_iter().zip(model) {
+            for (quantity, model) in QUANTITIES.into_iter().zip(model) {
                 let real = real[quantity].as_f64().unwrap();
                 if (model - real).abs() > 0.25 * real {
                     misses.push(format!("{name}, server {index}: {quantity}"));

@@ -426,7 +426,7 @@ fn a_parameter_is_explained_with_its_value_range_and_source() {
 }
 
 /// Writes a one-hour scenario to a file and loads it.
-fn written(name: &str, text: &str) -> Plan {
+fn load_text(name: &str, text: &str) -> Plan {
     let file = format!("{}/{name}.toml", env!("CARGO_TARGET_TMPDIR"));
     std::fs::write(&file, format!("duration = \"1h\"\n{text}")).expect("the scratch folder");
     plan(&file)
@@ -437,7 +437,7 @@ fn pods(plan: &Plan) -> Vec<(&str, u32)> {
     plan.deployments.iter().map(|each| (each.name.as_str(), each.replicas)).collect()
 }
 
-const BESIDE_COREDNS: &str = r#"
+const APP_AND_COREDNS: &str = r#"
 [cluster]
 node_groups = [{ name = "workers", instance_type = "m5.xlarge", desired = 9 }]
 
@@ -456,7 +456,7 @@ memory = "70Mi"
 #[test]
 fn a_variant_changes_one_deployment_and_keeps_the_others() {
     let variant = "[[variants]]\nname = \"six\"\ndeployments = [{ name = \"coredns\", replicas = 6 }]\n";
-    let plan = written("six-names", &format!("base = \"two\"\n{BESIDE_COREDNS}{variant}"));
+    let plan = load_text("six-names", &format!("base = \"two\"\n{APP_AND_COREDNS}{variant}"));
     let six = &plan.variants[0].plan;
     assert_eq!((pods(&plan), pods(six)), (vec![("app", 90), ("coredns", 2)], vec![("app", 90), ("coredns", 6)]));
     assert_eq!(six.deployments[1].requests, plan.deployments[1].requests);
@@ -475,7 +475,7 @@ fn deployments_dropped_by_a_variant_get_a_warning() {
         ),
     ] {
         let variant = format!("[[variants]]\nname = \"other\"\ndeployments = [{deployment}]\n");
-        let plan = written(&format!("leaves-out-{kept}"), &format!("base = \"all\"\n{BESIDE_COREDNS}{variant}"));
+        let plan = load_text(&format!("leaves-out-{kept}"), &format!("base = \"all\"\n{APP_AND_COREDNS}{variant}"));
         assert_eq!(pods(&plan.variants[0].plan), [(kept, 9), ("coredns", 2)]);
         let warnings: Vec<_> = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning).collect();
         assert!(

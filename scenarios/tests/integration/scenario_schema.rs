@@ -30,14 +30,14 @@ fn json_of(text: &str) -> Value {
 }
 
 /// Returns the schema violations of a value. It checks only the keywords that the schema uses, except patterns.
-fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<String> {
+fn violations(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<String> {
     if let Some(reference) = schema["$ref"].as_str() {
         let target = root.pointer(&reference[1..]).expect("a reference of the schema");
-        return objections(target, root, value, at);
+        return violations(target, root, value, at);
     }
     let mut found = Vec::new();
     if let Some(choices) = schema["anyOf"].as_array() {
-        let alternatives = choices.iter().map(|choice| objections(choice, root, value, at));
+        let alternatives = choices.iter().map(|choice| violations(choice, root, value, at));
         found.extend(alternatives.min_by_key(Vec::len).unwrap_or_default());
     }
     let types: Vec<&str> = match &schema["type"] {
@@ -45,7 +45,7 @@ fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<Stri
         Value::Array(several) => several.iter().filter_map(Value::as_str).collect(),
         _ => vec![],
     };
-    if !types.is_empty() && !types.iter().any(|expected| is_of(value, expected)) {
+    if !types.is_empty() && !types.iter().any(|expected| has_type(value, expected)) {
         found.push(format!("{at}: not {types:?}"));
     }
     if schema["enum"].as_array().is_some_and(|allowed| !allowed.contains(value)) {
@@ -55,7 +55,7 @@ fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<Stri
         found.extend((number < minimum).then(|| format!("{at}: too small")));
     }
     for (index, item) in value.as_array().into_iter().flatten().enumerate() {
-        found.extend(objections(&schema["items"], root, item, &format!("{at}[{index}]")));
+        found.extend(violations(&schema["items"], root, item, &format!("{at}[{index}]")));
     }
     for key in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
         found.extend(
@@ -73,14 +73,14 @@ fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<Stri
         match (&schema["properties"][key], &schema["additionalProperties"]) {
             (Value::Null, _) if has_pattern => {}
             (Value::Null, Value::Bool(false)) => found.push(format!("{at}: unknown")),
-            (Value::Null, others) => found.extend(objections(others, root, item, &at)),
-            (known, _) => found.extend(objections(known, root, item, &at)),
+            (Value::Null, others) => found.extend(violations(others, root, item, &at)),
+            (known, _) => found.extend(violations(known, root, item, &at)),
         }
     }
     found
 }
 
-fn is_of(value: &Value, expected: &str) -> bool {
+fn has_type(value: &Value, expected: &str) -> bool {
     match expected {
         "string" => value.is_string(),
         "integer" => value.is_u64() || value.is_i64(),
@@ -92,15 +92,15 @@ fn is_of(value: &Value, expected: &str) -> bool {
     }
 }
 
-fn refused(text: &str) -> Vec<String> {
+fn schema_errors(text: &str) -> Vec<String> {
     static SCHEMA: LazyLock<Value> = LazyLock::new(schema);
-    objections(&SCHEMA, &SCHEMA, &json_of(text), "")
+    violations(&SCHEMA, &SCHEMA, &json_of(text), "")
 }
 
 #[test]
 fn the_schema_accepts_the_library_and_a_file_with_every_key() {
     for text in library().iter().map(|built_in| built_in.text).chain([EVERYTHING]) {
-        assert_eq!(refused(text), Vec::<String>::new());
+        assert_eq!(schema_errors(text), Vec::<String>::new());
     }
 }
 
@@ -119,7 +119,7 @@ fn schema_rejects_unknown_keys_and_wrong_types() {
         ("nlb.cross_zone = true", "cluster_autoscaler.frequent_loops = 1"),
     ] {
         assert!(EVERYTHING.contains(right), "{right}");
-        assert!(!refused(&EVERYTHING.replacen(right, wrong, 1)).is_empty(), "{wrong}");
+        assert!(!schema_errors(&EVERYTHING.replacen(right, wrong, 1)).is_empty(), "{wrong}");
     }
 }
 
@@ -128,7 +128,7 @@ fn version_dependent_parameter_accepts_auto_or_a_boolean() {
     for value in ["true", "false", "\"auto\""] {
         let text = EVERYTHING
             .replace("nlb.cross_zone = true", &format!("nlb.cross_zone = true\nscheduler.pops_backoff = {value}"));
-        assert_eq!(refused(&text), Vec::<String>::new(), "{value}");
+        assert_eq!(schema_errors(&text), Vec::<String>::new(), "{value}");
     }
 }
 

@@ -6,14 +6,14 @@ use std::path::Path;
 
 const CLUSTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/cluster.yaml");
 
-fn with(scenario: &str, cluster: Option<&str>, sets: &[&str]) -> Result<Plan, String> {
+fn try_load(scenario: &str, cluster: Option<&str>, sets: &[&str]) -> Result<Plan, String> {
     let sets: Vec<String> = sets.iter().map(ToString::to_string).collect();
     let request = Request { scenario, cluster: cluster.map(Path::new), sets: &sets, still: false };
     load(&request).map_err(|errors| errors.to_string())
 }
 
 fn plan(scenario: &str, sets: &[&str]) -> Plan {
-    with(scenario, None, sets).unwrap_or_else(|errors| panic!("{sets:?}: {errors}"))
+    try_load(scenario, None, sets).unwrap_or_else(|errors| panic!("{sets:?}: {errors}"))
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn set_applies_to_every_variant() {
 #[test]
 fn the_cluster_of_an_eksctl_file_is_set_by_the_same_paths() {
     let plan = |set: &str| {
-        let plan = with("az-failure", Some(CLUSTER), &[set]).unwrap_or_else(|errors| panic!("{set}: {errors}"));
+        let plan = try_load("az-failure", Some(CLUSTER), &[set]).unwrap_or_else(|errors| panic!("{set}: {errors}"));
         plan.cluster
     };
     let name = plan("network.nat=Single").node_groups[0].name.clone();
@@ -69,7 +69,7 @@ fn wrong_value_of_a_referenced_deployment_is_one_error() {
         ("deployments.shop.replicas=-3", "--set: deployments[0].replicas: expected 0 to 100000, found -3"),
         ("deployments.shop.memory=512", "did you mean 512Mi"),
     ] {
-        let error = with("scale-out-10x", None, &[set]).expect_err(set);
+        let error = try_load("scale-out-10x", None, &[set]).expect_err(set);
         assert!(error.ends_with(message) && error.lines().count() == 1, "{error}");
     }
 }
@@ -113,7 +113,7 @@ fn set_suggests_nearest_key() {
         ),
         ("az-failure", "etcd.election_timeou=2s", "did you mean etcd.election_timeout"),
     ] {
-        let error = with(scenario, None, &[set]).expect_err(set);
+        let error = try_load(scenario, None, &[set]).expect_err(set);
         assert!(error.contains(message), "{set}: {error}");
     }
 }

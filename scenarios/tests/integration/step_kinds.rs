@@ -56,19 +56,19 @@ impl StepKind {
 
     /// A step with typical values for the keys that it needs. `timing` has lines such as `at = '1m'`.
     pub fn typical(&self, timing: &str) -> String {
-        self.written(timing, |key| key.is_required.then_some(0))
+        self.to_toml(timing, |key| key.is_required.then_some(0))
     }
 
     /// A step with any values for the keys that it needs, and for some others.
     pub fn random(&self, timing: &str, draw: &mut Draw) -> String {
         let lasts = self.accepts_lasts && (draw.chance(0.8) || self.name == "etcd.stalled_disk");
         let lasts = if lasts { format!("\nlasts = '{}s'", 1 + draw.below(200)) } else { String::new() };
-        self.written(&format!("{timing}{lasts}"), |key| {
+        self.to_toml(&format!("{timing}{lasts}"), |key| {
             (key.is_required || draw.chance(0.3)).then(|| draw.below(key.values.len() as u64) as usize)
         })
     }
 
-    fn written(&self, timing: &str, mut choose: impl FnMut(&Key) -> Option<usize>) -> String {
+    fn to_toml(&self, timing: &str, mut choose: impl FnMut(&Key) -> Option<usize>) -> String {
         let lines = self.keys.iter().filter_map(|key| Some(format!("{} = {}\n", key.name, key.values[choose(key)?])));
         format!("\n[[{}]]\nkind = '{}'\n{}{timing}\n", self.table, self.name, lines.collect::<String>())
     }

@@ -29,7 +29,7 @@ fn warnings(text: &str) -> Vec<Note> {
 }
 
 /// Returns the warnings about one Deployment, with their source positions.
-fn of_deployment(keys: &str) -> Vec<String> {
+fn deployment_warnings(keys: &str) -> Vec<String> {
     let text = format!("{CLUSTER}[[deployments]]\nname = \"web\"\n{keys}\n");
     warnings(&text).into_iter().map(|note| format!("{} {}: {}", note.place, note.field, note.text)).collect()
 }
@@ -56,7 +56,7 @@ fn misconfigured_workload_gets_a_warning_with_a_remedy() {
             "nodes in a second zone",
         ),
     ] {
-        let reported = of_deployment(keys);
+        let reported = deployment_warnings(keys);
         let [one] = &reported[..] else { panic!("{keys}: {reported:#?}") };
         assert!(one.starts_with(&format!("s.toml:{line} default/web: ")), "{keys}: {one}");
         assert!(one.contains(found) && one.contains(mend), "{keys}: {one}");
@@ -65,7 +65,7 @@ fn misconfigured_workload_gets_a_warning_with_a_remedy() {
 
 #[test]
 fn single_replica_workloads_share_one_warning() {
-    let found = of_deployment("replicas = 1\n[[deployments]]\nname = \"cache\"");
+    let found = deployment_warnings("replicas = 1\n[[deployments]]\nname = \"cache\"");
     let [one] = &found[..] else { panic!("{found:#?}") };
     assert!(one.contains("default/web, default/cache each have a single replica"), "{one}");
 }
@@ -74,7 +74,7 @@ fn single_replica_workloads_share_one_warning() {
 fn zonal_volume_warning_does_not_suggest_more_replicas() {
     let claim = "volume_claims = [\"data\"]\n[[volume_claims]]\nname = \"data\"";
     for keys in ["kind = \"StatefulSet\"\nvolume = \"20Gi\"", claim] {
-        let mut warnings = of_deployment(keys);
+        let mut warnings = deployment_warnings(keys);
         // `load` also warns that a plan cannot hold the claim.
         warnings.retain(|warning| warning.contains("deployments:"));
         let [one] = &warnings[..] else { panic!("{warnings:#?}") };
@@ -92,7 +92,7 @@ fn healthy_workload_gets_no_warning() {
         "replicas = 3\ntolerations = [\"role\"]",
         "replicas = 0\ncpu = \"6\"",
     ] {
-        assert_eq!(of_deployment(keys), Vec::<String>::new(), "{keys}");
+        assert_eq!(deployment_warnings(keys), Vec::<String>::new(), "{keys}");
     }
 }
 

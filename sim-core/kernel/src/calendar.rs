@@ -44,7 +44,7 @@ pub struct Lane(usize);
 #[derive(Clone, Debug)]
 struct Queue<E> {
     delay: SimDuration,
-    waiting: VecDeque<(SimTime, E)>,
+    events: VecDeque<(SimTime, E)>,
 }
 
 const NO_HEAD: (SimTime, usize) = (SimTime::MAX, usize::MAX);
@@ -97,7 +97,7 @@ impl<E: Copy> Calendar<E> {
     #[inline]
     pub fn schedule(&mut self, at: SimTime, event: E) {
         if at < self.now {
-            refuse_the_past(at, self.now);
+            panic_scheduled_in_past(at, self.now);
         }
         match &mut self.shuffled {
             None => self.ladder.push(at, self.now, event),
@@ -120,7 +120,7 @@ impl<E: Copy> Calendar<E> {
     /// A lane is a separate FIFO queue, so its length does not slow down other events. Each call creates a new lane,
     /// even if another lane has the same delay.
     pub fn lane(&mut self, delay: SimDuration) -> Lane {
-        self.lanes.push(Queue { delay, waiting: VecDeque::new() });
+        self.lanes.push(Queue { delay, events: VecDeque::new() });
         self.heads.push(NO_HEAD);
         Lane(self.lanes.len() - 1)
     }
@@ -134,11 +134,11 @@ impl<E: Copy> Calendar<E> {
     pub fn schedule_in_lane(&mut self, lane: Lane, event: E) {
         let queue = &mut self.lanes[lane.0];
         let at = self.now + queue.delay;
-        if queue.waiting.is_empty() {
+        if queue.events.is_empty() {
             self.heads[lane.0] = (at, lane.0);
             self.first_head = self.first_head.min((at, lane.0));
         }
-        queue.waiting.push_back((at, event));
+        queue.events.push_back((at, event));
         self.scheduled += 1;
     }
 
@@ -179,7 +179,7 @@ impl<E: Copy> Calendar<E> {
     #[inline]
     pub fn come_near(&mut self) -> &[E] {
         match &self.shuffled {
-            None => self.ladder.come_near(),
+            None => self.ladder.take_upcoming(),
             Some(_) => &[],
         }
     }
@@ -220,7 +220,7 @@ impl<E: Copy> Calendar<E> {
         if time > limit || self.first_head == NO_HEAD {
             return None;
         }
-        let events = &mut self.lanes[lane].waiting;
+        let events = &mut self.lanes[lane].events;
         let popped = events.pop_front();
         self.heads[lane] = events.front().map_or(NO_HEAD, |&(at, _)| (at, lane));
         self.first_head = self.heads.iter().copied().min().unwrap_or(NO_HEAD);
@@ -231,7 +231,7 @@ impl<E: Copy> Calendar<E> {
 /// Out of line, so that formatting the message does not slow down `schedule`.
 #[cold]
 #[inline(never)]
-fn refuse_the_past(at: SimTime, now: SimTime) -> ! {
+fn panic_scheduled_in_past(at: SimTime, now: SimTime) -> ! {
     panic!("nothing is scheduled for the past: {at} is before {now}");
 }
 

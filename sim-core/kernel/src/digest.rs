@@ -29,24 +29,24 @@ impl Digest {
 
     /// Returns the digest of `bytes`, such as a serialized plan.
     pub fn of_bytes(bytes: &[u8]) -> Digest {
-        let mut hasher = Words::new();
+        let mut hasher = EventHasher::new();
         hasher.write_u64(bytes.len() as u64);
         hasher.write(bytes);
-        Digest::EMPTY.then(hasher)
+        Digest::EMPTY.combine(hasher)
     }
 
     /// Adds a handled event to the digest.
     #[inline]
     pub fn handled<E: Hash>(&mut self, now: SimTime, event: &E) {
-        let mut hasher = Words::new();
+        let mut hasher = EventHasher::new();
         hasher.write_u64(now.as_nanos());
         event.hash(&mut hasher);
-        *self = self.then(hasher);
+        *self = self.combine(hasher);
     }
 
     #[inline]
-    fn then(self, hasher: Words) -> Digest {
-        Digest(folded(self.0.rotate_left(29) ^ hasher.sum, GOLDEN).wrapping_add(PI))
+    fn combine(self, hasher: EventHasher) -> Digest {
+        Digest(folded_multiply(self.0.rotate_left(29) ^ hasher.sum, GOLDEN).wrapping_add(PI))
     }
 }
 
@@ -80,22 +80,22 @@ impl<'de> Deserialize<'de> for Digest {
 ///
 /// Every integer is hashed as a 64-bit word, regardless of its width, the byte order and the pointer size. Slices and
 /// arrays of integers are the exception: `std` passes their raw memory, which is read as little-endian.
-struct Words {
+struct EventHasher {
     sum: u64,
     secret: u64,
 }
 
-impl Words {
+impl EventHasher {
     #[inline]
-    fn new() -> Words {
-        Words { sum: 0, secret: GOLDEN }
+    fn new() -> EventHasher {
+        EventHasher { sum: 0, secret: GOLDEN }
     }
 }
 
-impl Hasher for Words {
+impl Hasher for EventHasher {
     #[inline]
     fn write_u64(&mut self, word: u64) {
-        self.sum = self.sum.wrapping_add(folded(word ^ self.secret, PI));
+        self.sum = self.sum.wrapping_add(folded_multiply(word ^ self.secret, PI));
         self.secret = self.secret.wrapping_add(GOLDEN);
     }
 
@@ -174,7 +174,7 @@ impl Hasher for Words {
 
 /// Returns the XOR of the two halves of the 128-bit product.
 #[inline]
-fn folded(a: u64, b: u64) -> u64 {
+fn folded_multiply(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);
     (product as u64) ^ ((product >> 64) as u64)
 }

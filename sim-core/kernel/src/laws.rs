@@ -42,7 +42,7 @@ enum Form {
     Uniform { low: f64, high: f64 },
     Exponential { mean: f64 },
     Normal { mean: f64, sd: f64 },
-    LogNormal { median: f64, p95: f64, floor: f64, sigma: f64, steps: Steps },
+    LogNormal { median: f64, p95: f64, floor: f64, sigma: f64, table: QuantileTable },
     Weibull { scale: f64, shape: f64 },
     Gamma { shape: f64, scale: f64 },
     Triangular { low: f64, mode: f64, high: f64 },
@@ -51,7 +51,7 @@ enum Form {
 }
 
 /// The cap on sampled durations, in seconds (31.7 years), so that a heavy tail cannot overflow the clock.
-const LONGEST_S: f64 = 1e9;
+const MAX_DURATION_S: f64 = 1e9;
 
 /// The 95 % quantile of the standard normal distribution.
 const NORMAL_P95: f64 = 1.644_853_626_951_472_2;
@@ -66,7 +66,7 @@ impl Law {
     /// If `value` is not finite or exceeds 10^9 in magnitude.
     #[must_use]
     pub fn constant(value: f64) -> Self {
-        Self::sound(Form::Constant(value))
+        Self::from_valid(Form::Constant(value))
     }
 
     /// Creates a uniform distribution between `low` and `high`.
@@ -75,7 +75,7 @@ impl Law {
     /// Unless `low <= high`.
     #[must_use]
     pub fn uniform(low: f64, high: f64) -> Self {
-        Self::sound(Form::Uniform { low, high })
+        Self::from_valid(Form::Uniform { low, high })
     }
 
     /// Creates an exponential distribution with the given mean.
@@ -84,7 +84,7 @@ impl Law {
     /// Unless `mean > 0`.
     #[must_use]
     pub fn exponential(mean: f64) -> Self {
-        Self::sound(Form::Exponential { mean })
+        Self::from_valid(Form::Exponential { mean })
     }
 
     /// Creates a normal distribution. Samples can be negative; [`Law::duration`] clamps them to zero.
@@ -93,7 +93,7 @@ impl Law {
     /// Unless `sd >= 0`.
     #[must_use]
     pub fn normal(mean: f64, sd: f64) -> Self {
-        Self::sound(Form::Normal { mean, sd })
+        Self::from_valid(Form::Normal { mean, sd })
     }
 
     /// Creates a log-normal distribution with the given median and 95 % quantile.
@@ -112,7 +112,7 @@ impl Law {
     /// Unless `0 <= floor <= median <= p95` and `median > 0`.
     #[must_use]
     pub fn lognormal_from(median: f64, p95: f64, floor: f64) -> Self {
-        Self::sound(lognormal_form(median, p95, floor))
+        Self::from_valid(lognormal_form(median, p95, floor))
     }
 
     /// Creates a Weibull distribution. `scale` is its 63 % quantile, and a `shape` below 1 gives a decreasing hazard
@@ -122,7 +122,7 @@ impl Law {
     /// Unless `scale > 0` and `shape` is between 0.01 and 10^6.
     #[must_use]
     pub fn weibull(scale: f64, shape: f64) -> Self {
-        Self::sound(Form::Weibull { scale, shape })
+        Self::from_valid(Form::Weibull { scale, shape })
     }
 
     /// Creates a gamma distribution with mean `shape * scale`.
@@ -131,7 +131,7 @@ impl Law {
     /// Unless `scale > 0` and `shape` is between 0.01 and 10^6.
     #[must_use]
     pub fn gamma(shape: f64, scale: f64) -> Self {
-        Self::sound(Form::Gamma { shape, scale })
+        Self::from_valid(Form::Gamma { shape, scale })
     }
 
     /// Creates a triangular distribution between `low` and `high` that peaks at `mode`.
@@ -140,7 +140,7 @@ impl Law {
     /// Unless `low <= mode <= high`.
     #[must_use]
     pub fn triangular(low: f64, mode: f64, high: f64) -> Self {
-        Self::sound(Form::Triangular { low, mode, high })
+        Self::from_valid(Form::Triangular { low, mode, high })
     }
 
     /// Creates a distribution from a cumulative histogram of (upper bucket bound, cumulative probability) points. Both
@@ -160,10 +160,10 @@ impl Law {
     /// If the probabilities do not sum to 1, or if a component is itself a mixture.
     #[must_use]
     pub fn mixture(parts: Vec<(f64, Law)>) -> Self {
-        Self::sound(Form::Mixture(parts))
+        Self::from_valid(Form::Mixture(parts))
     }
 
-    fn sound(form: Form) -> Self {
+    fn from_valid(form: Form) -> Self {
         Self::checked(form).unwrap_or_else(|error| panic!("invalid distribution: {error}"))
     }
 
@@ -181,7 +181,7 @@ impl Law {
     /// Draws one sample as a duration, clamped to between 0 and 10^9 s.
     #[inline]
     pub fn duration(&self, draw: &mut Draw) -> SimDuration {
-        SimDuration::from_secs_f64(self.sample(draw).min(LONGEST_S))
+        SimDuration::from_secs_f64(self.sample(draw).min(MAX_DURATION_S))
     }
 
     /// Returns a constant distribution at the median, for runs without jitter (`--still`).
@@ -211,7 +211,7 @@ impl Law {
             Form::Gamma { shape, scale } => shape * scale,
             Form::Triangular { low, mode, high } => (low + mode + high) / 3.0,
             Form::Empirical(points) => {
-                buckets(points).map(|bucket| bucket.share() * bucket.low.midpoint(bucket.high)).sum()
+                buckets(points).map(|bucket| bucket.probability() * bucket.low.midpoint(bucket.high)).sum()
             }
             Form::Mixture(parts) => parts.iter().map(|(weight, distribution)| weight * distribution.mean()).sum(),
         }
@@ -241,7 +241,7 @@ impl Law {
                     (quantiles().fold(f64::INFINITY, f64::min), quantiles().fold(f64::NEG_INFINITY, f64::max));
                 bisect(low, high, |x| self.cdf(x) >= p)
             }
-            form => form.at_level(p),
+            form => form.inverse_cdf(p),
         }
     }
 
@@ -249,19 +249,19 @@ impl Law {
     #[must_use]
     pub fn cdf(&self, x: f64) -> f64 {
         match &self.0 {
-            Form::Constant(value) => step(x >= *value),
-            Form::Uniform { low, high } if low == high => step(x >= *low),
+            Form::Constant(value) => indicator(x >= *value),
+            Form::Uniform { low, high } if low == high => indicator(x >= *low),
             Form::Uniform { low, high } => ((x - low) / (high - low)).clamp(0.0, 1.0),
             Form::Exponential { mean } => -libm::expm1(-x.max(0.0) / mean),
-            Form::Normal { mean, sd: 0.0 } => step(x >= *mean),
+            Form::Normal { mean, sd: 0.0 } => indicator(x >= *mean),
             Form::Normal { mean, sd } => normal_cdf((x - mean) / sd),
             Form::LogNormal { floor, .. } if x < *floor || x <= 0.0 => 0.0,
-            Form::LogNormal { median, sigma: 0.0, .. } => step(x >= *median),
+            Form::LogNormal { median, sigma: 0.0, .. } => indicator(x >= *median),
             Form::LogNormal { median, sigma, .. } => normal_cdf(libm::log(x / median) / sigma),
             Form::Weibull { scale, shape } => -libm::expm1(-libm::pow(x.max(0.0) / scale, *shape)),
             Form::Gamma { shape, scale } => gamma_cdf(*shape, x / scale),
             Form::Triangular { low, mode, high } => triangular_cdf(*low, *mode, *high, x),
-            Form::Empirical(points) => buckets(points).map(|bucket| bucket.share_below(x)).sum(),
+            Form::Empirical(points) => buckets(points).map(|bucket| bucket.probability_below(x)).sum(),
             Form::Mixture(parts) => parts.iter().map(|(weight, distribution)| weight * distribution.cdf(x)).sum(),
         }
     }
@@ -271,17 +271,17 @@ impl rand::distr::Distribution<f64> for Law {
     #[inline]
     fn sample<R: Rng + ?Sized>(&self, rng: &mut R) -> f64 {
         let distribution = match &self.0 {
-            Form::Mixture(parts) => part_at(parts, uniform_of(rng.next_u64())),
+            Form::Mixture(parts) => select_component(parts, uniform_of(rng.next_u64())),
             _ => self,
         };
         match &distribution.0 {
             Form::Constant(value) => *value,
             Form::Gamma { shape, scale } => scale * gamma_sample(*shape, rng),
-            Form::LogNormal { steps, .. } => {
+            Form::LogNormal { table, .. } => {
                 let p = uniform_of(rng.next_u64());
-                steps.at_level(p).unwrap_or_else(|| distribution.0.at_level(p))
+                table.interpolate(p).unwrap_or_else(|| distribution.0.inverse_cdf(p))
             }
-            form => form.at_level(uniform_of(rng.next_u64())),
+            form => form.inverse_cdf(uniform_of(rng.next_u64())),
         }
     }
 }
@@ -289,7 +289,7 @@ impl rand::distr::Distribution<f64> for Law {
 impl Form {
     /// Evaluates the inverse CDF. Must not be called for gamma distributions or mixtures.
     #[inline]
-    fn at_level(&self, p: f64) -> f64 {
+    fn inverse_cdf(&self, p: f64) -> f64 {
         match self {
             Form::Constant(value) => *value,
             Form::Uniform { low, high } => low + (high - low) * p,
@@ -311,28 +311,28 @@ impl Form {
 fn lognormal_form(median: f64, p95: f64, floor: f64) -> Form {
     let sigma = libm::log(p95 / median) / NORMAL_P95;
     let quantile = |p| (median * libm::exp(sigma * standard_normal_quantile(p))).max(floor);
-    Form::LogNormal { median, p95, floor, sigma, steps: Steps::of(quantile) }
+    Form::LogNormal { median, p95, floor, sigma, table: QuantileTable::new(quantile) }
 }
 
 /// Precomputed quantiles at equal probability steps. Samples outside the tails are interpolated linearly from this
 /// table, with an error of at most 0.1 % for typical service time distributions. Computing each sample exactly costs a
 /// tenth of the run time.
 #[derive(Clone, Debug, PartialEq)]
-struct Steps(Arc<[f64; Steps::COUNT + 1]>);
+struct QuantileTable(Arc<[f64; QuantileTable::COUNT + 1]>);
 
-impl Steps {
+impl QuantileTable {
     const COUNT: usize = 256;
     /// The number of steps at each end that are computed exactly instead of interpolated.
     const TAIL: usize = 4;
 
-    fn of(quantile: impl Fn(f64) -> f64) -> Self {
+    fn new(quantile: impl Fn(f64) -> f64) -> Self {
         let inner = |step: usize| step.clamp(Self::TAIL, Self::COUNT - Self::TAIL) as f64 / Self::COUNT as f64;
         Self(Arc::new(std::array::from_fn(|step| quantile(inner(step)))))
     }
 
     /// Returns the interpolated `p`-quantile, or `None` in the tails.
     #[inline]
-    fn at_level(&self, p: f64) -> Option<f64> {
+    fn interpolate(&self, p: f64) -> Option<f64> {
         let level = p * Self::COUNT as f64;
         let step = level as usize;
         if !(Self::TAIL..Self::COUNT - Self::TAIL).contains(&step) {
@@ -381,26 +381,26 @@ fn triangular_quantile(low: f64, mode: f64, high: f64, p: f64) -> f64 {
 struct Bucket {
     low: f64,
     high: f64,
-    share_low: f64,
-    share_high: f64,
+    cdf_low: f64,
+    cdf_high: f64,
 }
 
 impl Bucket {
     fn ending_at(points: &[(f64, f64)], i: usize) -> Self {
         let (low, cdf_low) = if i == 0 { (0.0, 0.0) } else { points[i - 1] };
         let (high, cdf_high) = points[i];
-        Self { low, high, share_low: cdf_low, share_high: cdf_high }
+        Self { low, high, cdf_low, cdf_high }
     }
 
-    fn share(&self) -> f64 {
-        self.share_high - self.share_low
+    fn probability(&self) -> f64 {
+        self.cdf_high - self.cdf_low
     }
 
-    fn share_below(&self, x: f64) -> f64 {
-        if self.share() == 0.0 {
+    fn probability_below(&self, x: f64) -> f64 {
+        if self.probability() == 0.0 {
             return 0.0;
         }
-        self.share() * ((x - self.low) / (self.high - self.low)).clamp(0.0, 1.0)
+        self.probability() * ((x - self.low) / (self.high - self.low)).clamp(0.0, 1.0)
     }
 }
 
@@ -411,11 +411,11 @@ fn buckets(points: &[(f64, f64)]) -> impl Iterator<Item = Bucket> + '_ {
 fn empirical_quantile(points: &[(f64, f64)], p: f64) -> f64 {
     let i = points.partition_point(|&(_, cumulative)| cumulative < p).min(points.len() - 1);
     let bucket = Bucket::ending_at(points, i);
-    bucket.low + (bucket.high - bucket.low) * ((p - bucket.share_low) / bucket.share()).min(1.0)
+    bucket.low + (bucket.high - bucket.low) * ((p - bucket.cdf_low) / bucket.probability()).min(1.0)
 }
 
 /// Returns the mixture component that a uniform value selects.
-fn part_at(parts: &[(f64, Law)], uniform: f64) -> &Law {
+fn select_component(parts: &[(f64, Law)], uniform: f64) -> &Law {
     let mut cumulative = 0.0;
     let part = parts.iter().find(|(weight, _)| {
         cumulative += weight;
@@ -502,6 +502,6 @@ fn normal_cdf(z: f64) -> f64 {
     0.5 * libm::erfc(-z / std::f64::consts::SQRT_2)
 }
 
-fn step(reached: bool) -> f64 {
+fn indicator(reached: bool) -> f64 {
     if reached { 1.0 } else { 0.0 }
 }

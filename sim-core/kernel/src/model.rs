@@ -228,12 +228,12 @@ mod tests {
     #[test]
     fn most_events_are_prefetched_before_they_fire() {
         #[derive(Default)]
-        struct Watchful {
+        struct PrefetchRecorder {
             handled: u32,
-            foreseen: std::cell::RefCell<Vec<u32>>,
+            prefetched: std::cell::RefCell<Vec<u32>>,
         }
 
-        impl Model for Watchful {
+        impl Model for PrefetchRecorder {
             type Event = u32;
 
             fn handle(&mut self, _now: SimTime, _event: u32, _calendar: &mut Calendar<u32>) {
@@ -243,17 +243,17 @@ mod tests {
             fn foresee(&self, event: &u32) {
                 // Events fire in numerical order, and the current event has not been counted yet.
                 assert!(*event >= self.handled, "{event} was handled before");
-                self.foreseen.borrow_mut().push(*event);
+                self.prefetched.borrow_mut().push(*event);
             }
         }
 
-        let mut simulation = Simulation::new(Watchful::default());
+        let mut simulation = Simulation::new(PrefetchRecorder::default());
         for event in 0..10_000 {
             let at = SimTime::ZERO + SimDuration::from_micros(u64::from(event) * 17);
             simulation.future().schedule(at, event);
         }
         simulation.run_until(SimTime::MAX).expect("the run is not stuck");
-        let prefetched = simulation.model.foreseen.into_inner();
+        let prefetched = simulation.model.prefetched.into_inner();
         assert!(prefetched.len() > 9_000, "{} of them", prefetched.len());
     }
 }

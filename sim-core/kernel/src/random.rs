@@ -44,7 +44,7 @@ impl Purpose {
             hash = (hash ^ bytes[i] as u64).wrapping_mul(0x0000_0100_0000_01b3);
             i += 1;
         }
-        Self(mixed(hash))
+        Self(mix(hash))
     }
 }
 
@@ -56,16 +56,16 @@ impl RunKey {
     /// Returns the key for a seed and a replication number. Replications of one seed have distinct keys.
     #[must_use]
     pub const fn new(seed: u64, replication: u32) -> Self {
-        let seed = mixed(seed.wrapping_add(GOLDEN_RATIO));
-        Self(mixed(seed.wrapping_add(replication as u64)))
+        let seed = mix(seed.wrapping_add(GOLDEN_RATIO));
+        Self(mix(seed.wrapping_add(replication as u64)))
     }
 
     /// Returns the key of branch `k`, whose draws are independent of this run and of its other branches.
     #[must_use]
     pub const fn branch(self, k: u32) -> Self {
         // The second constant keeps branch 0 of one replication from colliding with another replication.
-        let parent = mixed(self.0 ^ SQRT_3);
-        Self(mixed(parent.wrapping_add(k as u64)))
+        let parent = mix(self.0 ^ SQRT_3);
+        Self(mix(parent.wrapping_add(k as u64)))
     }
 
     /// Returns draw number `ordinal` of `entity` in `stream`. No value is computed until one is requested.
@@ -196,15 +196,15 @@ pub(crate) fn uniform_of(word: u64) -> f64 {
 pub fn standard_normal_quantile(p: f64) -> f64 {
     let q = p - 0.5;
     if q.abs() <= 0.425 {
-        return q * ratio(0.180_625 - q * q, &CENTRE);
+        return q * evaluate_rational(0.180_625 - q * q, &CENTRE);
     }
     let r = (-libm::log(if q < 0.0 { p } else { 1.0 - p })).sqrt();
     let tail = if r == f64::INFINITY {
         r
     } else if r <= 5.0 {
-        ratio(r - 1.6, &SHOULDER)
+        evaluate_rational(r - 1.6, &NEAR_TAIL)
     } else {
-        ratio(r - 5.0, &FAR_TAIL)
+        evaluate_rational(r - 5.0, &FAR_TAIL)
     };
     tail.copysign(q)
 }
@@ -248,7 +248,7 @@ const CENTRE: Rational = rational(
 );
 
 #[expect(clippy::excessive_precision, reason = "the digits are as published")]
-const SHOULDER: Rational = rational(
+const NEAR_TAIL: Rational = rational(
     [
         1.423_437_110_749_683_577_34,
         4.630_337_846_156_545_295_9,
@@ -297,7 +297,7 @@ const FAR_TAIL: Rational = rational(
 
 /// Evaluates a rational function with Estrin's scheme, which allows instruction-level parallelism.
 #[inline]
-fn ratio(x: f64, coefficients: &Rational) -> f64 {
+fn evaluate_rational(x: f64, coefficients: &Rational) -> f64 {
     let (x2, x4) = (x * x, (x * x) * (x * x));
     let sum = |low: [f64; 2], high: [f64; 2], x: f64| [low[0] + high[0] * x, low[1] + high[1] * x];
     let [a, b, c, d, e, f, g, h] = *coefficients;
@@ -336,7 +336,7 @@ const fn wide_product(a: u64, b: u64) -> (u64, u64) {
 }
 
 /// Applies the SplitMix64 finalizer (Stafford's variant 13), a bijection with full avalanche.
-const fn mixed(mut x: u64) -> u64 {
+const fn mix(mut x: u64) -> u64 {
     x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     x ^ (x >> 31)

@@ -83,7 +83,7 @@ impl SimDuration {
     /// If it exceeds [`SimDuration::MAX`].
     #[inline]
     pub const fn from_micros(micros: u64) -> SimDuration {
-        SimDuration::of(micros, NANOS_PER_MICRO)
+        SimDuration::from_units(micros, NANOS_PER_MICRO)
     }
 
     /// Creates a duration from milliseconds.
@@ -92,7 +92,7 @@ impl SimDuration {
     /// If it exceeds [`SimDuration::MAX`].
     #[inline]
     pub const fn from_millis(millis: u64) -> SimDuration {
-        SimDuration::of(millis, NANOS_PER_MILLI)
+        SimDuration::from_units(millis, NANOS_PER_MILLI)
     }
 
     /// Creates a duration from seconds.
@@ -101,7 +101,7 @@ impl SimDuration {
     /// If it exceeds [`SimDuration::MAX`].
     #[inline]
     pub const fn from_secs(secs: u64) -> SimDuration {
-        SimDuration::of(secs, NANOS_PER_SEC)
+        SimDuration::from_units(secs, NANOS_PER_SEC)
     }
 
     /// Creates a duration from minutes.
@@ -110,7 +110,7 @@ impl SimDuration {
     /// If it exceeds [`SimDuration::MAX`].
     #[inline]
     pub const fn from_mins(mins: u64) -> SimDuration {
-        SimDuration::of(mins, NANOS_PER_MIN)
+        SimDuration::from_units(mins, NANOS_PER_MIN)
     }
 
     /// Multiplies the duration by `factor`, rounding to a nanosecond. A negative factor gives zero.
@@ -147,7 +147,7 @@ impl SimDuration {
     }
 
     #[inline]
-    const fn of(count: u64, unit: u64) -> SimDuration {
+    const fn from_units(count: u64, unit: u64) -> SimDuration {
         SimDuration(count.checked_mul(unit).expect("a duration has at most 2^64 ns, 584 years"))
     }
 }
@@ -216,7 +216,7 @@ impl Mul<u64> for SimDuration {
 
     #[inline]
     fn mul(self, factor: u64) -> SimDuration {
-        SimDuration::of(self.0, factor)
+        SimDuration::from_units(self.0, factor)
     }
 }
 
@@ -246,12 +246,12 @@ impl fmt::Display for SimTime {
 
 impl fmt::Display for SimDuration {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.pad(&spelled(self.0))
+        out.pad(&format_nanos(self.0))
     }
 }
 
 /// Formats nanoseconds in the largest unit that fits. It rounds before choosing the unit, so 999.9996 us is `1ms`.
-fn spelled(nanos: u64) -> String {
+fn format_nanos(nanos: u64) -> String {
     for (unit, name) in [(1, "ns"), (NANOS_PER_MICRO, "us"), (NANOS_PER_MILLI, "ms")] {
         let thousandths = rounded_thousandths(nanos, unit);
         if thousandths < 1_000_000 {

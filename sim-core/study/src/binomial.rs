@@ -3,7 +3,7 @@
 /// Returns the probability of at most `x` successes in `n` trials with success probability `p`.
 ///
 /// The terms are summed outwards from the mode, relative to the largest term, so underflow is harmless.
-pub(crate) fn below(x: i64, n: u32, p: f64) -> f64 {
+pub(crate) fn cdf(x: i64, n: u32, p: f64) -> f64 {
     let trials = i64::from(n);
     match () {
         () if x < 0 => return 0.0,
@@ -31,14 +31,14 @@ pub(crate) fn below(x: i64, n: u32, p: f64) -> f64 {
 
 /// Returns the 95 % confidence interval of a proportion with `x` successes in `n` runs (Clopper and Pearson 1934).
 pub fn share(x: u32, n: u32) -> [f64; 2] {
-    share_interval(x, n, 0.05)
+    proportion_interval(x, n, 0.05)
 }
 
 /// Returns the Clopper-Pearson interval at significance level `alpha`.
-pub(crate) fn share_interval(x: u32, n: u32, alpha: f64) -> [f64; 2] {
+pub(crate) fn proportion_interval(x: u32, n: u32, alpha: f64) -> [f64; 2] {
     let successes = i64::from(x);
-    let low = bisect(|p| 1.0 - below(successes - 1, n, p) < alpha / 2.0);
-    let high = bisect(|p| below(successes, n, p) > alpha / 2.0);
+    let low = bisect(|p| 1.0 - cdf(successes - 1, n, p) < alpha / 2.0);
+    let high = bisect(|p| cdf(successes, n, p) > alpha / 2.0);
     [if x == 0 { 0.0 } else { low }, if x >= n { 1.0 } else { high }]
 }
 
@@ -55,8 +55,8 @@ fn bisect(predicate: impl Fn(f64) -> bool) -> f64 {
 /// Returns the 1-based ranks that bound the 95 % confidence interval of the `q`-quantile of `n` values (David and
 /// Nagaraja, Order Statistics, 7.1). A bound is `None` if there are too few values to determine it.
 pub fn quantile_ranks(n: u32, q: f64) -> [Option<u32>; 2] {
-    let low = (1..=n).take_while(|rank| below(i64::from(*rank) - 1, n, q) <= 0.025).last();
-    let high = (1..=n).find(|rank| below(i64::from(*rank) - 1, n, q) >= 0.975);
+    let low = (1..=n).take_while(|rank| cdf(i64::from(*rank) - 1, n, q) <= 0.025).last();
+    let high = (1..=n).find(|rank| cdf(i64::from(*rank) - 1, n, q) >= 0.975);
     [low, high]
 }
 
@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn cdf_is_stable_for_many_trials() {
-        assert!((below(50_000, 100_000, 0.5) - 0.501_261_6).abs() < 1e-6);
-        assert_eq!((below(-1, 3, 0.5), below(3, 3, 0.5), below(1, 3, 0.0), below(1, 3, 1.0)), (0.0, 1.0, 1.0, 0.0));
+        assert!((cdf(50_000, 100_000, 0.5) - 0.501_261_6).abs() < 1e-6);
+        assert_eq!((cdf(-1, 3, 0.5), cdf(3, 3, 0.5), cdf(1, 3, 0.0), cdf(1, 3, 1.0)), (0.0, 1.0, 1.0, 0.0));
     }
 }

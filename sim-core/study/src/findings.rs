@@ -104,7 +104,7 @@ pub struct Estimate {
 
 impl Estimate {
     /// Sets the mean and its half-width at significance level `alpha`. The half-width needs at least two values.
-    pub(crate) fn is(&mut self, mean: Option<Mean>, alpha: f64) {
+    pub(crate) fn set_mean(&mut self, mean: Option<Mean>, alpha: f64) {
         self.mean = mean.map(|mean| mean.value);
         self.half_width = mean.filter(|_| self.n > 1).and_then(|mean| mean.half_width(alpha));
     }

@@ -6,13 +6,13 @@ use crate::sample::Sample;
 use crate::stratified::Mean;
 
 /// The maximum number of replications used for the median of a window.
-const MEDIAN_OF: usize = 1_000;
+const MAX_MEDIAN_SAMPLES: usize = 1_000;
 
 /// The running aggregate of the records added so far. Per record, it stores only one row of values and, for the first
-/// [`MEDIAN_OF`] records, the windows of series in seconds.
+/// [`MAX_MEDIAN_SAMPLES`] records, the windows of series in seconds.
 pub(crate) struct Fold<R> {
     /// The metric definitions, taken from the first record.
-    measures: Vec<Measure>,
+    metrics: Vec<Measure>,
     /// The running statistics of each metric over all records.
     total: Vec<Sample>,
     /// The cases, in order of first appearance.
@@ -25,7 +25,7 @@ pub(crate) struct Fold<R> {
 struct CaseFold<R> {
     case: Case,
     replications: u32,
-    measures: Vec<Sample>,
+    metrics: Vec<Sample>,
     /// The first record that drew this case.
     record: R,
 }
@@ -42,7 +42,7 @@ struct BandFold {
 
 impl<R: Outcome> Fold<R> {
     pub(crate) fn new() -> Self {
-        Fold { measures: Vec::new(), total: Vec::new(), cases: Vec::new(), bands: Vec::new(), rows: Vec::new() }
+        Fold { metrics: Vec::new(), total: Vec::new(), cases: Vec::new(), bands: Vec::new(), rows: Vec::new() }
     }
 
     /// Adds the record of the next replication. The record itself is kept only if it is the first of its case.
@@ -51,10 +51,10 @@ impl<R: Outcome> Fold<R> {
     /// If its metrics or series differ from those of the first record.
     pub(crate) fn add(&mut self, record: R) {
         if self.rows.is_empty() {
-            self.begin(&record);
+            self.initialize(&record);
         }
         let values: Vec<Option<f64>> = record.measures().iter().map(|metric| metric.value).collect();
-        self.check(&record);
+        self.assert_same_metrics(&record);
         add_all(&mut self.total, &values);
         for (band, series) in self.bands.iter_mut().zip(record.series()) {
             band.add(series);
@@ -62,12 +62,12 @@ impl<R: Outcome> Fold<R> {
         let is_unfinished = |metric: &Measure| record.unfinished().contains(&metric.name);
         let unfinished = (0..).zip(record.measures()).filter(|(_, metric)| is_unfinished(metric));
         let unfinished: Vec<u32> = unfinished.map(|(column, _)| column).collect();
-        let case = self.case_of(record, values.len());
+        let case = self.find_or_add_case(record, values.len());
         self.cases[case].replications += 1;
-        add_all(&mut self.cases[case].measures, &values);
+        add_all(&mut self.cases[case].metrics, &values);
         for &column in &unfinished {
-            self.total[column as usize].was_unfinished();
-            self.cases[case].measures[column as usize].was_unfinished();
+            self.total[column as usize].mark_unfinished();
+            self.cases[case].metrics[column as usize].mark_unfinished();
         }
         self.rows.push(RunRow { replication: self.rows.len() as u32, case, values, unfinished });
     }
@@ -77,9 +77,9 @@ impl<R: Outcome> Fold<R> {
         let order = self.order();
         let rank = |case: usize| order.iter().position(|other| *other == case).expect("every case has a rank");
         let runs = self.rows.iter().map(|row| RunRow { case: rank(row.case), ..row.clone() }).collect();
-        let estimates = |samples: &[Sample]| self.measures.iter().zip(samples).map(estimate).collect();
+        let estimates = |samples: &[Sample]| self.metrics.iter().zip(samples).map(estimate).collect();
         let cases = order.iter().map(|&case| {
-            let CaseFold { case, replications, measures: metrics, .. } = &self.cases[case];
+            let CaseFold { case, replications, metrics, .. } = &self.cases[case];
             CaseFindings { case: case.clone(), replications: *replications, measures: estimates(metrics) }
         });
         let mut findings = Findings {
@@ -92,7 +92,7 @@ impl<R: Outcome> Fold<R> {
         };
         let means: Vec<Option<Mean>> = (0..findings.total.len()).map(|column| findings.mean(column)).collect();
         for (estimate, mean) in findings.total.iter_mut().zip(means) {
-            estimate.is(mean, 0.05);
+            estimate.set_mean(mean, 0.05);
         }
         findings
     }
@@ -114,29 +114,24 @@ impl<R: Outcome> Fold<R> {
         order
     }
 
-    fn begin(&mut self, first: &R) {
-        self.measures = first.measures().to_vec();
-        self.total = vec![Sample::default(); self.measures.len()];
+    fn initialize(&mut self, first: &R) {
+        self.metrics = first.measures().to_vec();
+        self.total = vec![Sample::default(); self.metrics.len()];
         self.bands = first.series().iter().map(BandFold::new).collect();
     }
 
-    fn check(&self, record: &R) {
-        let same_metrics = self.measures.iter().map(|m| &m.name).eq(record.measures().iter().map(|m| &m.name));
+    fn assert_same_metrics(&self, record: &R) {
+        let same_metrics = self.metrics.iter().map(|m| &m.name).eq(record.measures().iter().map(|m| &m.name));
         let same_series = self.bands.iter().map(|b| &b.name).eq(record.series().iter().map(|s| &s.name));
         assert!(same_metrics && same_series, "every run of one plan has the same metrics and series");
     }
 
     /// Returns the index of the record's case. If the case is new, adds it and keeps the record.
-    fn case_of(&mut self, record: R, metric_count: usize) -> usize {
+    fn find_or_add_case(&mut self, record: R, metric_count: usize) -> usize {
         let known = self.cases.iter().position(|known| known.case.label == record.case().label);
         known.unwrap_or_else(|| {
             let case = record.case().clone();
-            self.cases.push(CaseFold {
-                case,
-                replications: 0,
-                measures: vec![Sample::default(); metric_count],
-                record,
-            });
+            self.cases.push(CaseFold { case, replications: 0, metrics: vec![Sample::default(); metric_count], record });
             self.cases.len() - 1
         })
     }
@@ -157,7 +152,8 @@ impl BandFold {
     fn add(&mut self, series: &Series) {
         if self.unit == Unit::Seconds {
             self.times.resize(self.times.len().max(series.values.len()), Vec::new());
-            let windows = self.times.iter_mut().zip(&series.values).filter(|(times, _)| times.len() < MEDIAN_OF);
+            let windows =
+                self.times.iter_mut().zip(&series.values).filter(|(times, _)| times.len() < MAX_MEDIAN_SAMPLES);
             windows.for_each(|(times, value)| times.extend(value));
             return;
         }

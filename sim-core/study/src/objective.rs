@@ -54,13 +54,13 @@ impl Objective {
 
     /// Returns whether only the best possible value meets the target, such as zero pods, so that one bad run misses it.
     pub(crate) fn allows_no_exception(&self, unit: Unit) -> bool {
-        let [min, max] = possible(unit);
+        let [min, max] = value_range(unit);
         if self.is_upper() { self.threshold <= min } else { self.threshold >= max }
     }
 }
 
 /// Returns the range of possible values for a unit. Costs can be negative, because a fault can lower the bill.
-pub(crate) fn possible(unit: Unit) -> [f64; 2] {
+pub(crate) fn value_range(unit: Unit) -> [f64; 2] {
     match unit {
         Unit::Share => [0.0, 1.0],
         Unit::Seconds | Unit::Count | Unit::PerSecond => [0.0, f64::INFINITY],

@@ -63,7 +63,7 @@ impl<'a> Pairs<'a> {
             if let Some((value, is_bound)) = value {
                 sample.add(value);
                 if is_bound {
-                    sample.was_unfinished();
+                    sample.mark_unfinished();
                 }
             }
             let case = if self.weights.len() == 1 { 0 } else { base.case };
@@ -72,7 +72,7 @@ impl<'a> Pairs<'a> {
         }
         let mut difference =
             Estimate { n: sample.n(), range: sample.range(), unfinished: sample.unfinished(), ..metric.clone() };
-        difference.is(Mean::of(&points, &self.weights), alpha);
+        difference.set_mean(Mean::of(&points, &self.weights), alpha);
         difference
     }
 }

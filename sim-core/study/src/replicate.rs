@@ -62,7 +62,7 @@ pub enum StudyError {
 const RUNS_PER_THREAD: u32 = 32;
 
 /// The number of times that a run checks the stop flag.
-const PARTS: u64 = 100;
+const STOP_CHECKS: u64 = 100;
 
 /// Runs `plan` with the keys `(seed, 0)`, `(seed, 1)`, ... and aggregates the records in that order, so that the result
 /// is identical for any number of threads.
@@ -102,18 +102,18 @@ pub struct Replicated<'a, S: Subject> {
     seed: u64,
     done: u32,
     fold: Fold<S::Record>,
-    finished: Option<&'a dyn Finished<S::Record>>,
+    cache: Option<&'a dyn Finished<S::Record>>,
 }
 
 impl<'a, S: Subject> Replicated<'a, S> {
     /// Creates a study without any replications.
     pub fn new(plan: &'a S::Plan, seed: u64) -> Self {
-        Replicated { plan, seed, done: 0, fold: Fold::new(), finished: None }
+        Replicated { plan, seed, done: 0, fold: Fold::new(), cache: None }
     }
 
     /// Sets a cache of completed runs, which are then not run again.
     pub fn beside(self, cache: Option<&'a dyn Finished<S::Record>>) -> Self {
-        Replicated { finished: cache, ..self }
+        Replicated { cache, ..self }
     }
 
     /// Adds replications until there are `replications.count`, as [`replicate`] does.
@@ -130,7 +130,7 @@ impl<'a, S: Subject> Replicated<'a, S> {
             (replications.threads > 1).then(|| ThreadPoolBuilder::new().num_threads(replications.threads).build());
         let pool = dedicated_pool.transpose().map_err(|error| StudyError::Threads(error.to_string()))?;
         let done = AtomicU32::new(self.done);
-        let (plan_and_seed, cache) = ((self.plan, self.seed), self.finished);
+        let (plan_and_seed, cache) = ((self.plan, self.seed), self.cache);
         let run = |replication: u32| {
             let record = recorded::<S>(plan_and_seed, replication, cache, stop)?;
             progress(done.fetch_add(1, Ordering::Relaxed) + 1, replications.count);
@@ -199,11 +199,11 @@ fn run_one<S: Subject>(
 ) -> Result<S::Record, StudyError> {
     let mut run = S::start(plan, seed, replication);
     let end = S::end(plan);
-    for part in 1..=PARTS {
+    for part in 1..=STOP_CHECKS {
         if stop.load(Ordering::Relaxed) {
             return Err(StudyError::Interrupted);
         }
-        let until = if part == PARTS { end } else { SimTime::from_nanos(end.as_nanos() / PARTS * part) };
+        let until = if part == STOP_CHECKS { end } else { SimTime::from_nanos(end.as_nanos() / STOP_CHECKS * part) };
         run.run_until(until).map_err(|stuck| StudyError::Stuck { replication, stuck })?;
     }
     let record = run.finish();

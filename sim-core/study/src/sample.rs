@@ -28,7 +28,7 @@ impl Sample {
     }
 
     /// Marks the last value as censored.
-    pub(crate) fn was_unfinished(&mut self) {
+    pub(crate) fn mark_unfinished(&mut self) {
         self.unfinished += 1;
     }
 

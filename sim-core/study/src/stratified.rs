@@ -48,10 +48,10 @@ impl Mean {
         let value = (strata.mean(points, |point| point.y) / denominator).clamp(low, high);
         let freedom = if points.len() > 1 { 1 } else { 0 };
         let exact = Mean { value, error: 0.0, freedom, skewness: 0.0 };
-        if points.len() < 2 || low == high || strata.are_even(points) {
+        if points.len() < 2 || low == high || strata.are_constant(points) {
             return Some(exact);
         }
-        let uncertainty = strata.spread(points, |point| (point.y - value * point.x) / denominator);
+        let uncertainty = strata.uncertainty(points, |point| (point.y - value * point.x) / denominator);
         Some(Mean { value, ..uncertainty })
     }
 
@@ -71,11 +71,11 @@ impl Mean {
             return (self.freedom > 0).then_some([self.value; 2]);
         }
         let t = quantile(p, self.freedom);
-        Some([t, -t].map(|t| self.value - self.bent(t) * self.error))
+        Some([t, -t].map(|t| self.value - self.correct_for_skew(t) * self.error))
     }
 
     /// Applies the inverse of Hall's skewness transformation to a quantile.
-    fn bent(&self, t: f64) -> f64 {
+    fn correct_for_skew(&self, t: f64) -> f64 {
         let g = self.skewness;
         match g.abs() < 1e-6 {
             true => t,
@@ -87,9 +87,9 @@ impl Mean {
 /// The strata: one per case, with the rarest cases pooled as needed.
 struct Strata {
     /// The stratum index of each case.
-    of: Vec<usize>,
+    stratum_of_case: Vec<usize>,
     /// The weight and number of runs of each stratum.
-    all: Vec<(f64, f64)>,
+    groups: Vec<(f64, f64)>,
 }
 
 impl Strata {
@@ -103,13 +103,13 @@ impl Strata {
             pool.iter().map(|case| counts[*case]).sum::<u32>() == 1 || rest.iter().any(|case| counts[*case] < 2)
         };
         let pooled = (0..rarest.len()).find(|pooled| !needs_more(*pooled)).unwrap_or(rarest.len());
-        let mut strata = Strata { of: vec![0; weights.len()], all: Vec::new() };
+        let mut strata = Strata { stratum_of_case: vec![0; weights.len()], groups: Vec::new() };
         for (rank, &case) in rarest.iter().enumerate() {
             if rank == 0 || rank >= pooled {
-                strata.all.push((0.0, 0.0));
+                strata.groups.push((0.0, 0.0));
             }
-            strata.of[case] = strata.all.len() - 1;
-            let stratum = strata.all.last_mut().expect("one was just added");
+            strata.stratum_of_case[case] = strata.groups.len() - 1;
+            let stratum = strata.groups.last_mut().expect("one was just added");
             *stratum = (stratum.0 + weights[case], stratum.1 + f64::from(counts[case]));
         }
         strata
@@ -117,35 +117,37 @@ impl Strata {
 
     /// Returns the mean of `statistic` in each stratum.
     fn means(&self, points: &[Point], statistic: impl Fn(&Point) -> f64) -> Vec<f64> {
-        let mut sums = vec![0.0; self.all.len()];
-        points.iter().for_each(|point| sums[self.of[point.case]] += statistic(point));
-        sums.iter().zip(&self.all).map(|(sum, (_, runs))| sum / runs).collect()
+        let mut sums = vec![0.0; self.groups.len()];
+        points.iter().for_each(|point| sums[self.stratum_of_case[point.case]] += statistic(point));
+        sums.iter().zip(&self.groups).map(|(sum, (_, runs))| sum / runs).collect()
     }
 
     /// Returns the weighted mean of `statistic` over all strata.
     fn mean(&self, points: &[Point], statistic: impl Fn(&Point) -> f64) -> f64 {
-        self.means(points, statistic).iter().zip(&self.all).map(|(mean, (weight, _))| weight * mean).sum()
+        self.means(points, statistic).iter().zip(&self.groups).map(|(mean, (weight, _))| weight * mean).sum()
     }
 
     /// Returns whether the runs within each stratum are all equal. It compares values, because sums have rounding
     /// errors.
-    fn are_even(&self, points: &[Point]) -> bool {
-        let mut first: Vec<Option<(f64, f64)>> = vec![None; self.all.len()];
-        points.iter().all(|point| *first[self.of[point.case]].get_or_insert((point.y, point.x)) == (point.y, point.x))
+    fn are_constant(&self, points: &[Point]) -> bool {
+        let mut first: Vec<Option<(f64, f64)>> = vec![None; self.groups.len()];
+        points.iter().all(|point| {
+            *first[self.stratum_of_case[point.case]].get_or_insert((point.y, point.x)) == (point.y, point.x)
+        })
     }
 
     /// Returns the standard error, degrees of freedom and skewness of the weighted mean of `statistic`.
-    fn spread(&self, points: &[Point], statistic: impl Fn(&Point) -> f64) -> Mean {
+    fn uncertainty(&self, points: &[Point], statistic: impl Fn(&Point) -> f64) -> Mean {
         let means = self.means(points, &statistic);
-        let mut moments = vec![(0.0, 0.0); self.all.len()];
+        let mut moments = vec![(0.0, 0.0); self.groups.len()];
         for point in points {
-            let stratum = self.of[point.case];
+            let stratum = self.stratum_of_case[point.case];
             let deviation = statistic(point) - means[stratum];
             let square = deviation * deviation;
             moments[stratum] = (moments[stratum].0 + square, moments[stratum].1 + square * deviation);
         }
         let (mut variance, mut satterthwaite_sum, mut third_moment) = (0.0, 0.0, 0.0);
-        for ((weight, runs), (squares, cubes)) in self.all.iter().zip(moments) {
+        for ((weight, runs), (squares, cubes)) in self.groups.iter().zip(moments) {
             let part = weight * weight * squares / ((runs - 1.0) * runs);
             variance += part;
             satterthwaite_sum += part * part / (runs - 1.0);
@@ -207,10 +209,10 @@ mod tests {
     #[test]
     fn rarest_cases_are_pooled_until_each_stratum_has_two_runs() {
         let strata = Strata::new(&points(&[&[1.0, 2.0], &[3.0], &[4.0, 5.0], &[6.0]]), &[0.4, 0.3, 0.2, 0.1]);
-        assert_eq!((strata.of, strata.all.len()), (vec![1, 0, 0, 0], 2));
+        assert_eq!((strata.stratum_of_case, strata.groups.len()), (vec![1, 0, 0, 0], 2));
         let strata = Strata::new(&points(&[&[1.0], &[3.0]]), &[0.6, 0.4]);
-        assert_eq!(strata.of, [0, 0]);
+        assert_eq!(strata.stratum_of_case, [0, 0]);
         let strata = Strata::new(&points(&[&[1.0, 1.0], &[3.0, 2.0]]), &[0.6, 0.4]);
-        assert_eq!(strata.of, [1, 0]);
+        assert_eq!(strata.stratum_of_case, [1, 0]);
     }
 }

@@ -5,13 +5,13 @@
 //! valid for any correlation between the analyses (repeated confidence intervals with a Bonferroni bound; Jennison and
 //! Turnbull, Group Sequential Methods, 9).
 
-use crate::binomial::share_interval;
+use crate::binomial::proportion_interval;
 use crate::findings::Findings;
-use crate::objective::{Objective, possible};
+use crate::objective::{Objective, value_range};
 use serde::{Deserialize, Serialize};
 
 /// The maximum probability of a wrong verdict.
-const ERROR: f64 = 0.05;
+const ALPHA: f64 = 0.05;
 /// The number of identical runs needed to conclude early that all runs agree. An outcome that occurs in 1 run of 25
 /// appears among this many runs with 95 % probability.
 const EQUAL_RUNS: u32 = 72;
@@ -104,7 +104,7 @@ impl Decision {
     pub fn at(analysis: Look, objective: &Objective, findings: &Findings) -> Decision {
         let column = findings.total.iter().position(|estimate| estimate.name == objective.measure);
         let evidence = column.and_then(|column| match objective.share_of_runs {
-            Some(fraction) => Evidence::of_share(objective, fraction, findings, column, analysis),
+            Some(fraction) => Evidence::of_run_fraction(objective, fraction, findings, column, analysis),
             None => Evidence::of_mean(objective, findings, column, analysis),
         });
         let known = evidence.as_ref();
@@ -152,13 +152,13 @@ struct Evidence {
     /// The threshold that the interval is compared with.
     threshold: f64,
     /// Whether the interval must be above the threshold to meet the objective.
-    above: bool,
+    must_be_above: bool,
     /// Whether the point estimate meets the target.
-    keeps: bool,
+    meets_target: bool,
     /// Whether a single violating run misses the objective.
     allows_no_exception: bool,
     /// Whether all runs agree.
-    agree: bool,
+    runs_agree: bool,
     /// The number of censored runs. They can neither meet an upper bound nor miss a lower bound conclusively.
     unfinished: u32,
 }
@@ -168,24 +168,24 @@ impl Evidence {
         let (mean, estimate) = (findings.mean(column)?, &findings.total[column]);
         let meets_target = objective.keeps(mean.value);
         let mut values = findings.runs.iter().filter_map(|run| run.values.get(column).copied()?);
-        let [min, max] = possible(estimate.unit);
-        let interval = mean.interval(ERROR / f64::from(analysis.of));
+        let [min, max] = value_range(estimate.unit);
+        let interval = mean.interval(ALPHA / f64::from(analysis.of));
         Some(Evidence {
             runs: estimate.n,
             value: mean.value,
             interval: interval.map(|ends| ends.map(|end| end.clamp(min, max))),
             threshold: objective.threshold,
-            above: !objective.is_upper(),
-            keeps: meets_target,
+            must_be_above: !objective.is_upper(),
+            meets_target,
             allows_no_exception: objective.allows_no_exception(estimate.unit),
-            agree: mean.error == 0.0
+            runs_agree: mean.error == 0.0
                 || estimate.n < FEW_RUNS && values.all(|value| objective.keeps(value) == meets_target),
             unfinished: estimate.unfinished,
         })
     }
 
     /// Collects the evidence for an objective on a fraction of runs. A censored run counts as missing an upper bound.
-    fn of_share(
+    fn of_run_fraction(
         objective: &Objective,
         fraction: f64,
         findings: &Findings,
@@ -201,12 +201,12 @@ impl Evidence {
         (runs > 0).then(|| Evidence {
             runs,
             value,
-            interval: Some(share_interval(good, runs, ERROR / f64::from(analysis.of))),
+            interval: Some(proportion_interval(good, runs, ALPHA / f64::from(analysis.of))),
             threshold: fraction,
-            above: true,
-            keeps: value >= fraction,
+            must_be_above: true,
+            meets_target: value >= fraction,
             allows_no_exception: fraction >= 1.0,
-            agree: fraction >= 1.0 && good == runs,
+            runs_agree: fraction >= 1.0 && good == runs,
             unfinished: 0,
         })
     }
@@ -214,27 +214,27 @@ impl Evidence {
     fn outcome(&self, analysis: Look) -> Judged {
         let is_always_censored = self.unfinished > 0 && self.unfinished >= self.runs;
         let verdict = match self.interval {
-            _ if is_always_censored && !self.above => Judged::Missed,
-            _ if self.allows_no_exception && !self.keeps => Judged::Missed,
-            _ if self.agree && !analysis.is_last && self.runs < EQUAL_RUNS => Judged::Open,
-            _ if self.agree => {
-                if self.keeps {
+            _ if is_always_censored && !self.must_be_above => Judged::Missed,
+            _ if self.allows_no_exception && !self.meets_target => Judged::Missed,
+            _ if self.runs_agree && !analysis.is_last && self.runs < EQUAL_RUNS => Judged::Open,
+            _ if self.runs_agree => {
+                if self.meets_target {
                     Judged::Met
                 } else {
                     Judged::Missed
                 }
             }
-            Some([low, _]) if low >= self.threshold => self.on_the_side(true),
-            Some([_, high]) if high <= self.threshold => self.on_the_side(false),
+            Some([low, _]) if low >= self.threshold => self.verdict_for_side(true),
+            Some([_, high]) if high <= self.threshold => self.verdict_for_side(false),
             _ => Judged::Open,
         };
         // Censored values are underestimates, so only a verdict that the mean is above the threshold is reliable.
-        let is_reliable = self.unfinished == 0 || (verdict == Judged::Missed) != self.above;
+        let is_reliable = self.unfinished == 0 || (verdict == Judged::Missed) != self.must_be_above;
         if is_reliable { verdict } else { Judged::Open }
     }
 
-    fn on_the_side(&self, is_above: bool) -> Judged {
-        if self.above == is_above { Judged::Met } else { Judged::Missed }
+    fn verdict_for_side(&self, is_above: bool) -> Judged {
+        if self.must_be_above == is_above { Judged::Met } else { Judged::Missed }
     }
 
     /// Estimates the runs needed for the interval to exclude the threshold, given that its width shrinks with the

@@ -26,7 +26,7 @@ pub struct Cause {
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Cost {
     minutes: f64,
-    chance: f64,
+    probability: f64,
 }
 
 /// An estimate and its 95 % interval.
@@ -48,9 +48,10 @@ impl Cause {
             .enumerate()
             .flat_map(|(case, (_, runs))| runs.iter().map(move |y| Point { case, y: *y, x: 1.0 }));
         let points: Vec<Point> = runs.collect();
-        let cost = |run: &Point| Cost { minutes: run.y, chance: weights[run.case] / variants[run.case].1.len() as f64 };
+        let cost =
+            |run: &Point| Cost { minutes: run.y, probability: weights[run.case] / variants[run.case].1.len() as f64 };
         let costs: Vec<Cost> = points.iter().map(cost).collect();
-        let value = costs.iter().fold(0.0, |sum, cost| sum + cost.chance * cost.minutes);
+        let value = costs.iter().fold(0.0, |sum, cost| sum + cost.probability * cost.minutes);
         // Incident downtime has a long tail, so the interval is corrected for skewness.
         let interval = Mean::of(&points, &weights).and_then(|mean| mean.interval(0.05)).unwrap_or([value; 2]);
         Cause { rate, cost: Within { value, interval: interval.map(|end| end.max(0.0)) }, costs }
@@ -63,7 +64,7 @@ impl Cause {
 
     /// Returns two copies of the cause: one with the rate and one with the cost at a bound of its interval. `end` is 0
     /// for the lower bound and 1 for the upper.
-    fn at_end(&self, end: usize) -> [Cause; 2] {
+    fn at_bound(&self, end: usize) -> [Cause; 2] {
         let value = self.cost.interval[end];
         let factor = if self.cost.value > 0.0 { value / self.cost.value } else { 1.0 };
         let costs = self.costs.iter().map(|cost| Cost { minutes: cost.minutes * factor, ..*cost }).collect();
@@ -81,12 +82,12 @@ pub fn chance_to_keep(causes: &[Cause], minutes: f64) -> f64 {
 
 /// Returns [`chance_to_keep`] with its confidence interval.
 pub fn chance_within(causes: &[Cause], minutes: f64) -> Within {
-    within(causes, 1.0, |causes| chance_to_keep(causes, minutes))
+    with_interval(causes, 1.0, |causes| chance_to_keep(causes, minutes))
 }
 
 /// Returns the mean yearly downtime of all causes, in minutes, with its confidence interval.
 pub fn minutes_within(causes: &[Cause]) -> Within {
-    within(causes, MINUTES_OF_A_YEAR, |causes| causes.iter().fold(0.0, |sum, cause| sum + cause.minutes()))
+    with_interval(causes, MINUTES_OF_A_YEAR, |causes| causes.iter().fold(0.0, |sum, cause| sum + cause.minutes()))
 }
 
 /// Returns the `q`-quantile of yearly downtime, in minutes, capped at one year.
@@ -107,10 +108,10 @@ pub fn overlaps(down: u32, members: u32, rate: f64, minutes: f64) -> (f64, f64) 
 
 /// Evaluates `statistic`, which ranges from 0 to `max`, with a confidence interval. Each rate and cost is moved to its
 /// own bounds in turn, and the upward and downward changes are added separately in quadrature (Zou and Donner 2008).
-fn within(causes: &[Cause], max: f64, statistic: impl Fn(&[Cause]) -> f64) -> Within {
+fn with_interval(causes: &[Cause], max: f64, statistic: impl Fn(&[Cause]) -> f64) -> Within {
     let (value, mut squares) = (statistic(causes), [0.0_f64; 2]);
     for (index, cause) in causes.iter().enumerate() {
-        for other in [cause.at_end(0), cause.at_end(1)].into_iter().flatten().filter(|other| other != cause) {
+        for other in [cause.at_bound(0), cause.at_bound(1)].into_iter().flatten().filter(|other| other != cause) {
             let change = statistic(&[&causes[..index], &[other], &causes[index + 1..]].concat()) - value;
             squares[usize::from(change > 0.0)] += change * change;
         }

@@ -20,7 +20,7 @@ mod sample;
 mod skip;
 mod timing;
 
-pub(crate) use resumption::Shift;
+pub(crate) use resumption::TimeShift;
 
 use sim_kernel::{SimDuration, SimTime};
 

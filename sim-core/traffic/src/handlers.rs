@@ -80,15 +80,15 @@ pub enum Control {
     /// A source's rate curve advances to its next step.
     Rate(SourceId),
     /// The controller has compared a group's registered and desired targets.
-    Compared(GroupId),
+    TargetsCompared(GroupId),
     /// The controller's ELB API calls have passed the rate limiter.
     Reconciled(GroupId),
     /// A new target has propagated to the load balancer nodes.
     RegistrationPropagated(TargetId),
     /// A health check begins.
-    Check(TargetId),
+    HealthCheck(TargetId),
     /// A health check has passed or failed.
-    Checked(TargetId, bool),
+    HealthCheckResult(TargetId, bool),
     /// The load balancer nodes stop using an unhealthy target.
     Ejected(TargetId),
     /// A deregistration has propagated to the load balancer nodes.
@@ -101,7 +101,7 @@ pub enum Control {
 
 impl Traffic {
     #[inline]
-    pub(crate) fn step(&mut self, now: SimTime, step: Step) {
+    pub(crate) fn handle_step(&mut self, now: SimTime, step: Step) {
         match step {
             Step::Send(id) if self.is_draining && !self.attempts[id].is_open() => self.attempts.end(id),
             Step::Send(id) => self.send(now, id),
@@ -111,21 +111,21 @@ impl Traffic {
             Step::Call(id) => self.call_on_fast_path(now, id),
             Step::Response(id) => self.on_response_due(now, id),
             Step::Fail(id) => self.fail(now, id),
-            Step::Deadline(flow) => self.deadline(now, flow),
+            Step::Deadline(flow) => self.on_deadline(now, flow),
         }
     }
 
-    pub(crate) fn control(&mut self, now: SimTime, control: Control) {
+    pub(crate) fn handle_control(&mut self, now: SimTime, control: Control) {
         match control {
             Control::Rate(source) => self.advance_rate_curve(now, source),
-            Control::Compared(group) => self.on_targets_compared(now, group),
+            Control::TargetsCompared(group) => self.on_targets_compared(now, group),
             Control::Reconciled(group) => self.on_reconciled(now, group),
-            Control::RegistrationPropagated(target) => self.known(now, target),
-            Control::Check(target) => self.check(now, target),
-            Control::Checked(target, passed) => self.checked(now, target, passed),
-            Control::Ejected(target) => self.ejected(now, target),
+            Control::RegistrationPropagated(target) => self.on_registration_propagated(now, target),
+            Control::HealthCheck(target) => self.start_health_check(now, target),
+            Control::HealthCheckResult(target, passed) => self.on_health_check_result(now, target, passed),
+            Control::Ejected(target) => self.on_target_ejected(now, target),
             Control::DeregistrationPropagated(target) => self.on_deregistration_propagated(now, target),
-            Control::ResetConnections(target) => self.cut(now, target),
+            Control::ResetConnections(target) => self.reset_target_connections(now, target),
             Control::ZoneHealthDetected(balancer, zone, failed) => {
                 self.on_zone_health_detected(now, balancer, zone, failed)
             }

@@ -151,7 +151,7 @@ fn low_of(bucket: usize) -> SimDuration {
 mod tests {
     use super::*;
 
-    fn of(millis: impl Iterator<Item = u64>) -> Latencies {
+    fn from_millis(millis: impl Iterator<Item = u64>) -> Latencies {
         let mut latencies = Latencies::default();
         millis.for_each(|value| latencies.record(SimDuration::from_millis(value)));
         latencies
@@ -159,14 +159,14 @@ mod tests {
 
     #[test]
     fn merging_equals_recording_in_any_order() {
-        let mut merged = of(500..=1000);
-        merged.merge(&of(0..500));
-        assert_eq!(merged, of((0..=1000).rev()));
+        let mut merged = from_millis(500..=1000);
+        merged.merge(&from_millis(0..500));
+        assert_eq!(merged, from_millis((0..=1000).rev()));
     }
 
     #[test]
     fn quantiles_are_interpolated_and_the_extremes_are_exact() {
-        let latencies = of(1..=1000);
+        let latencies = from_millis(1..=1000);
         assert!((latencies.quantile(0.95).unwrap().as_secs_f64() - 0.95).abs() < 0.002);
         assert!((latencies.share_at_most(SimDuration::from_millis(700)).unwrap() - 0.7).abs() < 0.002);
         assert_eq!(latencies.quantile(0.0), Some(SimDuration::from_millis(1)));

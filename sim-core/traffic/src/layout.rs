@@ -141,7 +141,7 @@ pub struct Client {
 impl Client {
     /// Returns the backoff after attempt number `attempt`, counted from 0. `uniform` is the random value for the
     /// jitter.
-    pub(crate) fn pause(&self, attempt: u8, uniform: f64) -> SimDuration {
+    pub(crate) fn retry_backoff(&self, attempt: u8, uniform: f64) -> SimDuration {
         let doubled = SimDuration::from_nanos(self.backoff.as_nanos().saturating_mul(1 << attempt.min(63)));
         doubled.min(self.backoff_max).scaled(1.0 - self.jitter * uniform)
     }

@@ -2,7 +2,7 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
-use crate::components::cores::{Cores, Share};
+use crate::components::cores::{Cores, CpuShare};
 use crate::components::quota::RunWindow;
 use crate::ids::{NodeId, PodId};
 use crate::reader::Reader;
@@ -52,7 +52,7 @@ impl Traffic {
         let is_unchanged = server.share.as_ref().is_some_and(|share| share.has(milli, borrows));
         if !is_unchanged && self.cores.get(server.node.index()).is_some_and(Option::is_some) {
             self.restart_settling(now);
-            self.servers[index].share.get_or_insert_with(Share::default).resize(milli, borrows);
+            self.servers[index].share.get_or_insert_with(CpuShare::default).resize(milli, borrows);
         }
     }
 

@@ -3,7 +3,7 @@
 use sim_kernel::Law;
 
 use crate::balancing::ProxyRole;
-use crate::layout::check::{Checked, exists, invalid, within};
+use crate::layout::check::{CheckResult, check_index, check_range, invalid};
 use crate::topology::{ServiceOptions, Topology};
 
 /// The limit on steps and calls, because positions and call counts are stored in 16 bits.
@@ -55,38 +55,38 @@ impl OperationStep {
 }
 
 impl Topology {
-    pub(crate) fn check_operations(&self) -> Checked {
+    pub(crate) fn check_operations(&self) -> CheckResult {
         self.services.iter().enumerate().try_for_each(|(index, options)| {
             let checked = self.check_operations_of(index, options);
             checked.or_else(|error| invalid(&format!("services[{index}].operations.{}", error.field), error.problem))
         })
     }
 
-    fn check_operations_of(&self, service: usize, options: &ServiceOptions) -> Checked {
-        within("cpu_variation", options.cpu_variation.unwrap_or(1.0), 0.1..=10.0)?;
-        within("length", options.operations.len(), 0..=Operation::MAX)?;
+    fn check_operations_of(&self, service: usize, options: &ServiceOptions) -> CheckResult {
+        check_range("cpu_variation", options.cpu_variation.unwrap_or(1.0), 0.1..=10.0)?;
+        check_range("length", options.operations.len(), 0..=Operation::MAX)?;
         let steps: usize = options.operations.iter().map(|operation| operation.steps.len()).sum();
         if steps > 0 {
-            within("steps", steps + options.calls.len(), 0..=COUNT_MAX)?;
+            check_range("steps", steps + options.calls.len(), 0..=COUNT_MAX)?;
         }
         for operation in &options.operations {
-            within("weight", operation.weight, 0.0..=1e12)?;
+            check_range("weight", operation.weight, 0.0..=1e12)?;
             operation.steps.iter().try_for_each(|step| self.check_step(service, step))?;
             let calls: f64 = operation.steps.iter().map(|step| step.fan_out.ceil()).sum();
-            within("calls", calls, 0.0..=COUNT_MAX as f64)?;
+            check_range("calls", calls, 0.0..=COUNT_MAX as f64)?;
         }
         Ok(())
     }
 
-    fn check_step(&self, service: usize, step: &OperationStep) -> Checked {
+    fn check_step(&self, service: usize, step: &OperationStep) -> CheckResult {
         let (calls, index) = (&self.layout.services[service].calls, usize::from(step.call));
-        exists("call", index, calls.len())?;
-        within("fan_out", step.fan_out, 0.0..=1000.0)?;
+        check_index("call", index, calls.len())?;
+        check_range("fan_out", step.fan_out, 0.0..=1000.0)?;
         let proxy = self.services[service].calls[index].proxy.as_ref();
         if proxy.is_some_and(|proxy| matches!(proxy.role, ProxyRole::Gateway)) {
             return invalid("call", "a route cannot be a step".into());
         }
         let operation_count = self.services[calls[index].to.index()].operations.len();
-        step.operation.iter().try_for_each(|&operation| exists("operation", operation.into(), operation_count))
+        step.operation.iter().try_for_each(|&operation| check_index("operation", operation.into(), operation_count))
     }
 }

@@ -206,7 +206,7 @@ impl Counts {
 
     /// Adds an attempt's wait for a worker.
     #[inline(always)]
-    pub(crate) fn wait(&mut self, time: SimDuration) {
+    pub(crate) fn add_wait(&mut self, time: SimDuration) {
         self.queued += 1;
         self.queued_us = self.queued_us.saturating_add(time.as_nanos() / 1000);
     }

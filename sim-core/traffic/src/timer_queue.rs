@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 
 use sim_kernel::SimTime;
 
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 
 /// Timers ordered by time and then by key. A new timer replaces one with the same time and key.
 #[derive(Clone, Debug)]
@@ -62,7 +62,7 @@ impl<T: Copy> TimerQueue<T> {
     }
 
     /// Shifts all timers, and calls `shift_value` to shift the times in their payloads.
-    pub fn shift(&mut self, shift: Shift, shift_value: impl Fn(&mut T)) {
+    pub fn shift(&mut self, shift: TimeShift, shift_value: impl Fn(&mut T)) {
         let mut entries = std::mem::take(&mut self.order).into_vec();
         for Reverse(entry) in &mut entries {
             shift.apply([&mut entry.at]);
@@ -92,10 +92,11 @@ mod tests {
         for value in 0..5000 {
             now += SimDuration::from_nanos(1);
             if value % 500 == 0 {
-                let shift = Shift { from: now, by: SimDuration::from_nanos(7) };
+                let shift = TimeShift { from: now, by: SimDuration::from_nanos(7) };
                 queue.shift(shift, |value: &mut i32| *value += 1);
-                expected = expected.into_iter().map(|((at, key), value)| ((shift.of(at), key), value + 1)).collect();
-                steps = steps.into_iter().map(|at| shift.of(at)).collect();
+                expected =
+                    expected.into_iter().map(|((at, key), value)| ((shift.shifted(at), key), value + 1)).collect();
+                steps = steps.into_iter().map(|at| shift.shifted(at)).collect();
             }
             if steps.remove(&now) {
                 while let Some((key, value)) = queue.pop_due(now) {

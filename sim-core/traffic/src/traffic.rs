@@ -71,7 +71,7 @@ pub struct Traffic {
 
     pub(crate) fabric: Fabric,
     /// The time of the last change. The path of an attempt that was sent since then is still valid.
-    pub(crate) changed: SimTime,
+    pub(crate) changed_at: SimTime,
     pub(crate) dns_loss: f64,
     pub(crate) dns_errors: f64,
     pub(crate) lookups: u64,
@@ -97,7 +97,7 @@ pub struct Traffic {
     pub(crate) group_options: Vec<GroupOptions>,
     pub(crate) targets: Vec<TargetState>,
     pub(crate) reconciler: Reconciler,
-    pub(crate) shift: Option<ZoneId>,
+    pub(crate) zonal_shift: Option<ZoneId>,
 
     pub(crate) flows: Vec<Flow>,
     /// The failures of each flow over all windows. The other counts are unused.
@@ -143,7 +143,7 @@ impl Traffic {
             is_draining: false,
             aggregator: Aggregator::default(),
             fabric: Fabric::new(&layout),
-            changed: SimTime::ZERO,
+            changed_at: SimTime::ZERO,
             dns_loss: 0.0,
             dns_errors: 0.0,
             lookups: 0,
@@ -163,7 +163,7 @@ impl Traffic {
             group_options: topology.groups.clone(),
             targets: Vec::new(),
             reconciler: Reconciler::new(&layout.controller),
-            shift: None,
+            zonal_shift: None,
             flows: Vec::new(),
             losses: Vec::new(),
             moments: Vec::new(),
@@ -194,7 +194,7 @@ impl Traffic {
         if self.aggregator.next_second.is_some() && self.is_visible(&change) {
             self.restart_settling(now);
         }
-        self.changed = now;
+        self.changed_at = now;
         self.apply(now, change);
         self.resume_pods(now);
     }
@@ -290,7 +290,7 @@ impl Traffic {
         while let Some((at, control)) = self.controls.pop_until(now - TICK) {
             let first_reset = self.pending_resets.range(at..).next().copied().unwrap_or(SimTime::MAX);
             self.run_requests(at, now.min(first_reset).min(at + RESET_LEAD_TIME));
-            self.control(at, control);
+            self.handle_control(at, control);
         }
         self.run_requests(now, now);
     }
@@ -307,14 +307,14 @@ impl Traffic {
             let limit = arrival.min(end - TICK);
             while let Some((at, step)) = self.steps.pop_until(limit) {
                 match self.steps.pop_until(at) {
-                    None => self.step(at, step),
+                    None => self.handle_step(at, step),
                     Some((_, second)) => self.run_ties(at, [step, second]),
                 }
             }
             if arrival >= end {
                 return;
             }
-            self.arrive(arrival, SourceId(source));
+            self.on_arrival(arrival, SourceId(source));
         }
     }
 
@@ -326,7 +326,7 @@ impl Traffic {
         ties.extend(first);
         ties.extend(std::iter::from_fn(|| self.steps.pop_until(at)).map(|(_, step)| step));
         ties.sort_unstable_by_key(|step| step.rank(&self.attempts));
-        ties.drain(..).for_each(|step| self.step(at, step));
+        ties.drain(..).for_each(|step| self.handle_step(at, step));
         self.ties = ties;
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BinaryHeap;
 
 use sim_kernel::SimTime;
 
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 
 /// A slot spans 2^16 ns.
 const SLOT_BITS: u32 = 16;
@@ -68,10 +68,10 @@ impl<E: Copy + Ord> Wheel<E> {
         self.open.pop_if(|(time, _)| *time <= limit)
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         let mut before = std::mem::replace(self, Self::new());
         while let Some((at, event)) = before.pop_until(SimTime::MAX) {
-            self.schedule(shift.of(at), event);
+            self.schedule(shift.shifted(at), event);
         }
     }
 

@@ -10,7 +10,7 @@ use std::path::{Component, Path, PathBuf};
 /// The default directory for results and unfinished runs.
 const DEFAULT_OUT: &str = "ekssim-out";
 
-fn refusal(folder: &Path, problem: &str) -> Failure {
+fn usage_error(folder: &Path, problem: &str) -> Failure {
     Failure::Usage(format!("--patch {}: {problem}. Use a new or empty directory", folder.display()))
 }
 
@@ -29,7 +29,7 @@ fn resolved(path: &Path) -> PathBuf {
 }
 
 /// Rejects a directory that overlaps the inputs or the results.
-pub(super) fn check_place(folder: &Path, scenario_args: &ScenarioArgs, out: Option<&Path>) -> Result<(), Failure> {
+pub(super) fn check_location(folder: &Path, scenario_args: &ScenarioArgs, out: Option<&Path>) -> Result<(), Failure> {
     let (location, inputs) = (resolved(folder), &scenario_args.inputs);
     let others = [&inputs.cluster, &inputs.pods, &inputs.prices].into_iter().flatten().cloned();
     let input_paths: Vec<PathBuf> =
@@ -37,11 +37,14 @@ pub(super) fn check_place(folder: &Path, scenario_args: &ScenarioArgs, out: Opti
     check_inputs(folder, &input_paths)?;
     let mut read = inputs.given.filenames.iter().filter(|_| inputs.given.recursive);
     if let Some(input) = read.find(|input| location.starts_with(resolved(input))) {
-        return Err(refusal(folder, &format!("the directory is inside {}, which -R reads as input", input.display())));
+        return Err(usage_error(
+            folder,
+            &format!("the directory is inside {}, which -R reads as input", input.display()),
+        ));
     }
     let overlaps_out = out.map(resolved).is_some_and(|out| out.starts_with(&location) || location.starts_with(&out));
     if overlaps_out || resolved(Path::new(DEFAULT_OUT)).starts_with(&location) {
-        return Err(refusal(folder, "the directory is also used for the results"));
+        return Err(usage_error(folder, "the directory is also used for the results"));
     }
     Ok(())
 }
@@ -50,7 +53,7 @@ pub(super) fn check_place(folder: &Path, scenario_args: &ScenarioArgs, out: Opti
 pub(super) fn check_inputs(folder: &Path, inputs: &[PathBuf]) -> Result<(), Failure> {
     let location = resolved(folder);
     match inputs.iter().find(|input| input.exists() && resolved(input).starts_with(&location)) {
-        Some(input) => Err(refusal(
+        Some(input) => Err(usage_error(
             folder,
             &format!("the directory contains the input {}, which is never changed", input.display()),
         )),
@@ -66,7 +69,7 @@ pub(super) fn earlier_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
             Ok(entries) => entries,
             Err(error) if error.kind() == ErrorKind::NotFound => continue,
             Err(error) if error.kind() == ErrorKind::NotADirectory => {
-                return Err(refusal(folder, "not a directory"));
+                return Err(usage_error(folder, "not a directory"));
             }
             Err(error) => return Err(failure(&next, &error)),
         };
@@ -76,7 +79,7 @@ pub(super) fn earlier_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
                 Ok(kind) if kind.is_dir() && path == folder.join(COMPONENT) => folders.push(path),
                 Ok(kind) if kind.is_file() && is_signed(&path) => files.push(path),
                 _ => {
-                    return Err(refusal(
+                    return Err(usage_error(
                         folder,
                         &format!("the directory contains {}, which ekssim did not write", path.display()),
                     ));

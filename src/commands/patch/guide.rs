@@ -79,8 +79,8 @@ impl Guide<'_> {
         let steps = |steps: &[ManualStep]| steps.iter().map(|step| step_item(step, is_full)).collect::<Vec<Item>>();
         let mut sections = vec![
             ("Manual steps", steps(&patches.manual_steps)),
-            ("Apply", self.applying(is_full)),
-            ("Check", self.checking()),
+            ("Apply", self.apply_items(is_full)),
+            ("Check", self.check_items()),
             ("Notes", patches.notes.iter().map(|note| (note.clone(), Vec::new())).collect()),
         ];
         if is_full {
@@ -93,7 +93,7 @@ impl Guide<'_> {
         sections
     }
 
-    fn applying(&self, is_full: bool) -> Vec<Item> {
+    fn apply_items(&self, is_full: bool) -> Vec<Item> {
         let mut items = Vec::new();
         if let Some(file) = &self.patches.eksctl_file {
             let command = shell::line(["patch", &argument(file), &self.path(EKSCTL_DIFF)]);
@@ -110,7 +110,7 @@ impl Guide<'_> {
         items
     }
 
-    fn checking(&self) -> Vec<Item> {
+    fn check_items(&self) -> Vec<Item> {
         if self.changes.is_empty() {
             return Vec::new();
         }

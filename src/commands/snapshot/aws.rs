@@ -49,7 +49,7 @@ const LISTED: [Listed; 3] = [
 ];
 
 /// The resources of a VPC: name, subcommand, the option that filters, and the key of the list in the output.
-const OF_VPC: [(&str, &str, &str, &str); 6] = [
+const VPC_RESOURCES: [(&str, &str, &str, &str); 6] = [
     ("VPCs", "describe-vpcs", "--filters", "Vpcs"),
     ("subnets", "describe-subnets", "--filters", "Subnets"),
     ("route tables", "describe-route-tables", "--filters", "RouteTables"),
@@ -66,7 +66,7 @@ fn file_name(what: &str) -> String {
 }
 
 pub fn file_names() -> impl Iterator<Item = String> {
-    let all = LISTED.iter().map(|listed| listed.what).chain(OF_VPC.map(|(what, ..)| what));
+    let all = LISTED.iter().map(|listed| listed.what).chain(VPC_RESOURCES.map(|(what, ..)| what));
     all.chain(databases::LISTS.map(|(what, ..)| what)).chain([CLUSTER]).map(file_name)
 }
 
@@ -83,7 +83,7 @@ pub fn calls(target: &Target) -> Vec<Call> {
     for listed in &LISTED {
         calls.extend([aws.list(listed), aws.describe(listed, listed.only.unwrap_or("NAME"))]);
     }
-    calls.extend(OF_VPC.map(|(_, subcommand, option, _)| aws.of_vpc(subcommand, option, "VPC_ID")));
+    calls.extend(VPC_RESOURCES.map(|(_, subcommand, option, _)| aws.of_vpc(subcommand, option, "VPC_ID")));
     calls.extend(databases::calls(&aws));
     calls
 }
@@ -178,7 +178,7 @@ impl Aws<'_> {
     }
 
     fn collect_vpc(&self, vpc: &str, collector: &mut Collector) -> Result<(), Failure> {
-        for (what, subcommand, option, key) in OF_VPC {
+        for (what, subcommand, option, key) in VPC_RESOURCES {
             let call = self.of_vpc(subcommand, option, vpc);
             match run(&call, key, collector) {
                 Ok(output) => {

@@ -155,15 +155,15 @@ impl List {
 }
 
 /// A file that is replaced independently and is not in the index. Its `kind` shows that a snapshot wrote it.
-pub struct OwnFile {
+pub struct StandaloneFile {
     folder: PathBuf,
     name: &'static str,
 }
 
-impl OwnFile {
+impl StandaloneFile {
     /// # Errors
     /// If the folder has another file of that name.
-    pub fn new(folder: &Path, name: &'static str, kind: &str) -> Result<OwnFile, Failure> {
+    pub fn new(folder: &Path, name: &'static str, kind: &str) -> Result<StandaloneFile, Failure> {
         check_directory(folder)?;
         let path = folder.join(name);
         let mut start = Vec::new();
@@ -173,7 +173,7 @@ impl OwnFile {
         if path.symlink_metadata().is_ok() && !String::from_utf8_lossy(&start).contains(&format!("\"{kind}\"")) {
             return Err(not_overwritten(&path));
         }
-        Ok(OwnFile { folder: folder.to_owned(), name })
+        Ok(StandaloneFile { folder: folder.to_owned(), name })
     }
 
     pub fn write(self, content: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<(), Failure> {

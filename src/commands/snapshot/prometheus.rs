@@ -19,10 +19,10 @@ mod span;
 mod survey;
 mod workloads;
 
-use super::folder::{self, OwnFile};
+use super::folder::{self, StandaloneFile};
 use super::note;
 use crate::arguments::Snapshot;
-use crate::exit::{Ended, Failure};
+use crate::exit::{Completion, Failure};
 use crate::{shell, terminal};
 use client::Client;
 use collect::Collection;
@@ -39,15 +39,15 @@ use std::time::Duration;
 use workloads::Workloads;
 
 /// Saves the metrics, or prints the queries.
-pub fn snapshot(url: &str, arguments: &Snapshot) -> Result<Ended, Failure> {
+pub fn snapshot(url: &str, arguments: &Snapshot) -> Result<Completion, Failure> {
     let options = &arguments.prometheus;
     let (endpoint, selector) = (Endpoint::new(url, &options.headers)?, Selector::parse(&options.selectors)?);
     let window = options.window();
     let Some(out) = arguments.out.as_ref().filter(|_| !arguments.dry_run) else {
-        terminal::print(&terminal::harmless(&queries(&selector, window)))?;
-        return Ok(Ended::Fine);
+        terminal::print(&terminal::sanitize(&queries(&selector, window)))?;
+        return Ok(Completion::Success);
     };
-    let file = OwnFile::new(out, file::NAME, file::KIND)?;
+    let file = StandaloneFile::new(out, file::NAME, file::KIND)?;
     if endpoint.exposes_credentials() {
         note(&format!("credentials are sent to {} without encryption", endpoint.origin));
     }
@@ -63,8 +63,8 @@ pub fn snapshot(url: &str, arguments: &Snapshot) -> Result<Ended, Failure> {
         )));
     };
     file.write(|out| document.write(out))?;
-    terminal::print(&terminal::harmless(&summary(&document, out)))?;
-    Ok(Ended::Fine)
+    terminal::print(&terminal::sanitize(&summary(&document, out)))?;
+    Ok(Completion::Success)
 }
 
 /// Returns the end of the second-to-last whole minute, because the latest samples may not have arrived yet.

@@ -64,7 +64,7 @@ pub struct Assessment {
     /// One record for each control plane placement.
     pub records: Vec<DetailedRecord>,
     /// The diagnoses of the other zones.
-    pub(super) elsewhere: Vec<Diagnosis>,
+    pub(super) other_zone_diagnoses: Vec<Diagnosis>,
     /// The indices of the objectives that keep the unchanged cluster's verdict, because no change can affect them.
     pub(super) carried_over: Vec<usize>,
 }
@@ -110,12 +110,12 @@ impl<'a> Advisor<'a> {
             if !search.improve(&last.evidence(), last.seed)? {
                 break;
             }
-            after = Some(confirm(&search, &before, unseen_seed(study.seed, attempt), &runner)?);
+            after = Some(confirm(&search, &before, confirmation_seed(study.seed, attempt), &runner)?);
         }
         if let Some(confirmed) = &after
             && search.drop_unconfirmed(&before.findings, &confirmed.findings)?
         {
-            let seed = unseen_seed(study.seed, ATTEMPTS + 1);
+            let seed = confirmation_seed(study.seed, ATTEMPTS + 1);
             after =
                 (!search.current.changes.is_empty()).then(|| confirm(&search, &before, seed, &runner)).transpose()?;
         }
@@ -153,7 +153,7 @@ impl<'a> Advisor<'a> {
 
 /// Returns a fresh seed for confirming a search result. The earlier seeds are biased, because the search selected on
 /// them.
-pub(super) fn unseen_seed(seed: u64, attempt: u64) -> u64 {
+pub(super) fn confirmation_seed(seed: u64, attempt: u64) -> u64 {
     seed.wrapping_add(attempt * SEED_STEP)
 }
 
@@ -202,7 +202,7 @@ pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
 impl Inquiry for Advisor<'_> {
     /// Returns the runs of the unchanged cluster. All other runs depend on their diagnosis.
     fn work(&self, study: &Study<'_>) -> Work {
-        Work::apart(vec![Task::new(&self.model, study)])
+        Work::independent(vec![Task::new(&self.model, study)])
     }
 
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
@@ -243,7 +243,7 @@ impl Assessment {
             diagnoses: trial.diagnoses,
             blast_radius: trial.blast_radius,
             records: trial.records,
-            elsewhere: trial.other_zones.into_iter().flat_map(|zone| zone.diagnoses).collect(),
+            other_zone_diagnoses: trial.other_zones.into_iter().flat_map(|zone| zone.diagnoses).collect(),
             carried_over: Vec::new(),
         })
     }
@@ -251,7 +251,7 @@ impl Assessment {
     fn evidence(&self) -> Evidence<'_> {
         Evidence {
             findings: &self.findings,
-            diagnoses: self.diagnoses.iter().chain(&self.elsewhere).collect(),
+            diagnoses: self.diagnoses.iter().chain(&self.other_zone_diagnoses).collect(),
             down: services_down(&self.blast_radius).collect(),
         }
     }

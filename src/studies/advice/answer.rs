@@ -16,7 +16,7 @@ use sim_eks::quantity::counted;
 use std::collections::BTreeMap;
 
 /// The maximum number of settings that the summary lists.
-const SETS: usize = 12;
+const MAX_LISTED_SETS: usize = 12;
 /// The reason why a workload that looks like a singleton gets no second replica.
 const SINGLETON: &str = "The workload's name or update strategy suggests that it is a singleton. If two copies can run safely, add a \
      replica";
@@ -31,7 +31,7 @@ pub(super) fn answer(advice: &Advice) -> Answer {
     answer.sentences.extend(settings(advice));
     answer.sentences.extend(remaining_misses(advice.result()));
     answer.sentences.extend(remaining_outages(advice));
-    answer.sentences.extend(as_it_is(&before));
+    answer.sentences.extend(baseline_sentences(&before));
     answer.notes = notes(advice);
     answer.named.insert("remedies".to_owned(), advice.changes.iter().map(change_as_json).collect());
     answer.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
@@ -142,7 +142,7 @@ fn settings(advice: &Advice) -> Option<Sentence> {
     let sets = advice.sets();
     match sets.len() {
         0 => None,
-        1..=SETS => Some(Sentence::change(set_flags(&sets))),
+        1..=MAX_LISTED_SETS => Some(Sentence::change(set_flags(&sets))),
         count => Some(Sentence::change(format!(
             "{count} settings. They are listed in result.json, and --patch DIR writes them as patches"
         ))),
@@ -171,7 +171,8 @@ fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
     let mut groups: BTreeMap<(&str, Option<&str>), Vec<String>> = BTreeMap::new();
     for service in outages(&result.blast_radius) {
         let has = |cause: &Cause| {
-            let mut parts = result.diagnoses.iter().chain(&result.elsewhere).flat_map(|diagnosis| &diagnosis.parts);
+            let mut parts =
+                result.diagnoses.iter().chain(&result.other_zone_diagnoses).flat_map(|diagnosis| &diagnosis.parts);
             parts.any(|it| {
                 it.cause == *cause && matches!(&it.subject, Subject::Workload(name) if service.workloads.contains(name))
             })
@@ -227,7 +228,7 @@ fn obstacle(cause: Cause) -> Option<&'static str> {
 }
 
 /// Returns the sentences on the unchanged cluster's verdict and its cause.
-pub(super) fn as_it_is(report: &Report) -> impl Iterator<Item = Sentence> {
+pub(super) fn baseline_sentences(report: &Report) -> impl Iterator<Item = Sentence> {
     report.headline().into_iter().filter_map(|sentence| match Label::of(&sentence) {
         _ if sentence.label.is_none() => {
             Some(Sentence { outcome: sentence.outcome, ..Label::AsItIs.sentence(sentence.text) })

@@ -2,15 +2,15 @@
 //!
 //! The budget is counted in events instead of wall-clock time, so that the result is the same on every machine.
 
-use super::advisor::{recommendations, unseen_seed};
+use super::advisor::{confirmation_seed, recommendations};
 use super::goals::{Goal, NOTICEABLE};
 use super::sample::services_down;
 use super::search::{Evidence, Search};
 use super::{Recommendation, Remedy};
 use crate::studies::Runner;
-use crate::trial::{Among, Task, Trial, ask};
+use crate::trial::{Multiplicity, Task, Trial, run_to_verdict};
 use crate::{Document, Report, Runs, Study};
-use reports::{Figure, Fix, Judged, Tried, judge_all};
+use reports::{Figure, Fix, Judged, TrialSummary, judge_all};
 use sim_eks::record::SERVICES_DOWN;
 use sim_eks::{Model, Run};
 use sim_study::{Estimate, Objective, StudyError, Subject};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// The event budget for the other zones, and again for the search for a fix. Each takes a second or two.
-const EVENTS: u64 = 12_000_000;
+const EVENT_BUDGET: u64 = 12_000_000;
 /// The replications for each other zone and for confirming a fix. A study with fewer gets no follow-up.
 const RUNS: u32 = 6;
 /// The number of time slices of a single run. The run can be aborted after each.
@@ -53,15 +53,15 @@ pub fn follow_up_report(
     }
     let study = Study { progress: &|_, _| {}, finished: None, ..*study };
     for objective in &missed {
-        let Some(replication) = untold_miss(report, objective) else { continue };
+        let Some(replication) = unrecorded_miss(report, objective) else { continue };
         if let Some(run) = run_within(&plan, replication, u64::MAX, &study)? {
             report.add_missed_run(run.finish_detailed());
         }
     }
-    let Some(work) = work_of_first_run(report, &plan, &study)?.filter(|work| *work <= EVENTS / 2) else {
+    let Some(work) = work_of_first_run(report, &plan, &study)?.filter(|work| *work <= EVENT_BUDGET / 2) else {
         return Ok(());
     };
-    let affordable = (EVENTS / work.max(1)) as u32;
+    let affordable = (EVENT_BUDGET / work.max(1)) as u32;
     if !elsewhere.is_empty() {
         report.document.follow_up.other_zones = other_zones(elsewhere, affordable, &study)?;
     }
@@ -77,14 +77,14 @@ pub fn follow_up_report(
 fn work_of_first_run(report: &Report, plan: &Arc<Model>, study: &Study<'_>) -> Result<Option<u64>, StudyError> {
     let first = report.detailed_records().into_iter().find(|record| record.replication == 0);
     match first.map(|record| record.details.work).filter(|work| *work > 0) {
-        None => Ok(run_within(plan, 0, EVENTS / 2, study)?.map(|mut run| run.work())),
+        None => Ok(run_within(plan, 0, EVENT_BUDGET / 2, study)?.map(|mut run| run.work())),
         known => Ok(known),
     }
 }
 
 /// Returns the worst replication for an objective if every stored run meets the objective and so cannot explain the
 /// miss.
-fn untold_miss(document: &Document, objective: &Objective) -> Option<u32> {
+fn unrecorded_miss(document: &Document, objective: &Objective) -> Option<u32> {
     let Document { findings, records, follow_up, .. } = document;
     let column = findings.total.iter().position(|estimate| estimate.name == objective.measure)?;
     let values = findings.runs.iter().filter_map(|run| Some((run.replication, (*run.values.get(column)?)?)));
@@ -116,16 +116,20 @@ fn run_within(plan: &Arc<Model>, replication: u32, events: u64, study: &Study<'_
 }
 
 fn trial(plan: &Arc<Model>, runs: u32, study: &Study<'_>) -> Result<Trial, StudyError> {
-    ask(plan, &Study { runs: Runs::Exactly(runs), ..*study }, Among::ALONE)
+    run_to_verdict(plan, &Study { runs: Runs::Exactly(runs), ..*study }, Multiplicity::ALONE)
 }
 
 /// Runs the same faults in each other zone, with as many replications as the budget allows.
-fn other_zones(plans: Vec<(String, Model)>, affordable: u32, study: &Study<'_>) -> Result<Vec<Tried>, StudyError> {
+fn other_zones(
+    plans: Vec<(String, Model)>,
+    affordable: u32,
+    study: &Study<'_>,
+) -> Result<Vec<TrialSummary>, StudyError> {
     let runs = (affordable / plans.len().max(1) as u32).min(RUNS);
     let tried = |(zone, plan): (String, Model)| {
         let plan = Arc::new(plan);
         let found = trial(&plan, runs, study)?;
-        Ok(Tried::diagnosed(&zone, &plan, &found.findings, &found.diagnoses))
+        Ok(TrialSummary::diagnosed(&zone, &plan, &found.findings, &found.diagnoses))
     };
     plans.into_iter().filter(|_| runs > 0).map(tried).collect()
 }
@@ -150,14 +154,14 @@ fn fix(
         return Ok(not_found);
     }
     let runs = RUNS.div_ceil(plan.zones_judged() as u32);
-    let task = Task { seed: unseen_seed(study.seed, 1), ..Task::new(&search.current.model, study) };
+    let task = Task { seed: confirmation_seed(study.seed, 1), ..Task::new(&search.current.model, study) };
     let with = runner.one(&task.exactly(runs))?;
     let changes = recommendations(&search);
     let name = |it: &Recommendation| {
         format!("{}{}", it.name, if it.has_other_costs { " (not counting its own price)" } else { "" })
     };
     let names: Vec<String> = changes.iter().map(name).collect();
-    let mut change = Tried::diagnosed(&names.join(", and "), plan, &with.findings, &[]);
+    let mut change = TrialSummary::diagnosed(&names.join(", and "), plan, &with.findings, &[]);
     change.runs = runs * plan.zones_judged() as u32;
     let sets = search.current.sets();
     let gap = |goal: &Goal, findings| goal.gap(plan, findings, 1.0);

@@ -21,14 +21,14 @@ pub(super) struct Goal {
     /// Whether the objective is still missed after a search has tested all its remedies.
     pub is_out_of_reach: bool,
     /// Whether the changes had no effect on the objective in the confirmation runs.
-    pub is_unmoved: bool,
+    pub is_unimproved: bool,
     /// The fraction of the allowed loss that the search aims for.
     margin: f64,
 }
 
 /// The part of the model that a setting affects, from the narrowest to the widest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Reach {
+enum Scope {
     Applications,
     Nodes,
     Everything,
@@ -40,7 +40,7 @@ impl Goal {
             objective: objective.clone(),
             is_failing: false,
             is_out_of_reach: false,
-            is_unmoved: false,
+            is_unimproved: false,
             margin: 1.0,
         };
         plan.objectives.iter().map(goal).collect()
@@ -92,7 +92,7 @@ impl Goal {
             let is_missed = judge_all(std::slice::from_ref(objective), findings)[0].outcome == Judged::Missed;
             return if is_missed { NO_VALUE } else { 0.0 };
         };
-        let (allowed, epsilon) = (loss(objective.threshold) * self.margin * margin, least_loss(objective, unit));
+        let (allowed, epsilon) = (loss(objective.threshold) * self.margin * margin, negligible_loss(objective, unit));
         let excess = libm::log((used + epsilon) / (allowed + epsilon)).max(0.0);
         let never = if objective.share_of_runs.is_none() { f64::from(unfinished) / losses.len() as f64 } else { 0.0 };
         // A value that equals the threshold misses a strict bound.
@@ -113,23 +113,23 @@ impl Goal {
             .iter()
             .any(|prefix| metric.starts_with(prefix));
         let min_scope = match is_of_control_plane {
-            true if is_about_external_clients(metric) => Reach::Everything,
-            true => Reach::Nodes,
-            false => Reach::Applications,
+            true if is_about_external_clients(metric) => Scope::Everything,
+            true => Scope::Nodes,
+            false => Scope::Applications,
         };
         sets.iter().any(|set| reach(set) >= min_scope)
     }
 }
 
-fn reach(set: &str) -> Reach {
+fn reach(set: &str) -> Scope {
     let mut path = set.split(['.', '=']);
     match (path.next().unwrap_or_default(), path.next()) {
         ("deployments" | "disruption_budgets" | "resource_quotas" | "dependencies" | "node_lifecycle", _)
         | ("traffic" | "calls" | "services" | "load_balancers" | "proxies" | "app_client" | "coredns", _) => {
-            Reach::Applications
+            Scope::Applications
         }
-        ("cluster", Some("node_groups")) | ("node_pools" | "autoscaler" | "capacity_buffers", _) => Reach::Nodes,
-        _ => Reach::Everything,
+        ("cluster", Some("node_groups")) | ("node_pools" | "autoscaler" | "capacity_buffers", _) => Scope::Nodes,
+        _ => Scope::Everything,
     }
 }
 
@@ -145,7 +145,7 @@ fn deciding_loss(losses: &mut [f64], share_of_runs: Option<f64>) -> Option<f64> 
 }
 
 /// Returns a negligible loss, which keeps the ratio finite when an objective allows no loss.
-fn least_loss(objective: &Objective, unit: Unit) -> f64 {
+fn negligible_loss(objective: &Objective, unit: Unit) -> f64 {
     match unit {
         Unit::Share => 1e-6,
         Unit::Seconds => 1e-3,
@@ -168,7 +168,7 @@ mod tests {
             share_of_runs: None,
             variant: None,
         };
-        Goal { objective, is_failing: true, is_out_of_reach: false, is_unmoved: false, margin: 1.0 }
+        Goal { objective, is_failing: true, is_out_of_reach: false, is_unimproved: false, margin: 1.0 }
     }
 
     #[test]

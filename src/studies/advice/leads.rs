@@ -10,11 +10,11 @@ use sim_eks::record::DOWNTIME;
 use std::collections::BTreeMap;
 
 /// A cause with a smaller fraction of the loss is ignored until the larger ones are fixed.
-const LEAST_SHARE: f64 = 0.02;
+const MIN_SHARE: f64 = 0.02;
 /// The minimum fraction for a cause that healthy clusters have too, unless removing it would meet the objective.
-const LEAST_ORDINARY_SHARE: f64 = 0.1;
+const MIN_ORDINARY_SHARE: f64 = 0.1;
 /// An object whose impact is below this fraction of the most affected object's is ignored until that one is fixed.
-const LEAST_OF_LARGEST: f64 = 0.1;
+const MIN_RELATIVE_IMPACT: f64 = 0.1;
 /// If a larger fraction of a loss is unexplained or attributed to the fault itself, all possible causes are tested.
 const UNEXPLAINED_SHARE: f64 = 0.3;
 
@@ -62,7 +62,7 @@ impl Lead {
 
     /// Limits the lead to the workloads that its metrics name. This applies to a node or cluster cause, which names no
     /// workload itself, if all its metrics are per-workload.
-    fn narrow_to_its_metrics(&mut self, model: &Model) {
+    fn narrow_to_metric_workloads(&mut self, model: &Model) {
         let workload_of = |metric: &String| {
             let (name, _) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
             let has_name =
@@ -99,7 +99,7 @@ impl Leads {
                 leads.add_outages(diagnosis);
             }
         }
-        leads.0.values_mut().for_each(|lead| lead.narrow_to_its_metrics(model));
+        leads.0.values_mut().for_each(|lead| lead.narrow_to_metric_workloads(model));
         for metric in missed.iter().filter(|metric| !explained.contains(metric)) {
             possible_causes(model).into_iter().for_each(|cause| leads.add(Urgency::Suspect, cause, metric, &[], 0.0));
         }
@@ -116,12 +116,11 @@ impl Leads {
             if matches!(ranked.cause, Cause::Other | Cause::Fault) {
                 unexplained += ranked.share;
             }
-            let min_share =
-                if ranked.is_ordinary { excess.clamp(LEAST_SHARE, LEAST_ORDINARY_SHARE) } else { LEAST_SHARE };
-            let min_impact = LEAST_OF_LARGEST * ranked.parts[0].impact;
+            let min_share = if ranked.is_ordinary { excess.clamp(MIN_SHARE, MIN_ORDINARY_SHARE) } else { MIN_SHARE };
+            let min_impact = MIN_RELATIVE_IMPACT * ranked.parts[0].impact;
             let counts = |part: &&&Part| {
                 part.impact > min_impact
-                    || beyond.get(&part.subject).is_some_and(|loss| part.amount >= LEAST_SHARE * loss)
+                    || beyond.get(&part.subject).is_some_and(|loss| part.amount >= MIN_SHARE * loss)
             };
             let subjects: Vec<&Subject> = ranked.parts.iter().filter(counts).map(|part| &part.subject).collect();
             if ranked.share >= min_share && !subjects.is_empty() {

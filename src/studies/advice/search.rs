@@ -241,13 +241,13 @@ impl<'a> Search<'a> {
 
     /// Tests the combination of changes that had no effect individually.
     fn try_together(&mut self, proposals: &[Proposal], before: &Sample) -> Result<Option<Step>, StudyError> {
-        let changes = proposals.iter().fold(self.current.changes.clone(), |changes, next| with(&changes, next));
+        let changes = proposals.iter().fold(self.current.changes.clone(), |changes, next| with_change(&changes, next));
         let Some(version) = Some(changes).filter(|_| proposals.len() > 1).and_then(|it| self.version(it)) else {
             return Ok(None);
         };
         let Some(sample) = self.sample(&version)? else { return Ok(None) };
         let progress = self.progress(before, &sample, &sets_of(proposals), None);
-        Ok(progress.is_step_forward().then_some(Step { version, sample, progress }))
+        Ok(progress.is_improvement().then_some(Step { version, sample, progress }))
     }
 
     /// Runs `from` with each proposal, and compares each with `before`.
@@ -279,9 +279,9 @@ impl<'a> Search<'a> {
 
     /// Returns `from` with one more change, or with the part of the change that the input accepts.
     fn changed(&self, from: &Version, proposal: &Proposal) -> Option<Version> {
-        let version = self.version(with(&from.changes, proposal)).or_else(|| {
+        let version = self.version(with_change(&from.changes, proposal)).or_else(|| {
             let accepts = |sets: &[String]| (self.resolve)(&[&from.sets(), sets].concat()).is_some();
-            self.version(with(&from.changes, &proposal.accepted_by(accepts)?))
+            self.version(with_change(&from.changes, &proposal.accepted_by(accepts)?))
         })?;
         (version.model.cluster != from.model.cluster || !from.model.differences(&version.model).is_empty())
             .then_some(version)
@@ -322,11 +322,11 @@ impl<'a> Search<'a> {
 }
 
 /// Appends `proposal` to `changes`, merging it with an earlier change of the same kind.
-fn with(changes: &[Proposal], proposal: &Proposal) -> Vec<Proposal> {
+fn with_change(changes: &[Proposal], proposal: &Proposal) -> Vec<Proposal> {
     let (same, mut others): (Vec<Proposal>, Vec<Proposal>) =
         changes.iter().cloned().partition(|change| change.kind.title == proposal.kind.title);
     let mut merged = proposal.clone();
-    same.iter().for_each(|earlier| merged.absorb(earlier));
+    same.iter().for_each(|earlier| merged.merge(earlier));
     others.push(merged);
     others
 }

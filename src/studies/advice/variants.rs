@@ -1,7 +1,7 @@
 //! Advice from variants: the caller runs each remedy as a variant, and this module ranks the results.
 
 use super::Remedy;
-use super::answer::as_it_is;
+use super::answer::baseline_sentences;
 use super::goals::{Goal, NOTICEABLE};
 use crate::{Report, Runs};
 use reports::{Answer, Fix, Sentence, set_flags};
@@ -13,7 +13,7 @@ use sim_study::Findings;
 /// Returns the replications for a plan and its remedies: one round of control plane placements, or the plan's own lower
 /// count for a very large cluster.
 pub fn runs_of_advice(plan: &Plan) -> Runs {
-    Runs::Exactly(if crate::looks::is_large(plan) { plan.replications.min(Runs::FIRST) } else { Runs::FIRST })
+    Runs::Exactly(if crate::stopping_rule::is_large(plan) { plan.replications.min(Runs::FIRST) } else { Runs::FIRST })
 }
 
 /// Ranks the individual changes that help by effect, then by cost. The report's variants must be the plans of
@@ -47,7 +47,7 @@ pub fn advice_of(report: &Report, remedies: &[Remedy]) -> Answer {
     let mut answer = Answer { study: "advise".to_owned(), ..report.choices(&order) };
     answer.sentences = vec![Sentence::answer(None, text)];
     answer.sentences.extend(order.first().map(|&at| Sentence::change(set_flags(&remedies[at].sets))));
-    answer.sentences.extend(as_it_is(report));
+    answer.sentences.extend(baseline_sentences(report));
     (0..).zip(&mut answer.rows).for_each(|(at, row)| row.is_chosen = at == 1);
     let ranked = order.iter().map(|&at| json!({ "name": remedies[at].name, "set": remedies[at].sets }));
     answer.named.insert("remedies".to_owned(), ranked.collect());

@@ -30,7 +30,7 @@ pub(super) fn answer(availability: &Availability, causes: &[Cause], empty: Answe
             format!(
                 "The chance of meeting {keep} availability over a year, or at most {} of downtime, is {}",
                 time(allowed),
-                between(chance, percent)
+                with_interval(chance, percent)
             ),
         ),
         Sentence::answer(
@@ -39,7 +39,10 @@ pub(super) fn answer(availability: &Availability, causes: &[Cause], empty: Answe
         ),
         Sentence::answer(
             None,
-            format!("The long-term average is {} of downtime a year, or {kept} availability", between(mean, time)),
+            format!(
+                "The long-term average is {} of downtime a year, or {kept} availability",
+                with_interval(mean, time)
+            ),
         ),
     ];
     sentences.extend(order.first().filter(|_| mean.value > 0.0).map(|&worst| {
@@ -78,7 +81,7 @@ pub(super) fn answer(availability: &Availability, causes: &[Cause], empty: Answe
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
         rows: order.iter().map(|&at| row(&availability.incidents[at], causes, at, allowed)).collect(),
         notes: notes(availability, &order),
-        pictures: vec![picture(causes, (allowed, &keep), bad)],
+        pictures: vec![chart(causes, (allowed, &keep), bad)],
         ..empty
     }
 }
@@ -87,7 +90,7 @@ fn row(incident: &Incident, causes: &[Cause], at: usize, allowed: f64) -> Row {
     let cause = &causes[at];
     let without = chance_to_keep(&[&causes[..at], &causes[at + 1..]].concat(), allowed);
     let rate = Within { value: cause.rate.a_year(), interval: cause.rate.ends() };
-    let times = between(rate, |rate| significant(rate, 2));
+    let times = with_interval(rate, |rate| significant(rate, 2));
     let lost = minutes_within(&causes[at..=at]);
     let seconds = |estimate: Within, text| Cell {
         interval: Some(estimate.interval.map(|minutes| minutes * 60.0)),
@@ -117,7 +120,7 @@ fn notes(availability: &Availability, order: &[usize]) -> Vec<String> {
 }
 
 /// Charts the fraction of years whose downtime exceeds each value.
-fn picture(causes: &[Cause], (allowed, keep): (f64, &str), bad: f64) -> Diagram {
+fn chart(causes: &[Cause], (allowed, keep): (f64, &str), bad: f64) -> Diagram {
     let max_minutes = (1.1 * allowed.max(bad)).max(1.0);
     let years = Years::up_to(causes, max_minutes);
     let dot = |minutes: f64| Dot { x: minutes * 60.0, y: Some(1.0 - years.at_most(minutes)), ..Dot::default() };
@@ -136,7 +139,7 @@ fn picture(causes: &[Cause], (allowed, keep): (f64, &str), bad: f64) -> Diagram 
 }
 
 /// Formats a value, with its interval if the bounds differ after rounding.
-fn between(within: Within, show: impl Fn(f64) -> String) -> String {
+fn with_interval(within: Within, show: impl Fn(f64) -> String) -> String {
     let [value, low, high] = [within.value, within.interval[0], within.interval[1]].map(show);
     if low == high { value } else { format!("{value} ({low} to {high})") }
 }

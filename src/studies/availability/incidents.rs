@@ -35,9 +35,9 @@ const CUT_OFF: [f64; 5] = [32.0, 33.0, 61.0, 85.0, 519.0];
 /// The fraction of zone outages during which the region has no spare instances. Assumed, based on March and May 2026.
 const WITHOUT_CAPACITY: f64 = 0.3;
 /// The maximum number of workloads whose rollouts are simulated.
-const ROLLED_OUT: usize = 18;
+const MAX_ROLLOUTS: usize = 18;
 /// The total minutes of a run before and after its incident.
-const AROUND: f64 = 50.0;
+const PADDING_MINUTES: f64 = 50.0;
 
 const CENSUS: &str = "AWS Health Dashboard, August 2025 to August 2026, github.com/mimobn/aws-status-archive";
 const SUMMARIES: &str = "AWS's reports on us-east-1 since 2011, aws.amazon.com/premiumsupport/technology/pes";
@@ -57,27 +57,27 @@ pub fn incidents_with_objects(
     let baseline = source.model("incidents/none", &[])?;
     let zones: Vec<&str> =
         baseline.cluster.zones.iter().filter(|zone| zone.in_cluster).map(|zone| &*zone.name).collect();
-    let (year, count) = (Year { source, own: custom_rates }, zones.len() as f64);
+    let (year, count) = (IncidentLoader { source, custom_rates }, zones.len() as f64);
     // us-east-1 has far more events than any other region.
     let (lost, launches) = match &*baseline.cluster.region {
         "us-east-1" => (counted(8, 96.0, "zone", count, SUMMARIES), counted(3, 1.0, "region", 1.0, CENSUS)),
         _ => (counted(4, 108.0, "zone", count, CENSUS), counted(6, 34.0, "region", 1.0, CENSUS)),
     };
     let in_each = || zones.iter().map(|zone| vec![format!("faults.0.zone={zone}")]).collect::<Vec<_>>();
-    let mut forms = equally("zone-lost", 1.0 - WITHOUT_CAPACITY, lasting(&in_each(), 1, &ZONE_LOST));
-    forms.extend(equally("zone-lost-no-capacity", WITHOUT_CAPACITY, lasting(&in_each(), 2, &ZONE_LOST)));
+    let mut forms = equally_likely("zone-lost", 1.0 - WITHOUT_CAPACITY, with_durations(&in_each(), 1, &ZONE_LOST));
+    forms.extend(equally_likely("zone-lost-no-capacity", WITHOUT_CAPACITY, with_durations(&in_each(), 2, &ZONE_LOST)));
     let zone_lost = year.incident("zone-lost", lost, forms)?;
     let hours = (Rate::known(MINUTES_OF_A_YEAR / measured_minutes(&baseline)), "every hour of the year".to_owned());
-    let cut_off = equally("zone-cut-off", 1.0, lasting(&in_each(), 1, &CUT_OFF));
+    let cut_off = equally_likely("zone-cut-off", 1.0, with_durations(&in_each(), 1, &CUT_OFF));
     let all = [
-        year.incident("no incident", hours, equally("none", 1.0, vec![Vec::new()]))?,
+        year.incident("no incident", hours, equally_likely("none", 1.0, vec![Vec::new()]))?,
         year.two_zones_lost(&zones, zone_lost.0.rate)?,
         zone_lost,
         year.incident("zone-cut-off", counted(5, 34.0, "region", 1.0, CENSUS), cut_off)?,
         year.incident(
             "no-new-nodes",
             launches,
-            equally("no-new-nodes", 1.0, lasting(&[Vec::new()], 1, &NO_NEW_NODES)),
+            equally_likely("no-new-nodes", 1.0, with_durations(&[Vec::new()], 1, &NO_NEW_NODES)),
         )?,
         year.node_lost(in_each(), nodes)?,
         year.rollout(&baseline)?,
@@ -86,20 +86,25 @@ pub fn incidents_with_objects(
     Ok((incidents, objects.concat()))
 }
 
-struct Year<'a> {
+struct IncidentLoader<'a> {
     source: &'a Source<'a>,
-    own: &'a [(String, Rate)],
+    custom_rates: &'a [(String, Rate)],
 }
 
 /// An unresolved variant of an incident: its probability, scenario and settings.
-type Form = (f64, &'static str, Vec<String>);
+type IncidentVariant = (f64, &'static str, Vec<String>);
 
 /// An incident with the objects of each of its variants.
 type Resolved = (Incident, Vec<Objects>);
 
-impl Year<'_> {
-    fn incident(&self, name: &str, published: (Rate, String), forms: Vec<Form>) -> Result<Resolved, InputErrors> {
-        let custom = self.own.iter().rfind(|(custom, _)| custom == name);
+impl IncidentLoader<'_> {
+    fn incident(
+        &self,
+        name: &str,
+        published: (Rate, String),
+        forms: Vec<IncidentVariant>,
+    ) -> Result<Resolved, InputErrors> {
+        let custom = self.custom_rates.iter().rfind(|(custom, _)| custom == name);
         let (rate, source) = custom.map_or(published, |(_, rate)| (*rate, "your own rate".to_owned()));
         let (mut incident, mut objects) =
             (Incident { name: name.to_owned(), rate, source, forms: Vec::new() }, Vec::new());
@@ -120,7 +125,7 @@ impl Year<'_> {
             pairs.map(|(a, b)| vec![format!("faults.0.zone={a}"), format!("faults.1.zone={b}")]).collect();
         let source =
             "two independent zone outages that overlap. To model a common cause, pass --rate two-zones-lost=RATE";
-        let forms = equally("two-zones-lost", 1.0, lasting(&pairs, 2, &[both(one.a_year()).1]));
+        let forms = equally_likely("two-zones-lost", 1.0, with_durations(&pairs, 2, &[both(one.a_year()).1]));
         self.incident("two-zones-lost", (rate, source.to_owned()), forms)
     }
 
@@ -130,14 +135,14 @@ impl Year<'_> {
         let share = format!("faults.0.share={:.4}%", 100.0 * zones.len() as f64 / slots);
         zones.iter_mut().for_each(|sets| sets.push(share.clone()));
         let rate = Rate::Between { rate: 0.02 * slots, ends: [0.01 * slots, 0.08 * slots] };
-        self.incident("node-lost", (rate, SERVERS.to_owned()), equally("node-lost", 1.0, zones))
+        self.incident("node-lost", (rate, SERVERS.to_owned()), equally_likely("node-lost", 1.0, zones))
     }
 
     /// Rolls out a new version of one workload, each with equal probability.
     fn rollout(&self, baseline: &Plan) -> Result<Resolved, InputErrors> {
-        let stride = applications(baseline).count().div_ceil(ROLLED_OUT).max(1);
+        let stride = applications(baseline).count().div_ceil(MAX_ROLLOUTS).max(1);
         let update = |workload| vec![format!("changes=[{}]", scenarios::change_of(workload, None))];
-        let forms = equally("none", 1.0, applications(baseline).step_by(stride).map(update).collect());
+        let forms = equally_likely("none", 1.0, applications(baseline).step_by(stride).map(update).collect());
         self.incident("rollout", (Rate::known(0.0), String::new()), forms)
     }
 }
@@ -147,16 +152,16 @@ fn counted(events: u32, years: f64, scope: &str, exposed: f64, source: &str) -> 
     (Rate::Counted { events, years: years / exposed }, format!("{events} events in {years} {scope}-years: {source}"))
 }
 
-fn equally(scenario: &'static str, chance: f64, settings: Vec<Vec<String>>) -> Vec<Form> {
+fn equally_likely(scenario: &'static str, chance: f64, settings: Vec<Vec<String>>) -> Vec<IncidentVariant> {
     let each = chance / settings.len() as f64;
     settings.into_iter().map(|sets| (each, scenario, sets)).collect()
 }
 
 /// Combines each of `settings` with each duration for the scenario's first `faults` faults.
-fn lasting(settings: &[Vec<String>], faults: usize, minutes: &[f64]) -> Vec<Vec<String>> {
+fn with_durations(settings: &[Vec<String>], faults: usize, minutes: &[f64]) -> Vec<Vec<String>> {
     let with = |sets: &[String], minutes: f64| {
         let lasts = (0..faults).map(|fault| format!("faults.{fault}.lasts={minutes:.0}m"));
-        sets.iter().cloned().chain(lasts).chain([format!("duration={:.0}m", minutes + AROUND)]).collect()
+        sets.iter().cloned().chain(lasts).chain([format!("duration={:.0}m", minutes + PADDING_MINUTES)]).collect()
     };
     settings.iter().flat_map(|sets| minutes.iter().map(move |minutes| with(sets, *minutes))).collect()
 }

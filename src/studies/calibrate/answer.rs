@@ -21,7 +21,7 @@ pub(super) fn answer(
     let explains = |explanation: &Explanation| left(explanation) <= EXPLAINED;
     // The most likely explanation is the uncertain parameter that has to change least.
     let rank = |explanation: &Explanation| {
-        if explains(explanation) { libm::log(explanation.tries[0].0).abs() } else { left(explanation) }
+        if explains(explanation) { libm::log(explanation.attempts[0].0).abs() } else { left(explanation) }
     };
     found.sort_by(|a, b| rank(a).total_cmp(&rank(b)));
     found.sort_by_key(|explanation| (!explains(explanation), !explanation.is_uncertain()));
@@ -77,7 +77,7 @@ fn row(calibration: &Calibration<'_>, explanation: &Explanation, explained: f64)
         [one] => (format!("{:?}", one.parameter.confidence).to_lowercase(), one.parameter.governs.trim()),
         _ => (String::new(), "All of these combined."),
     };
-    let (factor, simulated) = explanation.tries[0].clone();
+    let (factor, simulated) = explanation.attempts[0].clone();
     let cells = vec![
         Cell::words(confidence),
         Cell::figure(Unit::Count, factor, format!("× {factor:.2}")),
@@ -98,7 +98,7 @@ impl Explanation {
     }
 
     fn sets(&self, calibration: &Calibration<'_>) -> Vec<String> {
-        calibration.sets(&self.influences, self.tries[0].0)
+        calibration.sets(&self.influences, self.attempts[0].0)
     }
 }
 
@@ -148,14 +148,15 @@ fn comparison(calibration: &Calibration<'_>, findings: &Findings, gap: Option<f6
 
 fn responses(calibration: &Calibration<'_>, found: &[Explanation]) -> Option<Diagram> {
     let curve = |explanation: &Explanation| {
-        let mut dots: Vec<Dot> = explanation.tries.iter().filter_map(|(factor, cell)| Dot::of(*factor, cell)).collect();
+        let mut dots: Vec<Dot> =
+            explanation.attempts.iter().filter_map(|(factor, cell)| Dot::of(*factor, cell)).collect();
         dots.sort_by(|a, b| a.x.total_cmp(&b.x));
         Curve::line(explanation.name(), dots)
     };
     Some(Diagram::Scatter(Scatter {
         title: format!("{}, as one parameter changes", heading(calibration)),
         x: Axis::new("multiple of the default", Unit::Count),
-        y: with_the_drill(calibration, found.first()?.tries[0].1.unit?),
+        y: axis_with_measured_value(calibration, found.first()?.attempts[0].1.unit?),
         curves: found.iter().take(CURVES).map(curve).collect(),
     }))
 }
@@ -169,12 +170,12 @@ fn runs(calibration: &Calibration<'_>, findings: &Findings) -> Option<Diagram> {
     Some(Diagram::Scatter(Scatter {
         title: format!("{}, in individual runs with the current parameters", heading(calibration)),
         x: Axis::new("runs, in ascending order", Unit::Count),
-        y: with_the_drill(calibration, Cell::measured(findings, &calibration.measure).unit?),
+        y: axis_with_measured_value(calibration, Cell::measured(findings, &calibration.measure).unit?),
         curves: vec![Curve::line("", dots.collect())],
     }))
 }
 
-fn with_the_drill(calibration: &Calibration<'_>, unit: Unit) -> Axis {
+fn axis_with_measured_value(calibration: &Calibration<'_>, unit: Unit) -> Axis {
     Axis {
         limit: Some((calibration.measured, format!("measured: {}", show_value(unit, calibration.measured)))),
         ..Axis::new("", unit)

@@ -10,7 +10,9 @@ pub(super) fn scaled(text: &str, kind: &str, factor: f64) -> Option<String> {
     let scaled = match kind {
         "count" => format!("{:.0}", (number()? * factor).max(1.0)),
         "number" => rounded(number()? * factor).to_string(),
-        _ if kind.contains("duration") => text.split_inclusive(is_gap).map(|word| time(word, factor)).collect(),
+        _ if kind.contains("duration") => {
+            text.split_inclusive(is_separator).map(|word| scale_duration(word, factor)).collect()
+        }
         _ => return None,
     };
     (scaled != text).then_some(scaled)
@@ -18,15 +20,15 @@ pub(super) fn scaled(text: &str, kind: &str, factor: f64) -> Option<String> {
 
 /// Scales a token if it is a duration, keeping its trailing separator. The result is in seconds, because distributions
 /// do not accept `5m57s`.
-fn time(word: &str, factor: f64) -> String {
-    let (value, gap) = word.split_at(word.find(is_gap).unwrap_or(word.len()));
+fn scale_duration(word: &str, factor: f64) -> String {
+    let (value, gap) = word.split_at(word.find(is_separator).unwrap_or(word.len()));
     match parse_duration(value) {
         Ok(time) if value.ends_with(char::is_alphabetic) => format!("{}s{gap}", rounded(time.as_secs_f64() * factor)),
         _ => word.to_owned(),
     }
 }
 
-fn is_gap(c: char) -> bool {
+fn is_separator(c: char) -> bool {
     !c.is_alphanumeric() && c != '.'
 }
 

@@ -14,7 +14,7 @@ use sim_eks::quantity::counted;
 use std::collections::BTreeMap;
 
 /// The maximum number of causes, metrics or incidents that a sentence lists.
-const NAMED: usize = 3;
+const MAX_LISTED: usize = 3;
 
 impl Diff<'_> {
     pub(super) fn answer_from(&self, rows: &[Row], study: &Study<'_>) -> Answer {
@@ -81,7 +81,7 @@ impl Diff<'_> {
         let further: Vec<String> = row.lines.iter().filter(|it| it.is_minor).map(|it| it.heading.clone()).collect();
         if row.finding() == Finding::Worse && !further.is_empty() {
             let quoted = further.into_iter().map(|name| format!("\"{name}\""));
-            let also = format!("Also worse: {}", short_list(quoted, NAMED, ListStyle::AndWithSlack));
+            let also = format!("Also worse: {}", short_list(quoted, MAX_LISTED, ListStyle::AndWithSlack));
             table_rows[0].why = Some(table_rows[0].why.take().map_or(also.clone(), |why| format!("{why}. {also}")));
         }
         table_rows
@@ -170,7 +170,7 @@ fn causes(rows: &[Row]) -> Option<Sentence> {
             causes.push(cause);
         }
     }
-    let more = causes.split_off(causes.len().min(NAMED)).len();
+    let more = causes.split_off(causes.len().min(MAX_LISTED)).len();
     let rest = if more > 0 { format!("; and {more} more") } else { String::new() };
     (!causes.is_empty()).then(|| Sentence::why(causes.join("; ") + &rest))
 }

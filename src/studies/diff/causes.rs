@@ -24,7 +24,7 @@ const REPLICATIONS_MIN: usize = 2;
 /// distinguished from none and from all of it.
 const STANDARD_ERRORS: f64 = 5.0;
 /// The maximum number of changes that a sentence lists. The others are counted.
-const NAMED: usize = 3;
+const MAX_LISTED: usize = 3;
 
 /// The models with subsets of the changes that one row has run so far.
 struct Subsets<'a> {
@@ -84,9 +84,9 @@ impl Diff<'_> {
 
     fn sentence(&self, cause: &Cause) -> String {
         let summary = |index: &usize| self.comparison.changes()[*index].summary.as_str();
-        let mut named = cause.changes.iter().take(NAMED).map(summary).collect::<Vec<_>>().join(" + ");
-        if cause.changes.len() > NAMED {
-            named += &format!(" + {} more", cause.changes.len() - NAMED);
+        let mut named = cause.changes.iter().take(MAX_LISTED).map(summary).collect::<Vec<_>>().join(" + ");
+        if cause.changes.len() > MAX_LISTED {
+            named += &format!(" + {} more", cause.changes.len() - MAX_LISTED);
         }
         match (cause.changes.len(), cause.is_minimal) {
             (1, _) => named,

@@ -60,7 +60,8 @@ impl Diff<'_> {
         let assumed = self.comparison.transitions().iter().filter_map(|transition| transition.assumption.clone());
         texts.extend(assumed.collect::<BTreeSet<String>>());
         let but = texts.into_iter().map(|text| Label::But.sentence(text));
-        let warnings = self.new_warnings().into_iter().map(|note| format!("new with this change: {}", told(note)));
+        let warnings =
+            self.new_warnings().into_iter().map(|note| format!("new with this change: {}", warning_text(note)));
         let warnings = first_few(warnings.collect(), "new warning", "new warnings").into_iter();
         but.chain(warnings.map(|text| Label::Warning.sentence(text))).collect()
     }
@@ -115,7 +116,7 @@ fn identity(note: &Note) -> String {
 }
 
 /// Formats a warning with its field, unless the text already names it.
-fn told(note: &Note) -> String {
+fn warning_text(note: &Note) -> String {
     match note.field.as_str() {
         "" | "deployments" => note.text.clone(),
         field => format!("{field}: {}", note.text),

@@ -45,7 +45,7 @@ impl Diff<'_> {
         let text = match (self.comparison.before(), self.comparison.after()) {
             (None, Some(_)) => {
                 let misses = |row: &Row| row.lines.iter().any(|line| line.cells[1].outcome == Some(Judged::Missed));
-                let (missed, all) = self.incidents_that(rows, misses);
+                let (missed, all) = self.count_incidents(rows, misses);
                 let all = counted(all, "incident");
                 format!(
                     "This change creates a cluster that costs {} a month{over} and misses its target in {missed} of {all}. \
@@ -76,7 +76,7 @@ impl Diff<'_> {
 
     /// Returns clauses on normal operation, the incidents and the transitions.
     fn effects(&self, rows: &[Row]) -> Vec<String> {
-        let count = |finding| self.incidents_that(rows, |row| row.finding() == finding);
+        let count = |finding| self.count_incidents(rows, |row| row.finding() == finding);
         let ((worse, all), (better, _)) = (count(Finding::Worse), count(Finding::Better));
         let (open, slightly) = (count(Finding::Inconclusive).0, count(Finding::SlightlyWorse).0);
         let (is_single, all) = (all == 1, counted(all, "incident"));
@@ -110,7 +110,7 @@ impl Diff<'_> {
     }
 
     /// Counts the incidents whose row satisfies `has`, and all applicable incidents.
-    fn incidents_that(&self, rows: &[Row], has: impl Fn(&Row) -> bool) -> (usize, usize) {
+    fn count_incidents(&self, rows: &[Row], has: impl Fn(&Row) -> bool) -> (usize, usize) {
         let all = self.incidents.iter().zip(rows);
         let all = all.filter(|(it, _)| matches!(it.kind, Kind::Fault | Kind::ScaleOut) && it.model().is_some());
         all.fold((0, 0), |(some, all), (_, row)| (some + usize::from(has(row)), all + 1))

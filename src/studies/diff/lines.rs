@@ -76,7 +76,7 @@ pub(super) fn cell(metric: &Metric, losses: &Losses<'_>) -> Cell {
     let judgement = judge_all(metric.objective.as_slice(), findings).pop();
     let judged = judgement.map(|judgement| Cell::judged(findings, &judgement)).unwrap_or_default();
     let (is_plain, is_unfinished) = (metric.reading == Reading::Value, losses.is_unfinished());
-    let value = metric.turned(loss);
+    let value = metric.convert_loss(loss);
     let text = format!("{}{}", if is_unfinished { "> " } else { "" }, show_value(metric.unit, value));
     Cell {
         measure: Some(metric.name.clone()).filter(|name| !name.is_empty()),

@@ -23,11 +23,11 @@ pub(super) struct Metric {
     /// The name in the metric reference; empty if there is none.
     pub name: String,
     pub reading: Reading,
-    pub over: Over,
+    pub aggregation: Aggregation,
     /// The unit of the values.
     pub unit: Unit,
     /// Whether higher values are better.
-    pub is_up: bool,
+    pub higher_is_better: bool,
     pub floor: f64,
     /// The objective on this metric; `None` for an additional metric.
     pub objective: Option<Objective>,
@@ -50,7 +50,7 @@ pub(super) enum Reading {
 
 /// The aggregation of one replication's losses over several zones.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Over {
+pub(super) enum Aggregation {
     /// The highest loss. It does not depend on which zone a single replica happens to be in, which any change may
     /// alter.
     WorstZone,
@@ -63,20 +63,29 @@ impl Metric {
     pub fn new(name: impl Into<String>, floor: f64) -> Metric {
         let name = name.into();
         let declared = measures::find(&name);
-        let (unit, is_up) = declared.map_or((Unit::Count, false), |row| (row.unit, row.better == Better::Up));
-        Metric { name, reading: Reading::ValueOrBest, over: Over::WorstZone, unit, is_up, floor, objective: None }
+        let (unit, higher_is_better) =
+            declared.map_or((Unit::Count, false), |row| (row.unit, row.better == Better::Up));
+        Metric {
+            name,
+            reading: Reading::ValueOrBest,
+            aggregation: Aggregation::WorstZone,
+            unit,
+            higher_is_better,
+            floor,
+            objective: None,
+        }
     }
 
     pub fn of_objective(objective: &Objective, unit: Unit) -> Metric {
         let plain = Metric {
             reading: Reading::Value,
             unit,
-            is_up: !objective.is_upper(),
+            higher_is_better: !objective.is_upper(),
             objective: Some(objective.clone()),
             ..Metric::new(&objective.measure, 0.0)
         };
         let metric = match objective.share_of_runs {
-            Some(_) => Metric { reading: Reading::BreaksBound, unit: Unit::Share, is_up: false, ..plain },
+            Some(_) => Metric { reading: Reading::BreaksBound, unit: Unit::Share, higher_is_better: false, ..plain },
             None => plain,
         };
         let floor = match (metric.scale(metric.allowed_loss().unwrap_or(0.0)), metric.unit) {
@@ -89,8 +98,8 @@ impl Metric {
     }
 
     /// Converts a value to a loss, where higher is worse. The conversion is its own inverse.
-    pub fn turned(&self, value: f64) -> f64 {
-        match (self.is_up, self.unit) {
+    pub fn convert_loss(&self, value: f64) -> f64 {
+        match (self.higher_is_better, self.unit) {
             (false, _) => value,
             (true, Unit::Share) => 1.0 - value,
             (true, _) => -value,
@@ -100,7 +109,7 @@ impl Metric {
     /// Returns the highest mean loss that meets the objective.
     pub fn allowed_loss(&self) -> Option<f64> {
         let objective = self.objective.as_ref()?;
-        Some(objective.share_of_runs.map_or_else(|| self.turned(objective.threshold), |share| 1.0 - share))
+        Some(objective.share_of_runs.map_or_else(|| self.convert_loss(objective.threshold), |share| 1.0 - share))
     }
 
     /// Returns the reference value that the threshold is a fraction of, given the loss before the change.
@@ -110,7 +119,7 @@ impl Metric {
 
     /// Measures an availability from the nearer of 0 and 1, because a loss of 80 % cannot grow by half.
     fn scale(&self, loss: f64) -> f64 {
-        let is_bounded = self.unit == Unit::Share && (self.is_up || self.reading != Reading::Value);
+        let is_bounded = self.unit == Unit::Share && (self.higher_is_better || self.reading != Reading::Value);
         if is_bounded { loss.min(1.0 - loss).abs() } else { loss.abs() }
     }
 
@@ -124,7 +133,7 @@ impl Metric {
         let losses = findings.runs.iter().map(|run| {
             let value = column.and_then(|column| run.values[column]);
             let is_unfinished = column.is_some_and(|column| run.unfinished.contains(&(column as u32)));
-            let loss = value.map(|value| Loss { value: self.turned(value), is_unfinished });
+            let loss = value.map(|value| Loss { value: self.convert_loss(value), is_unfinished });
             match (&self.reading, &self.objective) {
                 (Reading::Unfinished, _) => Some(Loss::of_flag(is_unfinished)),
                 (Reading::BreaksBound, Some(objective)) => {
@@ -140,12 +149,12 @@ impl Metric {
     /// Returns the display name.
     pub fn heading(&self) -> String {
         let plain = reports::Column::of_measure(&self.name).heading;
-        match (&self.reading, self.over) {
+        match (&self.reading, self.aggregation) {
             (Reading::Of(Aspect::BlocksDrains, name), _) => format!("PodDisruptionBudget blocks drains, {name}"),
             (Reading::Of(Aspect::Unschedulable, name), _) => format!("unschedulable pods, {name}"),
             (Reading::Unfinished, _) => format!("{plain}, unfinished runs"),
             (Reading::BreaksBound, _) => format!("{plain}, runs that miss the target"),
-            (_, Over::AllZones) => format!("{plain}, mean of all zones"),
+            (_, Aggregation::AllZones) => format!("{plain}, mean of all zones"),
             _ if self.name.starts_with("client.") => format!("API {plain}"),
             _ => plain,
         }
@@ -166,7 +175,7 @@ pub(super) mod tests {
     fn threshold_refers_to_the_nearer_end_of_an_availability_or_to_the_floor() {
         let availability = metric("traffic.availability", Bound::AtLeast, 0.99, Unit::Share);
         for (value, expected) in [(1.0, 0.002), (0.995, 0.005), (0.9, 0.1), (0.2, 0.2)] {
-            assert!((availability.reference(availability.turned(value)) - expected).abs() < 1e-12, "{value}");
+            assert!((availability.reference(availability.convert_loss(value)) - expected).abs() < 1e-12, "{value}");
         }
         let recovery = metric("workload.recovery", Bound::AtMost, 600.0, Unit::Seconds);
         assert_eq!([0.0, 300.0].map(|loss| recovery.reference(loss)), [120.0, 300.0]);

@@ -1,8 +1,8 @@
 //! The metrics that a row compares: those of its objectives, and additional ones that no objective of a suite covers.
 
 use super::incidents::Kind;
-use super::metric::{FLOOR_DOWNTIME_S, FLOOR_REQUESTS, Metric, Over, Reading};
-use super::runs::{SideRuns, ZoneRuns, is_of_suite};
+use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_REQUESTS, Metric, Reading};
+use super::runs::{SideRuns, ZoneRuns, is_suite_scenario};
 use super::workloads::{Aspect, blocked_workloads};
 use sim_eks::Model;
 use sim_eks::record::service_measures_of;
@@ -43,7 +43,7 @@ pub(super) fn metrics_of(kind: Kind, sides: &[SideRuns; 2]) -> Vec<Metric> {
 
 /// Returns whether the scenario is a suite's traffic peak, which tests scaling. Other rows cover the loss of replicas.
 fn is_peak_of_suite(model: &Model) -> bool {
-    is_of_suite(model) && model.traffic.sources.iter().any(|source| source.surge.is_some())
+    is_suite_scenario(model) && model.traffic.sources.iter().any(|source| source.surge.is_some())
 }
 
 /// Returns the metrics to show for a side that has nothing to be compared with.
@@ -63,11 +63,16 @@ fn of_objectives(before: &Model, later: &SideRuns) -> Vec<Metric> {
         let unit = measured.map_or_else(|| Metric::new(&objective.measure, 0.0).unit, |estimate| estimate.unit);
         let metric = Metric::of_objective(objective, unit);
         if objective.share_of_runs.is_none() && later.0.len() > 1 {
-            additional.push(Metric { over: Over::AllZones, objective: None, ..metric.clone() });
+            additional.push(Metric { aggregation: Aggregation::AllZones, objective: None, ..metric.clone() });
         }
         if objective.is_upper() && unit == Unit::Seconds {
             let plain = Metric::new(&objective.measure, FLOOR_UNFINISHED);
-            additional.push(Metric { reading: Reading::Unfinished, unit: Unit::Share, is_up: false, ..plain });
+            additional.push(Metric {
+                reading: Reading::Unfinished,
+                unit: Unit::Share,
+                higher_is_better: false,
+                ..plain
+            });
         }
         metrics.push(metric);
     }

@@ -4,7 +4,7 @@ use super::Diff;
 use super::finding::Finding;
 use super::incidents::{Incident, Kind, transition_model};
 use super::lines::{Line, Measured, cell};
-use super::metric::{Metric, Over, Reading};
+use super::metric::{Aggregation, Metric, Reading};
 use super::metrics::{metrics_of, summary_of};
 use super::runs::SideRuns;
 use super::statistics::{ERROR, Errors};
@@ -55,7 +55,7 @@ impl Row {
 
 impl Diff<'_> {
     /// Returns the replication counts of a row's interim analyses. There is at least one.
-    pub(super) fn looks(&self, incident: &Incident, study: &Study<'_>) -> Vec<u32> {
+    pub(super) fn interim_analyses(&self, incident: &Incident, study: &Study<'_>) -> Vec<u32> {
         let round = incident.model().map_or(1, |model| Run::round_of(model).max(1));
         let first = Runs::FIRST.div_ceil(round) * round;
         let looks = match study.runs {
@@ -98,12 +98,12 @@ impl Diff<'_> {
         models: [&Arc<Model>; 2],
         runner: &Runner<'_>,
     ) -> Result<Row, StudyError> {
-        let analyses = self.looks(incident, runner.study);
+        let analyses = self.interim_analyses(incident, runner.study);
         let mut analysis = 0;
         let (sides, mut measured) = loop {
             let mut sides = runner.each(&models, |model| SideRuns::of(model, analyses[analysis], runner))?.into_iter();
             let sides = [(); 2].map(|()| sides.next().expect("runs for each side"));
-            let measured = self.measure(incident.kind, &sides, analyses.len());
+            let measured = self.compare_metrics(incident.kind, &sides, analyses.len());
             let finding = measured.iter().map(|each| each.line.finding).min();
             if finding != Some(Finding::Inconclusive) || analysis + 1 == analyses.len() {
                 break (sides, measured);
@@ -130,7 +130,7 @@ impl Diff<'_> {
 
     /// Compares all metrics. The objectives get half of the row's error probability, so that many services do not
     /// dilute them.
-    fn measure(&self, kind: Kind, sides: &[SideRuns; 2], analyses: usize) -> Vec<Measured> {
+    fn compare_metrics(&self, kind: Kind, sides: &[SideRuns; 2], analyses: usize) -> Vec<Measured> {
         let metrics = metrics_of(kind, sides);
         let rows = self.incidents.iter().filter(|incident| incident.is_simulated()).count();
         let objectives = metrics.iter().filter(|metric| metric.objective.is_some()).count();
@@ -148,7 +148,7 @@ impl Diff<'_> {
     fn one_side(&self, incident: &Incident, runner: &Runner<'_>) -> Result<Row, StudyError> {
         let side = usize::from(incident.sides[1].is_ok());
         let model = incident.model().expect("a row that is simulated has a model");
-        let replications = self.looks(incident, runner.study)[0];
+        let replications = self.interim_analyses(incident, runner.study)[0];
         let runs = SideRuns::of(model, replications, runner)?;
         let finding = match (self.comparison.before(), self.comparison.after()) {
             (None, _) => Finding::Same,
@@ -193,7 +193,7 @@ impl Diff<'_> {
         {
             let runs = |model| SideRuns::of(model, row.replications, runner);
             let sides = [runs(before)?, runs(&safer)?];
-            let measured = self.measure(incident.kind, &sides, 1);
+            let measured = self.compare_metrics(incident.kind, &sides, 1);
             let same = measured.iter().map(|each| &each.line).find(|line| line.heading == row.lines[0].heading);
             fix.extend(same.map(|line| format!(" (simulated {}: {})", line.heading, line.cells[1].text)));
             row.runs += sides[1].count();
@@ -225,7 +225,7 @@ fn select(measured: &mut Vec<Measured>) {
 
 /// Returns whether a line is not an additional reading of an objective's metric.
 fn is_plain(measured: &Measured) -> bool {
-    measured.metric.over != Over::AllZones && measured.metric.reading != Reading::Unfinished
+    measured.metric.aggregation != Aggregation::AllZones && measured.metric.reading != Reading::Unfinished
 }
 
 /// Returns the loss of requests, or else of replicas, in runs without any fault.
@@ -233,7 +233,7 @@ fn existing_damage(before: &SideRuns) -> Option<Damage> {
     let damage = |name: &str| {
         let metric = Metric::new(name, 0.0);
         let losses = before.losses(&metric, usize::MAX);
-        let remaining = metric.turned(losses.mean?);
+        let remaining = metric.convert_loss(losses.mean?);
         let why = || losses.worst.why(&metric, None);
         (remaining < HEALTHY).then(|| Damage { heading: metric.heading(), remaining, why: why() })
     };

@@ -1,6 +1,6 @@
 //! The runs of one model, with the same replications in every zone that it is judged in.
 
-use super::metric::{Metric, Over, Reading};
+use super::metric::{Aggregation, Metric, Reading};
 use super::statistics::Pairs;
 use super::workloads::{Aspect, WorkloadLosses, blocked_workloads};
 use crate::Study;
@@ -58,7 +58,7 @@ impl Loss {
 impl ZoneRuns {
     fn of(task: &Task, runner: &Runner<'_>) -> Result<ZoneRuns, StudyError> {
         let Trial { model, findings, records, diagnoses, .. } = runner.one(task)?;
-        let stored = runner.study.finished.map(|store| store.of(&model, task.seed));
+        let stored = runner.study.finished.map(|store| store.runs_of(&model, task.seed));
         let blocked = blocked_workloads(&model);
         let workloads = runner.each(&(0..findings.replications).collect::<Vec<u32>>(), |replication| {
             let stored = stored.as_ref().map(|stored| stored as &dyn Finished<DetailedRecord>);
@@ -117,9 +117,9 @@ impl SideRuns {
         let worst = (0..zones.len()).rev().max_by(|a, b| rank(a).total_cmp(&rank(b))).unwrap_or(0);
         let of_run = |run: usize| {
             let losses = zones.iter().filter_map(|zone| zone[run]);
-            match metric.over {
-                Over::WorstZone => losses.max_by(|a, b| a.value.total_cmp(&b.value)),
-                Over::AllZones => mean(losses).map(|value| Loss { value, is_unfinished: false }),
+            match metric.aggregation {
+                Aggregation::WorstZone => losses.max_by(|a, b| a.value.total_cmp(&b.value)),
+                Aggregation::AllZones => mean(losses).map(|value| Loss { value, is_unfinished: false }),
             }
         };
         let values: Vec<Option<Loss>> = (0..zones[0].len()).map(of_run).collect();
@@ -148,7 +148,7 @@ impl Losses<'_> {
 
 /// Returns a task for each zone that the model is compared in.
 pub(super) fn tasks(model: &Arc<Model>, replications: u32, study: &Study<'_>) -> Vec<Task> {
-    let models = match is_of_suite(model) && !model.judges_every_zone() {
+    let models = match is_suite_scenario(model) && !model.judges_every_zone() {
         true => in_other_zones(model),
         false => zone_models(model, model.collection)
             .into_iter()
@@ -162,7 +162,7 @@ pub(super) fn tasks(model: &Arc<Model>, replications: u32, study: &Study<'_>) ->
 }
 
 /// Returns whether a model's scenario belongs to a benchmark suite.
-pub(super) fn is_of_suite(model: &Model) -> bool {
+pub(super) fn is_suite_scenario(model: &Model) -> bool {
     [Suite::first(), Suite::second()].iter().flat_map(|suite| suite.questions).any(|it| it.name == model.scenario)
 }
 

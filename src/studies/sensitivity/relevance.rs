@@ -15,7 +15,7 @@ const DIAGNOSED: f64 = 2.0;
 /// The weight for an objective that is only just met. A loss that is well within its bound counts for less.
 const DIAGNOSED_IF_MET: f64 = 1.0;
 /// The score factor for each additional assumption of one mechanism, so that a few tests cover several mechanisms.
-const FURTHER: f64 = 0.8;
+const REPEAT_DISCOUNT: f64 = 0.8;
 /// The name prefixes of the Kubernetes API metrics.
 const API_METRICS: [&str; 10] =
     ["api.", "slo.", "etcd.", "kubelet.", "ci.", "exec.", "client.", "control_plane.", "controllers.", "limit."];
@@ -114,7 +114,7 @@ pub(super) fn rank(assumed: Vec<Assumed>, deciding: &[&Judgement], baseline: &Ba
     for one in assumed {
         let mechanism = one.assumption.mechanism;
         let score = match scored.iter().rfind(|(other, _)| other.assumption.mechanism == mechanism) {
-            Some((_, previous)) => previous * FURTHER,
+            Some((_, previous)) => previous * REPEAT_DISCOUNT,
             None => score(&path(mechanism), deciding, baseline),
         };
         scored.push((one, score));

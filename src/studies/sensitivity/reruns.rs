@@ -1,9 +1,9 @@
 //! Spends a budget of work on reruns, in rounds. Each round is planned from the results so far and runs in parallel, so
 //! the result does not depend on the threads.
 
-use super::{Baseline, FEW};
+use super::{Baseline, MAX_ASSUMPTIONS};
 use crate::Study;
-use crate::run_source::collecting;
+use crate::run_source::with_collection;
 use crate::studies::Runner;
 use reports::Judged;
 use reports::sensitivity::{Conclusion, Pair, Reading, Reference, Sensitivity};
@@ -70,9 +70,9 @@ impl<'a> Reruns<'a> {
         let metrics = self.sensitivity.objectives.iter().map(|reference| reference.objective.measure.as_str());
         let collection = Collection::for_metrics(metrics);
         loop {
-            let mut round = self.plan_round(&candidates, Self::runs_wanted);
+            let mut round = self.plan_round(&candidates, Self::desired_runs);
             if round.is_empty() {
-                round = self.plan_round(&candidates, Self::runs_wanted_of_spare_budget);
+                round = self.plan_round(&candidates, Self::desired_runs_with_spare_budget);
             }
             if round.is_empty() {
                 return Ok(());
@@ -83,7 +83,7 @@ impl<'a> Reruns<'a> {
             for (index, model) in new.into_iter().zip(models) {
                 self.budget = self.budget.saturating_sub(self.work_to_resolve());
                 candidates[index].is_refused = model.is_none();
-                candidates[index].model = model.map(|model| collecting(Arc::new(model), collection));
+                candidates[index].model = model.map(|model| with_collection(Arc::new(model), collection));
             }
             let mut jobs = Vec::new();
             for (index, runs) in round {
@@ -134,7 +134,7 @@ impl<'a> Reruns<'a> {
     }
 
     /// Returns the desired total of reruns for a candidate. The candidate is settled once it has that many.
-    fn runs_wanted(&self, candidate: &Candidate) -> usize {
+    fn desired_runs(&self, candidate: &Candidate) -> usize {
         let (done, assumption) = (candidate.pairs.len(), &self.sensitivity.assumptions[candidate.assumption]);
         if self.sensitivity.is_full {
             let has_effect = candidate.pairs.iter().flatten().any(|[original, rerun]| original != rerun);
@@ -157,13 +157,13 @@ impl<'a> Reruns<'a> {
 
     /// Runs without a failure do not show how close they came to one. So if a MET depends on zero failures, the ends
     /// that could flip it get the remaining budget.
-    fn runs_wanted_of_spare_budget(&self, candidate: &Candidate) -> usize {
+    fn desired_runs_with_spare_budget(&self, candidate: &Candidate) -> usize {
         let sensitivity = &self.sensitivity;
         let end = &sensitivity.assumptions[candidate.assumption].ends[candidate.end];
         let has_no_margin =
             sensitivity.verdict == Judged::Met && sensitivity.objectives.iter().any(Reference::allows_no_exception);
         let is_doubtful = has_no_margin && end.could_flip && sensitivity.conclusion_at(end) == Conclusion::Holds;
-        if is_doubtful && candidate.assumption < FEW { INCONCLUSIVE } else { 0 }
+        if is_doubtful && candidate.assumption < MAX_ASSUMPTIONS { INCONCLUSIVE } else { 0 }
     }
 
     fn work_to_resolve(&self) -> u64 {
@@ -175,7 +175,7 @@ impl<'a> Reruns<'a> {
     fn rerun(&self, model: &Arc<Model>, row: usize, study: &Study<'_>) -> Result<(Vec<Pair>, u64), StudyError> {
         let findings = self.baseline.findings;
         // Only the full analysis takes long enough to be worth resuming.
-        let stored = study.finished.filter(|_| self.sensitivity.is_full).map(|store| store.of(model, study.seed));
+        let stored = study.finished.filter(|_| self.sensitivity.is_full).map(|store| store.runs_of(model, study.seed));
         let finished = stored.as_ref().map(|stored| stored as &dyn Finished<DetailedRecord>);
         let record = recorded::<ModelRun>((model, study.seed), findings.runs[row].replication, finished, study.stop)?;
         let metrics = self.sensitivity.objectives.iter().map(|reference| &reference.objective.measure);

@@ -7,7 +7,7 @@ use super::ladder::loses_a_zone;
 use super::limit::{Limit, listed};
 use super::pricing::{price, surplus_credits};
 use super::requests::MissingRequests;
-use super::running::Running;
+use super::running::RunningNodes;
 use super::search::{Choice, Comparisons, Entry, Fargate, Search, Searcher};
 use crate::trial::Trial;
 use reports::internal::Label;
@@ -19,7 +19,7 @@ use sim_study::{Judged, Unit};
 use std::collections::BTreeMap;
 
 /// The maximum number of inconclusive candidates that are listed.
-const NAMED: usize = 5;
+const MAX_LISTED: usize = 5;
 /// The suggested command. Without such an objective, `advise` has no reason to keep a service up.
 const ADVISE_ON_OUTAGES: &str = "`ekssim advise` with --objective 'workload.replicated_downtime<=1m'";
 
@@ -29,7 +29,7 @@ struct Chosen<'c> {
     at: usize,
     entry: &'c Entry<'c>,
     trial: &'c Trial,
-    running: Option<Running<'c>>,
+    running: Option<RunningNodes<'c>>,
 }
 
 pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>, empty: Answer) -> Answer {
@@ -39,11 +39,13 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>, emp
         at: *at,
         entry: &entries[*at],
         trial,
-        running: Running::of(trial),
+        running: RunningNodes::of(trial),
     });
     let mut sentences = chosen.as_ref().map_or_else(|| none_meets(searcher), |chosen| chosen.sentences(comparisons));
     let is_met = searcher.is_met();
-    sentences.extend(too_close(&entries[..chosen.as_ref().filter(|_| is_met).map_or(entries.len(), |it| it.at)]));
+    sentences.extend(inconclusive_candidates(
+        &entries[..chosen.as_ref().filter(|_| is_met).map_or(entries.len(), |it| it.at)],
+    ));
     add_fargate(&mut sentences, search, comparisons);
 
     let objectives = entries.first().map_or(&[][..], |entry| &entry.choice.model.objectives);
@@ -52,7 +54,7 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>, emp
     let zones = comparisons.zones.iter().map(|zone| Row { why: None, is_minor, ..zone.clone() }).collect();
     let zones =
         Detail { heading: "recommended size, by failed zone".to_owned(), columns: columns.clone(), rows: zones };
-    let nodes = chosen.as_ref().and_then(|chosen| chosen.running.as_ref()).map(Running::table);
+    let nodes = chosen.as_ref().and_then(|chosen| chosen.running.as_ref()).map(RunningNodes::table);
     columns.extend(search.keeps_services_up.then(|| Column::new("replicated_down", "replicated services down")));
     let rows = rows(searcher, comparisons);
     let mut named = BTreeMap::from([("best".to_owned(), Value::Null)]);
@@ -79,7 +81,7 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>, emp
 /// Builds the row of a candidate that was run.
 pub(super) fn row(search: &Search, choice: &Choice, trial: &Trial, limit: Option<&Limit>) -> Row {
     let mut row = Row { name: choice.name.clone(), settings: choice.settings.clone(), ..trial.row(&choice.model, &[]) };
-    let down = causes::down(trial, true).len();
+    let down = causes::services_down(trial, true).len();
     row.cells.extend(search.keeps_services_up.then(|| Cell::figure(Unit::Count, down as f64, down.to_string())));
     match limit {
         Some(limit) => Row { outcome: Some(Judged::Missed), why: Some(limit.text.clone()), ..row },
@@ -108,7 +110,7 @@ fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>) -> Vec<Row> {
         let largest = searcher.families.get(&entry.choice.family).and_then(|family| family.largest.as_ref());
         let as_largest = largest.filter(|(largest, _)| *largest == at);
         let row = entry.row.clone().or_else(|| Some(row(search, entry.choice, &as_largest?.1, None)))?;
-        Some(Row { is_chosen, is_minor: !is_chosen && !is_at_an_edge(entries, at), ..row })
+        Some(Row { is_chosen, is_minor: !is_chosen && !is_boundary(entries, at), ..row })
     };
     let mut rows: Vec<Row> = entries.iter().enumerate().filter_map(of_entry).collect();
     let tested = comparisons.fargate.iter().filter(|fargate| !fargate.is_only_priced);
@@ -118,7 +120,7 @@ fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>) -> Vec<Row> {
 
 /// Returns whether the next size of the same family has another verdict or limit, or was not run. Candidates with an
 /// identical shortage count as one.
-fn is_at_an_edge(entries: &[Entry<'_>], at: usize) -> bool {
+fn is_boundary(entries: &[Entry<'_>], at: usize) -> bool {
     let current = &entries[at];
     let is_same_family = |other: &&Entry<'_>| other.choice.family == current.choice.family;
     let is_duplicate = |other: &Entry<'_>| {
@@ -150,7 +152,7 @@ impl Chosen<'_> {
         let search = self.searcher.search;
         let is_decisive = search.missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
         sentences.extend(missing_requests(search).filter(|_| is_decisive));
-        sentences.extend(held_back(search));
+        sentences.extend(hpa_cap_warning(search));
         sentences.extend(self.beyond_size());
         sentences.extend(self.smaller());
         sentences.extend(self.outages());
@@ -177,7 +179,7 @@ impl Chosen<'_> {
 
     fn headline(&self) -> Sentence {
         let (search, choice) = (self.searcher.search, self.entry.choice);
-        let name = match self.running.as_ref().map(Running::nodes).filter(|nodes| *nodes != choice.nodes) {
+        let name = match self.running.as_ref().map(RunningNodes::nodes).filter(|nodes| *nodes != choice.nodes) {
             Some(nodes) if choice.nodes == 0 => format!("{} from {}", counted(nodes as usize, "node"), choice.name),
             Some(nodes) => format!("{} in all, with {}", counted(nodes as usize, "node"), choice.name),
             None => choice.name.clone(),
@@ -187,7 +189,7 @@ impl Chosen<'_> {
         let size = format!("{name}, at {} a month{credits}", usd(self.entry.usd_a_month));
         let unsure = "too many pods lack resource requests to size this cluster";
         let text = match (self.searcher.is_met(), lacks_requests) {
-            (true, false) => self.claim_of_met(&size),
+            (true, false) => self.met_headline(&size),
             (true, true) => format!("Every objective is met with {size}, but {unsure}"),
             (false, false) => format!("No size meets every objective, although there is enough capacity with {size}"),
             (false, true) => format!("No size meets every objective, and {unsure}. The results are for {size}"),
@@ -196,7 +198,7 @@ impl Chosen<'_> {
     }
 
     /// States that the size meets every objective, and which services go down regardless.
-    fn claim_of_met(&self, size: &str) -> String {
+    fn met_headline(&self, size: &str) -> String {
         let claim = match self.searcher.entries.len() {
             1 if self.trial.model.cluster.node_groups.is_empty() => {
                 format!("The cluster has no nodes to size. Every objective is met with {size}")
@@ -204,7 +206,7 @@ impl Chosen<'_> {
             1 => format!("Every objective is met with {size}"),
             _ => format!("The cheapest size that meets every objective is {size}"),
         };
-        match &causes::down(self.trial, true)[..] {
+        match &causes::services_down(self.trial, true)[..] {
             [] => claim,
             [service] => format!("{claim}, but the fault can take {} down completely", service.name),
             services => format!("{claim}, but the fault can take {} replicated services down", services.len()),
@@ -254,9 +256,11 @@ impl Chosen<'_> {
         }
     }
 
-    fn nodes(&self, running: &Running<'_>, comparisons: &Comparisons<'_>) -> Option<Sentence> {
-        let today =
-            comparisons.today.as_ref().and_then(|trial| Some((Running::of(trial)?.nodes(), price(&trial.findings))));
+    fn nodes(&self, running: &RunningNodes<'_>, comparisons: &Comparisons<'_>) -> Option<Sentence> {
+        let today = comparisons
+            .current
+            .as_ref()
+            .and_then(|trial| Some((RunningNodes::of(trial)?.nodes(), price(&trial.findings))));
         let today = today.filter(|_| !self.entry.choice.changes.lines.is_empty());
         let today = today.map(|(nodes, price)| {
             format!(". The cluster currently has {}, at {} a month", counted(nodes as usize, "node"), usd(price))
@@ -265,7 +269,7 @@ impl Chosen<'_> {
     }
 
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.
-    fn headroom(&self, running: &Running<'_>) -> Option<Sentence> {
+    fn headroom(&self, running: &RunningNodes<'_>) -> Option<Sentence> {
         let (_, mut text) = running.fullest()?;
         let chosen = self.entry.choice;
         let lacking = |choice: &Choice| {
@@ -298,11 +302,11 @@ impl Chosen<'_> {
     fn outages(&self) -> Vec<Sentence> {
         let mut texts = Vec::new();
         if let Some(zone) =
-            self.running.as_ref().and_then(Running::only_zone).filter(|_| loses_a_zone(&self.trial.model))
+            self.running.as_ref().and_then(RunningNodes::only_zone).filter(|_| loses_a_zone(&self.trial.model))
         {
             texts.push(format!("all nodes run in {zone}, so an outage of that zone takes every service down"));
         }
-        let replicated = causes::down(self.trial, true);
+        let replicated = causes::services_down(self.trial, true);
         if !replicated.is_empty() {
             let advice = match self.searcher.search.keeps_services_up {
                 true => format!("These outages also occur at the largest size, so run {ADVISE_ON_OUTAGES}"),
@@ -310,7 +314,7 @@ impl Chosen<'_> {
             };
             texts.push(format!("the fault takes {}. {advice}", causes::outages(&replicated)));
         }
-        let single: Vec<&str> = causes::down(self.trial, false).iter().map(|service| &*service.name).collect();
+        let single: Vec<&str> = causes::services_down(self.trial, false).iter().map(|service| &*service.name).collect();
         if !single.is_empty() {
             let verb = if single.len() == 1 { "has one replica and goes" } else { "have one replica each and go" };
             texts.push(format!("{} {verb} down at any size", listed(&single)));
@@ -320,17 +324,18 @@ impl Chosen<'_> {
 
     fn json(&self) -> Value {
         let (choice, running) = (self.entry.choice, self.running.as_ref());
-        let names = |replicated| causes::down(self.trial, replicated).iter().map(|it| &it.name).collect::<Vec<_>>();
+        let names =
+            |replicated| causes::services_down(self.trial, replicated).iter().map(|it| &it.name).collect::<Vec<_>>();
         json!({
             "nodes": choice.nodes,
             "instance_type": choice.instance_type,
             "usd_a_month": self.entry.usd_a_month.map(|usd| (usd * 100.0).round() / 100.0),
             "set": choice.changes.sets,
             "changes": choice.changes.lines,
-            "nodes_before": running.map(Running::nodes),
+            "nodes_before": running.map(RunningNodes::nodes),
             "nodes_peak": running.map(|running| running.peak),
-            "groups": running.map(Running::json),
-            "fullest": running.and_then(Running::fullest).map(|(resource, _)| resource.key()),
+            "groups": running.map(RunningNodes::json),
+            "fullest": running.and_then(RunningNodes::fullest).map(|(resource, _)| resource.key()),
             "replicated_down": names(true),
             "single_replica_down": names(false),
         })
@@ -350,13 +355,13 @@ fn missing_requests(search: &Search) -> Option<Sentence> {
     Some(Label::Check.sentence(format!("{}. {consequence}", missing.text())))
 }
 
-fn held_back(search: &Search) -> Option<Sentence> {
+fn hpa_cap_warning(search: &Search) -> Option<Sentence> {
     let text = format!(
         "the HorizontalPodAutoscaler of {} allows fewer pods than the growth requires. The size is based on its \
          maxReplicas. If you need more pods, raise maxReplicas and run this again",
-        listed(&search.held_back)
+        listed(&search.hpa_capped)
     );
-    (!search.held_back.is_empty()).then(|| Label::Check.sentence(text))
+    (!search.hpa_capped.is_empty()).then(|| Label::Check.sentence(text))
 }
 
 fn none_meets(searcher: &Searcher<'_>) -> Vec<Sentence> {
@@ -385,7 +390,7 @@ fn none_meets(searcher: &Searcher<'_>) -> Vec<Sentence> {
         (_, false) => "widen --nodes or --types, or run `ekssim advise` to find other fixes".to_owned(),
     };
     let why = entries.last().and_then(misses).map(|why| [why, Label::Next.sentence(next)]);
-    let checks = missing_requests(searcher.search).into_iter().chain(held_back(searcher.search));
+    let checks = missing_requests(searcher.search).into_iter().chain(hpa_cap_warning(searcher.search));
     std::iter::once(first).chain(checks).chain(why.into_iter().flatten()).collect()
 }
 
@@ -393,10 +398,10 @@ fn misses(entry: &Entry<'_>) -> Option<Sentence> {
     Some(Sentence::why(format!("{} misses: {}", entry.choice.name, entry.limit.as_ref()?.text)))
 }
 
-fn too_close(cheaper: &[Entry<'_>]) -> Option<Sentence> {
+fn inconclusive_candidates(cheaper: &[Entry<'_>]) -> Option<Sentence> {
     let open: Vec<&Entry<'_>> = cheaper.iter().filter(|entry| entry.outcome() == Some(Judged::Open)).collect();
     let runs = counted(open.first()?.runs as usize, "run");
-    let names = short_list(open.iter().map(|entry| &entry.choice.name), NAMED, ListStyle::Commas);
+    let names = short_list(open.iter().map(|entry| &entry.choice.name), MAX_LISTED, ListStyle::Commas);
     let text = format!("Inconclusive after {runs}: {names}. Raise --max-replications to decide");
     Some(Sentence::answer(Some(Judged::Open), text))
 }

@@ -40,7 +40,7 @@ impl<'m> Demand<'m> {
     }
 
     /// Returns the model's configured nodes. Autoscaled groups count at their maximum unless they are in `sized`.
-    pub fn own_supply(&self, sized: &[usize]) -> Supply {
+    pub fn configured_supply(&self, sized: &[usize]) -> Supply {
         let groups = self.model.cluster.node_groups.iter().enumerate();
         let counts = groups.map(|(index, group)| {
             if is_autoscaled(self.model, group) && !sized.contains(&index) { group.max } else { group.desired }
@@ -80,7 +80,7 @@ impl<'m> Demand<'m> {
     }
 
     /// Returns the workloads whose pods fit no node, not even an empty one.
-    pub fn fitting_nowhere(&self) -> BTreeSet<usize> {
+    pub fn unfittable_workloads(&self) -> BTreeSet<usize> {
         let pods = self.capacity.pods.iter().enumerate();
         pods.filter(|(_, pods)| pods.replicas > 0 && pods.fits.is_empty()).map(|(index, _)| index).collect()
     }
@@ -120,11 +120,11 @@ impl<'m> Demand<'m> {
                 demands.push((workload, pods));
             }
         }
-        self.lacking_total(&demands, supply, lost).or_else(|| self.lacking_slots(&demands, supply))
+        self.total_shortage(&demands, supply, lost).or_else(|| self.slot_shortage(&demands, supply))
     }
 
     /// Compares the requests of pods that are confined to some kinds of nodes with the capacity of those nodes.
-    fn lacking_total(&self, demands: &[(usize, PodKind)], supply: &Supply, lost: Option<ZoneId>) -> Option<Limit> {
+    fn total_shortage(&self, demands: &[(usize, PodKind)], supply: &Supply, lost: Option<ZoneId>) -> Option<Limit> {
         let mut by_kinds: BTreeMap<&[usize], [i64; 4]> = BTreeMap::new();
         for (_, pods) in demands {
             let total = by_kinds.entry(&pods.fits).or_default();
@@ -170,7 +170,7 @@ impl<'m> Demand<'m> {
     }
 
     /// Counts whole pods where totals would hide fragmentation, or where only one pod may run per node.
-    fn lacking_slots(&self, demands: &[(usize, PodKind)], supply: &Supply) -> Option<Limit> {
+    fn slot_shortage(&self, demands: &[(usize, PodKind)], supply: &Supply) -> Option<Limit> {
         let mut seen = BTreeSet::new();
         for (workload, pods) in demands {
             let Some(nodes) = pods.fits.iter().map(|kind| supply.0[*kind]).collect::<Option<Vec<u32>>>() else {

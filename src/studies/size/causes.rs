@@ -3,7 +3,7 @@
 use super::bound::Demand;
 use super::ladder::{loses_a_zone, peak_replicas};
 use super::limit::{Limit, listed};
-use super::running::Running;
+use super::running::RunningNodes;
 use super::search::Choice;
 use crate::trial::Trial;
 use reports::blast_radius::{BlastRadius, DownService};
@@ -88,7 +88,7 @@ pub(super) fn misses(trial: &Trial) -> impl Iterator<Item = Miss<'_>> {
 
 /// Returns whether more runs would be wasted: the trial was rejected before completing its first batch, or has an
 /// unfinished duration.
-pub(super) fn is_lost(trial: &Trial, first_batch: u32) -> bool {
+pub(super) fn is_futile(trial: &Trial, first_batch: u32) -> bool {
     misses(trial)
         .any(|miss| miss.findings.replications < first_batch || unfinished_runs(miss.objective, miss.findings) > 0)
 }
@@ -164,7 +164,7 @@ impl Miss<'_> {
 /// pending pods.
 fn with_shortage(choice: &Choice, cause: &str, findings: &Findings) -> Limit {
     let mut demand = Demand::of(&choice.model);
-    let supply = demand.own_supply(&choice.sized);
+    let supply = demand.configured_supply(&choice.sized);
     let after_loss = loses_a_zone(&choice.model).then(|| demand.shortage_after_zone_loss(&supply)).flatten();
     let shortage = after_loss.or_else(|| {
         let replicas = peak_replicas(&demand);
@@ -236,7 +236,7 @@ pub(super) fn pending_limit(pods: &UnschedulablePods) -> Limit {
 pub(super) fn outgrown_limit(choice: &Choice, trial: &Trial) -> Option<Limit> {
     let groups = &choice.model.cluster.node_groups;
     let is_uniform = choice.sized.windows(2).all(|pair| groups[pair[0]].offerings == groups[pair[1]].offerings);
-    let nodes = Running::of(trial).filter(|_| is_uniform)?.nodes_of(&choice.sized);
+    let nodes = RunningNodes::of(trial).filter(|_| is_uniform)?.nodes_of(&choice.sized);
     (!choice.sized.is_empty() && nodes > choice.nodes).then(|| {
         let text = format!("the pods do not all fit, so the autoscaler runs up to {nodes} nodes even before the fault");
         Limit::new("scheduling", text)
@@ -246,7 +246,7 @@ pub(super) fn outgrown_limit(choice: &Choice, trial: &Trial) -> Option<Limit> {
 /// Returns a limit if all running nodes are in one zone, as can happen in a NodePool, although the pods could use
 /// several.
 pub(super) fn one_zone_limit(trial: &Trial) -> Option<Limit> {
-    let (running, lost) = (Running::of(trial)?, down(trial, true));
+    let (running, lost) = (RunningNodes::of(trial)?, services_down(trial, true));
     let nodes = counted(running.nodes() as usize, "node");
     let is_exposed = running.only_zone().is_some() && loses_a_zone(&trial.model) && !lost.is_empty();
     (is_exposed && Demand::of(&trial.model).has_pods_for_several_zones()).then(|| {
@@ -258,7 +258,7 @@ pub(super) fn one_zone_limit(trial: &Trial) -> Option<Limit> {
 }
 
 /// Returns the services that go down completely for more than a moment: the replicated ones, or those with one replica.
-pub(super) fn down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
+pub(super) fn services_down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
     let shortest = if loses_a_zone(&trial.model) { RECONNECT_S } else { BlastRadius::BRIEF_S };
     let down = trial.blast_radius.down.iter().filter(|service| !service.never_served);
     let persistent = down.filter(|service| service.downtime_s >= shortest || service.is_unfinished);
@@ -274,12 +274,12 @@ fn per_run(trial: &Trial, services: &[&DownService]) -> f64 {
 /// Returns whether replicated services go down so rarely that the first batch of runs at another size may miss the
 /// risk.
 pub(super) fn are_outages_rare(trial: &Trial) -> bool {
-    per_run(trial, &down(trial, true)) <= OUTAGES_ALLOWED[1]
+    per_run(trial, &services_down(trial, true)) <= OUTAGES_ALLOWED[1]
 }
 
 /// Returns a limit if replicated services go down for lack of nodes, compared with the largest size.
 pub(super) fn outage_limit(trial: &Trial, largest: &Trial) -> Option<Limit> {
-    let (down_here, unavoidable) = (down(trial, true), down(largest, true));
+    let (down_here, unavoidable) = (services_down(trial, true), services_down(largest, true));
     let [factor, margin] = OUTAGES_ALLOWED;
     let allowed = if unavoidable.is_empty() { 0.0 } else { per_run(largest, &unavoidable) * factor + margin };
     let mut new = down_here.clone();

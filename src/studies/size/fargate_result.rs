@@ -70,7 +70,7 @@ impl FargateResult<'_> {
 
     /// Describes why Fargate fails, as a clause.
     fn failure(&self) -> Option<String> {
-        let down = causes::down(&self.trial, true);
+        let down = causes::services_down(&self.trial, true);
         match causes::misses(&self.trial).next() {
             Some(miss) => Some(format!("it misses an objective: {}", miss.limit(self.choice).text)),
             None => (!down.is_empty()).then(|| format!("the fault takes {}", causes::outages(&down))),

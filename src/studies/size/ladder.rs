@@ -29,7 +29,7 @@ pub(super) struct Ladder<'l> {
 }
 
 /// The constraints on a ladder.
-pub(super) struct Terms {
+pub(super) struct Constraints {
     /// The minimum nodes in each group, if the cluster must not shrink.
     pub floor: Option<Counts>,
     /// Whether the replicas of a workload must span at least two zones.
@@ -60,7 +60,7 @@ pub(super) fn peak_replicas(demand: &Demand<'_>) -> Vec<u32> {
 }
 
 impl<'l> Ladder<'l> {
-    pub fn new(demand: &'l Demand<'l>, sets: &'l [GroupSet], constraints: &Terms) -> Ladder<'l> {
+    pub fn new(demand: &'l Demand<'l>, sets: &'l [GroupSet], constraints: &Constraints) -> Ladder<'l> {
         let (model, packer) = (demand.model, Packer::new(demand, sets));
         let groups = &model.cluster.node_groups;
         let mut empty: Counts =
@@ -143,7 +143,7 @@ impl<'l> Ladder<'l> {
 
     /// Returns whether the configured size is stable: no autoscaled group lacks nodes or has spare nodes above its
     /// minimum.
-    pub fn is_own_size_steady(&self) -> bool {
+    pub fn is_configured_size_stable(&self) -> bool {
         let model = self.demand.model;
         self.sets.iter().flatten().all(|index| {
             let group = &model.cluster.node_groups[*index];

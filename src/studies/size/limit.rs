@@ -22,7 +22,7 @@ pub(super) struct Limit {
 }
 
 /// The number of names that a list shows before it counts the others.
-const NAMED: usize = 3;
+const MAX_LISTED: usize = 3;
 
 impl Resource {
     pub const ALL: [Resource; 4] = [Resource::Cpu, Resource::Memory, Resource::Gpus, Resource::Pods];
@@ -76,5 +76,5 @@ pub(super) fn percent(fraction: f64) -> String {
 
 /// Formats names as `a, b and c`, or `a, b, c and 5 more`.
 pub(super) fn listed(names: &[impl AsRef<str>]) -> String {
-    short_list(names, NAMED, ListStyle::AndWithSlack)
+    short_list(names, MAX_LISTED, ListStyle::AndWithSlack)
 }

@@ -37,7 +37,7 @@ pub(super) struct Packer<'p> {
 struct Unplaced {
     pods: Vec<u32>,
     /// The number of additional pods that a workload may place in a zone, where that is limited.
-    room_in_zone: BTreeMap<(usize, ZoneId), u32>,
+    zone_allowance: BTreeMap<(usize, ZoneId), u32>,
     lost: Option<ZoneId>,
 }
 
@@ -97,7 +97,7 @@ impl<'p> Packer<'p> {
                 zone_allowance.extend(zones.into_iter().map(|zone| ((workload, zone), goal.replicas[workload] - 1)));
             }
         }
-        Unplaced { pods: goal.replicas.to_vec(), room_in_zone: zone_allowance, lost: goal.lost }
+        Unplaced { pods: goal.replicas.to_vec(), zone_allowance, lost: goal.lost }
     }
 
     /// Grows a set until it places a pod of `workload`, which may need a node in each of its zones. Returns the price
@@ -142,7 +142,7 @@ impl<'p> Packer<'p> {
             }
             let fits = u32::try_from(fitting(free, pods).0).unwrap_or(u32::MAX);
             let mut count = unplaced.pods[workload].min(if pods.is_alone { fits.min(1) } else { fits });
-            if let Some(allowance) = unplaced.room_in_zone.get_mut(&(workload, zone)) {
+            if let Some(allowance) = unplaced.zone_allowance.get_mut(&(workload, zone)) {
                 count = count.min(*allowance);
                 *allowance -= count;
             }

@@ -6,7 +6,7 @@ use sim_eks::objects::MeasuredLoad;
 use sim_eks::plan::Deployment;
 
 /// If at least this fraction of pods has no requests, the requests do not show what the cluster needs. Assumed.
-const MEANINGLESS: f64 = 0.25;
+const DECISIVE_FRACTION: f64 = 0.25;
 
 /// The workloads that lack a CPU or memory request.
 #[derive(Clone, Debug)]
@@ -56,7 +56,7 @@ impl MissingRequests {
 
     /// Returns whether so many pods lack requests that a smaller cluster cannot be called safe.
     pub fn is_decisive(&self) -> bool {
-        self.fraction() >= MEANINGLESS
+        self.fraction() >= DECISIVE_FRACTION
     }
 
     /// Describes the pods, as a clause.

@@ -15,7 +15,7 @@ use sim_study::Unit;
 use std::collections::BTreeSet;
 
 /// The nodes of one trial.
-pub(super) struct Running<'r> {
+pub(super) struct RunningNodes<'r> {
     model: &'r Model,
     /// The usage by node group, from the run with the most nodes before the fault. The peaks are the highest of any
     /// stored run.
@@ -51,9 +51,9 @@ impl Usage {
     }
 }
 
-impl<'r> Running<'r> {
+impl<'r> RunningNodes<'r> {
     /// Returns `None` if the cluster has no steady state before the fault.
-    pub fn of(trial: &'r Trial) -> Option<Running<'r>> {
+    pub fn of(trial: &'r Trial) -> Option<RunningNodes<'r>> {
         let records = || trial.records.iter().chain(trial.other_zones.iter().flat_map(|zone| &zone.records));
         let runs = || records().filter_map(|record| Some(&record.details.baseline.as_ref()?.node_groups));
         let mut groups = runs().max_by_key(|groups| groups.iter().map(NodeGroupUse::nodes).sum::<u32>())?.clone();
@@ -66,7 +66,7 @@ impl<'r> Running<'r> {
         // Instances that have failed count for their group until they are replaced.
         groups.iter_mut().for_each(|group| group.peak = group.peak.min(ready).max(group.nodes()));
         let peak = ready.min(groups.iter().map(|group| group.peak).sum());
-        Some(Running { model: &trial.model, groups, peak })
+        Some(RunningNodes { model: &trial.model, groups, peak })
     }
 
     /// Returns the number of nodes before the fault.

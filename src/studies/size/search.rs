@@ -16,10 +16,10 @@ use super::ladder::loses_a_zone;
 use super::limit::Limit;
 use super::pricing::{self, price, run_for_price, run_in_one_zone, run_to_first_step};
 use super::requests::MissingRequests;
-use super::running::Running;
-use crate::looks::is_large;
+use super::running::RunningNodes;
+use crate::stopping_rule::is_large;
 use crate::studies::Runner;
-use crate::trial::{Among, Task, Trial};
+use crate::trial::{Multiplicity, Task, Trial};
 use crate::{Runs, Study, Work};
 use reports::{Answer, Row, RunWarning};
 use sim_eks::Model;
@@ -32,12 +32,12 @@ use std::sync::Arc;
 const RUNS_MAX: u32 = 16 * Runs::FIRST;
 /// After this many inconclusive candidates the objective is borderline at any size, so the rest get only one batch of
 /// runs.
-const CLOSE_CALLS: usize = 4;
+const MAX_INCONCLUSIVE: usize = 4;
 /// The number of other instance types and settings whose cheapest candidate is shown for comparison.
-const RIVALS: usize = 6;
+const MAX_ALTERNATIVES: usize = 6;
 /// The number of batches in which the largest size must have no outage before a rare outage counts against a smaller
 /// size.
-const RARE_OUTAGE_LOOKS: u32 = 4;
+const RARE_OUTAGE_BATCHES: u32 = 4;
 /// Above this number of pods, each on its own Fargate node, Fargate is not tested if it costs more than the chosen
 /// size.
 const FARGATE_PODS_MAX: u64 = 200;
@@ -71,7 +71,7 @@ pub(super) struct Search {
     pub choices: Vec<Choice>,
     pub notes: Vec<String>,
     /// The workloads whose growth is capped by their HorizontalPodAutoscaler's maximum.
-    pub held_back: Vec<String>,
+    pub hpa_capped: Vec<String>,
     /// Whether a size must keep replicated services up as well as the largest size does.
     pub keeps_services_up: bool,
     pub fargate: Option<Fargate>,
@@ -81,7 +81,7 @@ pub(super) struct Search {
     /// Whether the user chose the numbers of nodes.
     pub is_range_given: bool,
     /// The current cluster, for its cost.
-    pub today: Option<Arc<Model>>,
+    pub current: Option<Arc<Model>>,
 }
 
 /// A candidate and its results so far.
@@ -120,14 +120,14 @@ pub(super) struct Searcher<'s> {
 
 /// The results that are shown for comparison with the chosen size.
 pub(super) struct Comparisons<'s> {
-    pub today: Option<Trial>,
+    pub current: Option<Trial>,
     pub fargate: Option<FargateResult<'s>>,
     /// The chosen size with the fault in each zone.
     pub zones: Vec<Row>,
 }
 
 /// The result of a search.
-pub(super) struct Found<'s> {
+pub(super) struct SearchResult<'s> {
     pub answer: Answer,
     /// The candidate that the result describes: the chosen one, or else the most expensive.
     pub choice: Option<&'s Choice>,
@@ -138,15 +138,15 @@ pub(super) struct Found<'s> {
 impl Search {
     pub fn work(&self, study: &Study<'_>) -> Work {
         let possible = self.choices.iter().zip(self.bound()).filter(|(_, limit)| limit.is_none());
-        Work::apart(possible.map(|(choice, _)| self.task(choice, study)).collect())
+        Work::independent(possible.map(|(choice, _)| self.task(choice, study)).collect())
     }
 
-    pub fn run(&self, study: &Study<'_>) -> Result<Found<'_>, StudyError> {
+    pub fn run(&self, study: &Study<'_>) -> Result<SearchResult<'_>, StudyError> {
         let runner = Runner::new(study)?;
         let entries = self.by_price(&runner)?;
         let mut searcher = Searcher { search: self, runner: &runner, entries, families: BTreeMap::new(), chosen: None };
         searcher.find_cheapest()?;
-        searcher.ask_rivals()?;
+        searcher.evaluate_alternatives()?;
         let comparisons = searcher.comparisons()?;
         let empty = Answer { title: self.title.clone(), ..study.answer("size") };
         let trials = searcher.chosen.iter().map(|(_, trial)| trial);
@@ -155,14 +155,14 @@ impl Search {
         let entry = searcher.chosen.as_ref().map(|(at, _)| &searcher.entries[*at]).or(searcher.entries.last());
         let choice = entry.and_then(|entry| self.choices.iter().find(|choice| std::ptr::eq(*choice, entry.choice)));
         let is_met = searcher.is_met();
-        Ok(Found { answer, choice, met: searcher.chosen.filter(|_| is_met).map(|(_, trial)| trial) })
+        Ok(SearchResult { answer, choice, met: searcher.chosen.filter(|_| is_met).map(|(_, trial)| trial) })
     }
 
     fn task(&self, choice: &Choice, study: &Study<'_>) -> Task {
         let runs = if is_large(&choice.model) { study.runs } else { study.runs.or_limit(RUNS_MAX) };
         let families: BTreeSet<usize> = self.choices.iter().map(|choice| choice.family).collect();
-        let among = Among { met: self.choices.len() as u32, missed: 1, settings: families.len() as u32 };
-        Task { runs, among, ..Task::new(&choice.model, study) }.screened()
+        let multiplicity = Multiplicity { met: self.choices.len() as u32, missed: 1, settings: families.len() as u32 };
+        Task { runs, multiplicity, ..Task::new(&choice.model, study) }.screened()
     }
 
     /// Returns the reason why each candidate cannot be enough, if that is known without a run.
@@ -171,13 +171,13 @@ impl Search {
         // A pod that fits no candidate says nothing about their sizes. The warnings and the runs report it.
         let never_fitting = demands
             .iter()
-            .map(Demand::fitting_nowhere)
+            .map(Demand::unfittable_workloads)
             .reduce(|all, unfittable| &all & &unfittable)
             .unwrap_or_default();
         let limit = |(choice, demand): (&Choice, &Demand<'_>)| {
-            let supply = demand.own_supply(&choice.sized);
+            let supply = demand.configured_supply(&choice.sized);
             let unfit =
-                demand.fitting_nowhere().difference(&never_fitting).next().map(|unfit| demand.no_node_for(*unfit));
+                demand.unfittable_workloads().difference(&never_fitting).next().map(|unfit| demand.no_node_for(*unfit));
             let is_in_one_zone = self.keeps_services_up
                 && loses_a_zone(&choice.model)
                 && demand.zones(&supply).len() < 2
@@ -201,7 +201,7 @@ impl Search {
         let choices: Vec<&Choice> = possible.iter().map(|entry| entry.choice).collect();
         possible = runner.each(&choices, |&choice| {
             let trial = run_for_price(&choice.model, runner)?;
-            let limit = causes::outgrown_limit(choice, &trial).or_else(|| Running::of(&trial)?.overuse_limit());
+            let limit = causes::outgrown_limit(choice, &trial).or_else(|| RunningNodes::of(&trial)?.overuse_limit());
             let whole = limit.as_ref().map(|_| run_in_one_zone(Model::clone(&choice.model), 1, runner)).transpose()?;
             let row = whole.map(|whole| answer::row(self, choice, &whole, limit.as_ref()));
             let (usd_a_month, unschedulable) = (price(&trial.findings).or(Some(0.0)), pricing::unschedulable(&trial));
@@ -233,8 +233,8 @@ impl<'s> Searcher<'s> {
             if self.entries[at].limit.is_some() || settled.contains(&family) {
                 continue;
             }
-            let is_single_batch = open >= CLOSE_CALLS && self.runner.study.runs == Runs::default();
-            let trial = self.ask(at, is_single_batch)?;
+            let is_single_batch = open >= MAX_INCONCLUSIVE && self.runner.study.runs == Runs::default();
+            let trial = self.evaluate(at, is_single_batch)?;
             match self.entries[at].outcome() {
                 _ if self.entries[at].limit.is_some() => {}
                 Some(Judged::Met) => {
@@ -254,36 +254,39 @@ impl<'s> Searcher<'s> {
 
     /// Judges an entry. The first batch of runs finds outages and clear misses before more runs are spent on the
     /// objectives.
-    fn ask(&mut self, at: usize, is_single_batch: bool) -> Result<Trial, StudyError> {
+    fn evaluate(&mut self, at: usize, is_single_batch: bool) -> Result<Trial, StudyError> {
         let choice = self.entries[at].choice;
         let task = self.search.task(choice, self.runner.study);
         // Unschedulable pods show before the fault, early in a run. An autoscaler would add nodes for them.
         if choice.model.autoscaler.is_none()
-            && let Some(limit) = self.lacks_room(at, &run_to_first_step(&choice.model, task.first_look(), self.runner)?)
+            && let Some(limit) =
+                self.unschedulable_limit(at, &run_to_first_step(&choice.model, task.first_batch_runs(), self.runner)?)
         {
             let trial = run_in_one_zone(Model::clone(&choice.model), 1, self.runner)?;
             self.record(at, &trial, Some(limit));
             return Ok(trial);
         }
-        let unscreened = Task { is_screened: false, ..task.clone().briefly() };
+        let unscreened = Task { is_screened: false, ..task.clone().first_batch_only() };
         let has_excuses =
             |searcher: &Self| searcher.families.get(&choice.family).is_some_and(|it| !it.excused.is_empty());
         let was_excused = has_excuses(self);
-        let mut trial = self.runner.one(&if was_excused { unscreened.clone() } else { task.clone().briefly() })?;
+        let mut trial =
+            self.runner.one(&if was_excused { unscreened.clone() } else { task.clone().first_batch_only() })?;
         self.compare_with_largest(at, &trial)?;
-        let may_continue =
-            !is_single_batch && task.last_look() > task.first_look() && !causes::is_lost(&trial, task.first_look());
+        let may_continue = !is_single_batch
+            && task.max_runs() > task.first_batch_runs()
+            && !causes::is_futile(&trial, task.first_batch_runs());
         let next = if has_excuses(self) {
             (!was_excused && task.is_screened).then_some(unscreened)
         } else {
-            (may_continue && self.fault_of_size(at, &trial).is_none()).then_some(task)
+            (may_continue && self.size_problem(at, &trial).is_none()).then_some(task)
         };
         if let Some(next) = next {
             drop(trial); // avoids holding the records in memory twice
             trial = self.runner.one(&next)?;
             self.compare_with_largest(at, &trial)?;
         }
-        let limit = self.missed_limit(at, &trial).or_else(|| self.fault_of_size(at, &trial));
+        let limit = self.missed_limit(at, &trial).or_else(|| self.size_problem(at, &trial));
         self.record(at, &trial, limit);
         Ok(trial)
     }
@@ -302,10 +305,12 @@ impl<'s> Searcher<'s> {
         let number = self.entries[at].choice.family;
         let doubted: Vec<Miss<'_>> = causes::misses(trial).filter(Miss::is_beyond_size).collect();
         // If the size is already rejected, its outages do not matter.
-        if doubted.is_empty() && (causes::misses(trial).next().is_some() || self.lacks_room(at, trial).is_some()) {
+        if doubted.is_empty()
+            && (causes::misses(trial).next().is_some() || self.unschedulable_limit(at, trial).is_some())
+        {
             return Ok(());
         }
-        let has_outages = self.search.keeps_services_up && !causes::down(trial, true).is_empty();
+        let has_outages = self.search.keeps_services_up && !causes::services_down(trial, true).is_empty();
         if doubted.is_empty() && !has_outages {
             return Ok(());
         }
@@ -314,9 +319,11 @@ impl<'s> Searcher<'s> {
         let family = self.families.entry(number).or_default();
         // A rare outage needs more runs, unless the largest size has already shown one.
         let is_rare = has_outages && causes::are_outages_rare(trial);
-        let runs = task.first_look().saturating_mul(if is_rare { RARE_OUTAGE_LOOKS } else { 1 }).min(task.last_look());
-        let is_known =
-            |(_, known): &(usize, Trial)| known.findings.replications >= runs || !causes::down(known, true).is_empty();
+        let runs =
+            task.first_batch_runs().saturating_mul(if is_rare { RARE_OUTAGE_BATCHES } else { 1 }).min(task.max_runs());
+        let is_known = |(_, known): &(usize, Trial)| {
+            known.findings.replications >= runs || !causes::services_down(known, true).is_empty()
+        };
         if !family.largest.as_ref().is_some_and(is_known) {
             let task = Task::new(&self.entries[largest].choice.model, self.runner.study).exactly(runs);
             family.largest = Some((largest, self.runner.one(&task)?));
@@ -339,11 +346,11 @@ impl<'s> Searcher<'s> {
 
     /// Returns a problem that the objectives do not show: unschedulable pods, or waits and outages that the largest
     /// size does not have.
-    fn fault_of_size(&self, at: usize, trial: &Trial) -> Option<Limit> {
+    fn size_problem(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let choice = self.entries[at].choice;
         let one_zone = || causes::one_zone_limit(trial).filter(|_| self.search.keeps_services_up);
         if let Some(limit) =
-            causes::outgrown_limit(choice, trial).or_else(one_zone).or_else(|| self.lacks_room(at, trial))
+            causes::outgrown_limit(choice, trial).or_else(one_zone).or_else(|| self.unschedulable_limit(at, trial))
         {
             return Some(limit);
         }
@@ -365,7 +372,7 @@ impl<'s> Searcher<'s> {
     }
 
     /// Returns a limit if pods are unschedulable before the fault, unless they also are at the largest size.
-    fn lacks_room(&self, at: usize, trial: &Trial) -> Option<Limit> {
+    fn unschedulable_limit(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let largest = Some(self.largest_of_family(at)).filter(|largest| *largest != at)?;
         let always = &self.entries[largest].unschedulable;
         let mut pending = causes::pending_before_fault(trial).into_values();
@@ -373,16 +380,16 @@ impl<'s> Searcher<'s> {
     }
 
     /// Runs one batch for the more expensive families, up to the smallest size of each that does not miss.
-    fn ask_rivals(&mut self) -> Result<(), StudyError> {
+    fn evaluate_alternatives(&mut self) -> Result<(), StudyError> {
         let Some(best) = self.chosen.as_ref().map(|(at, _)| *at).filter(|_| self.is_met()) else { return Ok(()) };
         let mut is_found = BTreeMap::from([(self.entries[best].choice.family, true)]);
         for at in best + 1..self.entries.len() {
             let family = self.entries[at].choice.family;
-            if is_found.len() <= RIVALS {
+            if is_found.len() <= MAX_ALTERNATIVES {
                 is_found.entry(family).or_insert(false);
             }
             if is_found.get(&family) == Some(&false) && self.entries[at].limit.is_none() {
-                self.ask(at, true)?;
+                self.evaluate(at, true)?;
                 is_found.insert(family, self.entries[at].limit.is_none());
             }
         }
@@ -390,7 +397,7 @@ impl<'s> Searcher<'s> {
     }
 
     /// Runs one batch on Fargate, and continues to a verdict only if Fargate could beat every size.
-    fn ask_fargate(&self) -> Result<Option<FargateResult<'s>>, StudyError> {
+    fn evaluate_fargate(&self) -> Result<Option<FargateResult<'s>>, StudyError> {
         let Some(Fargate::Candidate(choice)) = &self.search.fargate else { return Ok(None) };
         let best = self.chosen.as_ref().filter(|_| self.is_met());
         let usd_of_nodes = best.and_then(|(at, _)| self.entries[*at].usd_a_month);
@@ -401,14 +408,14 @@ impl<'s> Searcher<'s> {
                 return Ok(Some(FargateResult { choice, trial, usd_of_nodes, is_only_priced: true }));
             }
         }
-        let task = Task { among: Among::ALONE, ..self.search.task(choice, self.runner.study) };
+        let task = Task { multiplicity: Multiplicity::ALONE, ..self.search.task(choice, self.runner.study) };
         let mut result = FargateResult {
             choice,
-            trial: self.runner.one(&task.clone().briefly())?,
+            trial: self.runner.one(&task.clone().first_batch_only())?,
             usd_of_nodes,
             is_only_priced: false,
         };
-        if result.could_win() && !result.wins() && task.last_look() > task.first_look() {
+        if result.could_win() && !result.wins() && task.max_runs() > task.first_batch_runs() {
             result.trial = self.runner.one(&task)?;
         }
         Ok(Some(result))
@@ -416,10 +423,13 @@ impl<'s> Searcher<'s> {
 
     fn comparisons(&self) -> Result<Comparisons<'s>, StudyError> {
         let runner = self.runner;
-        let first_batch = |model: &Arc<Model>| runner.one(&Task::new(model, runner.study).screened().briefly());
-        let fargate = self.ask_fargate()?;
-        let today = self.search.today.as_ref().map(|model| run_for_price(model, runner)).transpose()?;
-        let Some((at, trial)) = &self.chosen else { return Ok(Comparisons { today, fargate, zones: Vec::new() }) };
+        let first_batch =
+            |model: &Arc<Model>| runner.one(&Task::new(model, runner.study).screened().first_batch_only());
+        let fargate = self.evaluate_fargate()?;
+        let current = self.search.current.as_ref().map(|model| run_for_price(model, runner)).transpose()?;
+        let Some((at, trial)) = &self.chosen else {
+            return Ok(Comparisons { current, fargate, zones: Vec::new() });
+        };
         let model = &self.entries[*at].choice.model;
         let judged = trial.other_zones.iter().map(|zone| Row {
             name: zone.zone.clone(),
@@ -431,6 +441,6 @@ impl<'s> Searcher<'s> {
             zones.push(Row { name: zone, ..first_batch(&Arc::new(moved))?.row(model, &[]) });
         }
         zones.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(Comparisons { today, fargate, zones })
+        Ok(Comparisons { current, fargate, zones })
     }
 }

@@ -4,13 +4,13 @@ use super::bound::Demand;
 use super::changes::{Changes, GroupSize, group_set};
 use super::fargate;
 use super::groups::{self, GroupSet, is_autoscaled, types_of};
-use super::ladder::{Counts, Ladder, Terms, loses_a_zone};
+use super::ladder::{Constraints, Counts, Ladder, loses_a_zone};
 use super::limit::listed;
 use super::peak::PeakLoad;
 use super::pools::{BUFFERS, Pools};
 use super::requests::MissingRequests;
 use super::requirements;
-use super::search::{Choice, Fargate, Found, Search};
+use super::search::{Choice, Fargate, Search, SearchResult};
 use crate::studies::{Answer, AssumptionCheck, Baseline, Depth, FitCheck, Growth, GrowthError, Inquiry, Source};
 use crate::{Study, Work};
 use scenarios::measured::{self, AT_PEAK};
@@ -70,7 +70,7 @@ pub struct Sizing<'a> {
 }
 
 /// The shared input for building candidates.
-struct Maker<'m> {
+struct CandidateBuilder<'m> {
     source: Source<'m>,
     scenario: &'m str,
     options: &'m SizingOptions,
@@ -99,7 +99,7 @@ struct Family<'f> {
 struct Reserve {
     name: Option<String>,
     has_higher_maximum: bool,
-    of_pools: Changes,
+    pool_changes: Changes,
 }
 
 impl<'a> Sizing<'a> {
@@ -109,7 +109,7 @@ impl<'a> Sizing<'a> {
     /// [`SizingError`].
     pub fn new(source: Source<'a>, scenario: &'a str, options: &SizingOptions) -> Result<Self, SizingError> {
         let today = source.model(scenario, &[])?.without_variants();
-        check_question(&today, scenario)?;
+        validate_scenario(&today, scenario)?;
         let measured = &today.objects.measured;
         let at_peak = (!measured.workloads.is_empty() && measured.load.is_none()).then(|| AT_PEAK.to_owned());
         let base = match &at_peak {
@@ -122,7 +122,7 @@ impl<'a> Sizing<'a> {
         let bounds_downtime = |objective: &Objective| {
             ["workload.downtime", "workload.replicated_downtime"].contains(&&*objective.measure)
         };
-        let builder = Maker {
+        let builder = CandidateBuilder {
             source,
             scenario,
             options,
@@ -135,19 +135,19 @@ impl<'a> Sizing<'a> {
             may_shrink: !lacks_requests || !options.nodes.is_empty(),
         };
         let mut grown = base.clone();
-        let held_back = options.growth.apply(&mut grown)?;
+        let hpa_capped = options.growth.apply(&mut grown)?;
         let is_whole_cluster = !is_narrowed && options.groups.is_empty() && !builder.chosen.is_empty();
         let search = Search {
             title: base.title.clone(),
             choices: builder.choices()?,
             notes: builder.notes(&grown),
-            held_back,
+            hpa_capped,
             keeps_services_up: builder.keeps_services_up,
             fargate: is_whole_cluster.then(|| builder.fargate()),
             missing_requests,
             may_shrink: builder.may_shrink,
             is_range_given: !options.nodes.is_empty(),
-            today: Some(Arc::new(today)),
+            current: Some(Arc::new(today)),
         };
         let (has_growth, peak) = (options.growth != Growth::default(), PeakLoad::of(&grown, &options.growth));
         Ok(Sizing { source, scenario, has_growth, peak, fit: FitCheck::new(source, scenario, &base)?, search })
@@ -166,7 +166,7 @@ impl Inquiry for Sizing<'_> {
     }
 
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
-        let Found { mut answer, choice, met } = self.search.run(study)?;
+        let SearchResult { mut answer, choice, met } = self.search.run(study)?;
         self.peak.iter().for_each(|peak| peak.add_to(&mut answer));
         if let Some((choice, trial)) = choice.zip(met).filter(|_| !self.has_growth) {
             let baseline = Baseline::new(&trial.model, &trial.findings, &trial.diagnoses, &trial.records);
@@ -179,7 +179,7 @@ impl Inquiry for Sizing<'_> {
     }
 }
 
-fn check_question(model: &Model, scenario: &str) -> Result<(), SizingError> {
+fn validate_scenario(model: &Model, scenario: &str) -> Result<(), SizingError> {
     let problem = if model.objectives.is_empty() {
         "the scenario has no objective to size for. Add one, such as --objective 'workload.recovery<=10m'"
     } else if model.creation.is_some() {
@@ -213,7 +213,7 @@ impl Family<'_> {
     }
 }
 
-impl Maker<'_> {
+impl CandidateBuilder<'_> {
     fn choices(&self) -> Result<Vec<Choice>, SizingError> {
         let SizingOptions { types, alternatives, .. } = self.options;
         let types: Vec<Option<&str>> =
@@ -252,14 +252,14 @@ impl Maker<'_> {
         }
         let demand = Demand::of(&model);
         let sets = groups::sets(&model, &demand.capacity, &self.chosen);
-        let ladder = Ladder::new(&demand, &sets, &self.terms(&model));
+        let ladder = Ladder::new(&demand, &sets, &self.constraints(&model));
         let reserves = self.reserves(&Pools::new(&demand, &self.chosen));
         let mut sizes: Vec<Option<Counts>> = match &self.options.nodes[..] {
             _ if sets.is_empty() => Vec::new(),
             [] => ladder.sizes((max_sizes / reserves.len()).max(2)).into_iter().map(Some).collect(),
             numbers => ladder.sizes_of(numbers).into_iter().map(Some).collect(),
         };
-        if self.options.nodes.is_empty() && retyped.is_empty() && ladder.is_own_size_steady() {
+        if self.options.nodes.is_empty() && retyped.is_empty() && ladder.is_configured_size_stable() {
             sizes.insert(0, None);
         }
         let mut choices: Vec<Choice> = Vec::new();
@@ -268,7 +268,7 @@ impl Maker<'_> {
                 let mut changes = size
                     .as_ref()
                     .map_or_else(Changes::default, |size| self.resized(family, &sets, &ladder, size, reserve));
-                changes.extend(&reserve.of_pools);
+                changes.extend(&reserve.pool_changes);
                 changes.extend(&Changes::of_sets(family.sets()));
                 changes.sets.extend(self.at_peak.clone());
                 if choices.iter().all(|choice| choice.changes.sets != changes.sets) {
@@ -279,7 +279,7 @@ impl Maker<'_> {
         Ok(choices)
     }
 
-    fn terms(&self, model: &Model) -> Terms {
+    fn constraints(&self, model: &Model) -> Constraints {
         let growth = &self.options.growth;
         let growth = growth.single.iter().map(|(_, factor)| *factor).chain(growth.all).fold(1.0, f64::max);
         // Keep at least the current CPU and memory, whatever the instance type.
@@ -289,18 +289,18 @@ impl Maker<'_> {
             nodes(old.milli_cpu, new.milli_cpu).max(nodes(old.memory_mib, new.memory_mib))
         });
         let floor = (!self.may_shrink).then(|| floor.collect());
-        Terms { floor, is_spread: self.keeps_services_up && loses_a_zone(model), growth }
+        Constraints { floor, is_spread: self.keeps_services_up && loses_a_zone(model), growth }
     }
 
     /// Returns the reserves to test: none, then higher maximums and limits, which are free, then also capacity buffers.
     fn reserves(&self, pools: &Pools<'_>) -> Vec<Reserve> {
         let limits = pools.higher_limits(&self.source, self.scenario);
         let name = if limits.sets.is_empty() { "a higher maximum" } else { "higher limits" };
-        let raised = Reserve { name: Some(name.to_owned()), has_higher_maximum: true, of_pools: limits };
+        let raised = Reserve { name: Some(name.to_owned()), has_higher_maximum: true, pool_changes: limits };
         let mut reserves = vec![Reserve::default(), raised.clone()];
         for (percent, buffer) in BUFFERS.into_iter().filter_map(|percent| Some((percent, pools.buffer(percent)?))) {
             let mut reserve = Reserve { name: Some(format!("a capacity buffer of {percent} %")), ..raised.clone() };
-            reserve.of_pools.extend(&buffer);
+            reserve.pool_changes.extend(&buffer);
             reserves.push(reserve);
         }
         reserves

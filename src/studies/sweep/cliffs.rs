@@ -16,14 +16,14 @@ pub(super) fn sentences(lines: &[Line<'_>], columns: &[Column]) -> Vec<Sentence>
         sentences.push(Sentence::answer(None, format!("The table has {} more combinations", lines.len() - LINES)));
     }
     match lines.iter().find_map(|line| Some((line, *cliffs(&line.outcomes()).first()?))) {
-        Some((line, cliff)) => sentences.extend(at_the_cliff(line, cliff)),
+        Some((line, cliff)) => sentences.extend(describe_cliff(line, cliff)),
         None => sentences.extend(largest_step(lines, columns)),
     }
     sentences
 }
 
 /// Returns all cliffs as JSON.
-pub(super) fn named(lines: &[Line<'_>]) -> Value {
+pub(super) fn to_json(lines: &[Line<'_>]) -> Value {
     let all = lines.iter().flat_map(|line| cliffs(&line.outcomes()).into_iter().map(move |cliff| (line, cliff)));
     all.map(|(line, [from, to])| json!({"path": line.path, "given": line.given, "from": line.points[from].0, "to": line.points[to].0}))
         .collect()
@@ -88,7 +88,7 @@ fn word(outcome: Judged) -> &'static str {
     if outcome == Judged::Open { "inconclusive" } else { outcome.word() }
 }
 
-fn at_the_cliff(line: &Line<'_>, cliff: [usize; 2]) -> impl Iterator<Item = Sentence> {
+fn describe_cliff(line: &Line<'_>, cliff: [usize; 2]) -> impl Iterator<Item = Sentence> {
     let [before, after] = cliff.map(|at| line.points[at].1);
     let missed = if before.row.outcome == Some(Judged::Missed) { &before.row } else { &after.row };
     let why = missed.why.as_ref().map(|why| Sentence::why(format!("{} misses: {why}", missed.name)));

@@ -1,6 +1,6 @@
 //! The outage bar chart and the recovery waterfall chart, in the HTML report and as files.
 
-use super::{deployment, mean, place_with, run_once};
+use super::{deployment, dir_with, mean, run_once};
 use ekssim::Report;
 use reports::show_value;
 use sim_study::Unit;
@@ -44,7 +44,7 @@ fn outage_bars_list_the_worst_services_first_and_count_the_rest() {
 #[test]
 fn stages_add_up_to_the_recovery_time_without_an_objective_on_it() {
     let steps = format!("{ZONE_A}[objectives]\n\"api.availability\" = \">= 50%\"\n");
-    let dir = place_with(&steps, &[deployment("web", "web", 3, "")]);
+    let dir = dir_with(&steps, &[deployment("web", "web", 3, "")]);
     let (_, _, errors) = dir.run("run s.toml -f app.json --replications 2 --sensitivity off --out out");
     let report = Report::from_json(&dir.read("out/record.json")).expect(&errors);
     let chart = description(&report, "recovery-stages").expect("a waterfall");

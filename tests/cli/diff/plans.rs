@@ -1,7 +1,7 @@
 //! Diffs of Terraform plans.
 
 use super::{assert_worse, diff, rows, sentences};
-use crate::support::{Place, told};
+use crate::support::{Place, capture_output};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -58,7 +58,7 @@ fn cluster(nat_gateways: usize) -> Resources {
 }
 
 /// Writes `plan.json` as `terraform show -json` prints it. The `replaced` resources are deleted, then created.
-fn planned(before: &Resources, after: &Resources, replaced: &[&str]) -> Place {
+fn write_plan(before: &Resources, after: &Resources, replaced: &[&str]) -> Place {
     let resource = |address: &str, key: &str, value: Value| {
         let (type_name, name) = address.split(['[']).next().unwrap().split_once('.').unwrap();
         json!({ "address": address, "mode": "managed", "type": type_name, "name": name, key: value })
@@ -100,12 +100,12 @@ fn three_nat_gateways_to_one_fail_and_name_the_gateway() {
         side.insert("aws_launch_template.nodes".to_owned(), json!({ "id": "lt-1", "user_data": secret }));
         side.insert("aws_iam_policy.nodes".to_owned(), json!({ "id": "policy", "policy": secret }));
     }
-    let dir = planned(&before, &after, &[]);
+    let dir = write_plan(&before, &after, &[]);
     let mut command = dir.ekssim(
         "diff - -f web.toml --traffic web=1/s --scenario suite-2/zone-lost --replications 6 --format markdown --out out",
     );
     command.write_stdin(dir.read("plan.json"));
-    let (code, comment, err) = told(command);
+    let (code, comment, err) = capture_output(command);
     assert_eq!(code, 99, "{comment}{err}");
     assert!(comment.starts_with("<!-- ekssim-diff -->\n\n**✗ This change saves "), "{comment}");
     let row = comment.lines().find(|line| line.starts_with("| a zone fails |")).expect("a row");
@@ -130,20 +130,20 @@ fn three_nat_gateways_to_one_fail_and_name_the_gateway() {
 fn tags_pass_without_simulating_but_a_change_that_is_not_modeled_does_not() {
     let (before, mut after) = (cluster(3), cluster(3));
     after.values_mut().for_each(|attributes| attributes["tags"] = json!({ "Name": "renamed", "team": "planted" }));
-    let result = diff(&planned(&before, &after, &[]), QUICK);
+    let result = diff(&write_plan(&before, &after, &[]), QUICK);
     assert!(result["verdict"] == "met" && result["runs"] == 0 && !result.to_string().contains("planted"), "{result}");
     assert_eq!(sentences(&result), "This change does not affect the model of the cluster, so nothing was simulated\n");
 
     let mut before = before;
     before.insert("aws_iam_role_policy_attachment.cni".to_owned(), json!({ "id": "cni", "policy_arn": "planted" }));
-    let result = diff(&planned(&before, &after, &[]), QUICK);
+    let result = diff(&write_plan(&before, &after, &[]), QUICK);
     assert!(result["verdict"] == "open" && result["runs"] == 0 && !result.to_string().contains("planted"), "{result}");
     assert!(sentences(&result).contains("but: aws_iam_role_policy_attachment.cni: "), "{result}");
 }
 
 #[test]
 fn node_group_that_is_deleted_first_fails_although_both_sides_are_equal() {
-    let result = diff(&planned(&cluster(3), &cluster(3), &[GROUP]), &format!("{QUICK} --replications 2"));
+    let result = diff(&write_plan(&cluster(3), &cluster(3), &[GROUP]), &format!("{QUICK} --replications 2"));
     assert_worse(&result, &["deleted before its replacement exists", GROUP]);
     assert_eq!(rows(&result, "worse").len(), 1);
     let told = sentences(&result);
@@ -153,12 +153,12 @@ fn node_group_that_is_deleted_first_fails_although_both_sides_are_equal() {
 #[test]
 fn first_plan_has_no_verdict_and_a_deleted_cluster_fails() {
     let none = Resources::new();
-    let result = diff(&planned(&none, &cluster(3), &[]), &format!("{QUICK} {NO_INCIDENT}"));
+    let result = diff(&write_plan(&none, &cluster(3), &[]), &format!("{QUICK} {NO_INCIDENT}"));
     assert!(result["verdict"].is_null() && result["cost"]["before"] == 0.0, "{result}");
     assert!(sentences(&result).starts_with("This change creates a cluster that costs "), "{result}");
     let cost = result["cost"]["after"].as_f64().unwrap();
 
-    let result = diff(&planned(&cluster(3), &none, &[]), QUICK);
+    let result = diff(&write_plan(&cluster(3), &none, &[]), QUICK);
     assert!(
         result["verdict"] == "missed" && sentences(&result).starts_with("This change deletes the cluster"),
         "{result}"

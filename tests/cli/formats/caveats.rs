@@ -209,7 +209,7 @@ fn only_a_requested_control_plane_update_qualifies_the_verdict() {
 }
 
 /// Returns a metric in whole seconds, and whether the wait was still ongoing at the end of the run.
-fn wait(report: &ekssim::Report, name: &str) -> (f64, bool) {
+fn wait_metric(report: &ekssim::Report, name: &str) -> (f64, bool) {
     let estimate = report.findings.total.iter().find(|it| it.name == name).expect(name);
     (estimate.mean.expect(name).round(), estimate.unfinished > 0)
 }
@@ -223,7 +223,7 @@ fn api_call_that_hangs_at_the_end_counts_in_the_service_level() {
         faults = [{ kind = 'webhook.down', webhook = 'guard', at = '30s' }]
         changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 2, at = '40s' }]",
     );
-    assert_eq!(wait(&report, "slo.mutating").0, 20.0, "from the scale-out to the end");
+    assert_eq!(wait_metric(&report, "slo.mutating").0, 20.0, "from the scale-out to the end");
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn pods_without_a_requested_node_count_in_the_mean_autoscaler_latency() {
         changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '15s' }]",
     );
     // Of the 19 new pods, 11 never get a node and wait for 225 s. The others wait for one autoscaler scan.
-    let (mean, is_unfinished) = wait(&report, "autoscaler.latency.mean");
+    let (mean, is_unfinished) = wait_metric(&report, "autoscaler.latency.mean");
     assert!(is_unfinished && (130.0..=140.0).contains(&mean), "{mean}");
 }
 
@@ -249,9 +249,9 @@ fn nodes_that_never_join_count_in_their_unfinished_startup_stages() {
                 {{ kind = 'node_group.scale', node_group = 'general', desired = 5, at = '2m' }}]"
         ));
         for stage in ["initialised", "p50", "p99"] {
-            assert_eq!(wait(&report, &format!("nodes.start.{stage}")), (179.0, true), "{fault}, {stage}");
+            assert_eq!(wait_metric(&report, &format!("nodes.start.{stage}")), (179.0, true), "{fault}, {stage}");
         }
-        assert_eq!(wait(&report, "nodes.start.registered").1, !is_registered, "{fault}");
+        assert_eq!(wait_metric(&report, "nodes.start.registered").1, !is_registered, "{fault}");
     }
 }
 

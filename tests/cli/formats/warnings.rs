@@ -23,7 +23,7 @@ fn model(zone: &str, warnings: &[(&str, &str)]) -> Model {
     model
 }
 
-fn once() -> Study<'static> {
+fn single_run() -> Study<'static> {
     Study { runs: Runs::Exactly(1), ..Study::default() }
 }
 
@@ -31,7 +31,7 @@ fn once() -> Study<'static> {
 fn warnings_follow_a_met_verdict_grouped_and_counted() {
     let warnings =
         [("a", "ignored"), ("b", "ignored"), ("c", "third"), ("d", "fourth"), ("workloads", "none was read")];
-    let report = study_model(model("b", &warnings), &once()).expect("a run");
+    let report = study_model(model("b", &warnings), &single_run()).expect("a run");
     let text = report.to_text(STYLE);
     let is_other = |line: &&str| ["but: ", "stages: ", "down: "].iter().any(|label| line.starts_with(label));
     let lines: Vec<&str> = text.lines().skip(1).filter(|line| !is_other(line)).take(6).collect();
@@ -51,7 +51,7 @@ fn warnings_follow_a_met_verdict_grouped_and_counted() {
 
 #[test]
 fn assumed_nat_gateway_is_not_stated_as_a_fact() {
-    let report = study_model(model("a", &[("network.nat", "assumed")]), &once()).expect("a run");
+    let report = study_model(model("a", &[("network.nat", "assumed")]), &single_run()).expect("a run");
     let text = report.to_text(STYLE);
     assert!(text.contains("why: if the NAT gateways are as assumed (no file describes them), "), "{text}");
 }
@@ -66,7 +66,7 @@ fn study_prints_each_warning_of_its_plans_once() {
     let first = combination("1", &[("a", "0/6 nodes fit")]);
     let second = combination("2", &[("a", "0/7 nodes fit"), ("b", "too small")]);
     let sweep = Sweep { title: "Two".into(), combinations: vec![first, second], measures: Vec::new() };
-    let text = sweep.answer(&once()).expect("a study").to_text(STYLE);
+    let text = sweep.answer(&single_run()).expect("a study").to_text(STYLE);
     let warnings: Vec<&str> = text.lines().filter(|line| line.starts_with("Warning: ")).collect();
     assert_eq!(warnings, ["Warning: a: 0/6 nodes fit", "Warning: in 1 of 2 configurations, b: too small"]);
 }

@@ -1,6 +1,6 @@
 //! `ekssim size` at the measured peak. An m5.large has 1,780m and about 6.8 GiB for pods.
 
-use super::assert_has;
+use super::assert_contains;
 use crate::studies::json;
 use crate::support::Place;
 use serde_json::Value;
@@ -14,7 +14,7 @@ cluster = { region = 'eu-west-1', node_groups = [{ name = 'general', instance_ty
 ";
 const WITHOUT_REQUESTS: &str = "deployments = [{ name = 'web', replicas = 6, cpu = '0', memory = '0' }]";
 
-fn place(tables: &str) -> Place {
+fn scenario_dir(tables: &str) -> Place {
     let dir = Place::new();
     dir.write("quiet.toml", &format!("{QUIET}{tables}"));
     dir
@@ -23,7 +23,7 @@ fn place(tables: &str) -> Place {
 /// Runs `ekssim size` and returns its result and the result's sentences.
 fn size(tables: &str, options: &str) -> (Value, String) {
     let line = format!("size quiet.toml --types m5.large --replications 2 --threads 1 --format json {options}");
-    let (_, out, errors) = place(tables).run(&line);
+    let (_, out, errors) = scenario_dir(tables).run(&line);
     assert!(!out.is_empty(), "{errors}");
     let answer = json(&out);
     let sentences = answer["answer"].to_string();
@@ -38,17 +38,17 @@ fn pods_without_requests_are_sized_for_their_peak_cpu_and_its_growth() {
     let tables = format!("{WITHOUT_REQUESTS}\n{measured}");
     let (answer, text) = size(&tables, "");
     assert_eq!(answer["best"]["nodes"], 3, "{text}");
-    assert_has(&text, "At the measured peak, the cheapest size");
-    assert_has(&text, "must handle 4.8 CPUs and 600 MiB. default/web uses more than it requests");
-    assert_has(&text, "CPU requests and usage: 5 CPUs needed, 3.6 CPUs available");
-    assert_has(&answer["best"]["set"].to_string(), "measured_load=peak");
+    assert_contains(&text, "At the measured peak, the cheapest size");
+    assert_contains(&text, "must handle 4.8 CPUs and 600 MiB. default/web uses more than it requests");
+    assert_contains(&text, "CPU requests and usage: 5 CPUs needed, 3.6 CPUs available");
+    assert_contains(&answer["best"]["set"].to_string(), "measured_load=peak");
     assert!(answer.get("missing_requests").is_none() && !text.contains("Warning"), "{text}");
     // CoreDNS and the DaemonSets add 650m.
-    assert_has(&text, "CPU requests and usage take 94 % of 5.8 CPUs");
+    assert_contains(&text, "CPU requests and usage take 94 % of 5.8 CPUs");
 
     let (answer, text) = size(&tables, "--traffic-grows 3x");
     assert_eq!((&answer["best"]["nodes"], &answer["measured_load"]["cpu_cores"]), (&9.into(), &14.4.into()), "{text}");
-    assert_has(&text, "At 3 times the measured peak");
+    assert_contains(&text, "At 3 times the measured peak");
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn pods_that_use_more_memory_than_they_request_need_more_nodes() {
                   measured = [{ name = 'web', memory = '1Gi', peak_memory = '3Gi' }]";
     let (answer, text) = size(tables, "");
     assert_eq!(answer["best"]["nodes"], 3, "{text}");
-    assert_has(&answer["notes"].to_string(), "memory.evicted <= 0 and memory.killed <= 0");
+    assert_contains(&answer["notes"].to_string(), "memory.evicted <= 0 and memory.killed <= 0");
     assert_eq!(size(tables, "--set measured_load=as-written").0["best"]["nodes"], 1);
 }
 
@@ -68,7 +68,7 @@ fn nodes_that_karpenter_launches_for_requests_do_not_count_as_enough_for_usage()
                   measured = [{ name = 'web', cpu = '1', peak_cpu = '9' }]";
     let (answer, text) = size(tables, "--group general --nodes 2");
     assert_eq!(answer["verdict"], "missed", "{text}");
-    assert_has(&text, "Autoscalers add no nodes for usage above requests");
+    assert_contains(&text, "Autoscalers add no nodes for usage above requests");
 }
 
 #[test]
@@ -76,8 +76,8 @@ fn single_sample_is_not_a_peak() {
     let (answer, text) =
         size(&format!("{WITHOUT_REQUESTS}\nmeasured = [{{ name = 'web', cpu = '1', memory = '90Mi' }}]"), "");
     assert_eq!(answer["best"]["nodes"], 8, "{text}");
-    assert_has(&text, "At the measured load,");
-    assert_has(&text, "the load of web is a mean or a single sample, not a peak");
+    assert_contains(&text, "At the measured load,");
+    assert_contains(&text, "the load of web is a mean or a single sample, not a peak");
 }
 
 /// At 400 requests/s the workload needs 4 CPUs, which is 16 pods at 50 % of their CPU request.
@@ -112,7 +112,7 @@ fn autoscaler_sees_peak_cpu_without_traffic() {
     let tables = AUTOSCALED.replace("traffic = [{ name = 'web', rate = '50/s' }]", "") + "load = '500m'";
     let line =
         "run quiet.toml --set measured_load=peak --set duration=10m --replications 1 --sensitivity off --format json";
-    let (_, out, errors) = place(&tables).run(line);
+    let (_, out, errors) = scenario_dir(&tables).run(line);
     assert!(!out.is_empty(), "{errors}");
     let metrics = json(&out)["records"][0]["measures"].clone();
     let replicas = metrics.as_array().unwrap().iter().find(|metric| metric["name"] == "workload.web.replicas.end");

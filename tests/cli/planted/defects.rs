@@ -15,7 +15,7 @@ pub struct Defect {
     pub plant: fn(&Cluster, &str) -> Vec<String>,
 }
 
-fn of(service: &str, settings: &[&str]) -> Vec<String> {
+fn deployment_sets(service: &str, settings: &[&str]) -> Vec<String> {
     settings.iter().map(|setting| format!("deployments.{service}.{setting}")).collect()
 }
 
@@ -29,7 +29,7 @@ pub const DEFECTS: &[Defect] = &[
         incident: Incident::ZoneOutage,
         area: "placement",
         causes: &[Cause::SingleReplica],
-        plant: |_, service| of(service, &["replicas=1"]),
+        plant: |_, service| deployment_sets(service, &["replicas=1"]),
     },
     Defect {
         name: "a node selector for one zone",
@@ -37,7 +37,7 @@ pub const DEFECTS: &[Defect] = &[
         area: "placement",
         causes: &[Cause::NodeSelector, Cause::ReplicasInOneZone],
         plant: |_, service| {
-            of(service, &[r#"node_selector={ "topology.kubernetes.io/zone" = "eu-west-1c" }"#, "cpu=100m"])
+            deployment_sets(service, &[r#"node_selector={ "topology.kubernetes.io/zone" = "eu-west-1c" }"#, "cpu=100m"])
         },
     },
     Defect {
@@ -46,7 +46,10 @@ pub const DEFECTS: &[Defect] = &[
         area: "placement",
         causes: &[Cause::TopologySpread],
         plant: |_, service| {
-            of(service, &["topology_spread.0.when_unsatisfiable=DoNotSchedule", "topology_spread.0.min_domains=3"])
+            deployment_sets(
+                service,
+                &["topology_spread.0.when_unsatisfiable=DoNotSchedule", "topology_spread.0.min_domains=3"],
+            )
         },
     },
     Defect {
@@ -54,7 +57,7 @@ pub const DEFECTS: &[Defect] = &[
         incident: Incident::ZoneOutage,
         area: "toleration",
         causes: &[Cause::Toleration],
-        plant: |_, service| of(service, &["evicted_after=15m"]),
+        plant: |_, service| deployment_sets(service, &["evicted_after=15m"]),
     },
     Defect {
         name: "one NAT gateway before a public endpoint",
@@ -135,35 +138,39 @@ pub const DEFECTS: &[Defect] = &[
         incident: Incident::Rollout,
         area: "shutdown",
         causes: &[Cause::PreStop],
-        plant: |cluster, _| of(cluster.services[0].0, &["pre_stop=null"]),
+        plant: |cluster, _| deployment_sets(cluster.services[0].0, &["pre_stop=null"]),
     },
     Defect {
         name: "the Recreate strategy",
         incident: Incident::Rollout,
         area: "strategy",
         causes: &[Cause::RolloutStrategy],
-        plant: |cluster, _| of(cluster.services[0].0, &["strategy=Recreate"]),
+        plant: |cluster, _| deployment_sets(cluster.services[0].0, &["strategy=Recreate"]),
     },
     Defect {
         name: "a liveness probe that kills a slow start",
         incident: Incident::Rollout,
         area: "probes",
         causes: &[Cause::LivenessProbe],
-        plant: |cluster, _| of(cluster.services[0].0, &["answers_after=45s", r#"liveness_probe={ period = "10s" }"#]),
+        plant: |cluster, _| {
+            deployment_sets(cluster.services[0].0, &["answers_after=45s", r#"liveness_probe={ period = "10s" }"#])
+        },
     },
     Defect {
         name: "a disruption budget that allows nothing",
         incident: Incident::NodeUpgrade,
         area: "budget",
         causes: &[Cause::DisruptionBudget],
-        plant: |_, service| of(service, &["pdb_max_unavailable=0"]),
+        plant: |_, service| deployment_sets(service, &["pdb_max_unavailable=0"]),
     },
     Defect {
         name: "a low CPU limit",
         incident: Incident::SteadyState,
         area: "load",
         causes: &[Cause::CpuLimit],
-        plant: |_, service| of(service, &["cpu=50m", "cpu_limit=50m", "cpu_per_request=50ms", "service_time=55ms"]),
+        plant: |_, service| {
+            deployment_sets(service, &["cpu=50m", "cpu_limit=50m", "cpu_per_request=50ms", "service_time=55ms"])
+        },
     },
     Defect {
         name: "gRPC calls without balancing",
@@ -171,8 +178,9 @@ pub const DEFECTS: &[Defect] = &[
         area: "load",
         causes: &[Cause::PinnedConnections],
         plant: |cluster, _| {
-            let front = of(cluster.services[0].0, &["replicas=2"]);
-            let back = of(cluster.services[1].0, &["replicas=12", "cpu=100m", "workers=1", "service_time=210ms"]);
+            let front = deployment_sets(cluster.services[0].0, &["replicas=2"]);
+            let back =
+                deployment_sets(cluster.services[1].0, &["replicas=12", "cpu=100m", "workers=1", "service_time=210ms"]);
             [front, back, sets(&["calls.0.connections=multiplexed"])].concat()
         },
     },
@@ -181,7 +189,7 @@ pub const DEFECTS: &[Defect] = &[
         incident: Incident::SteadyState,
         area: "load",
         causes: &[Cause::TooFewReplicas],
-        plant: |_, service| of(service, &["replicas=2", "cpu=100m", "workers=1", "service_time=210ms"]),
+        plant: |_, service| deployment_sets(service, &["replicas=2", "cpu=100m", "workers=1", "service_time=210ms"]),
     },
     Defect {
         name: "a low HPA maximum",
@@ -189,9 +197,12 @@ pub const DEFECTS: &[Defect] = &[
         area: "load",
         causes: &[Cause::HpaMaximum],
         plant: |_, service| {
-            let autoscaler = of(service, &["replicas=2", "hpa_min=2", "hpa_max=2", "hpa_target=50%"]);
-            [autoscaler, of(service, &["cpu=500m", "workers=1", "cpu_per_request=200ms", "service_time=210ms"])]
-                .concat()
+            let autoscaler = deployment_sets(service, &["replicas=2", "hpa_min=2", "hpa_max=2", "hpa_target=50%"]);
+            [
+                autoscaler,
+                deployment_sets(service, &["cpu=500m", "workers=1", "cpu_per_request=200ms", "service_time=210ms"]),
+            ]
+            .concat()
         },
     },
     Defect {
@@ -201,8 +212,8 @@ pub const DEFECTS: &[Defect] = &[
         causes: &[Cause::NodeCpu],
         plant: |cluster, service| {
             let replicas = format!("replicas={}", cluster.nodes);
-            let neighbour = of(cluster.services[2].0, &[&replicas, "host_skew=1", "cpu=1", "load=200"]);
-            [neighbour, of(service, &["cpu=10m", "cpu_per_request=80ms", "service_time=85ms"])].concat()
+            let neighbour = deployment_sets(cluster.services[2].0, &[&replicas, "host_skew=1", "cpu=1", "load=200"]);
+            [neighbour, deployment_sets(service, &["cpu=10m", "cpu_per_request=80ms", "service_time=85ms"])].concat()
         },
     },
     Defect {
@@ -212,8 +223,11 @@ pub const DEFECTS: &[Defect] = &[
         causes: &[Cause::MemoryLimit],
         plant: |_, service| {
             let growth = format!(r#"deployment = "{service}", per_minute = "200Mi", up_to = "800Mi", at = "40s""#);
-            [of(service, &["memory_limit=512Mi"]), vec![format!(r#"faults=[{{ kind = "workload.leak", {growth} }}]"#)]]
-                .concat()
+            [
+                deployment_sets(service, &["memory_limit=512Mi"]),
+                vec![format!(r#"faults=[{{ kind = "workload.leak", {growth} }}]"#)],
+            ]
+            .concat()
         },
     },
     Defect {
@@ -223,7 +237,7 @@ pub const DEFECTS: &[Defect] = &[
         causes: &[Cause::MemoryRequest],
         plant: |cluster, _| {
             let replicas = format!("replicas={}", cluster.nodes * cluster.vcpus);
-            of(cluster.services[2].0, &[&replicas, "cpu=10m", "memory=64Mi", "memory_used=5Gi"])
+            deployment_sets(cluster.services[2].0, &[&replicas, "cpu=10m", "memory=64Mi", "memory_used=5Gi"])
         },
     },
     Defect {

@@ -1,6 +1,6 @@
 //! Nodes have finite CPU, shared by request handling, `load`, stress faults and container startup.
 
-use super::{Place, Seen};
+use super::{Place, RunResult};
 use scenarios::{Extras, Request};
 use sim_eks::Run;
 use sim_eks::record::{CpuRecord, WorkloadLoad};
@@ -20,7 +20,7 @@ fn scenario(minutes: u32, cluster: &str, tables: &str) -> Place {
     dir
 }
 
-fn simulate(minutes: u32, cluster: &str, tables: &str) -> (Seen, CpuRecord) {
+fn simulate(minutes: u32, cluster: &str, tables: &str) -> (RunResult, CpuRecord) {
     let dir = scenario(minutes, cluster, tables);
     let path = dir.path().join("own.toml");
     let request = Request { scenario: &path.to_string_lossy(), cluster: None, sets: &[], still: false };
@@ -29,7 +29,7 @@ fn simulate(minutes: u32, cluster: &str, tables: &str) -> (Seen, CpuRecord) {
     let mut run = Run::of_model(&model, 1, 0);
     run.run_until(model.end()).expect("it comes to its end");
     let record = run.finish_detailed();
-    (Seen(record.record), record.details.cpu.unwrap_or_default())
+    (RunResult(record.record), record.details.cpu.unwrap_or_default())
 }
 
 /// Runs the scenario once and returns its summary as one line.
@@ -56,7 +56,10 @@ fn assert_says(text: &str, expected: &str) {
 #[test]
 fn overloaded_node_serves_what_its_cores_allow() {
     let (result, cpu) = simulate(1, ONE_NODE, CROWDED);
-    result.has("traffic.availability", ..=0.25).has("cpu.node.mean", 0.97..=1.0).has("cpu.saturated", 35.0..);
+    result
+        .assert_in("traffic.availability", ..=0.25)
+        .assert_in("cpu.node.mean", 0.97..=1.0)
+        .assert_in("cpu.saturated", 35.0..);
     assert_uses(&cpu, "web", 200.0);
 }
 
@@ -105,7 +108,7 @@ fn unused_cpu_goes_to_other_pods_up_to_their_limits() {
     [("quiet", 300.0), ("limited", 500.0), ("best-effort", 1200.0)]
         .iter()
         .for_each(|(name, milli)| assert_uses(&cpu, name, *milli));
-    result.has("cpu.throttled", 0.99..).has("cpu.starved", 0.99..);
+    result.assert_in("cpu.throttled", 0.99..).assert_in("cpu.starved", 0.99..);
 }
 
 #[test]
@@ -121,7 +124,7 @@ fn daemon_sets_and_sidecars_consume_cpu() {
     let (result, cpu) = simulate(1, ONE_NODE, tables);
     assert_uses(&cpu, "logs", 400.0);
     assert_uses(&cpu, "web", 1200.0);
-    result.has("cpu.node.mean", 0.79..0.81);
+    result.assert_in("cpu.node.mean", 0.79..0.81);
 }
 
 #[test]
@@ -141,9 +144,9 @@ fn probes_fail_when_a_pod_is_starved_of_cpu() {
         let web = format!("name = 'web', replicas = 1, cpu = '100m', load = '{load}', {probe} = {{ timeout = '1s' }}");
         simulate(3, ONE_NODE, &format!("deployments = [{{ {web} }}]")).0
     };
-    assert!(probed("readiness_probe", "3").first("cpu/unready") < 45.0);
-    assert!(probed("liveness_probe", "3").first("cpu/restarted") < 45.0);
-    probed("readiness_probe", "1900m").has("workload.availability", 1.0..);
+    assert!(probed("readiness_probe", "3").first_event_time("cpu/unready") < 45.0);
+    assert!(probed("liveness_probe", "3").first_event_time("cpu/restarted") < 45.0);
+    probed("readiness_probe", "1900m").assert_in("workload.availability", 1.0..);
 }
 
 #[test]
@@ -156,10 +159,10 @@ fn start_is_slower_under_a_limit_and_on_a_saturated_node() {
         );
         simulate(3, ONE_NODE, &tables).0
     };
-    recovery("", "").has("workload.recovery", 20.0..26.0);
-    recovery(", cpu_limit = '250m'", "").has("workload.recovery", 80.0..86.0);
+    recovery("", "").assert_in("workload.recovery", 20.0..26.0);
+    recovery(", cpu_limit = '250m'", "").assert_in("workload.recovery", 80.0..86.0);
     // Startup needs 20 s of CPU time and gets 408m.
-    recovery("", ", load = '8'").has("workload.recovery", 49.0..55.0);
+    recovery("", ", load = '8'").assert_in("workload.recovery", 49.0..55.0);
     let killed = recovery(", cpu_limit = '250m', liveness_probe = { period = '10s', failures = 4 }", "");
     assert!(killed.0.timeline.iter().any(|event| event.is(sim_eks::record::EventKind::PodProbeFailed)));
 }
@@ -178,7 +181,7 @@ fn diagnosis_distinguishes_cpu_throttling_from_unbalanced_requests() {
         calls = [{ from = 'front', to = 'back', connections = 'multiplexed' }]
         traffic = [{ name = 'front', rate = '70/s' }]";
     assert_says(&summary(1, ONE_NODE, pinned), "One of the 6 pods of back gets 100 % of its requests");
-    simulate(1, ONE_NODE, pinned).0.has("service.back.busiest_pod", 1.0..);
+    simulate(1, ONE_NODE, pinned).0.assert_in("service.back.busiest_pod", 1.0..);
 }
 
 #[test]
@@ -192,8 +195,8 @@ fn fargate_pod_has_the_cpu_and_memory_of_its_size() {
     assert_says(&summary(1, fargate, &served), "web is throttled at its Fargate pod size of 500m");
     // Kubernetes reserves 256 MiB of the pod's 1 GiB.
     let using = |memory| simulate(1, fargate, &format!("deployments = [{{ {web}, memory_used = '{memory}' }}]")).0;
-    using("768Mi").has("memory.killed", ..=0.0);
-    using("800Mi").has("memory.killed", 1.0..);
+    using("768Mi").assert_in("memory.killed", ..=0.0);
+    using("800Mi").assert_in("memory.killed", 1.0..);
 }
 
 #[test]
@@ -204,7 +207,7 @@ fn burstable_node_falls_to_its_baseline_or_pays_for_credits() {
     let web = "deployments = [{ name = 'web', replicas = 1, load = '1400m' }]";
     assert_uses(&simulate(1, &node(", cpu_credits = 'standard'"), web).1, "web", 400.0);
     // One vCPU above the baseline costs 5 cents per hour, for 730 hours.
-    simulate(1, &node(""), web).0.has("cpu.surplus_cost", 35.0..37.0);
+    simulate(1, &node(""), web).0.assert_in("cpu.surplus_cost", 35.0..37.0);
     assert_says(&summary(1, &node(""), web), "above its baseline of 400m");
 
     let spike = "deployments = [{ name = 'web', replicas = 1, load = '100m' }]
@@ -216,7 +219,7 @@ fn burstable_node_falls_to_its_baseline_or_pays_for_credits() {
 fn traffic_beyond_the_bandwidth_of_a_node_gets_a_warning() {
     let tables = "deployments = [{ name = 'web', replicas = 2, request_bytes = 2000000 }]
         traffic = [{ name = 'web', rate = '100/s', arrivals = 'even' }]";
-    simulate(1, ONE_NODE, tables).0.has("network.node.peak", 2.1..2.2);
+    simulate(1, ONE_NODE, tables).0.assert_in("network.node.peak", 2.1..2.2);
     assert_says(&summary(1, ONE_NODE, tables), "its baseline bandwidth is about 750 Mbit/s");
 }
 
@@ -237,7 +240,7 @@ fn requests_or_a_limit_protect_from_a_noisy_neighbour() {
         let model = Arc::new(scenarios::load_model(&request, Extras::default()).expect("a scenario"));
         let mut run = Run::of_model(&model, 1, 0);
         run.run_until(model.end()).expect("it comes to its end");
-        Seen(run.finish()).has("traffic.failed", ..=0.0).has("traffic.latency.p99", ..0.25);
+        RunResult(run.finish()).assert_in("traffic.failed", ..=0.0).assert_in("traffic.latency.p99", ..0.25);
     }
 }
 
@@ -280,6 +283,6 @@ fn cpu_consumed_never_exceeds_capacity() {
             let limit = workload.limit_milli.map_or(f64::INFINITY, |limit| limit as f64 * 1.02);
             assert!(workload.pods.iter().all(|pod| pod.milli_cpu <= limit), "seed {seed}: {workload:?}");
         }
-        result.has("cpu.node.peak", ..=1.0);
+        result.assert_in("cpu.node.peak", ..=1.0);
     }
 }

@@ -1,6 +1,6 @@
 //! The effect of pod and node faults on requests, and the errors for invalid faults.
 
-use super::{Seen, run, written};
+use super::{RunResult, load_tables, run};
 use crate::support::Place;
 
 /// Four pods that serve 100 requests/s in 10 ms each, over persistent connections.
@@ -21,41 +21,41 @@ fn tables(faults: &[&str]) -> String {
     WEB.to_owned() + &faults.iter().map(table).collect::<String>()
 }
 
-fn with(faults: &[&str], sets: &str) -> Seen {
-    run(&written(&tables(faults), sets).unwrap_or_else(|errors| panic!("{errors}")))
+fn run_with_faults(faults: &[&str], sets: &str) -> RunResult {
+    run(&load_tables(&tables(faults), sets).unwrap_or_else(|errors| panic!("{errors}")))
 }
 
 /// Asserts that a latency quantile rises by `by` seconds during the faults, within the histogram's resolution, and
 /// recovers afterwards.
 #[track_caller]
-fn slower(result: &Seen, quantile: &str, by: f64) {
+fn assert_slower(result: &RunResult, quantile: &str, by: f64) {
     let name = format!("traffic.latency.{quantile}");
     let baseline = result.value(&format!("{name}.before"));
-    result.has(&format!("{name}.during"), 0.95 * (baseline + by)..1.05 * (baseline + by));
-    result.has(&format!("{name}.after"), ..1.05 * baseline);
+    result.assert_in(&format!("{name}.during"), 0.95 * (baseline + by)..1.05 * (baseline + by));
+    result.assert_in(&format!("{name}.after"), ..1.05 * baseline);
 }
 
 #[test]
 fn latencies_of_a_pod_and_its_node_add_up_on_each_round_trip() {
     let faults = ["network.latency deployment = 'web', latency = '200ms'", "network.latency latency = '100ms'"];
-    slower(&with(&faults, ""), "p50", 0.3);
+    assert_slower(&run_with_faults(&faults, ""), "p50", 0.3);
     // The handshake and the request are delayed, and so is the preceding CoreDNS query, because its nodes are slow too.
-    slower(&with(&faults, NEW_CONNECTIONS), "p50", 0.3 + 0.3 + 0.1);
+    assert_slower(&run_with_faults(&faults, NEW_CONNECTIONS), "p50", 0.3 + 0.3 + 0.1);
 }
 
 #[test]
 fn lost_packet_costs_a_retransmission_timeout() {
     // With two round trips, 8 % of the requests lose one packet and 0.5 % lose more.
-    let result = with(&["network.loss deployment = 'web', loss = '4%'"], NEW_CONNECTIONS);
-    slower(&result, "p50", 0.0);
-    slower(&result, "p95", 0.2);
+    let result = run_with_faults(&["network.loss deployment = 'web', loss = '4%'"], NEW_CONNECTIONS);
+    assert_slower(&result, "p50", 0.0);
+    assert_slower(&result, "p95", 0.2);
 }
 
 #[test]
 fn slow_zone_delays_only_the_requests_that_stay_in_it() {
-    let result = with(&["zone.slowdown zone = 'a', latency = '200ms'"], NEW_CONNECTIONS);
-    slower(&result, "p50", 0.0);
-    slower(&result, "p99", 0.4);
+    let result = run_with_faults(&["zone.slowdown zone = 'a', latency = '200ms'"], NEW_CONNECTIONS);
+    assert_slower(&result, "p50", 0.0);
+    assert_slower(&result, "p99", 0.4);
 }
 
 #[test]
@@ -64,9 +64,9 @@ fn probes_find_a_blackholed_port_and_miss_a_partition() {
     // A quarter of the requests fail until the third probe fails and kube-proxy syncs, or else for 105 s. In the last
     // 15 s of the partition, the fifth SYN gets through.
     for (kind, failed) in [("network.partition", 2_470.0..2_780.0), ("network.port_blackhole", 450.0..900.0)] {
-        with(&[&format!("{kind} deployment = 'web', count = 1")], &sets)
-            .has("traffic.failed", failed)
-            .has("traffic.failed.after", ..=0.0);
+        run_with_faults(&[&format!("{kind} deployment = 'web', count = 1")], &sets)
+            .assert_in("traffic.failed", failed)
+            .assert_in("traffic.failed.after", ..=0.0);
     }
 }
 
@@ -74,16 +74,20 @@ fn probes_find_a_blackholed_port_and_miss_a_partition() {
 fn webhook_times_out_behind_a_slow_link() {
     let sets = "traffic=[]; webhooks=[{ name = 'guard', deployment = 'web', timeout = '2s' }];
         changes=[{ kind = 'deployment.scale', deployment = 'coredns', replicas = 3, at = '70s' }]";
-    with(&["network.latency deployment = 'web', latency = '1s'"], sets).has("workload.growth", 1.0..30.0);
-    with(&["network.latency deployment = 'web', latency = '3s'"], sets).has("workload.growth", 110.0..);
+    run_with_faults(&["network.latency deployment = 'web', latency = '1s'"], sets)
+        .assert_in("workload.growth", 1.0..30.0);
+    run_with_faults(&["network.latency deployment = 'web', latency = '3s'"], sets)
+        .assert_in("workload.growth", 110.0..);
 }
 
 #[test]
 fn aborts_are_independent_and_a_delay_holds_no_worker() {
     let abort = "http.fault deployment = 'web', abort = '20%'";
-    with(&[abort, abort], "").has("traffic.availability.during", 0.626..0.654).has("traffic.failed.after", ..=0.0);
-    slower(
-        &with(
+    run_with_faults(&[abort, abort], "")
+        .assert_in("traffic.availability.during", 0.626..0.654)
+        .assert_in("traffic.failed.after", ..=0.0);
+    assert_slower(
+        &run_with_faults(
             &["http.fault deployment = 'web', delay = '2s'"],
             &format!("{NEW_CONNECTIONS}; deployments.web.workers=4"),
         ),
@@ -94,11 +98,12 @@ fn aborts_are_independent_and_a_delay_holds_no_worker() {
 
 #[test]
 fn dns_faults_affect_new_connections() {
-    slower(&with(&["dns.slow by = '500ms'"], NEW_CONNECTIONS), "p50", 0.5);
-    with(&["dns.error share = '50%'"], NEW_CONNECTIONS).has("traffic.availability.during", 0.486..0.514);
+    assert_slower(&run_with_faults(&["dns.slow by = '500ms'"], NEW_CONNECTIONS), "p50", 0.5);
+    run_with_faults(&["dns.error share = '50%'"], NEW_CONNECTIONS)
+        .assert_in("traffic.availability.during", 0.486..0.514);
     // The resolver retries once if it gets no response.
-    with(&["dns.error share = '50%', answer = 'silent'"], NEW_CONNECTIONS)
-        .has("traffic.availability.during", 0.738..0.762);
+    run_with_faults(&["dns.error share = '50%', answer = 'silent'"], NEW_CONNECTIONS)
+        .assert_in("traffic.availability.during", 0.738..0.762);
 }
 
 #[test]
@@ -106,8 +111,9 @@ fn cpu_stress_throttles_a_server_that_needs_more_than_is_left() {
     // Each pod needs 200m.
     let busy = "deployments.web.cpu_per_request=8ms";
     let in_pods = "pod.stress deployment = 'web', cpu = 4";
-    let is_overloaded =
-        |fault, more: &str| with(&[fault], &format!("{busy}; {more}")).value("traffic.latency.p50.during") > 1.0;
+    let is_overloaded = |fault, more: &str| {
+        run_with_faults(&[fault], &format!("{busy}; {more}")).value("traffic.latency.p50.during") > 1.0
+    };
     // The server is one of five threads, so it gets a fifth of the limit. On a stressed node, a pod gets its CPU
     // request.
     assert!(is_overloaded(in_pods, "deployments.web.cpu_limit=800m"));
@@ -121,7 +127,7 @@ fn hpa_sees_pod_stress_with_and_without_traffic() {
     let sets = "deployments.web.hpa_min=4; deployments.web.hpa_max=20; deployments.web.hpa_target=50%";
     for traffic in ["traffic.web.rate=1/s", "traffic=[]; deployments.web.load=1m"] {
         // 4 pods at 95m each need 8 pods at the target of 50m.
-        let result = with(&["pod.stress deployment = 'web', cpu = '95m'"], &format!("{sets}; {traffic}"));
+        let result = run_with_faults(&["pod.stress deployment = 'web', cpu = '95m'"], &format!("{sets}; {traffic}"));
         let scaled: Vec<_> = result.0.timeline.iter().filter(|event| event.kind == "deployment/autoscaled").collect();
         assert!(matches!(scaled[..], [only] if only.text.contains("from 4 to 8 pods")), "{scaled:?}");
     }
@@ -130,32 +136,32 @@ fn hpa_sees_pod_stress_with_and_without_traffic() {
 #[test]
 fn container_is_oom_killed_only_above_its_in_flight_limit() {
     let oom = "pod.oom deployment = 'web', in_flight = 20";
-    with(&[oom], "").has("memory.killed", ..=0.0);
+    run_with_faults(&[oom], "").assert_in("memory.killed", ..=0.0);
     // In each pod, 25 requests per second pile up.
-    let result = with(&[oom, "deployment.impair deployment = 'web', slowdown = '200x'"], "");
-    assert!((60.5..62.5).contains(&result.has("memory.killed", 4.0..).first("memory/limit")));
+    let result = run_with_faults(&[oom, "deployment.impair deployment = 'web', slowdown = '200x'"], "");
+    assert!((60.5..62.5).contains(&result.assert_in("memory.killed", 4.0..).first_event_time("memory/limit")));
 }
 
 #[test]
 fn pod_on_a_paused_volume_stops_responding_and_then_recovers() {
     let sets = format!("{NEW_CONNECTIONS}; {PROBED}; deployments.web.kind=StatefulSet; deployments.web.volume=1Gi");
-    with(&["volume.pause_io deployment = 'web', count = 1"], &sets)
-        .has("traffic.failed.timeout", 450.0..900.0)
-        .has("workload.recovery", 120.0..135.0);
+    run_with_faults(&["volume.pause_io deployment = 'web', count = 1"], &sets)
+        .assert_in("traffic.failed.timeout", 450.0..900.0)
+        .assert_in("workload.recovery", 120.0..135.0);
 }
 
 #[test]
 fn repeated_fault_draws_new_targets_each_time() {
     let kills = "faults=[{ kind = 'pod.kill', deployment = 'web', count = 2, at = 'PT1M', repeat = 3, every = '1m' }]";
-    with(&[], kills).has("pods.recreated", 6.0..=6.0);
+    run_with_faults(&[], kills).assert_in("pods.recreated", 6.0..=6.0);
 }
 
 #[test]
 fn stop_condition_ends_a_fault_and_its_phase() {
     let stop = "stop_conditions=[{ measure = 'traffic.availability', below = '95%', for = '30s' }]";
-    let result = with(&["http.fault deployment = 'web', abort = '100%'"], stop);
-    assert!((80.0..91.0).contains(&result.first("fault/ends")));
-    result.has("traffic.availability.during", ..0.34).has("traffic.failed.after", ..=0.0);
+    let result = run_with_faults(&["http.fault deployment = 'web', abort = '100%'"], stop);
+    assert!((80.0..91.0).contains(&result.first_event_time("fault/ends")));
+    result.assert_in("traffic.availability.during", ..0.34).assert_in("traffic.failed.after", ..=0.0);
 }
 
 #[test]
@@ -166,7 +172,7 @@ fn fault_without_a_target_is_reported() {
         ("network.partition deployment = 'web'", "deployments.web.replicas=0"),
         ("node.stop zone = 'b'", "cluster.node_groups=[{ name = 'general', desired = 2, zones = ['a'] }]"),
     ] {
-        assert_eq!(with(&[fault], sets).first("fault/no-target").round(), 60.0, "{fault}");
+        assert_eq!(run_with_faults(&[fault], sets).first_event_time("fault/no-target").round(), 60.0, "{fault}");
     }
 }
 
@@ -203,7 +209,7 @@ fn invalid_faults_are_rejected_with_a_hint() {
         ("dns.error repeat = 5, every = '1m'", "leaves time for only 4"),
         ("sts.outage repeat = 2, every = '1m'", "the fault repeats while STS is still down"),
     ] {
-        let errors = written(&tables(&[fault]), "").expect_err(fault);
+        let errors = load_tables(&tables(&[fault]), "").expect_err(fault);
         assert!(errors.contains(message), "{fault}: {errors}");
     }
 }

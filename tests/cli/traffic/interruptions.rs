@@ -1,6 +1,6 @@
 //! A fault shorter than every timeout only delays requests. Requests that still hang at the end of a run are counted.
 
-use super::{Seen, run, written};
+use super::{RunResult, load_tables, run};
 
 /// A lightly loaded StatefulSet that calls a second workload on new connections, so that every hop is used.
 const SHOP: &str = r#"warm_up = "0s"
@@ -9,10 +9,10 @@ calls = [{ from = "web", to = "cart", connections = "per-request", timeout = "20
 traffic = [{ name = "web", rate = "60/s" }]
 "#;
 
-fn shop_with(fault: &str, times: &str, sets: &str) -> Seen {
+fn shop_with(fault: &str, times: &str, sets: &str) -> RunResult {
     let (kind, keys) = fault.split_once(' ').unwrap_or((fault, ""));
     let tables = format!("{SHOP}[[faults]]\nkind = '{kind}'\n{}", format!("{times}, {keys}").replace(", ", "\n"));
-    run(&written(&tables, &format!("duration=45s;{sets}")).unwrap_or_else(|errors| panic!("{errors}")))
+    run(&load_tables(&tables, &format!("duration=45s;{sets}")).unwrap_or_else(|errors| panic!("{errors}")))
 }
 
 #[test]
@@ -79,22 +79,22 @@ fn short_faults_that_end_processes_still_fail_requests() {
 fn service_that_hangs_at_the_end_is_not_available() {
     for fault in ["volume.pause_io deployment = 'web'", "network.partition deployment = 'cart'"] {
         let result = shop_with(fault, "at = '40s'", "traffic.web.arrivals=even");
-        result.has("traffic.open_at_end", 300.0..305.0).has("traffic.failed", 300.0..305.0);
-        result.has("traffic.availability", 0.88..0.89);
+        result.assert_in("traffic.open_at_end", 300.0..305.0).assert_in("traffic.failed", 300.0..305.0);
+        result.assert_in("traffic.availability", 0.88..0.89);
         assert!(result.0.unfinished.contains(&"traffic.error_burst".to_owned()));
     }
 }
 
 #[test]
 fn requests_in_flight_at_the_end_of_a_healthy_run_succeed() {
-    let result = run(&written(SHOP, "duration=20s; deployments.cart.service_time=1s").expect("a plan"));
-    result.has("traffic.open_at_end", 35.0..90.0).has("traffic.failed", ..=0.0);
+    let result = run(&load_tables(SHOP, "duration=20s; deployments.cart.service_time=1s").expect("a plan"));
+    result.assert_in("traffic.open_at_end", 35.0..90.0).assert_in("traffic.failed", ..=0.0);
 }
 
 #[test]
 fn api_requests_that_hang_at_the_end_count_as_failed() {
     let tables = "faults = [{ kind = 'etcd.partition', target = 'all', at = '56s' }]";
-    run(&written(tables, "duration=1m").expect("a plan")).has("api.availability", ..0.999);
+    run(&load_tables(tables, "duration=1m").expect("a plan")).assert_in("api.availability", ..0.999);
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn pods_that_still_wait_for_their_image_count_in_its_percentiles() {
     let tables = r#"deployments = [{ name = "web", replicas = 1, image = "docker.io/library/web:1", image_size = "100Mi" }]
         faults = [{ kind = "aws_api.outage", service = "ecr.dkr", at = "20s" }, { kind = "registry.outage", at = "20s" }]
         changes = [{ kind = "deployment.update", deployment = "web", at = "1m" }]"#;
-    let result = run(&written(tables, "").unwrap_or_else(|errors| panic!("{errors}")));
-    result.has("pods.image.p99", 230.0..240.0);
+    let result = run(&load_tables(tables, "").unwrap_or_else(|errors| panic!("{errors}")));
+    result.assert_in("pods.image.p99", 230.0..240.0);
     assert!(result.0.unfinished.contains(&"pods.image.p99".to_owned()));
 }

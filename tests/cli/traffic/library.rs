@@ -1,6 +1,6 @@
 //! Each built-in traffic scenario demonstrates its intended effect.
 
-use super::{Place, Seen, load, plan, run, shop};
+use super::{Place, RunResult, load, plan, run, shop};
 use sim_eks::plan::{Change, Modes};
 use sim_eks::{Plan, Run};
 use sim_kernel::{SimDuration, SimTime};
@@ -8,7 +8,7 @@ use sim_study::Subject;
 use std::sync::Arc;
 
 /// Runs a scenario and each of its variants once.
-fn columns<const N: usize>(scenario: &str) -> [Seen; N] {
+fn run_with_variants<const N: usize>(scenario: &str) -> [RunResult; N] {
     let plan = plan(scenario, "");
     assert_eq!(plan.variants.len() + 1, N);
     std::array::from_fn(|column| run(column.checked_sub(1).map_or(&plan, |variant| &plan.variants[variant].plan)))
@@ -16,61 +16,61 @@ fn columns<const N: usize>(scenario: &str) -> [Seen; N] {
 
 #[test]
 fn pre_stop_must_last_seconds_for_an_alb_and_minutes_for_an_nlb() {
-    let failed = columns("rollout-by-preStop").map(|result| result.value("traffic.failed"));
+    let failed = run_with_variants("rollout-by-preStop").map(|result| result.value("traffic.failed"));
     let [none, short, enough, nlb_short, nlb_enough] = failed;
     assert!(none > short && short > 0.0 && enough == 0.0 && nlb_short > 0.0 && nlb_enough == 0.0, "{failed:?}");
 }
 
 #[test]
 fn pdb_alone_does_not_prevent_failed_requests_in_a_node_update() {
-    let [budget, hooked, _] = columns("node-update-with-traffic");
-    budget.has("traffic.failed.http_502", 50.0..);
-    hooked.has("traffic.failed", ..=0.0).has("node_groups.update", ..1400.0);
+    let [budget, hooked, _] = run_with_variants("node-update-with-traffic");
+    budget.assert_in("traffic.failed.http_502", 50.0..);
+    hooked.assert_in("traffic.failed", ..=0.0).assert_in("node_groups.update", ..1400.0);
 }
 
 #[test]
 fn only_unlimited_retries_on_a_long_queue_keep_a_service_down() {
-    let [storm, mitigations @ ..] = columns::<4>("retry-storm");
-    storm.has("traffic.availability.after", ..0.05);
-    mitigations.iter().for_each(|mitigation| _ = mitigation.has("traffic.availability.after", 0.95..));
+    let [storm, mitigations @ ..] = run_with_variants::<4>("retry-storm");
+    storm.assert_in("traffic.availability.after", ..0.05);
+    mitigations.iter().for_each(|mitigation| _ = mitigation.assert_in("traffic.availability.after", 0.95..));
 }
 
 #[test]
 fn scale_out_ends_the_errors_sooner_with_fresh_metrics() {
-    let [cold, fresh, _] = columns("cold-scale-out");
-    cold.has("traffic.error_burst", 90.0..480.0).has("nodes.launched", 1.0..);
-    fresh.has("traffic.failed", ..cold.value("traffic.failed"));
+    let [cold, fresh, _] = run_with_variants("cold-scale-out");
+    cold.assert_in("traffic.error_burst", 90.0..480.0).assert_in("nodes.launched", 1.0..);
+    fresh.assert_in("traffic.failed", ..cold.value("traffic.failed"));
 }
 
 #[test]
 fn two_of_three_hops_cross_zones_and_are_billed_on_both_sides() {
-    let [instance, ip, close] = columns("cross-zone-bill");
+    let [instance, ip, close] = run_with_variants("cross-zone-bill");
     let gb_a_month = |bytes: f64| 200.0 * bytes * 730.0 * 3600.0 / f64::from(1 << 30);
     let (calls, rest) = (gb_a_month(100_000.0) * 2.0 / 3.0 * 0.02, close.value("cost.month.cross_zone"));
     assert!(rest < 15.0, "{rest}");
-    ip.has("cost.month.cross_zone", rest + 0.97 * calls..rest + 1.03 * calls);
-    instance.has("cost.month.cross_zone", rest + 1.25 * calls..rest + 1.75 * calls);
+    ip.assert_in("cost.month.cross_zone", rest + 0.97 * calls..rest + 1.03 * calls);
+    instance.assert_in("cost.month.cross_zone", rest + 1.25 * calls..rest + 1.75 * calls);
     let alb = 730.0 * 0.0252 + gb_a_month(50_000.0) * 0.008;
-    ip.has("cost.month.load_balancers", 0.97 * alb..1.03 * alb);
+    ip.assert_in("cost.month.load_balancers", 0.97 * alb..1.03 * alb);
 }
 
 #[test]
 fn incident_scenarios_reproduce_their_failure_patterns() {
-    let [stale, gated] = columns("stale-targets");
+    let [stale, gated] = run_with_variants("stale-targets");
     stale
-        .has("traffic.worst_minute", ..=0.0)
-        .has("workload.availability", 0.99..)
-        .has("traffic.error_burst", 540.0..620.0);
-    gated.has("traffic.failed", ..=0.0).has("deployments.rollout", 585.0..);
-    let [few, many] = columns("flapping-health-checks");
-    few.has("traffic.failed.before", ..=0.0).has("traffic.availability.during", 0.5..0.99);
-    many.has("traffic.failed", ..few.value("traffic.failed") / 2.0);
-    let [rollover] = columns("botched-node-rollover");
+        .assert_in("traffic.worst_minute", ..=0.0)
+        .assert_in("workload.availability", 0.99..)
+        .assert_in("traffic.error_burst", 540.0..620.0);
+    gated.assert_in("traffic.failed", ..=0.0).assert_in("deployments.rollout", 585.0..);
+    let [few, many] = run_with_variants("flapping-health-checks");
+    few.assert_in("traffic.failed.before", ..=0.0).assert_in("traffic.availability.during", 0.5..0.99);
+    many.assert_in("traffic.failed", ..few.value("traffic.failed") / 2.0);
+    let [rollover] = run_with_variants("botched-node-rollover");
     // The second attempt comes after nine minutes, and then nodes and pods have to start.
-    rollover.has("traffic.worst_minute", ..=0.0).has("traffic.error_burst", 560.0..900.0);
-    let [new, kept] = columns("dns-outage");
-    new.has("traffic.worst_minute", ..=0.0).has("traffic.error_burst", 280.0..330.0);
-    kept.has("traffic.failed", ..=0.0);
+    rollover.assert_in("traffic.worst_minute", ..=0.0).assert_in("traffic.error_burst", 560.0..900.0);
+    let [new, kept] = run_with_variants("dns-outage");
+    new.assert_in("traffic.worst_minute", ..=0.0).assert_in("traffic.error_burst", 280.0..330.0);
+    kept.assert_in("traffic.failed", ..=0.0);
 }
 
 #[test]
@@ -87,17 +87,18 @@ fn setting_a_rate_adds_traffic_to_every_built_in_scenario() {
 
 #[test]
 fn load_balancers_keep_serving_during_a_control_plane_outage() {
-    run(&plan("api-away", "traffic.api.rate=2/s")).has("traffic.failed", ..=0.0);
+    run(&plan("api-away", "traffic.api.rate=2/s")).assert_in("traffic.failed", ..=0.0);
     // All nodes turn NotReady, so the Service has no endpoint; the ALB keeps its pods.
-    run(&plan("sts-outage", "traffic.api.rate=2/s")).has("traffic.availability", 0.99..);
-    run(&plan("sts-outage", "traffic.api.rate=2/s; traffic.api.via=cluster-ip")).has("traffic.worst_minute", ..=0.0);
+    run(&plan("sts-outage", "traffic.api.rate=2/s")).assert_in("traffic.availability", 0.99..);
+    run(&plan("sts-outage", "traffic.api.rate=2/s; traffic.api.via=cluster-ip"))
+        .assert_in("traffic.worst_minute", ..=0.0);
 }
 
 #[test]
 fn example_in_the_manual_meets_its_objectives() {
     let manual = include_str!("../../../docs/traffic.md");
     let example = manual.split("```").find_map(|block| block.strip_prefix("toml")).expect("an example");
-    let plan = super::written(example, "").expect("a plan");
+    let plan = super::load_tables(example, "").expect("a plan");
     let result = run(&plan);
     assert_eq!(plan.objectives.iter().filter(|it| it.keeps(result.value(&it.measure))).count(), 2);
 }
@@ -138,21 +139,21 @@ fn summary_explains_why_requests_failed() {
 
 #[test]
 fn retries_keep_coredns_in_a_restart_loop_after_the_fault_has_ended() {
-    let [small, mitigations @ ..] = columns::<4>("dns-overload");
-    small.has("traffic.availability.after", ..0.1);
-    assert!((60.0..80.0).contains(&small.first("dns/out-of-memory")));
+    let [small, mitigations @ ..] = run_with_variants::<4>("dns-overload");
+    small.assert_in("traffic.availability.after", ..0.1);
+    assert!((60.0..80.0).contains(&small.first_event_time("dns/out-of-memory")));
     for mitigated in mitigations {
-        mitigated.has("traffic.availability.after", 0.99..);
+        mitigated.assert_in("traffic.availability.after", 0.99..);
     }
 }
 
 #[test]
 fn api_server_overload_affects_users_only_through_expiring_dns_records() {
-    let [expiring, kept, fair] = columns("dns-needs-the-api");
-    expiring.has("traffic.failed.before", ..=0.0).has("traffic.worst_minute", ..0.9);
-    assert!(expiring.first("dns/records-expire") < expiring.first("traffic/failing"));
-    kept.has("api.availability.kubelet", ..0.5).has("traffic.failed", ..=0.0);
-    fair.has("api.availability.kubelet", 0.99..).has("traffic.failed", ..=0.0);
+    let [expiring, kept, fair] = run_with_variants("dns-needs-the-api");
+    expiring.assert_in("traffic.failed.before", ..=0.0).assert_in("traffic.worst_minute", ..0.9);
+    assert!(expiring.first_event_time("dns/records-expire") < expiring.first_event_time("traffic/failing"));
+    kept.assert_in("api.availability.kubelet", ..0.5).assert_in("traffic.failed", ..=0.0);
+    fair.assert_in("api.availability.kubelet", 0.99..).assert_in("traffic.failed", ..=0.0);
 }
 
 #[test]
@@ -166,16 +167,18 @@ fn built_in_peak_scales_with_the_rate() {
 
 #[test]
 fn alb_cannot_scale_in_full_subnets_but_nlb_can() {
-    let [full, large_subnets] = columns("balancer-without-addresses");
+    let [full, large_subnets] = run_with_variants("balancer-without-addresses");
     // The ALB serves 60 of the 90 requests per second.
-    full.has("traffic.worst_minute", 0.66..0.67);
-    large_subnets.has("traffic.failed", ..=0.0);
-    run(&plan("balancer-without-addresses", "load_balancers.web.type=nlb")).has("traffic.failed", ..=0.0);
+    full.assert_in("traffic.worst_minute", 0.66..0.67);
+    large_subnets.assert_in("traffic.failed", ..=0.0);
+    run(&plan("balancer-without-addresses", "load_balancers.web.type=nlb")).assert_in("traffic.failed", ..=0.0);
 }
 
 #[test]
 fn after_phase_of_a_rollout_begins_when_its_last_target_has_changed() {
-    run(&plan("rollout", "")).has("traffic.availability.during", ..0.95).has("traffic.failed.after", ..=0.0);
+    run(&plan("rollout", ""))
+        .assert_in("traffic.availability.during", ..0.95)
+        .assert_in("traffic.failed.after", ..=0.0);
 }
 
 #[test]
@@ -184,7 +187,7 @@ fn unreachable_coredns_replica_does_not_run_out_of_memory() {
         traffic = [{ name = "web", rate = "10/s" }]
         faults = [{ kind = "network.partition", deployment = "kube-system/coredns", count = 1, at = "10s" }]
         changes = [{ kind = "parameter.set", parameter = "coredns.names_per_second", value = "100000", at = "4m58s" }]"#;
-    let result = run(&super::written(tables, "").expect("a plan"));
+    let result = run(&super::load_tables(tables, "").expect("a plan"));
     let kills = result.0.timeline.iter().filter(|event| event.kind == "dns/out-of-memory");
     assert_eq!(kills.map(|event| event.count).collect::<Vec<_>>(), [1]);
 }

@@ -1,6 +1,6 @@
 //! Request routing through ingress controllers, gateways and sidecars.
 
-use super::{Place, Seen};
+use super::{Place, RunResult};
 use scenarios::{Extras, Filenames, Request};
 use sim_eks::plan::{Change, NoteKind};
 use sim_eks::{Model, Run};
@@ -49,12 +49,12 @@ fn model(tables: &[&str], sets: &str) -> Model {
     try_model(tables, sets).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-fn run(model: &Model) -> Seen {
+fn run(model: &Model) -> RunResult {
     let mut run = Run::of_model(&Arc::new(model.clone()), 1, 0);
     run.run_until(model.end()).expect("it comes to its end");
     let record = run.finish();
     assert_eq!(record.contradiction(), None);
-    Seen(record)
+    RunResult(record)
 }
 
 fn path(model: &Model) -> Option<String> {
@@ -85,8 +85,10 @@ fn proxies_form_chains() {
     let chain = model(&[EDGE, TRAFFIC], sets);
     assert_eq!(path(&chain).unwrap(), "NLB -> ingress-nginx -> Istio gateway -> sidecar -> web");
     let result = run(&chain);
-    let sent = result.has("traffic.failed", ..=0.0).value("traffic.answered");
-    result.has("call.edge-api.answered", sent - 3.0..=sent + 3.0).has("call.api-web.answered", sent - 3.0..=sent + 3.0);
+    let sent = result.assert_in("traffic.failed", ..=0.0).value("traffic.answered");
+    result
+        .assert_in("call.edge-api.answered", sent - 3.0..=sent + 3.0)
+        .assert_in("call.api-web.answered", sent - 3.0..=sent + 3.0);
 }
 
 #[test]
@@ -94,10 +96,10 @@ fn sources_share_a_proxy_and_keep_their_own_routes() {
     let result = run(&model(&[EDGE, TRAFFIC], "traffic.api.rate=5/s"));
     for name in ["web", "api"] {
         let sent = result.value(&format!("traffic.{name}.answered"));
-        result.has(&format!("service.{name}.answered"), sent - 3.0..=sent + 3.0);
+        result.assert_in(&format!("service.{name}.answered"), sent - 3.0..=sent + 3.0);
     }
     let spread = run(&model(&[EDGE], "traffic.edge.rate=20/s"));
-    spread.has("service.web.answered", 2_100.0..2_500.0).has("service.api.answered", 2_100.0..2_500.0);
+    spread.assert_in("service.web.answered", 2_100.0..2_500.0).assert_in("service.api.answered", 2_100.0..2_500.0);
 }
 
 #[test]
@@ -105,11 +107,11 @@ fn weights_split_routes_and_mesh_calls() {
     let backends = "backends = [{ service = 'web', weight = 9 }, { deployment = 'istiod' }]";
     let weighted =
         EDGE.replace(r#"{ name = "web", proxy = "edge" }"#, &format!("{{ name = 'web', proxy = 'edge', {backends} }}"));
-    run(&model(&[&weighted, TRAFFIC], "")).has("service.istiod.answered", 390.0..530.0);
+    run(&model(&[&weighted, TRAFFIC], "")).assert_in("service.istiod.answered", 390.0..530.0);
 
     let mesh = format!("calls = [{{ from = 'api', to = 'web' }}]\nmesh_policies = [{{ name = 'web', {backends} }}]\n");
     let meshed = model(&[EDGE, &mesh], "traffic.api.rate=20/s deployments.api.sidecar=istio-sidecar");
-    run(&meshed).has("service.istiod.answered", 390.0..530.0).has("service.web.answered", 3_900.0..4_400.0);
+    run(&meshed).assert_in("service.istiod.answered", 390.0..530.0).assert_in("service.web.answered", 3_900.0..4_400.0);
     assert_eq!(model(&[EDGE, &mesh], "traffic.api.rate=20/s").traffic.calls().count(), 2, "no sidecar, no split");
 }
 
@@ -133,7 +135,7 @@ fn losing_the_zone_of_the_proxy_fails_every_request_and_names_it() {
     let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(code == 99 && out.contains("Path of web: NLB -> ingress-nginx -> web"), "{out}");
     assert!(out.contains("why: both replicas of edge run in the failed zone"), "{out}");
-    run(&model(&[EDGE, TRAFFIC, fault], "")).has("traffic.availability", 0.45..0.55);
+    run(&model(&[EDGE, TRAFFIC, fault], "")).assert_in("traffic.availability", 0.45..0.55);
 }
 
 #[test]
@@ -141,7 +143,7 @@ fn nginx_hides_the_errors_of_a_rollout_that_an_alb_shows() {
     let model = load("rollout-behind-nginx", None, "").unwrap();
     let variants: Vec<f64> = model.variant_models().map(|variant| run(&variant).value("traffic.failed")).collect();
     let nginx = run(&model);
-    let failed = nginx.has("call.nginx-web.retries", 20.0..).value("traffic.failed");
+    let failed = nginx.assert_in("call.nginx-web.retries", 20.0..).value("traffic.failed");
     assert!(variants.iter().all(|other| *other > 3.0 * failed + 10.0), "{failed} {variants:?}");
 }
 
@@ -163,9 +165,12 @@ fn classic_sidecar_exits_during_the_pre_stop_hook_and_a_native_one_does_not() {
     let sets = "traffic.web.via=direct load_balancers.web.readiness_gate=true deployments.web.pre_stop=20s \
         deployments.web.sidecar=istio-sidecar proxies.istio-sidecar.drain_time=1s";
     let classic = run(&model(&[EDGE, TRAFFIC, ROLL_WEB], sets));
-    assert!(classic.has("traffic.failed", 1.0..).first("traffic/sidecar-exited") < classic.first("traffic/sigterm"));
+    assert!(
+        classic.assert_in("traffic.failed", 1.0..).first_event_time("traffic/sidecar-exited")
+            < classic.first_event_time("traffic/sigterm")
+    );
     let native = model(&[EDGE, TRAFFIC, ROLL_WEB], &format!("{sets} proxies.istio-sidecar.native=true"));
-    run(&native).has("traffic.failed", ..=0.0);
+    run(&native).assert_in("traffic.failed", ..=0.0);
 }
 
 #[test]
@@ -181,9 +186,9 @@ fn endpoints_freeze_without_the_control_plane() {
     let steps = "changes = [{ kind = 'deployment.scale', deployment = 'istiod', replicas = 0, at = '15s' }, \
         { kind = 'deployment.update', deployment = 'web', at = '1m' }]\n";
     let sets = "proxies.edge.preset=istio-gateway deployments.web.pre_stop=5s";
-    run(&model(&[EDGE, TRAFFIC, steps], sets)).has("traffic.failed", ..=0.0);
+    run(&model(&[EDGE, TRAFFIC, steps], sets)).assert_in("traffic.failed", ..=0.0);
     let frozen = run(&model(&[EDGE, TRAFFIC, steps], &format!("{sets} proxies.edge.control_plane=istiod")));
-    assert!(frozen.has("traffic.availability", ..0.5).first("traffic/endpoints-frozen") < 60.0);
+    assert!(frozen.assert_in("traffic.availability", ..0.5).first_event_time("traffic/endpoints-frozen") < 60.0);
 }
 
 #[test]
@@ -193,10 +198,10 @@ fn outlier_detection_ejects_pods_and_is_counted() {
     let plain = run(&model(&[EDGE, fault], sets));
     let ejecting = format!("{sets} mesh_policies.api.outlier_detection.max_ejection_percent=50");
     let ejecting = run(&model(&[EDGE, fault], &ejecting));
-    plain.has("call.edge-api.ejections", ..=0.0);
+    plain.assert_in("call.edge-api.ejections", ..=0.0);
     ejecting
-        .has("call.edge-api.ejections", 2.0..)
-        .has("call.edge-api.failed", ..plain.value("call.edge-api.failed") / 2.0);
+        .assert_in("call.edge-api.ejections", 2.0..)
+        .assert_in("call.edge-api.failed", ..plain.value("call.edge-api.failed") / 2.0);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 mod autoscalers;
 mod calls;
-mod guesses;
+mod guessed_calls;
 mod probes;
 mod services;
 mod webhooks;

@@ -1,7 +1,7 @@
 //! The default warm-up hides no fault, change, spike, ramp or recorded rate. An explicit warm-up that does gets a
 //! warning.
 
-use super::{run, written};
+use super::{load_tables, run};
 use crate::support::Place;
 use sim_eks::Plan;
 use sim_eks::plan::NoteKind;
@@ -15,7 +15,7 @@ const FAULT: &str = "faults = [{ kind = 'pod.kill', deployment = 'web', at = '20
 const CHANGE: &str = "changes = [{ kind = 'deployment.update', deployment = 'web', at = '20s' }]";
 
 fn plan(tables: &str, sets: &str) -> Plan {
-    written(&format!("{WEB}{tables}"), sets).unwrap_or_else(|errors| panic!("{errors}"))
+    load_tables(&format!("{WEB}{tables}"), sets).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 fn warns_of_warm_up(plan: &Plan) -> bool {

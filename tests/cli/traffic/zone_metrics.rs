@@ -1,6 +1,6 @@
 //! The proxy metrics for traffic rank one zone against three zones in the same order as simulated requests.
 
-use super::{run, written};
+use super::{load_tables, run};
 
 /// Two traffic sources: users through an ALB, and in-cluster pods on new connections.
 const WEB: &str = r#"warm_up = "10s"
@@ -13,7 +13,7 @@ traffic = [
 
 /// Failure fractions during and after a four-minute fault.
 #[derive(Debug)]
-struct Failing {
+struct FailureRates {
     users: f64,
     pods: f64,
     connections: f64,
@@ -21,7 +21,7 @@ struct Failing {
 }
 
 /// Runs semicolon-separated `steps`, each given as its kind followed by its keys. The control plane is outside zone a.
-fn failing(steps: &str, zones: &str) -> Failing {
+fn failure_rates(steps: &str, zones: &str) -> FailureRates {
     let table = |step: &str| {
         let (kind, keys) = step.split_once(' ').expect("a kind and a zone");
         let list = if kind == "cluster.zonal_shift" { "changes" } else { "faults" };
@@ -32,8 +32,8 @@ fn failing(steps: &str, zones: &str) -> Failing {
         "cluster.node_groups.general.zones={zones}; placement.api_server_zones=b,c; placement.etcd_leader_zone=b;
         placement.controllers_zone=b; node_group.replace_instances=false"
     );
-    let result = run(&written(&tables, &sets).unwrap_or_else(|errors| panic!("{errors}")));
-    Failing {
+    let result = run(&load_tables(&tables, &sets).unwrap_or_else(|errors| panic!("{errors}")));
+    FailureRates {
         users: 1.0 - result.value("traffic.users.availability"),
         pods: 1.0 - result.value("traffic.pods.availability"),
         connections: result.value("workload.connections.failed"),
@@ -41,8 +41,8 @@ fn failing(steps: &str, zones: &str) -> Failing {
     }
 }
 
-fn one_and_three_zones(steps: &str) -> [Failing; 2] {
-    [r#"["a"]"#, r#"["a", "b", "c"]"#].map(|zones| failing(steps, zones))
+fn one_and_three_zones(steps: &str) -> [FailureRates; 2] {
+    [r#"["a"]"#, r#"["a", "b", "c"]"#].map(|zones| failure_rates(steps, zones))
 }
 
 #[test]

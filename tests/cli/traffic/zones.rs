@@ -1,6 +1,6 @@
 //! The effect of a zone outage on user requests.
 
-use super::{Seen, load, run, shop, written};
+use super::{RunResult, load, load_tables, run, shop};
 use sim_eks::record::FailureCause::{BalancerUnreachable, NoEndpoint, NoTarget, QueueFull, ZoneDark};
 
 /// Settings that keep the control plane outside zone a, fix the load balancer's DNS removal time, and disable node
@@ -9,12 +9,12 @@ const PINNED: &str = "placement.api_server_zones=b,c; placement.etcd_leader_zone
     elb.zone_detection=60s; node_group.replace_instances=false; duration=10m; warm_up=30s";
 
 /// Runs an outage of zone a at 60 s under 100 requests/s. Each pod can serve 20 requests/s.
-fn zone_lost(sets: &str) -> Seen {
+fn zone_lost(sets: &str) -> RunResult {
     let tables = r#"deployments = [{ name = "web", workers = 2, queue = 20, service_time = "100ms" }]
         traffic = [{ name = "web", rate = "100/s" }]
         faults = [{ kind = "zone.power_loss", zone = "a", at = "1m" }]"#;
-    let result = run(&written(tables, &format!("{PINNED}; {sets}")).expect("a plan"));
-    result.has("traffic.failed.before", ..=0.0);
+    let result = run(&load_tables(tables, &format!("{PINNED}; {sets}")).expect("a plan"));
+    result.assert_in("traffic.failed.before", ..=0.0);
     result
 }
 
@@ -24,15 +24,18 @@ fn errors_end_within_the_detection_time_with_zone_spread_and_headroom() {
     // Two health checks 15 s apart, plus a timeout of 5 s.
     assert!((80.0..=95.0).contains(&result.last_failure(ZoneDark)), "{}", result.last_failure(ZoneDark));
     // The load balancer's address in the zone takes 60 s to leave DNS, and has a TTL of 60 s.
-    result.has("traffic.error_burst", 60.0..121.0);
+    result.assert_in("traffic.error_burst", 60.0..121.0);
     assert!(result.0.failed_requests.iter().all(|failed| [ZoneDark, BalancerUnreachable].contains(&failed.cause)));
 }
 
 #[test]
 fn overload_lasts_until_pods_are_replaced_without_headroom() {
     let result = zone_lost("deployments.web.replicas=6");
-    let (evicted, healthy, over) =
-        (result.first("pod/evicted"), result.first("traffic/healthy"), result.last_failure(QueueFull));
+    let (evicted, healthy, over) = (
+        result.first_event_time("pod/evicted"),
+        result.first_event_time("traffic/healthy"),
+        result.last_failure(QueueFull),
+    );
     assert!(
         evicted > 400.0 && healthy > evicted && (healthy - 1.0..healthy + 25.0).contains(&over),
         "{healthy} {over}"
@@ -44,7 +47,7 @@ fn service_is_down_if_all_replicas_are_in_the_failed_zone() {
     let result = zone_lost(
         r#"deployments.web.replicas=9; deployments.web.node_selector={ "topology.kubernetes.io/zone" = "eu-west-1a" }"#,
     );
-    result.has("traffic.worst_minute", ..=0.0).has("traffic.availability.during", ..0.02);
+    result.assert_in("traffic.worst_minute", ..=0.0).assert_in("traffic.availability.during", ..0.02);
     assert!(result.last_failure(NoTarget) > 599.0 && result.0.unfinished.contains(&"traffic.error_burst".to_owned()));
 }
 
@@ -64,21 +67,26 @@ fn each_timer_shifts_its_stage_of_the_error_burst() {
         "traffic/endpoint-added",
         "traffic/recovered",
     ];
-    assert!(order.map(|kind| baseline.first(kind)).is_sorted(), "{:?}", order.map(|kind| baseline.first(kind)));
-    let assert_shifts = |set: &str, value_of: &dyn Fn(&Seen) -> f64, by: f64| {
+    assert!(
+        order.map(|kind| baseline.first_event_time(kind)).is_sorted(),
+        "{:?}",
+        order.map(|kind| baseline.first_event_time(kind))
+    );
+    let assert_shifts = |set: &str, value_of: &dyn Fn(&RunResult) -> f64, by: f64| {
         let moved = value_of(&shop_with(set)) - value_of(&baseline);
         assert!((moved - by).abs() < 8.0, "{set} moves it by {moved} s, not by {by} s");
     };
-    let burst = |result: &Seen| result.value("traffic.error_burst");
+    let burst = |result: &RunResult| result.value("traffic.error_burst");
     assert_shifts("node_lifecycle.toleration=120s", &burst, -180.0);
     assert_shifts("node_lifecycle.grace_period=110s", &burst, 60.0);
     assert_shifts("pod.endpoint_propagation=32s", &|result| result.last_failure(NoEndpoint), 30.0);
-    assert_shifts("elb.zone_detection=20s", &|result| result.first("traffic/left-dns"), -40.0);
+    assert_shifts("elb.zone_detection=20s", &|result| result.first_event_time("traffic/left-dns"), -40.0);
     // Without keep-alive pings, the callers' dead gRPC connections outlast all of those timers.
     let stuck = shop_with("app_client.dead_after=480s");
-    stuck.has("traffic.error_burst", 475.0..495.0);
+    stuck.assert_in("traffic.error_burst", 475.0..495.0);
     // The zone's pods are removed within milliseconds of each other, and not all of them have a connection.
-    let kept_after = stuck.first("traffic/connection-kept") - stuck.first("traffic/endpoint-removed");
+    let kept_after =
+        stuck.first_event_time("traffic/connection-kept") - stuck.first_event_time("traffic/endpoint-removed");
     assert!((0.0..0.1).contains(&kept_after), "{kept_after}");
 }
 
@@ -96,7 +104,7 @@ fn zonal_shift_moves_traffic_away_from_a_slow_zone() {
         deployments = [{ name = "web", replicas = 6 }]
         traffic = [{ name = "web", rate = "20/s" }]
         faults = [{ kind = "zone.impair", zone = "a", latency = "200ms", loss = "0%", at = "10s" }]"#;
-    let run_with = |sets: &str| run(&written(tables, &format!("warm_up=4m; {sets}")).expect("a plan"));
-    run_with("zonal_shift.autoshift=false").has("traffic.latency.p95", 0.4..);
-    run_with("zonal_shift.detection=10s").has("traffic.latency.p99", ..0.2);
+    let run_with = |sets: &str| run(&load_tables(tables, &format!("warm_up=4m; {sets}")).expect("a plan"));
+    run_with("zonal_shift.autoshift=false").assert_in("traffic.latency.p95", 0.4..);
+    run_with("zonal_shift.detection=10s").assert_in("traffic.latency.p99", ..0.2);
 }

@@ -1,7 +1,7 @@
 //! Draws a heat map or a scorecard.
 
 use super::{Grid, TEXT, Tile, draw_mark};
-use crate::chart::draw::{Area, Drawn};
+use crate::chart::draw::{Area, DrawResult};
 use crate::chart::font;
 use crate::chart::paint::Paint;
 use crate::text::harmless;
@@ -25,7 +25,7 @@ pub(super) fn height(grid: &Grid) -> u32 {
     (grid.rows.len().min(ROWS_MAX) as u32 + 1) * ROW as u32
 }
 
-pub(super) fn draw<B: DrawingBackend>(grid: &Grid, area: &Area<B>) -> Drawn<B> {
+pub(super) fn draw<B: DrawingBackend>(grid: &Grid, area: &Area<B>) -> DrawResult<B> {
     let widest = |names: &mut dyn Iterator<Item = &String>| {
         names.map(|label| font::width(label, TEXT, false)).fold(0.0, f64::max)
     };
@@ -49,7 +49,7 @@ pub(super) fn draw<B: DrawingBackend>(grid: &Grid, area: &Area<B>) -> Drawn<B> {
     Ok(())
 }
 
-fn draw_tile<B: DrawingBackend>(tile: &Tile, corners: [(i32, i32); 2], area: &Area<B>) -> Drawn<B> {
+fn draw_tile<B: DrawingBackend>(tile: &Tile, corners: [(i32, i32); 2], area: &Area<B>) -> DrawResult<B> {
     let [(left, top), (right, bottom)] = corners;
     let tint = match tile.verdict {
         Some(Judged::Met) => Paint::MetArea,

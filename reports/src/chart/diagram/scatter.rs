@@ -1,7 +1,7 @@
 //! Draws curves and points over two axes, with their intervals, their verdicts and the threshold.
 
 use super::{Axis, Curve, Dot, Scatter, TEXT, draw_mark};
-use crate::chart::draw::{Area, Drawn, Plot, draw_axes};
+use crate::chart::draw::{Area, DrawResult, Plot, draw_axes};
 use crate::chart::font;
 use crate::chart::paint::Paint;
 use crate::chart::scale::{Scale, spanning};
@@ -19,7 +19,7 @@ const LINE: i32 = 28;
 /// The maximum number of labeled ticks on the horizontal axis.
 const TICKS: usize = 16;
 
-pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> Drawn<B> {
+pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> DrawResult<B> {
     let dots: Vec<&Dot> = scatter.curves.iter().flat_map(|curve| &curve.dots).collect();
     let y_axis = vertical(&scatter.y, &dots);
     let left = y_axis.ticks.iter().map(|(_, text)| font::width(text, TEXT, false)).fold(0.0, f64::max);
@@ -87,7 +87,7 @@ fn draw_curve<B: DrawingBackend>(
     paint: Paint,
     at: impl Fn(f64, Option<f64>) -> (i32, i32),
     area: &Area<B>,
-) -> Drawn<B> {
+) -> DrawResult<B> {
     if curve.is_joined {
         area.draw(&PathElement::new(curve.dots.iter().map(|dot| at(dot.x, dot.y)).collect::<Vec<_>>(), paint.line(3)))?;
     }
@@ -100,12 +100,12 @@ fn draw_curve<B: DrawingBackend>(
     Ok(())
 }
 
-fn draw_legend<B: DrawingBackend>(curves: &[Curve], dots: &[&Dot], area: &Area<B>) -> Drawn<B> {
+fn draw_legend<B: DrawingBackend>(curves: &[Curve], dots: &[&Dot], area: &Area<B>) -> DrawResult<B> {
     let (mut x, y) = (0, LINE / 2);
     let name = |text: &str, x: i32| {
         let text = font::cut(&harmless(text), TEXT, false, 420.0);
         area.draw_text(&text, &Paint::Muted.text(TEXT, false, HPos::Left, VPos::Center), (x, y + 2))?;
-        Drawn::<B, i32>::Ok(x + font::width(&text, TEXT, false) as i32 + 36)
+        DrawResult::<B, i32>::Ok(x + font::width(&text, TEXT, false) as i32 + 36)
     };
     for verdict in [Judged::Met, Judged::Missed, Judged::Open] {
         if dots.iter().any(|dot| dot.verdict == Some(verdict)) {
@@ -133,7 +133,7 @@ impl<B: DrawingBackend> Labels<'_, B> {
     }
 
     /// Draws a label near its point, or omits it if there is no space. The table still lists it.
-    fn write(&mut self, text: &str, (x, y): (i32, i32), paint: Paint) -> Drawn<B> {
+    fn write(&mut self, text: &str, (x, y): (i32, i32), paint: Paint) -> DrawResult<B> {
         let text = font::cut(&harmless(text), TEXT, false, 560.0);
         let (width, available) = (font::width(&text, TEXT, false) as i32, self.area.dim_in_pixel().0 as i32);
         let places = [-1, 1, -2, 2]

@@ -8,10 +8,10 @@ use sim_eks::record::{DetailedRecord, EventKind, Fact};
 use sim_kernel::{SimDuration, SimTime};
 
 /// An upper bound on an election among members that can reach each other.
-const ELECTION: SimDuration = SimDuration::from_secs(30);
+const ELECTION_MAX: SimDuration = SimDuration::from_secs(30);
 
 /// Returns the longest period between `from` and `until` in which etcd had no leader. The amount is in seconds.
-pub(in crate::diagnosis) fn leaderless(
+pub(in crate::diagnosis) fn leaderless_period(
     model: &Model,
     record: &DetailedRecord,
     from: SimTime,
@@ -28,11 +28,11 @@ pub(in crate::diagnosis) fn leaderless(
     let lost = record.timeline.iter().filter(is_loss).max_by_key(|lost| gap(lost).0)?;
     let ((time, elected), root) = (gap(lost), &causes(record, lost).last()?.text);
     let part = |cause, text| Part::new(Stage::Serving, cause, Subject::Cluster, time.as_secs_f64(), text);
-    let part = if time > ELECTION {
+    let part = if time > ELECTION_MAX {
         part(Cause::Fault, format!("etcd has lost quorum, so it cannot elect a leader or accept writes ({root})"))
     } else {
         let text = format!("the etcd followers wait for the election timeout before they elect a new leader ({root})");
         part(Cause::ControlPlaneFailover, text).ordinary()
     };
-    Some(part.resting_on(ids(record, lost)).resting_on(elected))
+    Some(part.with_events(ids(record, lost)).with_events(elected))
 }

@@ -3,7 +3,7 @@
 use crate::diagnosis::metrics::value;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use crate::numbers::show;
-use crate::story::counted;
+use crate::summary::counted;
 use sim_eks::aim::Level;
 use sim_eks::plan::{WorkloadCall, WorkloadClient};
 use sim_eks::record::{ApiUser, DetailedRecord, EventKind};
@@ -38,7 +38,7 @@ pub(super) fn peak_demand(record: &DetailedRecord) -> Option<String> {
 }
 
 /// Returns the cause behind a rejection or utilization metric, as a part with amount 1.
-pub(super) fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Part {
+pub(super) fn metric_cause(model: &Model, record: &DetailedRecord, metric: &str) -> Part {
     let controller_resources = [Resource::Scheduler, Resource::SchedulerClient, Resource::ControllerClients];
     let part = match controller_resources.into_iter().find(|kind| metric.strip_prefix("limit.") == Some(kind.name())) {
         Some(resource) => {
@@ -74,14 +74,14 @@ pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Leve
                 true => format!("at priority level {}", level_of(client).name()),
                 false => "with API Priority and Fairness off".to_owned(),
             };
-            let text = format!("{} {target} {level}", requests_of(client));
+            let text = format!("{} {target} {level}", describe_requests(client));
             Part::new(Stage::Queueing, Cause::ApiClientLoad, Subject::Client(client.name.clone()), 1.0, text)
         }
         None => {
             let sender = users.first().map(|user| user.client.as_deref().unwrap_or(user.class.name()));
             let source = sender
                 .map_or_else(|| "the cluster's own requests".to_owned(), |sender| format!("requests from {sender}"));
-            let level = full.or_else(|| most_waiting(record));
+            let level = full.or_else(|| most_queued_level(record));
             let level =
                 level.map_or_else(String::new, |level| format!(", and priority level {} is full", level.name()));
             Part::new(
@@ -95,11 +95,11 @@ pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Leve
     };
     let reached =
         record.timeline.iter().filter(|event| event.is_any(&[EventKind::ServerOutOfMemory, EventKind::LimitReached]));
-    Part { detail: peak_demand(record), ..part }.resting_on(reached.take(2).map(|event| event.id))
+    Part { detail: peak_demand(record), ..part }.with_events(reached.take(2).map(|event| event.id))
 }
 
 /// Returns the priority level whose requests waited longest for seats, if any waited.
-fn most_waiting(record: &DetailedRecord) -> Option<Level> {
+fn most_queued_level(record: &DetailedRecord) -> Option<Level> {
     let wait = |level: Level| Some((level, value(record, &format!("api.queue_wait.p99.{}", level.name()))?));
     let waits = Level::ALL.into_iter().filter_map(wait).filter(|(_, seconds)| *seconds > 0.0);
     waits.max_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(level, _)| level)
@@ -110,7 +110,7 @@ fn level_of(client: &WorkloadClient) -> Level {
 }
 
 /// Describes a client's requests: `the LISTs of all pods that node-agent sends from every node`.
-fn requests_of(client: &WorkloadClient) -> String {
+fn describe_requests(client: &WorkloadClient) -> String {
     let is_narrowed = client.selection != Default::default();
     let verb = match client.does {
         WorkloadCall::List | WorkloadCall::Watch if is_narrowed => "LISTs",

@@ -60,7 +60,7 @@ fn behind_nat_gateway(model: &Model, sender: &str, zone: &str) -> (Cause, String
 }
 
 /// Returns the cause of the blocked path `record.closed_ways[index]`, as a part with amount 1.
-pub(in crate::diagnosis) fn closed_way(model: &Model, record: &DetailedRecord, index: usize) -> Part {
+pub(in crate::diagnosis) fn blocked_path_cause(model: &Model, record: &DetailedRecord, index: usize) -> Part {
     let path = &record.closed_ways[index];
     let sender = if path.nodes.is_some() { "nodes" } else { &path.from };
     let is_on_path = |failures: &&ApiFailures| match path.nodes {
@@ -86,7 +86,7 @@ pub(super) fn host_down(model: &Model, record: &DetailedRecord, name: &str, sent
     let missed = record.places.iter().find(|client| client.name == name)?.failed as f64 - sent;
 
     let fault =
-        faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Connection, faults::is_power_loss)?;
+        faults::active_during(model, record, (SimTime::ZERO, model.end()), Stage::Connection, faults::is_power_loss)?;
     let text = format!("the host that runs {name} is down because {}", fault.text);
     let is_recorded = !record.details.requests.is_empty();
     (missed > 0.0 && is_recorded)

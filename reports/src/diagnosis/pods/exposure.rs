@@ -34,12 +34,12 @@ enum Trigger {
 /// The replicas that were missing at one moment.
 struct Loss<'w> {
     /// The waits of the workload whose replica was lost last. `last` is the wait for that replica.
-    of: &'w WorkloadWaits,
+    workload_waits: &'w WorkloadWaits,
     last: &'w PodWait,
     /// The node and zone in which each missing replica had been running.
-    places: Vec<(u32, ZoneId)>,
+    locations: Vec<(u32, ZoneId)>,
     missing: u32,
-    wanted: u32,
+    desired: u32,
 }
 
 /// Returns the trigger that started a wait, and its event.
@@ -126,7 +126,7 @@ pub(super) fn avoidable_loss(run: &Run<'_>, waits: &WorkloadWaits, wait: &PodWai
         ),
         Trigger::Spot | Trigger::Drain | Trigger::Fault => return None,
     };
-    Some(as_precondition(run, workload, part.resting_on(run.chain_ids(Some(event.id)))))
+    Some(as_precondition(run, workload, part.with_events(run.chain_ids(Some(event.id)))))
 }
 
 fn as_precondition(run: &Run<'_>, workload: usize, part: Part) -> Part {
@@ -149,12 +149,17 @@ fn rollout_strategy(run: &Run<'_>, workload: usize) -> Part {
 }
 
 /// Returns the preconditions for one second of an outage that began at `at`.
-pub(super) fn of_outage(run: &Run<'_>, workloads: &[&WorkloadWaits], at: SimTime, replicas: u32) -> Vec<Part> {
+pub(super) fn outage_preconditions(
+    run: &Run<'_>,
+    workloads: &[&WorkloadWaits],
+    at: SimTime,
+    replicas: u32,
+) -> Vec<Part> {
     loss_at(workloads, at, replicas, replicas).map(|loss| preconditions(run, &loss, at)).unwrap_or_default()
 }
 
 /// Returns the preconditions at the worst moment of a shortage.
-pub(super) fn of_shortage(run: &Run<'_>, waits: &WorkloadWaits, shortage: &Shortage) -> Vec<Part> {
+pub(super) fn shortage_preconditions(run: &Run<'_>, waits: &WorkloadWaits, shortage: &Shortage) -> Vec<Part> {
     let loss = loss_at(&[waits], shortage.worst_at, shortage.wanted.saturating_sub(shortage.serving), shortage.wanted);
     loss.map(|loss| preconditions(run, &loss, shortage.worst_at)).unwrap_or_default()
 }
@@ -164,26 +169,26 @@ fn loss_at<'w>(workloads: &[&'w WorkloadWaits], at: SimTime, missing: u32, desir
     let open: Vec<_> = all.filter(|(_, wait)| wait.from() <= at + PROPAGATION && wait.until > at).collect();
     let (waits, last) = *open.iter().max_by_key(|(_, wait)| (wait.lost_on.is_some(), wait.from()))?;
     Some(Loss {
-        of: waits,
+        workload_waits: waits,
         last,
-        places: open.iter().filter_map(|(_, wait)| wait.lost_on).collect(),
+        locations: open.iter().filter_map(|(_, wait)| wait.lost_on).collect(),
         missing,
-        wanted: desired,
+        desired,
     })
 }
 
 fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
     let Some(first) = loss.last.steps.first() else { return Vec::new() };
-    let trigger = trigger(run, loss.of, loss.last);
+    let trigger = trigger(run, loss.workload_waits, loss.last);
     let is_deleted = matches!(first.phase, WaitPhase::Creation | WaitPhase::Terminating);
     let lost_api =
         || obstacles::api_outage(run, (at, loss.last.until)).or_else(|| obstacles::rejected_kubelets(run, loss.last));
     let is_cut_off = matches!(first.phase, WaitPhase::TaintQueue | WaitPhase::Toleration) && lost_api().is_some();
     let mut parts = match trigger.map(|(trigger, _)| trigger) {
         Some(Trigger::Rollout) if is_deleted || loss.last.lost_on.is_none() => {
-            let part = rollout_strategy(run, loss.of.workload);
-            let is_ordinary = part.is_ordinary && loss.missing < loss.wanted;
-            let is_stateful_single = loss.wanted == 1 && part.is_ordinary;
+            let part = rollout_strategy(run, loss.workload_waits.workload);
+            let is_ordinary = part.is_ordinary && loss.missing < loss.desired;
+            let is_stateful_single = loss.desired == 1 && part.is_ordinary;
             vec![if is_stateful_single {
                 single_replica(run, loss, ", which a rollout replaces")
             } else {
@@ -193,16 +198,16 @@ fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
         Some(drain @ (Trigger::Spot | Trigger::Consolidation | Trigger::Rebalancing | Trigger::Drain))
             if is_deleted =>
         {
-            of_drain(run, loss, drain)
+            drain_preconditions(run, loss, drain)
         }
         // If all nodes lose the API server at once, no pod placement would have helped.
         _ if is_cut_off => Vec::new(),
         // The last replica was not lost, so the placement is not to blame.
-        _ if loss.wanted > 1 && obstacles::kubelet_failover(run, loss.last).is_some() => Vec::new(),
+        _ if loss.desired > 1 && obstacles::kubelet_failover(run, loss.last).is_some() => Vec::new(),
         _ if first.phase.is_on_failed_node() => placement(run, loss, at).into_iter().collect(),
         Some(Trigger::Spot | Trigger::Rebalancing | Trigger::Drain) => placement(run, loss, at).into_iter().collect(),
         Some(Trigger::Fault) if first.phase == WaitPhase::Stopping => placement(run, loss, at).into_iter().collect(),
-        Some(Trigger::Fault) if loss.wanted == 1 => vec![single_replica(run, loss, "")],
+        Some(Trigger::Fault) if loss.desired == 1 => vec![single_replica(run, loss, "")],
         Some(Trigger::Fault) => trigger
             .map(|(_, fault)| Part::new(Stage::Precondition, Cause::Fault, Subject::Cluster, 1.0, &fault.text))
             .into_iter()
@@ -215,19 +220,19 @@ fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
             parts.push(Part::new(Stage::Precondition, Cause::SpotInterruption, Subject::Cluster, 1.0, text).ordinary());
         }
         Some((Trigger::Rollout, _)) => {}
-        _ => parts.extend(avoidable_loss(run, loss.of, loss.last)),
+        _ => parts.extend(avoidable_loss(run, loss.workload_waits, loss.last)),
     }
     let events = run.chain_ids(trigger.map(|(_, event)| event.id).or(loss.last.origin));
     parts
         .into_iter()
-        .map(|part| as_precondition(run, loss.of.workload, part.resting_on(events.iter().copied())))
+        .map(|part| as_precondition(run, loss.workload_waits.workload, part.with_events(events.iter().copied())))
         .collect()
 }
 
 impl Loss<'_> {
     /// Formats the number of missing replicas: `both replicas`, `all 3 replicas`, `2 of the 3 replicas`.
     fn replicas(&self) -> String {
-        match (self.missing >= self.wanted, self.wanted) {
+        match (self.missing >= self.desired, self.desired) {
             (true, 2) => "both replicas".to_owned(),
             (true, all) => format!("all {all} replicas"),
             (false, all) => format!("{} of the {all} replicas", self.missing),
@@ -235,25 +240,26 @@ impl Loss<'_> {
     }
 
     fn nodes(&self) -> usize {
-        self.places.iter().map(|(node, _)| node).collect::<BTreeSet<_>>().len()
+        self.locations.iter().map(|(node, _)| node).collect::<BTreeSet<_>>().len()
     }
 }
 
 fn single_replica(run: &Run<'_>, loss: &Loss<'_>, circumstance: &str) -> Part {
-    let text = format!("{} has a single replica{circumstance}", run.name(loss.of.workload));
-    run.part_of(loss.of.workload, Stage::Precondition, Cause::SingleReplica, text)
+    let text = format!("{} has a single replica{circumstance}", run.name(loss.workload_waits.workload));
+    run.part_of(loss.workload_waits.workload, Stage::Precondition, Cause::SingleReplica, text)
 }
 
 /// Explains why a zone or node failure took out so many replicas.
 fn placement(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Option<Part> {
-    let (workload, name, replicas) = (loss.of.workload, run.name(loss.of.workload), loss.replicas());
-    let (_, zone) = *loss.places.first()?;
-    if loss.wanted == 1 {
+    let (workload, name, replicas) =
+        (loss.workload_waits.workload, run.name(loss.workload_waits.workload), loss.replicas());
+    let (_, zone) = *loss.locations.first()?;
+    if loss.desired == 1 {
         return Some(single_replica(run, loss, ""));
     }
-    if run.has_failed(zone, (at, at)) && loss.places.iter().all(|(_, other)| *other == zone) {
+    if run.has_failed(zone, (at, at)) && loss.locations.iter().all(|(_, other)| *other == zone) {
         let zones = run.model.cluster.zones.iter().filter(|zone| zone.in_cluster).count().max(1) as u32;
-        let is_ordinary = 2 * loss.missing < loss.wanted && loss.missing <= loss.wanted.div_ceil(zones);
+        let is_ordinary = 2 * loss.missing < loss.desired && loss.missing <= loss.desired.div_ceil(zones);
         let verb = if loss.missing == 1 { "runs" } else { "run" };
         let text = format!("{replicas} of {name} {verb} in the failed zone {}", run.zone_name(zone));
         return Some(Part {
@@ -265,31 +271,32 @@ fn placement(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Option<Part> {
         1 => format!("the failed node ran {replicas} of {name}"),
         nodes => format!("the {nodes} failed nodes ran {replicas} of {name}"),
     };
-    let is_ordinary = loss.nodes() >= loss.places.len();
+    let is_ordinary = loss.nodes() >= loss.locations.len();
     Some(Part { is_ordinary, ..run.part_of(workload, Stage::Precondition, Cause::ReplicasOnOneNode, text) })
 }
 
 /// Explains why a drain evicted so many replicas at once.
-fn of_drain(run: &Run<'_>, loss: &Loss<'_>, drain: Trigger) -> Vec<Part> {
-    let (workload, name, replicas) = (loss.of.workload, run.name(loss.of.workload), loss.replicas());
+fn drain_preconditions(run: &Run<'_>, loss: &Loss<'_>, drain: Trigger) -> Vec<Part> {
+    let (workload, name, replicas) =
+        (loss.workload_waits.workload, run.name(loss.workload_waits.workload), loss.replicas());
     let actor = match drain {
         Trigger::Spot => "a Spot interruption",
         Trigger::Consolidation => "the node autoscaler",
         Trigger::Rebalancing => "zone rebalancing",
         _ => "node maintenance",
     };
-    if loss.wanted == 1 {
+    if loss.desired == 1 {
         return vec![single_replica(run, loss, &format!(", and {actor} drains its node"))];
     }
     let nodes = if loss.nodes() == 1 { "the node" } else { "the nodes" };
     let drained = format!("{actor} drains {nodes} with {replicas} of {name}");
-    let budget = match loss.of.has_disruption_budget {
+    let budget = match loss.workload_waits.has_disruption_budget {
         true => "whose PodDisruptionBudget allows that",
         false => "which has no PodDisruptionBudget",
     };
     let unprotected =
         run.part_of(workload, Stage::Precondition, Cause::NoDisruptionBudget, format!("{drained}, {budget}"));
-    let is_ordinary = loss.missing == 1 || loss.of.has_disruption_budget && 2 * loss.missing < loss.wanted;
+    let is_ordinary = loss.missing == 1 || loss.workload_waits.has_disruption_budget && 2 * loss.missing < loss.desired;
     // A PodDisruptionBudget protects a pod only until EC2 reclaims its instance, which covers less than half of such a
     // wait.
     let outlasts_notice =

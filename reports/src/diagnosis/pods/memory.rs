@@ -1,12 +1,12 @@
 //! Diagnoses OOM kills and memory pressure evictions.
 
-use super::phases::of_cluster;
+use super::phases::cluster_part;
 use super::run::Run;
 use crate::diagnosis::{Cause, Part, Stage, faults};
 use sim_eks::record::{EventKind, Fact};
 
 /// Returns the parts of `memory.killed` or `memory.evicted`. Amounts are container or pod counts.
-pub(super) fn counted(run: &Run<'_>, metric: &str) -> Vec<Part> {
+pub(super) fn metric_parts(run: &Run<'_>, metric: &str) -> Vec<Part> {
     let kinds: &[EventKind] = if metric == "memory.killed" {
         &[EventKind::MemoryLimit, EventKind::MemoryNoneLeft]
     } else {
@@ -21,9 +21,9 @@ pub(super) fn cause_of(run: &Run<'_>, event: &Fact) -> Part {
     let victim = run.workload_of(event).filter(|victim| *victim < run.model.deployments.len());
     let part = match victim.filter(|_| event.is(EventKind::MemoryLimit)) {
         Some(victim) => at_limit(run, victim, event),
-        None => node_without_memory(run, victim, event),
+        None => node_memory_pressure(run, victim, event),
     };
-    part.resting_on(run.chain_ids(Some(event.id)))
+    part.with_events(run.chain_ids(Some(event.id)))
 }
 
 fn leaks(run: &Run<'_>, workload: usize, event: &Fact) -> bool {
@@ -44,7 +44,7 @@ fn at_limit(run: &Run<'_>, workload: usize, event: &Fact) -> Part {
 
 /// Blames the workload that leaks memory, or else the one that exceeds its request the most. That may not be the
 /// victim.
-fn node_without_memory(run: &Run<'_>, victim: Option<usize>, event: &Fact) -> Part {
+fn node_memory_pressure(run: &Run<'_>, victim: Option<usize>, event: &Fact) -> Part {
     let workloads = &run.model.deployments;
     let excess = |index: usize| {
         workloads[index].control.memory.used_mib.unwrap_or(0).saturating_sub(workloads[index].requests.memory_mib)
@@ -55,7 +55,7 @@ fn node_without_memory(run: &Run<'_>, victim: Option<usize>, event: &Fact) -> Pa
         .filter(|index| excess(*index) > 0)
         .max_by_key(|index| (excess(*index), Some(*index) == victim));
     let Some(culprit) = leaking.or(greediest.filter(|_| stress.is_none())) else {
-        return of_cluster(Cause::Fault, stress.unwrap_or_else(|| event.text.clone()));
+        return cluster_part(Cause::Fault, stress.unwrap_or_else(|| event.text.clone()));
     };
     let (name, requested) = (run.name(culprit), workloads[culprit].requests.memory_mib);
     let effect = if event.is(EventKind::MemoryEvicted) { "evict pods" } else { "OOM-kill containers" };

@@ -1,6 +1,6 @@
 //! Finds the causes of timeline events that block pods: API outages, admission, AWS errors and the node autoscalers.
 
-use super::phases::of_cluster;
+use super::phases::cluster_part;
 use super::run::{Run, Window, overlap, recurs_for, seconds};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events, faults};
 use sim_eks::aim::ClientClass;
@@ -18,21 +18,22 @@ fn persists(event: &Fact, window: Window) -> bool {
     3.0 * recurs_for(event, window) > seconds(window)
 }
 
-fn of_event(run: &Run<'_>, cause: Cause, event: &Fact) -> Part {
-    of_cluster(cause, &event.text).resting_on(run.chain_ids(Some(event.id)))
+fn event_part(run: &Run<'_>, cause: Cause, event: &Fact) -> Part {
+    cluster_part(cause, &event.text).with_events(run.chain_ids(Some(event.id)))
 }
 
 /// Attributes an event to the injected fault that caused it, using the fault's description.
-fn of_fault(run: &Run<'_>, event: &Fact) -> Part {
+fn fault_part(run: &Run<'_>, event: &Fact) -> Part {
     let fault = run.chain(Some(event.id)).find(|event| event.is(EventKind::FaultBegins)).unwrap_or(event);
-    of_cluster(Cause::Fault, &fault.text).resting_on(run.chain_ids(Some(event.id)))
+    cluster_part(Cause::Fault, &fault.text).with_events(run.chain_ids(Some(event.id)))
 }
 
 /// Returns the cause if etcd had no leader, or nodes in healthy zones had no API access, for more than half of
 /// `window`.
 pub(super) fn api_outage(run: &Run<'_>, window: Window) -> Option<Part> {
     let has_long_election = run.value("etcd.election").is_some_and(|longest| 2.0 * longest > seconds(window));
-    let leaderless = has_long_election.then(|| api::leaderless(run.model, run.record, window.0, window.1)).flatten();
+    let leaderless =
+        has_long_election.then(|| api::leaderless_period(run.model, run.record, window.0, window.1)).flatten();
     if let Some(part) = leaderless.filter(|part| 2.0 * part.amount > seconds(window)) {
         return Some(Part { amount: 1.0, impact: 1.0, ..part });
     }
@@ -47,7 +48,7 @@ pub(super) fn api_outage(run: &Run<'_>, window: Window) -> Option<Part> {
     let effects = [EventKind::NodeNotReadyFalsely, EventKind::EvictionsStop];
     let events =
         effects.into_iter().filter_map(|kind| run.events(kind).first()).flat_map(|event| run.chain_ids(Some(event.id)));
-    Some(api::closed_way(run.model, run.record, index).resting_on(events))
+    Some(api::blocked_path_cause(run.model, run.record, index).with_events(events))
 }
 
 /// Returns the cause of failed kubelet requests, if they made most running nodes NotReady and started this wait.
@@ -68,15 +69,15 @@ pub(super) fn kubelet_failover(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
     let event = run.chain(first.event).find(|event| event.is(EventKind::NodeNotReadyFalsely))?;
     let text = "a node in a healthy zone is briefly NotReady, until its kubelet reconnects to another API server";
     (is_elsewhere && seconds(window) <= FAILOVER_S)
-        .then(|| of_cluster(Cause::ControlPlaneFailover, text).ordinary().resting_on([event.id]))
+        .then(|| cluster_part(Cause::ControlPlaneFailover, text).ordinary().with_events([event.id]))
 }
 
 fn failed_nat_gateway(run: &Run<'_>, zone: &str) -> Part {
     let is_in_failed_zone = run.failed_zones(run.measured()).any(|failed| run.zone_name(failed) == zone);
     let failure =
         if is_in_failed_zone { format!("is in the failed zone {zone}") } else { format!("in {zone} has failed") };
-    let assumed = events::if_nat_is_assumed(run.model);
-    of_cluster(
+    let assumed = events::assumed_nat_caveat(run.model);
+    cluster_part(
         Cause::SingleNatGateway,
         format!("{assumed}nodes cannot reach AWS services: their NAT gateway {failure}"),
     )
@@ -89,19 +90,19 @@ pub(super) fn aws_unreachable(run: &Run<'_>, event: &Fact) -> Part {
     let part = if let Some(zone) = details.and_then(|details| details.nat_gateway.as_deref()) {
         failed_nat_gateway(run, zone)
     } else if let Some(outage) = run.fault_in(window, faults::fails_aws_calls) {
-        of_cluster(Cause::Fault, outage)
+        cluster_part(Cause::Fault, outage)
     } else if run.chain(Some(event.id)).any(|event| event.is_any(&[EventKind::FaultBegins, EventKind::StsTrouble])) {
-        of_fault(run, event)
+        fault_part(run, event)
     } else {
         let is_after_change = run.chain(Some(event.id)).any(|event| event.is(EventKind::VpcChange));
         let cause = if is_after_change { Cause::SecurityGroup } else { Cause::MissingVpcEndpoint };
         let is_pod_event = event.is(EventKind::PodNoService);
-        of_cluster(
+        cluster_part(
             cause,
             details.and_then(|details| details.reason.as_deref()).filter(|_| is_pod_event).unwrap_or(&event.text),
         )
     };
-    part.resting_on(run.chain_ids(Some(event.id)))
+    part.with_events(run.chain_ids(Some(event.id)))
 }
 
 /// Returns the reason why a workload's pods could not be created during `window`.
@@ -110,9 +111,10 @@ pub(super) fn refused_creation(run: &Run<'_>, workload: usize, window: Window) -
         let namespace = run.model.namespace_of(workload);
         let quota = run.model.objects.resource_quotas.iter().find(|quota| quota.namespace == namespace);
         let predates_fault = run.spans_baseline(window) && run.spans_baseline((event.first, run.end));
-        let already = if predates_fault { format!("already {}, ", baseline::when(run.spec())) } else { String::new() };
+        let already =
+            if predates_fault { format!("already {}, ", baseline::time_phrase(run.spec())) } else { String::new() };
         let text = format!("{already}a ResourceQuota in namespace {namespace} rejects new {} pods", run.name(workload));
-        let mut part = run.part_of(workload, Stage::Other, Cause::ResourceQuota, text).resting_on([event.id]);
+        let mut part = run.part_of(workload, Stage::Other, Cause::ResourceQuota, text).with_events([event.id]);
         part.detail = run
             .details(event)
             .and_then(|details| details.reason.as_ref())
@@ -124,17 +126,17 @@ pub(super) fn refused_creation(run: &Run<'_>, workload: usize, window: Window) -
         run.events_in(EventKind::WebhookUnanswered, window).map(|event| recurs_for(event, window)).sum();
     if let Some(part) = unanswered
         .filter(|_| 4.0 * all_unanswered > seconds(window))
-        .and_then(|found| closed_webhook(run, found, window))
+        .and_then(|found| fail_closed_webhook(run, found, window))
     {
         return Some(part);
     }
     let full = run.events_in(EventKind::EtcdNoSpace, window).next()?;
-    Some(of_event(run, Cause::EtcdQuota, full))
+    Some(event_part(run, Cause::EtcdQuota, full))
 }
 
 /// Returns a part for the unresponsive webhook that fails closed. If there are several, it prefers one whose own pods
 /// were missing.
-fn closed_webhook(run: &Run<'_>, event: &Fact, window: Window) -> Option<Part> {
+fn fail_closed_webhook(run: &Run<'_>, event: &Fact, window: Window) -> Option<Part> {
     let ignores_all = run.model.parameters.webhook.ignore_failures;
     let closed = run.model.webhooks.iter().filter(|webhook| !webhook.ignores_failure && !ignores_all);
     let lacked_pods = |workload: usize| {
@@ -144,7 +146,7 @@ fn closed_webhook(run: &Run<'_>, event: &Fact, window: Window) -> Option<Part> {
     let name = &closed.min_by_key(|webhook| !webhook.deployment.is_some_and(lacked_pods))?.name;
     let text = format!("the admission webhook {name} does not respond and fails closed, so no pod can be created");
     let part = Part::new(Stage::Other, Cause::AdmissionWebhook, Subject::Webhook(name.clone()), 1.0, text);
-    Some(part.resting_on(run.chain_ids(Some(event.id))))
+    Some(part.with_events(run.chain_ids(Some(event.id))))
 }
 
 /// Returns the reason why a node had no IP address for a pod.
@@ -159,17 +161,16 @@ pub(super) fn no_address(run: &Run<'_>, event: &Fact, window: Window) -> Part {
         .or_else(|| run.events_in(EventKind::SubnetShort, before).next())
     {
         let part =
-            of_cluster(Cause::IpAddresses, "a subnet has run out of IP addresses, so pods stay in ContainerCreating");
-        return part.resting_on([short.id, event.id]);
+            cluster_part(Cause::IpAddresses, "a subnet has run out of IP addresses, so pods stay in ContainerCreating");
+        return part.with_events([short.id, event.id]);
     }
     if let Some(failed) = run.events_in(EventKind::AwsNoAttachment, window).next() {
-        return of_fault(run, failed);
+        return fault_part(run, failed);
     }
     match run.events_in(EventKind::Ec2Throttled, window).next() {
-        Some(throttled) => of_event(run, Cause::AwsQuota, throttled),
-        None => {
-            of_cluster(Cause::IpAddresses, "pods wait for the VPC CNI to assign an IP address").resting_on([event.id])
-        }
+        Some(throttled) => event_part(run, Cause::AwsQuota, throttled),
+        None => cluster_part(Cause::IpAddresses, "pods wait for the VPC CNI to assign an IP address")
+            .with_events([event.id]),
     }
 }
 
@@ -177,11 +178,11 @@ pub(super) fn no_address(run: &Run<'_>, event: &Fact, window: Window) -> Part {
 pub(super) fn no_image(run: &Run<'_>, workload: usize, event: &Fact) -> Part {
     match event.event_kind() {
         Some(EventKind::PodNoService) => aws_unreachable(run, event),
-        Some(EventKind::AwsNoImage) => of_fault(run, event),
+        Some(EventKind::AwsNoImage) => fault_part(run, event),
         _ => {
             let reason = run.details(event).and_then(|details| details.reason.as_deref()).unwrap_or(&event.text);
             let text = format!("the {} image cannot be pulled: {reason}", run.name(workload));
-            run.part_of(workload, Stage::Other, Cause::ImageRegistry, text).resting_on(run.chain_ids(Some(event.id)))
+            run.part_of(workload, Stage::Other, Cause::ImageRegistry, text).with_events(run.chain_ids(Some(event.id)))
         }
     }
 }
@@ -201,16 +202,16 @@ pub(super) fn no_new_nodes(run: &Run<'_>, window: Window, groups: &[usize]) -> O
         return Some(part.clone());
     }
     let unhealthy =
-        || lasting(EventKind::AutoscalerUnhealthy).map(|event| of_event(run, Cause::AutoscalerUnavailable, event));
+        || lasting(EventKind::AutoscalerUnhealthy).map(|event| event_part(run, Cause::AutoscalerUnavailable, event));
     let never_ready = [EventKind::NodeNeverJoins, EventKind::NodeNeverInitialises];
     let throttled = [EventKind::GroupThrottled, EventKind::KarpenterThrottled];
     (lasting(EventKind::AutoscalerIdle).map(|event| idle_autoscaler(run, event)))
         .or_else(unhealthy)
         .or_else(|| lasting(EventKind::PodNoService).map(|event| aws_unreachable(run, event)))
-        .or_else(|| never_ready.into_iter().find_map(any).map(|event| of_fault(run, event)))
+        .or_else(|| never_ready.into_iter().find_map(any).map(|event| fault_part(run, event)))
         .or_else(|| refused.into_iter().next().map(|(_, part)| part))
-        .or_else(|| lasting(EventKind::AwsNoInstance).map(|event| of_fault(run, event)))
-        .or_else(|| throttled.into_iter().find_map(lasting).map(|event| of_event(run, Cause::AwsQuota, event)))
+        .or_else(|| lasting(EventKind::AwsNoInstance).map(|event| fault_part(run, event)))
+        .or_else(|| throttled.into_iter().find_map(lasting).map(|event| event_part(run, Cause::AwsQuota, event)))
 }
 
 fn idle_autoscaler(run: &Run<'_>, event: &Fact) -> Part {
@@ -223,9 +224,9 @@ fn idle_autoscaler(run: &Run<'_>, event: &Fact) -> Part {
         format!("{} is itself down, so no node is added", planned.map_or("the autoscaler", |found| found.name()));
     let part = match planned.and_then(|autoscaler| autoscaler.deployment) {
         Some(workload) => run.part_of(workload, Stage::Other, Cause::AutoscalerUnavailable, text),
-        None => of_cluster(Cause::AutoscalerUnavailable, text),
+        None => cluster_part(Cause::AutoscalerUnavailable, text),
     };
-    part.resting_on(run.chain_ids(Some(event.id)))
+    part.with_events(run.chain_ids(Some(event.id)))
 }
 
 /// Returns the reason why EC2 rejected a launch in one of `groups`; `None` for other groups, or if only the failed zone
@@ -255,7 +256,7 @@ fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part>
         return None;
     };
     let part = Part::new(Stage::Other, cause, Subject::NodeGroup(group.name.clone()), 1.0, text);
-    Some(part.resting_on(run.chain_ids(Some(event.id))))
+    Some(part.with_events(run.chain_ids(Some(event.id))))
 }
 
 /// Returns the reason why Fargate could not launch a micro-VM during `window`.
@@ -266,17 +267,17 @@ pub(super) fn no_micro_vm(run: &Run<'_>, workload: usize, window: Window) -> Opt
         (EventKind::FargateThrottled, Cause::AwsQuota),
     ];
     if let Some(event) = run.event_about(workload, &[EventKind::FargateNoSize], window) {
-        return Some(run.part_of(workload, Stage::Other, Cause::NoSpareCapacity, &event.text).resting_on([event.id]));
+        return Some(run.part_of(workload, Stage::Other, Cause::NoSpareCapacity, &event.text).with_events([event.id]));
     }
     let is_blocking =
         |event: &&Fact| persists(event, window) || event.is(EventKind::FargateThrottled) && seconds(window) > 90.0;
     let part_for_kind =
-        |(kind, cause)| run.events_in(kind, window).find(is_blocking).map(|event| of_event(run, cause, event));
+        |(kind, cause)| run.events_in(kind, window).find(is_blocking).map(|event| event_part(run, cause, event));
     OBSTACLES.into_iter().find_map(part_for_kind)
 }
 
 /// Returns a part for the taint that kept pods off nodes at the midpoint of `window`.
-pub(super) fn taint_in_force(run: &Run<'_>, window: Window) -> Option<Part> {
+pub(super) fn active_taint(run: &Run<'_>, window: Window) -> Option<Part> {
     let middle = window.0 + window.1.saturating_since(window.0) / 2;
     let so_far = |kinds: [EventKind; 2]| {
         kinds.into_iter().flat_map(|kind| run.events(kind)).filter(move |event| event.first <= middle)
@@ -286,7 +287,7 @@ pub(super) fn taint_in_force(run: &Run<'_>, window: Window) -> Option<Part> {
     let taint = so_far([EventKind::TaintSet, EventKind::DiskPressure]).filter(|taint| !has_ended(taint)).last()?;
     let cause = if taint.is(EventKind::DiskPressure) { Cause::DiskPressure } else { Cause::NoSpareCapacity };
     Some(
-        of_cluster(cause, format!("{}, and no other node has free capacity", taint.text))
-            .resting_on(run.chain_ids(Some(taint.id))),
+        cluster_part(cause, format!("{}, and no other node has free capacity", taint.text))
+            .with_events(run.chain_ids(Some(taint.id))),
     )
 }

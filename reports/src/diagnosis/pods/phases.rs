@@ -31,7 +31,7 @@ pub(super) fn causes(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
     let origin = run.chain_ids(span.step.event.or(span.wait.origin));
     let is_starting = matches!(span.step.phase, WaitPhase::ImagePull | WaitPhase::Starting);
     for part in &mut parts {
-        if is_starting && part.is_ordinary && exposure::is_drained(run, span.of, span.wait) {
+        if is_starting && part.is_ordinary && exposure::is_drained(run, span.workload_waits, span.wait) {
             part.detail = Some("a drain evicts pods before their replacements are Ready".to_owned());
         }
         if part.stage != Stage::Precondition {
@@ -83,11 +83,11 @@ fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
         WaitPhase::TaintQueue => taint_queue(run, span),
         WaitPhase::Toleration => toleration(run, span),
         WaitPhase::Orphaned => {
-            of_cluster(Cause::ControllerRate, "pods on a deleted Node wait for the pod garbage collector").ordinary()
+            cluster_part(Cause::ControllerRate, "pods on a deleted Node wait for the pod garbage collector").ordinary()
         }
         WaitPhase::Stopping | WaitPhase::Terminating => termination(run, span),
         WaitPhase::Creation => creation(run, span.workload(), span.window),
-        WaitPhase::Gated => own(
+        WaitPhase::Gated => workload_part(
             run,
             span,
             Cause::Other,
@@ -95,7 +95,7 @@ fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
         ),
         WaitPhase::Queued => {
             let text = "the scheduler binds pods one at a time, within its API rate limit";
-            ordinary_up_to(PROMPT_S, span, of_cluster(Cause::ControllerRate, text))
+            ordinary_up_to(PROMPT_S, span, cluster_part(Cause::ControllerRate, text))
         }
         WaitPhase::NodeLaunch => scheduling::node_launch(run, span),
         WaitPhase::Attachment => attachment(run, span),
@@ -104,23 +104,23 @@ fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
         WaitPhase::Restarting | WaitPhase::Unready => failing_container(run, span),
         WaitPhase::Unresponsive => injected_fault(run, span),
         WaitPhase::ShiftedAway => {
-            of_cluster(Cause::Fault, "a zonal shift removes the pods in that zone from all EndpointSlices")
+            cluster_part(Cause::Fault, "a zonal shift removes the pods in that zone from all EndpointSlices")
         }
         _ => {
             let text =
                 "a pod receives traffic only after its kubelet reports it Ready and the EndpointSlice is updated";
-            ordinary_up_to(PROMPT_S, span, of_cluster(Cause::ControllerRate, text))
+            ordinary_up_to(PROMPT_S, span, cluster_part(Cause::ControllerRate, text))
         }
     }
 }
 
 /// Creates a one-second part whose subject is the cluster. [`causes`] sets its stage.
-pub(super) fn of_cluster(cause: Cause, text: impl Into<String>) -> Part {
+pub(super) fn cluster_part(cause: Cause, text: impl Into<String>) -> Part {
     Part::new(Stage::Other, cause, Subject::Cluster, 1.0, text)
 }
 
 /// Creates a one-second part whose subject is the waiting workload.
-pub(super) fn own(run: &Run<'_>, span: &Span<'_>, cause: Cause, text: impl Into<String>) -> Part {
+pub(super) fn workload_part(run: &Run<'_>, span: &Span<'_>, cause: Cause, text: impl Into<String>) -> Part {
     run.part_of(span.workload(), Stage::Other, cause, text)
 }
 
@@ -132,18 +132,18 @@ pub(super) fn ordinary_up_to(seconds: f64, span: &Span<'_>, part: Part) -> Part 
 fn injected_fault(run: &Run<'_>, span: &Span<'_>) -> Part {
     let begun = run.events(EventKind::FaultBegins).iter().copied().rfind(|fault| fault.first <= span.window.1);
     match begun.or_else(|| run.chain(span.wait.origin).last()) {
-        Some(fault) => of_cluster(Cause::Fault, &fault.text).resting_on([fault.id]),
-        None => own(run, span, Cause::Other, format!("{} pods do not respond", run.name(span.workload()))),
+        Some(fault) => cluster_part(Cause::Fault, &fault.text).with_events([fault.id]),
+        None => workload_part(run, span, Cause::Other, format!("{} pods do not respond", run.name(span.workload()))),
     }
 }
 
 fn detection(run: &Run<'_>, span: &Span<'_>) -> Part {
     let grace = run.model.parameters.node_lifecycle.grace_period;
     if span.length() > grace.as_secs_f64() + 2.0 * USUAL_S {
-        return of_cluster(Cause::Fault, "the unreachable nodes stay Ready, so their pods are not replaced");
+        return cluster_part(Cause::Fault, "the unreachable nodes stay Ready, so their pods are not replaced");
     }
     let text = format!("a node is marked NotReady only after {} without a heartbeat", show_duration(grace));
-    Part { is_ordinary: grace.as_secs_f64() <= USUAL_S, ..of_cluster(Cause::NodeMonitorGracePeriod, text) }
+    Part { is_ordinary: grace.as_secs_f64() <= USUAL_S, ..cluster_part(Cause::NodeMonitorGracePeriod, text) }
 }
 
 fn taint_queue(run: &Run<'_>, span: &Span<'_>) -> Part {
@@ -152,7 +152,7 @@ fn taint_queue(run: &Run<'_>, span: &Span<'_>) -> Part {
     let is_long = span.length() > USUAL_S;
     if is_long && until_now(EventKind::EvictionsStop).is_some() && span.next_phase() != Some(WaitPhase::Toleration) {
         let root = run.chain(span.step.event).last().map_or("no node is Ready", |event| &event.text);
-        return of_cluster(Cause::Fault, format!("{root}, and no pod is evicted while no node is Ready"));
+        return cluster_part(Cause::Fault, format!("{root}, and no pod is evicted while no node is Ready"));
     }
     let is_partial = until_now(EventKind::ZonePartial) > until_now(EventKind::ZoneFull);
     let text = if is_long && is_partial {
@@ -166,7 +166,7 @@ fn taint_queue(run: &Run<'_>, span: &Span<'_>) -> Part {
     } else {
         "the control plane never taints failed nodes (the node eviction rate is 0)".to_owned()
     };
-    ordinary_up_to(USUAL_S, span, of_cluster(Cause::NodeEvictionRate, text))
+    ordinary_up_to(USUAL_S, span, cluster_part(Cause::NodeEvictionRate, text))
 }
 
 fn toleration(run: &Run<'_>, span: &Span<'_>) -> Part {
@@ -174,7 +174,7 @@ fn toleration(run: &Run<'_>, span: &Span<'_>) -> Part {
     let text = match run.model.unreachable_toleration(span.workload()) {
         Some(DEFAULT_TOLERATION) => {
             let text = "pods stay on an unreachable node for up to 5m (the default tolerationSeconds)";
-            return Part { source: None, ..own(run, span, Cause::Toleration, text).ordinary() };
+            return Part { source: None, ..workload_part(run, span, Cause::Toleration, text).ordinary() };
         }
         Some(time) => {
             format!("{name} pods stay on an unreachable node for up to {} (tolerationSeconds)", show_duration(time))
@@ -188,7 +188,7 @@ fn toleration(run: &Run<'_>, span: &Span<'_>) -> Part {
     } else {
         DEFAULT_TOLERATION.as_secs_f64() + PROMPT_S
     };
-    ordinary_up_to(usual, span, own(run, span, Cause::Toleration, text))
+    ordinary_up_to(usual, span, workload_part(run, span, Cause::Toleration, text))
 }
 
 fn termination(run: &Run<'_>, span: &Span<'_>) -> Part {
@@ -199,11 +199,11 @@ fn termination(run: &Run<'_>, span: &Span<'_>) -> Part {
         || span.length() > stop.as_secs_f64() + 2.0 * USUAL_S;
     if is_stateful && is_stuck {
         let text = format!("the StatefulSet {name} replaces a pod on a failed node only after that pod is deleted");
-        return ordinary_up_to(PROMPT_S, span, own(run, span, Cause::StatefulSetPodNotDeleted, text));
+        return ordinary_up_to(PROMPT_S, span, workload_part(run, span, Cause::StatefulSetPodNotDeleted, text));
     }
     let text =
         format!("{name} pods take {} to terminate (preStop and terminationGracePeriodSeconds)", show_duration(stop));
-    ordinary_up_to(SHORT_S, span, own(run, span, Cause::TerminationGracePeriod, text))
+    ordinary_up_to(SHORT_S, span, workload_part(run, span, Cause::TerminationGracePeriod, text))
 }
 
 /// Returns the reason why a workload's controller created no pod during `window`.
@@ -212,7 +212,7 @@ pub(super) fn creation(run: &Run<'_>, workload: usize, window: Window) -> Part {
     let refusal = (seconds > 2.0).then(|| obstacles::refused_creation(run, workload, window)).flatten();
     refusal.unwrap_or_else(|| {
         let text = "controllers create pods no faster than their API rate limit allows";
-        Part { is_ordinary: seconds <= PROMPT_S, ..of_cluster(Cause::ControllerRate, text) }
+        Part { is_ordinary: seconds <= PROMPT_S, ..cluster_part(Cause::ControllerRate, text) }
     })
 }
 
@@ -223,18 +223,18 @@ fn attachment(run: &Run<'_>, span: &Span<'_>) -> Part {
     }
     if span.wait.volume_zone.is_none() && !run.spec().workload(span.workload()).has_volume() {
         let text = "the kubelet starts a pod only after it observes the binding and the node's network is ready";
-        return ordinary_up_to(SHORT_S, span, of_cluster(Cause::StartupTime, text));
+        return ordinary_up_to(SHORT_S, span, cluster_part(Cause::StartupTime, text));
     }
 
     if let Some(fault) = run.fault_in(span.window, faults::slows_volumes).filter(|_| span.length() > USUAL_S) {
-        return of_cluster(Cause::Fault, fault);
+        return cluster_part(Cause::Fault, fault);
     }
     let name = run.name(span.workload());
     let text = match run.event_about(span.workload(), &[EventKind::VolumeWait], span.window) {
         Some(_) => format!("the EBS volume of {name} must first be detached from its old node"),
         None => format!("the EBS volume of {name} must be attached and mounted"),
     };
-    ordinary_up_to(USUAL_S, span, own(run, span, Cause::VolumeAttachment, text))
+    ordinary_up_to(USUAL_S, span, workload_part(run, span, Cause::VolumeAttachment, text))
 }
 
 fn image_pull(run: &Run<'_>, span: &Span<'_>) -> Part {
@@ -247,13 +247,13 @@ fn image_pull(run: &Run<'_>, span: &Span<'_>) -> Part {
     let inits: SimDuration = start.init_containers.iter().map(|init| init.runs).sum();
     if 2.0 * inits.as_secs_f64() > span.length() {
         let text = format!("the init containers of {name} run for {}", show_duration(inits));
-        return ordinary_up_to(USUAL_S, span, own(run, span, Cause::StartupTime, text));
+        return ordinary_up_to(USUAL_S, span, workload_part(run, span, Cause::StartupTime, text));
     }
     let size = start.image.size_mib.map_or_else(String::new, |size| format!(" ({size} MiB)"));
     ordinary_up_to(
         SHORT_S,
         span,
-        own(run, span, Cause::ImagePullTime, format!("nodes must pull the {name} image{size}")),
+        workload_part(run, span, Cause::ImagePullTime, format!("nodes must pull the {name} image{size}")),
     )
 }
 
@@ -269,7 +269,7 @@ fn start(run: &Run<'_>, span: &Span<'_>) -> Part {
         let blocker = (no_credentials.map(|event| obstacles::aws_unreachable(run, event)))
             .or_else(|| cpu::shortage(run.model, run.record, workload))
             .or_else(|| {
-                run.fault_in(span.window, faults::delays_readiness).map(|fault| of_cluster(Cause::Fault, fault))
+                run.fault_in(span.window, faults::delays_readiness).map(|fault| cluster_part(Cause::Fault, fault))
             });
         if let Some(part) = blocker {
             return part;
@@ -279,7 +279,7 @@ fn start(run: &Run<'_>, span: &Span<'_>) -> Part {
         Some(time) => format!("{name} pods take {} to start and pass their readiness probe", show_duration(time)),
         None => format!("{name} pods must start and pass their readiness probe"),
     };
-    ordinary_up_to(USUAL_S, span, own(run, span, Cause::StartupTime, text))
+    ordinary_up_to(USUAL_S, span, workload_part(run, span, Cause::StartupTime, text))
 }
 
 /// Returns the cause of the restarts of the most-restarted pod, with amount `restarts`.
@@ -309,7 +309,7 @@ fn failing_container(run: &Run<'_>, span: &Span<'_>) -> Part {
     let Some(event) = run.event_about(workload, kinds, (span.wait.from().min(span.window.0), span.window.1)) else {
         let text = format!("{name} pods wait for their load balancer's readiness gate");
         return if is_unready {
-            own(run, span, Cause::StartupTime, text).ordinary()
+            workload_part(run, span, Cause::StartupTime, text).ordinary()
         } else {
             injected_fault(run, span)
         };
@@ -321,16 +321,19 @@ fn failing_container(run: &Run<'_>, span: &Span<'_>) -> Part {
                 .map_or_else(String::new, |probe| format!(", which takes {}", show_duration(probe.answers_after)));
             let text = format!("a liveness or startup probe kills {name} before it has started{needs}");
             let part = cpu::shortage(run.model, run.record, workload)
-                .unwrap_or_else(|| own(run, span, Cause::LivenessProbe, text));
+                .unwrap_or_else(|| workload_part(run, span, Cause::LivenessProbe, text));
             Part { predates_fault: run.spans_baseline((span.wait.from(), span.wait.until)), ..part }
         }
         Some(EventKind::MemoryLimit | EventKind::MemoryNoneLeft) => memory::cause_of(run, event),
         _ => cpu::shortage(run.model, run.record, workload).unwrap_or_else(|| match is_unready {
-            true => own(run, span, Cause::ReadinessProbe, format!("{name} pods fail their readiness probe")),
-            false => {
-                own(run, span, Cause::LivenessProbe, format!("{name} pods fail their liveness probe and are restarted"))
-            }
+            true => workload_part(run, span, Cause::ReadinessProbe, format!("{name} pods fail their readiness probe")),
+            false => workload_part(
+                run,
+                span,
+                Cause::LivenessProbe,
+                format!("{name} pods fail their liveness probe and are restarted"),
+            ),
         }),
     };
-    part.resting_on(run.chain_ids(Some(event.id)))
+    part.with_events(run.chain_ids(Some(event.id)))
 }

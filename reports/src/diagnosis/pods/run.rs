@@ -1,6 +1,6 @@
 //! Indexes the record of one run for the queries that pod diagnosis needs.
 
-use super::earlier;
+use super::legacy;
 use crate::diagnosis::{Cause, Part, Stage, Subject, events};
 use sim_eks::Model;
 use sim_eks::plan::ZoneId;
@@ -62,7 +62,7 @@ impl<'r> Run<'r> {
     fn waits(&self) -> &[WorkloadWaits] {
         self.waits.get_or_init(|| match &self.record.details.pod_waits {
             Some(waits) => Cow::Borrowed(waits),
-            None => Cow::Owned(earlier::waits(self)),
+            None => Cow::Owned(legacy::waits(self)),
         })
     }
 
@@ -77,7 +77,7 @@ impl<'r> Run<'r> {
     }
 
     /// Returns the waits of the workloads that back a service.
-    pub fn waits_behind(&self, service: &ServiceImpact) -> Vec<&WorkloadWaits> {
+    pub fn waits_of_service(&self, service: &ServiceImpact) -> Vec<&WorkloadWaits> {
         service.workloads.iter().filter_map(|name| self.waits_of(self.workload_named(name)?)).collect()
     }
 

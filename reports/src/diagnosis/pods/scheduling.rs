@@ -1,7 +1,7 @@
 //! Diagnoses unschedulable pods: the scheduler filter that rejected them, and the reason why no node was added.
 
 use super::obstacles;
-use super::phases::{of_cluster, ordinary_up_to, own};
+use super::phases::{cluster_part, ordinary_up_to, workload_part};
 use super::run::Run;
 use super::spans::Span;
 use crate::diagnosis::{Cause, Part, Stage, Subject, baseline, faults};
@@ -21,7 +21,7 @@ pub(super) fn stranded_volume(run: &Run<'_>, span: &Span<'_>) -> Option<Part> {
     let zone = span.wait.volume_zone.filter(|zone| run.has_failed(*zone, span.window))?;
     let text = format!("the EBS volume of {} is in the failed zone {}", run.name(span.workload()), run.zone_name(zone));
     let event = run.event_about(span.workload(), &[EventKind::PodBoundToZone], (span.wait.from(), span.wait.until));
-    Some(own(run, span, Cause::ZonalVolume, text).resting_on(event.map(|event| event.id)))
+    Some(workload_part(run, span, Cause::ZonalVolume, text).with_events(event.map(|event| event.id)))
 }
 
 /// Returns the causes for one second in which the pod was unschedulable.
@@ -30,14 +30,22 @@ pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
         return vec![volume];
     }
     let unknown = SchedulingFailure::default();
-    let failure = span.step.rejection.and_then(|index| span.of.rejections.get(usize::from(index))).unwrap_or(&unknown);
+    let failure = span
+        .step
+        .rejection
+        .and_then(|index| span.workload_waits.rejections.get(usize::from(index)))
+        .unwrap_or(&unknown);
     let pending = run.event_about(span.workload(), &[EventKind::PodNoRoom, EventKind::PodBoundToZone], span.window);
     let mut parts = causes_of_failure(run, span, failure);
     let is_unhealthy = run.spans_baseline(span.window) && parts.iter().any(|part| !part.is_ordinary);
     let already = is_unhealthy.then(|| baseline::unschedulable(run.model, run.record, span.workload())).flatten();
     for part in &mut parts {
         part.events.extend(pending.map(|event| event.id));
-        if part.detail.is_none() && !failure.message.is_empty() && !part.is_ordinary && explains(part.cause) {
+        if part.detail.is_none()
+            && !failure.message.is_empty()
+            && !part.is_ordinary
+            && is_shown_by_scheduler_message(part.cause)
+        {
             part.detail =
                 Some(format!("in one run, the scheduler reported \"{}\"", failure.message.trim_end_matches('.')));
         }
@@ -56,7 +64,7 @@ pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
 }
 
 /// Returns whether the scheduler's FailedScheduling message is evidence for `cause`.
-fn explains(cause: Cause) -> bool {
+fn is_shown_by_scheduler_message(cause: Cause) -> bool {
     matches!(cause, Cause::TopologySpread | Cause::PodAffinity | Cause::NodeSelector | Cause::NoSpareCapacity)
 }
 
@@ -126,7 +134,7 @@ fn constraint(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Op
         }
         _ => return None,
     };
-    Some(own(run, span, cause, text))
+    Some(workload_part(run, span, cause, text))
 }
 
 /// Returns the `maxSkew` of a workload's `DoNotSchedule` constraint. Of several, it takes the strictest zone
@@ -138,7 +146,7 @@ fn max_skew(run: &Run<'_>, workload: usize) -> u32 {
 }
 
 /// Describes the resource that the nodes lack, as a clause.
-fn lacking(filter: DecidingFilter) -> &'static str {
+fn describe_shortfall(filter: DecidingFilter) -> &'static str {
     match filter {
         DecidingFilter::Cpu => "no node has enough unrequested CPU",
         DecidingFilter::Memory => "no node has enough unrequested memory",
@@ -151,18 +159,18 @@ fn lacking(filter: DecidingFilter) -> &'static str {
 
 fn no_fitting_group(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Part {
     let place = if run.failed_zones(span.window).next().is_some() { " outside the failed zone" } else { "" };
-    let (name, lacking) = (run.name(span.workload()), lacking(failure.filter));
+    let (name, lacking) = (run.name(span.workload()), describe_shortfall(failure.filter));
     let text = format!("{lacking} for {name}, and no node group can launch one that fits{place}");
-    own(run, span, Cause::NoSpareCapacity, text)
+    workload_part(run, span, Cause::NoSpareCapacity, text)
 }
 
 /// Explains why no node was added although nothing failed: a size limit, a taint, or no autoscaler.
 fn lack_of_nodes(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure, is_brief: bool) -> Part {
-    let (name, lacking) = (run.name(span.workload()), lacking(failure.filter));
+    let (name, lacking) = (run.name(span.workload()), describe_shortfall(failure.filter));
     if let Some(limit) = failure.limited_group.and_then(|group| group_limit(run, span, group, lacking)) {
         return limit;
     }
-    if let Some(taint) = obstacles::taint_in_force(run, span.window) {
+    if let Some(taint) = obstacles::active_taint(run, span.window) {
         return taint;
     }
     if failure.is_autoscaled {
@@ -172,9 +180,9 @@ fn lack_of_nodes(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure, is
             (Some(event), Some(zone)) => {
                 let text =
                     format!("the EBS volume of {name} ties it to {}, where no node is added", run.zone_name(zone));
-                own(run, span, Cause::ZonalVolume, text).resting_on([event.id])
+                workload_part(run, span, Cause::ZonalVolume, text).with_events([event.id])
             }
-            (Some(event), None) => of_cluster(Cause::AutoscalerUnavailable, &event.text).resting_on([event.id]),
+            (Some(event), None) => cluster_part(Cause::AutoscalerUnavailable, &event.text).with_events([event.id]),
             (None, _) => ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run, span)),
         };
     }
@@ -183,7 +191,7 @@ fn lack_of_nodes(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure, is
         None => "the cluster has no autoscaler".to_owned(),
     };
     let text = format!("{lacking} for {name}, and {autoscaler}");
-    Part { is_ordinary: is_brief, ..own(run, span, Cause::NoSpareCapacity, text) }
+    Part { is_ordinary: is_brief, ..workload_part(run, span, Cause::NoSpareCapacity, text) }
 }
 
 fn group_limit(run: &Run<'_>, span: &Span<'_>, group: usize, lacking: &str) -> Option<Part> {
@@ -202,7 +210,7 @@ fn group_limit(run: &Run<'_>, span: &Span<'_>, group: usize, lacking: &str) -> O
     };
     let text = format!("{limit}, and {lacking}");
     let part = Part::new(Stage::Other, Cause::NodeGroupMaximum, Subject::NodeGroup(name.clone()), 1.0, text);
-    Some(part.resting_on(refusal.map(|event| event.id)))
+    Some(part.with_events(refusal.map(|event| event.id)))
 }
 
 /// Formats a NodePool's limits: `limits (cpu: 100, memory: 400Gi)`.
@@ -222,7 +230,7 @@ fn pool_limits(run: &Run<'_>, pool: &str, cpus: Option<u64>) -> String {
 /// Returns a part for the normal time until a new node is Ready. Its subject is the first node group that fits the pod.
 fn launch_time(run: &Run<'_>, span: &Span<'_>) -> Part {
     let launcher = run.model.autoscaler.as_ref().map_or("their node group", |autoscaler| autoscaler.name());
-    let groups = span.of.rejections.iter().flat_map(|failure| &failure.groups);
+    let groups = span.workload_waits.rejections.iter().flat_map(|failure| &failure.groups);
     let groups = groups.filter_map(|group| run.model.cluster.node_groups.get(*group));
     let subject = groups
         .min_by_key(|group| group.pool.is_none())
@@ -242,13 +250,13 @@ pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
     let is_fargate = run.model.cluster.fargate_profile_of(planned).is_some();
     let is_slow =
         |step: StepSpec<'_>| faults::launch_delay(step).is_some_and(|delay| 3.0 * delay.as_secs_f64() > span.length());
-    let slowed = run.fault_in(span.window, is_slow).map(|fault| of_cluster(Cause::Fault, fault));
+    let slowed = run.fault_in(span.window, is_slow).map(|fault| cluster_part(Cause::Fault, fault));
     if is_fargate {
         let usual = || {
             ordinary_up_to(
                 USUAL_LAUNCH_S,
                 span,
-                of_cluster(Cause::NodeLaunchTime, "Fargate launches a micro-VM for each pod"),
+                cluster_part(Cause::NodeLaunchTime, "Fargate launches a micro-VM for each pod"),
             )
         };
         return obstacles::no_micro_vm(run, span.workload(), span.window).or(slowed).unwrap_or_else(usual);
@@ -258,7 +266,7 @@ pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
         return part;
     }
     // Without an autoscaler, the new node replaces a lost one. The pod waited for it only because it fit nowhere else.
-    let before = Span::all(span.of, span.wait)
+    let before = Span::all(span.workload_waits, span.wait)
         .take(span.index)
         .last()
         .filter(|previous| previous.step.phase == WaitPhase::Unschedulable);
@@ -268,5 +276,5 @@ pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
     let part = reason
         .filter(|part| !part.is_ordinary)
         .unwrap_or_else(|| ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run, span)));
-    part.resting_on(events.map(|event| event.id))
+    part.with_events(events.map(|event| event.id))
 }

@@ -8,7 +8,7 @@ use sim_eks::record::{PodWait, WaitPhase, WaitStep, WorkloadWaits};
 /// One phase of one wait.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Span<'w> {
-    pub of: &'w WorkloadWaits,
+    pub workload_waits: &'w WorkloadWaits,
     pub wait: &'w PodWait,
     pub step: &'w WaitStep,
     /// The position of the step in the wait.
@@ -41,12 +41,12 @@ impl<'w> Span<'w> {
     pub fn all(waits: &'w WorkloadWaits, wait: &'w PodWait) -> impl Iterator<Item = Span<'w>> {
         wait.steps.iter().enumerate().map(move |(index, step)| {
             let window = (step.at, wait.steps.get(index + 1).map_or(wait.until, |next| next.at));
-            Span { of: waits, wait, step, index, window, seconds: seconds(window) }
+            Span { workload_waits: waits, wait, step, index, window, seconds: seconds(window) }
         })
     }
 
     pub fn workload(&self) -> usize {
-        self.of.workload
+        self.workload_waits.workload
     }
 
     /// Returns the length of the whole phase, in seconds.
@@ -64,7 +64,10 @@ impl<'w> Span<'w> {
 
     /// Returns the intervals of the phase in which its workload lacked replicas.
     fn in_shortages(&self) -> impl Iterator<Item = Window> {
-        self.of.shortages.iter().filter_map(|shortage| overlap(self.window, (shortage.from, shortage.until)))
+        self.workload_waits
+            .shortages
+            .iter()
+            .filter_map(|shortage| overlap(self.window, (shortage.from, shortage.until)))
     }
 }
 
@@ -116,7 +119,7 @@ fn waits_for_predecessor(span: &Span<'_>) -> bool {
     };
     span.step.phase == WaitPhase::Creation
         && span.length() > WATCH_DELAY_S
-        && span.of.waits.iter().any(|other| !std::ptr::eq(other, span.wait) && ends_just_before(other))
+        && span.workload_waits.waits.iter().any(|other| !std::ptr::eq(other, span.wait) && ends_just_before(other))
 }
 
 /// Subtracts `window` from `uncovered`, and returns the seconds that were removed.
@@ -142,7 +145,8 @@ pub(super) fn parts_with_triggers(run: &Run<'_>, spans: &[Span<'_>]) -> Vec<Part
     for wait_spans in spans.chunk_by(|a, b| std::ptr::eq(a.wait, b.wait)) {
         let seconds = wait_spans.iter().map(|span| span.seconds).sum();
         all.extend(
-            exposure::avoidable_loss(run, wait_spans[0].of, wait_spans[0].wait).map(|part| part.scaled(seconds)),
+            exposure::avoidable_loss(run, wait_spans[0].workload_waits, wait_spans[0].wait)
+                .map(|part| part.scaled(seconds)),
         );
     }
     all

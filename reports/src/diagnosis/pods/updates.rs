@@ -32,7 +32,7 @@ pub(super) fn rollout(run: &Run<'_>, value: f64) -> Vec<Part> {
     let lists_all = workload_waits.iter().all(|workload_waits| workload_waits.unlisted == 0);
     for gap in blamed.uncovered {
         let refused = obstacles::refused_creation(run, workload, gap).or_else(|| obstacles::api_outage(run, gap));
-        let part = refused.or_else(|| lists_all.then(|| between_pods(run, workload)));
+        let part = refused.or_else(|| lists_all.then(|| idle_rollout(run, workload)));
         parts.extend(part.map(|part| Part { stage: Stage::Creation, ..part.scaled(seconds(gap)) }));
     }
     let mut parts = scaled_to(parts, value);
@@ -44,11 +44,11 @@ pub(super) fn rollout(run: &Run<'_>, value: f64) -> Vec<Part> {
     if longest > 0.0 && value > 2.0 * longest {
         parts.push(batches(run, workload).scaled(value - longest));
     }
-    parts.into_iter().map(|part| part.resting_on([event])).collect()
+    parts.into_iter().map(|part| part.with_events([event])).collect()
 }
 
 /// Explains why a rollout is idle while none of its pods is waiting.
-fn between_pods(run: &Run<'_>, workload: usize) -> Part {
+fn idle_rollout(run: &Run<'_>, workload: usize) -> Part {
     let name = run.name(workload);
     let rollout = run.spec().workload(workload).rollout();
     let text = match rollout.strategy {
@@ -117,7 +117,7 @@ pub(super) fn node_group_update(run: &Run<'_>, value: f64) -> Vec<Part> {
     );
     parts.retain(|part| part.amount > 0.0);
     let events = [Some(update), failure].into_iter().flatten().map(|event| event.id);
-    scaled_to(parts, value).into_iter().map(|part| part.resting_on(events.clone())).collect()
+    scaled_to(parts, value).into_iter().map(|part| part.with_events(events.clone())).collect()
 }
 
 /// Returns the seconds for which PodDisruptionBudgets refused evictions in `window`. If the update failed, the
@@ -148,7 +148,7 @@ fn stuck_replacement(run: &Run<'_>, workload: usize, refusal: &Fact) -> Option<P
     let parts = spans::parts(run, &spans::blame(&[run.waits_of(workload)?], &[window], Blame::Slowest).spans);
     let main = parts.into_iter().find(|part| !part.is_ordinary && 2.0 * part.amount > seconds(window))?;
     let text = format!("{}, so the PodDisruptionBudget of {} blocks the drain", main.text, run.name(workload));
-    Some(Part { amount: 1.0, impact: 1.0, text, ..main }.resting_on([refusal.id]))
+    Some(Part { amount: 1.0, impact: 1.0, text, ..main }.with_events([refusal.id]))
 }
 
 /// Returns the refused evictions by PodDisruptionBudget. Amounts are refusal counts.
@@ -181,7 +181,7 @@ fn budget(run: &Run<'_>, workload: usize, refusal: &Fact) -> Part {
     };
     let mut part = run
         .part_of(workload, Stage::Eviction, Cause::DisruptionBudget, text)
-        .resting_on(run.chain_ids(Some(refusal.id)));
+        .with_events(run.chain_ids(Some(refusal.id)));
     part.source = object.map(|budget| budget.source.clone()).filter(|source| !source.is_empty()).or(part.source);
     part
 }

@@ -1,7 +1,7 @@
 //! The traffic of one run: its flows, server and load balancer settings, and failure episodes.
 
 use super::overload::Pressure;
-use crate::diagnosis::metrics::of_workload;
+use crate::diagnosis::metrics::workload_part;
 use crate::diagnosis::{Cause, Part, Stage, Subject, faults};
 use sim_eks::Model;
 use sim_eks::plan::traffic::{Call, ClientPolicy, LoadBalancer, Server, Traffic};
@@ -84,7 +84,8 @@ impl<'r> Context<'r> {
 
     /// Reads the failure episodes. Records of earlier versions yield one episode for each kind of failure.
     fn read_episodes(&self) -> Vec<Episode<'r>> {
-        let aggregates: Vec<_> = self.record.record.failed_requests.iter().map(|failed| self.whole(failed)).collect();
+        let aggregates: Vec<_> =
+            self.record.record.failed_requests.iter().map(|failed| self.aggregate_episode(failed)).collect();
         let recorded = &self.record.details.requests.episodes;
         if recorded.is_empty() {
             return aggregates.into_iter().flatten().collect();
@@ -99,7 +100,7 @@ impl<'r> Context<'r> {
     }
 
     /// Converts all failures of one kind to a single episode.
-    fn whole(&self, failed: &'r FailedRequests) -> Option<Episode<'r>> {
+    fn aggregate_episode(&self, failed: &'r FailedRequests) -> Option<Episode<'r>> {
         self.traffic.servers.get(failed.at)?;
         let flow = self.flows.iter().position(|flow| flow.sender == failed.sender)?;
         let (count, first, last) = (failed.count, failed.first, failed.last);
@@ -210,18 +211,18 @@ impl<'r> Context<'r> {
     }
 
     /// Creates a part with amount 1 about a server's workload.
-    pub fn of_server(&self, server: usize, stage: Stage, cause: Cause, text: String) -> Part {
-        of_workload(self.model, self.server(server).deployment, stage, cause, text)
+    pub fn server_part(&self, server: usize, stage: Stage, cause: Cause, text: String) -> Part {
+        workload_part(self.model, self.server(server).deployment, stage, cause, text)
     }
 
     /// Creates a part with amount 1 about a source or a call.
-    pub fn of_flow(&self, flow: usize, stage: Stage, cause: Cause, text: String) -> Part {
+    pub fn flow_part(&self, flow: usize, stage: Stage, cause: Cause, text: String) -> Part {
         let Some((caller, _)) = self.flows[flow].caller else {
             return Part::new(stage, cause, Subject::Client(self.traffic.sources[flow].name.clone()), 1.0, text);
         };
         let from = self.model.workload_full_name(self.server(caller).deployment);
         let to = self.server(self.flows[flow].to).name.clone();
-        Part { subject: Subject::Call { from, to }, ..self.of_server(caller, stage, cause, text) }
+        Part { subject: Subject::Call { from, to }, ..self.server_part(caller, stage, cause, text) }
     }
 
     /// Returns the faults that match `is_chosen` and could affect a server during `span`, as a part with amount 1.
@@ -234,7 +235,7 @@ impl<'r> Context<'r> {
     ) -> Option<Part> {
         let workload = self.server(server).deployment;
         let applies = |step: StepSpec<'_>| is_chosen(step) && step.may_affect(workload);
-        faults::in_force(self.model, self.record, span, stage, applies)
+        faults::active_during(self.model, self.record, span, stage, applies)
     }
 
     /// Returns the first event of `kinds` up to the end of the span that concerns the server's workload or no

@@ -1,7 +1,7 @@
 //! Diagnoses failed cluster DNS lookups.
 
 use super::context::{Context, Span};
-use crate::diagnosis::metrics::{of_workload, scaled_to, value};
+use crate::diagnosis::metrics::{scaled_to, value, workload_part};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, faults, pods};
 use sim_eks::Model;
 use sim_eks::aim::ClientClass;
@@ -11,7 +11,7 @@ use sim_eks::spec::Spec;
 /// Returns the causes of failed lookups. Amounts are relative weights.
 pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<Part> {
     let (model, record) = (context.model, context.record);
-    if let Some(fault) = faults::in_force(model, record, span, Stage::Connection, faults::impairs_dns) {
+    if let Some(fault) = faults::active_during(model, record, span, Stage::Connection, faults::impairs_dns) {
         return vec![fault];
     }
     let workload = model
@@ -19,7 +19,7 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
         .iter()
         .position(|planned| (&*planned.namespace, &*planned.name) == ("kube-system", "coredns"));
     let part = |text: String| match workload {
-        Some(workload) => of_workload(model, workload, Stage::Connection, Cause::ClusterDns, text),
+        Some(workload) => workload_part(model, workload, Stage::Connection, Cause::ClusterDns, text),
         None => Part::new(Stage::Connection, Cause::ClusterDns, Subject::Cluster, 1.0, text),
     };
     let happened = |kind| record.timeline.iter().find(|event| event.first <= until && event.is(kind));
@@ -30,7 +30,7 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
                 Some(cause) => Part { text: format!("{}, and {expired}", cause.text), ..cause },
                 None => part(expired.to_owned()),
             }
-            .resting_on([event.id]),
+            .with_events([event.id]),
         ];
     }
     if workload.is_some_and(|workload| is_scaled_to_zero(model, workload, span)) {
@@ -38,12 +38,12 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
         return vec![part(text)];
     }
     let replicas =
-        crate::story::counted(workload.map_or(0, |index| model.deployments[index].replicas).into(), "replica");
+        crate::summary::counted(workload.map_or(0, |index| model.deployments[index].replicas).into(), "replica");
     if let Some(event) = happened(EventKind::DnsOutOfMemory) {
         let limit = model.parameters.coredns.memory_limit_mib;
         let text =
             format!("CoreDNS, with {replicas}, is overloaded by lookups and OOM-killed at its limit of {limit} MiB");
-        return vec![part(text).resting_on([event.id])];
+        return vec![part(text).with_events([event.id])];
     }
     let missing =
         scaled_to(1.0, workload.map_or_else(Vec::new, |index| pods::shortage(model, record, index, from, until)));

@@ -5,7 +5,7 @@ use crate::diagnosis::events::{by_id, causes};
 use sim_eks::record::{EventKind, Fact, FailureCause};
 
 /// Returns the ids of the root fault or change, the event that reports the failures, and the related milestones.
-pub(super) fn behind(context: &Context<'_>, episode: &Episode<'_>) -> Vec<u32> {
+pub(super) fn evidence_for(context: &Context<'_>, episode: &Episode<'_>) -> Vec<u32> {
     let (record, failed) = (context.record, episode.failed);
     let root = by_id(record, failed.fact).and_then(|event| causes(record, event).last());
     let since = root.map_or(failed.first, |root| root.first);
@@ -16,11 +16,11 @@ pub(super) fn behind(context: &Context<'_>, episode: &Episode<'_>) -> Vec<u32> {
     let first_of = |kind: &EventKind| {
         record.timeline.iter().filter(|event| event.kind == kind.name() && event.last >= since).find(is_relevant)
     };
-    let milestones = turning_points(failed.cause).iter().filter_map(first_of).map(|event| event.id);
+    let milestones = milestone_kinds(failed.cause).iter().filter_map(first_of).map(|event| event.id);
     root.map(|root| root.id).into_iter().chain(failed.fact).chain(milestones).collect()
 }
 
-fn turning_points(cause: FailureCause) -> &'static [EventKind] {
+fn milestone_kinds(cause: FailureCause) -> &'static [EventKind] {
     use FailureCause::*;
     match cause {
         PortClosed | PodGone | PodKilled => {

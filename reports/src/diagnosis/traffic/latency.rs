@@ -16,10 +16,10 @@ use sim_study::Unit;
 /// A delay below this fraction of the latency is within the error of the estimate.
 const NOTABLE: f64 = 0.15;
 /// The minimum fraction of requests that must wait for queueing to affect the 99th percentile.
-const TELLING: f64 = 0.01;
+const WAITING_SHARE_MIN: f64 = 0.01;
 
 /// A measured latency quantile of a set of flows.
-pub(super) struct Question {
+pub(super) struct LatencyQuantile {
     pub flows: Vec<usize>,
     pub phase: Option<RunPhase>,
     pub quantile: f64,
@@ -27,7 +27,7 @@ pub(super) struct Question {
 }
 
 /// Returns the parts of a latency, in seconds. `episodes` are the failures among the same requests.
-pub(super) fn parts(context: &Context<'_>, latency: &Question, episodes: &[Episode<'_>]) -> Vec<Part> {
+pub(super) fn parts(context: &Context<'_>, latency: &LatencyQuantile, episodes: &[Episode<'_>]) -> Vec<Part> {
     let visits = visits(context, &latency.flows, latency.phase);
     let usual = usual_times(context, latency, &visits);
     let excess = latency.seconds - usual.iter().map(|part| part.amount).sum::<f64>();
@@ -66,7 +66,7 @@ fn visits(context: &Context<'_>, flows: &[usize], phase: Option<RunPhase>) -> Ve
 }
 
 /// Returns the ordinary parts of the latency: the service times and the external round trip.
-fn usual_times(context: &Context<'_>, latency: &Question, visits: &[f64]) -> Vec<Part> {
+fn usual_times(context: &Context<'_>, latency: &LatencyQuantile, visits: &[f64]) -> Vec<Part> {
     // Approximates the quantile of a sum as the sum of the means plus the longest tail of any term.
     let tail = |server: &usize| {
         let (distribution, tail_probability) =
@@ -98,14 +98,14 @@ fn service_time(context: &Context<'_>, server: usize) -> Part {
     match context.model.dependency_of_server(server) {
         Some(dependency) => Part::new(Stage::Serving, Cause::ServiceTime, Subject::Dependency(name), 1.0, text)
             .defined_at(&dependency.source),
-        None => context.of_server(server, Stage::Serving, Cause::ServiceTime, text),
+        None => context.server_part(server, Stage::Serving, Cause::ServiceTime, text),
     }
 }
 
 /// Returns the seconds that waits for a worker and for CPU add to the quantile at each server.
 fn waits(context: &Context<'_>, phase: Option<RunPhase>, quantile: f64, visits: &[f64]) -> Vec<(Pressure, f64)> {
     if context.record.details.requests.flows.is_empty() {
-        return Vec::from_iter(most_waiting(context, visits).map(|pressure| (pressure, f64::from(u32::MAX))));
+        return Vec::from_iter(most_queued_server(context, visits).map(|pressure| (pressure, f64::from(u32::MAX))));
     }
     let mut waits = Vec::new();
     for server in (0..context.model.traffic.servers.len()).filter(|server| visits[*server] > 0.0) {
@@ -146,14 +146,15 @@ fn whole_run(context: &Context<'_>) -> Span {
 }
 
 /// Returns the load on the visited server at which the largest fraction of requests waited.
-fn most_waiting(context: &Context<'_>, visits: &[f64]) -> Option<Pressure> {
+fn most_queued_server(context: &Context<'_>, visits: &[f64]) -> Option<Pressure> {
     let visited = (0..context.model.traffic.servers.len()).filter(|server| visits[*server] > 0.0);
     let fractions = visited.flat_map(|server| {
         let fraction = |suffix| value(context.record, &format!("service.{}.{suffix}", context.server(server).name));
         [(server, false, fraction("queued")), (server, true, fraction("throttled"))]
     });
-    let significant = fractions
-        .filter_map(|(server, for_cpu, share)| Some((server, for_cpu, share.filter(|share| *share >= TELLING)?)));
+    let significant = fractions.filter_map(|(server, for_cpu, share)| {
+        Some((server, for_cpu, share.filter(|share| *share >= WAITING_SHARE_MIN)?))
+    });
     let (server, for_cpu, _) = significant.max_by(|one, other| one.2.total_cmp(&other.2))?;
     Some(pressure_at(context, server, None, for_cpu))
 }
@@ -162,13 +163,13 @@ fn most_waiting(context: &Context<'_>, visits: &[f64]) -> Option<Pressure> {
 pub(super) fn longest_wait(context: &Context<'_>, flows: &[usize]) -> Vec<Part> {
     let mut visits = vec![0.0; context.traffic.servers.len()];
     flows.iter().for_each(|flow| visits[context.flows[*flow].to] = 1.0);
-    most_waiting(context, &visits).map_or_else(Vec::new, |pressure| overload::explain(context, &pressure))
+    most_queued_server(context, &visits).map_or_else(Vec::new, |pressure| overload::explain(context, &pressure))
 }
 
 /// Returns the causes of delay other than queueing: faults, DNS, and failed first attempts.
 fn interruptions(
     context: &Context<'_>,
-    latency: &Question,
+    latency: &LatencyQuantile,
     visits: &[f64],
     episodes: &[Episode<'_>],
     is_unexplained: bool,
@@ -182,7 +183,7 @@ fn interruptions(
         visited.any(|server| step.may_affect(context.server(server).deployment))
     };
     let slows = |step: StepSpec<'_>| faults::slows_requests(step) && is_on_path(step);
-    if let Some(fault) = faults::in_force(model, record, span, Stage::Serving, slows) {
+    if let Some(fault) = faults::active_during(model, record, span, Stage::Serving, slows) {
         return vec![fault];
     }
     if !is_unexplained || !is_slower_during_faults(context) {
@@ -204,7 +205,7 @@ fn interruptions(
         Some(dependency) => {
             crate::diagnosis::dependencies::parts(model, record, &format!("dependency.{}.downtime", dependency.name))
         }
-        None => Vec::from_iter(faults::in_force(model, record, span, Stage::Connection, is_on_path)),
+        None => Vec::from_iter(faults::active_during(model, record, span, Stage::Connection, is_on_path)),
     }
 }
 
@@ -215,13 +216,13 @@ fn is_slower_during_faults(context: &Context<'_>) -> bool {
 }
 
 /// Explains why the calls of a server with blocking workers are slow, if they queue downstream or are hit by a fault.
-pub(super) fn of_slow_calls(context: &Context<'_>, caller: &Pressure, calls: &[usize]) -> Option<Vec<Part>> {
+pub(super) fn slow_call_causes(context: &Context<'_>, caller: &Pressure, calls: &[usize]) -> Option<Vec<Part>> {
     let mut visits = visits(context, calls, None);
     visits[..=caller.server].fill(0.0);
     let called = (0..visits.len()).filter(|server| visits[*server] > 0.0);
     let fault =
         called.filter_map(|server| context.fault_at(server, caller.span, Stage::Serving, faults::slows_requests));
-    let waiting = || most_waiting(context, &visits).map(|pressure| overload::explain(context, &pressure));
+    let waiting = || most_queued_server(context, &visits).map(|pressure| overload::explain(context, &pressure));
     fault.take(1).map(|fault| vec![fault]).next().or_else(waiting)
 }
 

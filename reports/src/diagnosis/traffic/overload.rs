@@ -8,7 +8,7 @@ use super::{latency, routing};
 use crate::cpu::Shortage;
 use crate::diagnosis::metrics::scaled_to;
 use crate::diagnosis::{Cause, Part, Stage, cpu, faults};
-use crate::story::counted;
+use crate::summary::counted;
 use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
 use sim_eks::plan::traffic::{Distribution, Reuse};
 use sim_eks::quantity::show_duration;
@@ -44,7 +44,7 @@ struct Capacity {
     /// Requests per second.
     rate: f64,
     /// Whether CPU limits that rate, rather than the number of workers.
-    is_of_cpu: bool,
+    is_cpu_bound: bool,
     workers: u32,
     /// The CPU time of a request, in seconds.
     cpu_s: f64,
@@ -52,7 +52,7 @@ struct Capacity {
 
 /// Returns the causes of requests that failed in a queue, as relative weights. A backlog inherits the causes of the
 /// overload that created it.
-pub(super) fn of_episode(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+pub(super) fn episode_causes(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     let capacity = Capacity::of(context, episode.failed.at);
     let is_overloaded = |candidate: &Episode<'_>| {
         capacity.utilization(candidate.load.attempts_per_s, usable_pods(candidate.state)) >= FULL
@@ -90,7 +90,7 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
     let usable = usable_pods(state);
     let busy = capacity.utilization(load.attempts_per_s, usable);
     if busy < FULL
-        && let Some(parts) = despite_capacity(context, pressure, &capacity, shortage)
+        && let Some(parts) = causes_below_capacity(context, pressure, &capacity, shortage)
     {
         return parts;
     }
@@ -102,7 +102,7 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
     let balancer = context.balancers.iter().find(|balancer_info| balancer_info.planned.server == server);
     if let Some(balancer) = balancer.filter(|_| usable < state.answering && would_suffice(state.answering)) {
         let unregistered = || vec![routing::unregistered_pods(context, balancer, span, state)];
-        return with_all_pods(context, pressure).unwrap_or_else(unregistered);
+        return overload_at_full_capacity(context, pressure).unwrap_or_else(unregistered);
     }
     let autoscaler = context.model.pod_autoscalers().swap_remove(context.server(server).deployment);
     if state.answering < state.desired && would_suffice(state.desired) {
@@ -110,15 +110,15 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
             .unwrap_or_else(|| missing_pods(context, pressure, autoscaler.as_ref()));
     }
     match (autoscaler.filter(|_| busy >= BUSY), shortage) {
-        (Some(autoscaler), _) => vec![of_autoscaler(context, pressure, &capacity, &autoscaler)],
-        (None, Some(shortage @ (Shortage::Limit(_) | Shortage::Fargate(_)))) => of_cpu(context, server, shortage),
-        (None, Some(shortage)) if busy < BUSY => of_cpu(context, server, shortage),
+        (Some(autoscaler), _) => vec![autoscaler_part(context, pressure, &capacity, &autoscaler)],
+        (None, Some(shortage @ (Shortage::Limit(_) | Shortage::Fargate(_)))) => cpu_parts(context, server, shortage),
+        (None, Some(shortage)) if busy < BUSY => cpu_parts(context, server, shortage),
         (None, _) => vec![too_few_replicas(context, pressure, &capacity, "")],
     }
 }
 
 /// Explains why requests queue although the pods have enough total capacity.
-fn despite_capacity(
+fn causes_below_capacity(
     context: &Context<'_>,
     pressure: &Pressure,
     capacity: &Capacity,
@@ -135,7 +135,7 @@ fn despite_capacity(
     let uneven = || pinned_connections(context, server).or_else(|| zonal_routing(context, server));
     match (has_hot_pod.then(uneven).flatten(), shortage) {
         (Some(part), _) => Some(vec![part]),
-        (None, Some(shortage @ Shortage::Node(_))) => Some(of_cpu(context, server, shortage)),
+        (None, Some(shortage @ Shortage::Node(_))) => Some(cpu_parts(context, server, shortage)),
         (None, Some(_)) => None,
         (None, None) => blocked_workers(context, pressure).or_else(|| Some(vec![uneven()?])),
     }
@@ -152,7 +152,7 @@ impl Capacity {
         let cores = [planned.cpu_limit_milli, node.map(|node| node.milli_cpu)].into_iter().flatten().min();
         let worker_rate = f64::from(workers) / service_s;
         let of_cpu = cores.map_or(f64::INFINITY, |milli| milli as f64 / 1000.0 / cpu_s);
-        Capacity { rate: worker_rate.min(of_cpu), is_of_cpu: of_cpu < worker_rate, workers, cpu_s }
+        Capacity { rate: worker_rate.min(of_cpu), is_cpu_bound: of_cpu < worker_rate, workers, cpu_s }
     }
 
     /// Returns the utilization of `pods` pods at `per_s` requests per second.
@@ -174,8 +174,8 @@ fn cpu_shortage<'r>(context: &Context<'r>, pressure: &Pressure) -> Option<Shorta
     Shortage::of(record, usage).filter(|_| is_significant)
 }
 
-fn of_cpu(context: &Context<'_>, server: usize, shortage: Shortage<'_>) -> Vec<Part> {
-    cpu::parts_of(context.model, context.record, context.server(server).deployment, shortage)
+fn cpu_parts(context: &Context<'_>, server: usize, shortage: Shortage<'_>) -> Vec<Part> {
+    cpu::shortage_parts(context.model, context.record, context.server(server).deployment, shortage)
 }
 
 fn is_unbalanced(context: &Context<'_>, server: usize) -> bool {
@@ -195,7 +195,7 @@ pub(super) fn busiest_pod(context: &Context<'_>, server: usize) -> Option<Part> 
     pinned_connections(context, server).or_else(|| zonal_routing(context, server)).or_else(|| {
         let replicas = counted(context.planned_state(server).desired.into(), "replica");
         let text = format!("{} has {replicas}", context.name(server));
-        let part = context.of_server(server, Stage::Routing, Cause::TooFewReplicas, text);
+        let part = context.server_part(server, Stage::Routing, Cause::TooFewReplicas, text);
         Some(part.with_detail(busiest_share(context, server)?).ordinary())
     })
 }
@@ -215,7 +215,7 @@ fn pinned_connections(context: &Context<'_>, server: usize) -> Option<Part> {
         None => return None,
     };
     let text = format!("long-lived connections pin {} to {pods}", context.senders(flow));
-    let part = context.of_flow(flow, Stage::Routing, Cause::PinnedConnections, text);
+    let part = context.flow_part(flow, Stage::Routing, Cause::PinnedConnections, text);
     Some(Part { detail: busiest_share(context, server), ..part })
 }
 
@@ -232,7 +232,7 @@ fn zonal_routing(context: &Context<'_>, server: usize) -> Option<Part> {
         None if context.server(server).distribution.is_some_and(|entry| entry != Distribution::Any) => {
             let text =
                 format!("the trafficDistribution of {name} keeps requests near their callers, where it has few pods");
-            context.of_server(server, Stage::Routing, Cause::ZonalRouting, text)
+            context.server_part(server, Stage::Routing, Cause::ZonalRouting, text)
         }
         None => return None,
     };
@@ -254,7 +254,7 @@ fn blocked_workers(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Par
         failures.filter(|failure| failure.first <= until && failure.last >= from).max_by_key(|failure| failure.count);
     let mut parts = match meanwhile {
         Some(episode) => super::explain(context, episode),
-        None => latency::of_slow_calls(context, pressure, &calls)?,
+        None => latency::slow_call_causes(context, pressure, &calls)?,
     };
     let name = context.name(server);
     parts.iter_mut().for_each(|part| part.detail = Some(format!("the workers of {name} wait for these calls")));
@@ -278,7 +278,7 @@ fn retry_storm(context: &Context<'_>, server: usize) -> Part {
     let budget = if client.retry_budget.is_none() { " without a retry budget" } else { "" };
     let (senders, times, name) = (context.senders(flow), counted(times, "time"), context.name(server));
     let text = format!("{senders} retry up to {times}{budget}, which keeps {name} overloaded");
-    context.of_flow(flow, Stage::Queueing, Cause::RetryStorm, text)
+    context.flow_part(flow, Stage::Queueing, Cause::RetryStorm, text)
 }
 
 /// Returns the causes when the desired replicas could serve the load but some are missing.
@@ -291,7 +291,7 @@ fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&
         None => {
             let (replicas, name) = (counted(state.desired.into(), "replica"), context.name(server));
             let text = format!("{name} has {replicas}, too few to serve its load while some are missing");
-            context.of_server(server, Stage::Queueing, Cause::TooFewReplicas, text)
+            context.server_part(server, Stage::Queueing, Cause::TooFewReplicas, text)
         }
     };
     if parts.iter().all(|part| part.cause == Cause::Other) {
@@ -309,7 +309,7 @@ fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&
 
 /// Returns the causes of an overload that would persist even if all pods took requests. Probes and health checks that
 /// fail meanwhile are only symptoms.
-pub(super) fn with_all_pods(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
+pub(super) fn overload_at_full_capacity(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
     let Pressure { server, mut state, load, .. } = *pressure;
     let is_overloaded = Capacity::of(context, server).utilization(load.without_retries_per_s, state.desired) >= FULL;
     (state.answering, state.targets) = (state.desired, None);
@@ -337,15 +337,15 @@ pub(super) fn failed_probes(context: &Context<'_>, pressure: &Pressure) -> Optio
     if let Some(fault) = context.fault_at(server, span, Stage::Routing, slows_probes) {
         return Some(vec![fault.with_detail(format!("the {kind} probe of {name} then {effect} its pods"))]);
     }
-    if let Some(overload) = with_all_pods(context, pressure) {
+    if let Some(overload) = overload_at_full_capacity(context, pressure) {
         return Some(overload);
     }
     let timeout = show_duration(probe.timeout);
     let text = format!("the {kind} probe of {name} times out after {timeout} under load, and {effect} busy pods");
-    Some(vec![context.of_server(server, Stage::Routing, cause, text).resting_on([event.id])])
+    Some(vec![context.server_part(server, Stage::Routing, cause, text).with_events([event.id])])
 }
 
-fn of_autoscaler(
+fn autoscaler_part(
     context: &Context<'_>,
     pressure: &Pressure,
     capacity: &Capacity,
@@ -353,7 +353,7 @@ fn of_autoscaler(
 ) -> Part {
     let (server, max) = (pressure.server, autoscaler.max_replicas);
     if pressure.state.desired < max
-        && !autoscaler.metrics.iter().any(|metric| reacts(context, server, capacity, metric))
+        && !autoscaler.metrics.iter().any(|metric| exceeds_target_at_full_load(context, server, capacity, metric))
     {
         return too_few_replicas(context, pressure, capacity, ", and no metric of its HPA reflects that load");
     }
@@ -361,11 +361,11 @@ fn of_autoscaler(
         return late_autoscaler(context, server, autoscaler);
     }
     let text = format!("the HPA of {} has maxReplicas {max}, too few for its load", context.name(server));
-    at_autoscaler(context.of_server(server, Stage::Queueing, Cause::HpaMaximum, text), autoscaler)
+    with_autoscaler_source(context.server_part(server, Stage::Queueing, Cause::HpaMaximum, text), autoscaler)
 }
 
 /// Returns whether an HPA metric exceeds its target when a pod is fully loaded.
-fn reacts(context: &Context<'_>, server: usize, capacity: &Capacity, metric: &Metric) -> bool {
+fn exceeds_target_at_full_load(context: &Context<'_>, server: usize, capacity: &Capacity, metric: &Metric) -> bool {
     let Metric::Resource { resource: MetricResource::Cpu, target, .. } = metric else { return false };
     let Ok(request) = context.model.metric_request(context.server(server).deployment, metric) else { return false };
     let milli_cpu = 1000.0 * capacity.rate * capacity.cpu_s;
@@ -379,23 +379,23 @@ fn reacts(context: &Context<'_>, server: usize, capacity: &Capacity, metric: &Me
 fn late_autoscaler(context: &Context<'_>, server: usize, autoscaler: &HorizontalPodAutoscaler) -> Part {
     let (name, min) = (context.name(server), autoscaler.min_replicas);
     let text = format!("the HPA of {name}, with minReplicas {min}, adds pods only after the load has risen");
-    at_autoscaler(context.of_server(server, Stage::Queueing, Cause::HpaDelay, text), autoscaler)
+    with_autoscaler_source(context.server_part(server, Stage::Queueing, Cause::HpaDelay, text), autoscaler)
 }
 
-fn at_autoscaler(part: Part, autoscaler: &HorizontalPodAutoscaler) -> Part {
+fn with_autoscaler_source(part: Part, autoscaler: &HorizontalPodAutoscaler) -> Part {
     if autoscaler.source.is_empty() { part } else { part.defined_at(&autoscaler.source) }
 }
 
 fn too_few_replicas(context: &Context<'_>, pressure: &Pressure, capacity: &Capacity, suffix: &str) -> Part {
     let Pressure { server, state, load, .. } = *pressure;
     let (name, replicas) = (context.name(server), counted(state.desired.into(), "replica"));
-    let each = if capacity.is_of_cpu {
+    let each = if capacity.is_cpu_bound {
         String::new()
     } else {
         format!(" with {} each", counted(capacity.workers.into(), "worker"))
     };
     let text = format!("{name} has {replicas}{each}, too few for its load{suffix}");
-    let part = context.of_server(server, Stage::Queueing, Cause::TooFewReplicas, text);
+    let part = context.server_part(server, Stage::Queueing, Cause::TooFewReplicas, text);
     if capacity.utilization(load.attempts_per_s, state.desired) < BUSY {
         return part;
     }

@@ -4,7 +4,7 @@ use super::context::{Balancer, Context, Episode, Span};
 use super::overload;
 use crate::diagnosis::events::by_id;
 use crate::diagnosis::metrics::value;
-use crate::diagnosis::{Cause, Part, Stage, api, counted, faults, pods};
+use crate::diagnosis::{Cause, Part, Stage, api, fallback, faults, pods};
 use sim_eks::aim::ClientClass;
 use sim_eks::plan::traffic::{Reuse, TargetType};
 use sim_eks::quantity::show_duration;
@@ -44,7 +44,7 @@ pub(super) fn unreachable(context: &Context<'_>, episode: &Episode<'_>) -> Vec<P
             "{senders} still reach failed pods, which stay in the EndpointSlice until their node is NotReady after {grace}{}",
             if has_retries(context, hop) { "" } else { ", and failed requests are not retried" }
         );
-        return vec![context.of_flow(hop, Stage::Routing, Cause::StaleEndpoints, text).ordinary()];
+        return vec![context.flow_part(hop, Stage::Routing, Cause::StaleEndpoints, text).ordinary()];
     }
     let text = match context.client(hop).connections {
         Reuse::Multiplexed => format!(
@@ -53,7 +53,7 @@ pub(super) fn unreachable(context: &Context<'_>, episode: &Episode<'_>) -> Vec<P
         ),
         _ => format!("{senders} reuse pooled connections to failed pods"),
     };
-    vec![context.of_flow(hop, Stage::Connection, Cause::DeadConnections, text)]
+    vec![context.flow_part(hop, Stage::Connection, Cause::DeadConnections, text)]
 }
 
 fn has_retries(context: &Context<'_>, flow: usize) -> bool {
@@ -76,7 +76,7 @@ fn slow_health_checks(balancer: &Balancer<'_>) -> Part {
 }
 
 /// Explains requests that failed because the load balancer had no target or the Service had no endpoint.
-pub(super) fn without_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+pub(super) fn no_endpoints(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     let (server, state, hop) = (episode.failed.at, episode.state, context.last_hop(episode));
     if state.ready == 0 || state.answering == 0 {
         let probed = overload::failed_probes(context, &episode.pressure());
@@ -85,14 +85,14 @@ pub(super) fn without_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<
     if let Some(stale) = frozen_targets(context, episode).or_else(|| frozen_proxy(context, episode)) {
         return vec![stale];
     }
-    if let Some(overload) = overload::with_all_pods(context, &episode.pressure()) {
+    if let Some(overload) = overload::overload_at_full_capacity(context, &episode.pressure()) {
         return overload;
     }
     match context.balancer(hop) {
         Some(balancer) => vec![unregistered_pods(context, balancer, episode.span(), state)],
         None => {
             let text = format!("{} are not routed to the ready pods yet", context.senders(hop));
-            vec![context.of_flow(hop, Stage::Routing, Cause::StaleEndpoints, text)]
+            vec![context.flow_part(hop, Stage::Routing, Cause::StaleEndpoints, text)]
         }
     }
 }
@@ -125,14 +125,14 @@ fn flapping_checks(context: &Context<'_>, balancer: &Balancer<'_>, (from, until)
         context.fault_at(balancer.planned.server, (since, until), Stage::Routing, faults::fails_health_checks)?;
     let (title, threshold) = (balancer.planned.title(), balancer.unhealthy_threshold);
     let text = format!("{title} removes a healthy target after {threshold} failed checks, while {}", fault.text);
-    Some(balancer.part(Stage::Routing, Cause::HealthCheck, text).resting_on(fault.events))
+    Some(balancer.part(Stage::Routing, Cause::HealthCheck, text).with_events(fault.events))
 }
 
 /// Explains why a server lacked pods. Amounts are relative weights.
 pub(super) fn missing_pods(context: &Context<'_>, server: usize, (from, until): Span, state: ServerState) -> Vec<Part> {
     let (model, record, name) = (context.model, context.record, context.name(server));
     if state.desired == 0 {
-        return vec![context.of_server(
+        return vec![context.server_part(
             server,
             Stage::Routing,
             Cause::TooFewReplicas,
@@ -143,10 +143,11 @@ pub(super) fn missing_pods(context: &Context<'_>, server: usize, (from, until): 
     if parts.iter().any(|part| part.stage != Stage::Precondition && part.amount > 0.0) {
         return parts;
     }
-    let lost = by_id(record, state.exit_event).map(|event| counted::of_event(model, record, event));
+    let lost = by_id(record, state.exit_event).map(|event| fallback::event_cause(model, record, event));
     let fault =
         cut_off_nodes(context).or(lost).or_else(|| context.fault_at(server, (from, until), Stage::Routing, |_| true));
-    let unknown = || context.of_server(server, Stage::Routing, Cause::Other, format!("{name} has too few ready pods"));
+    let unknown =
+        || context.server_part(server, Stage::Routing, Cause::Other, format!("{name} has too few ready pods"));
     vec![fault.unwrap_or_else(unknown)]
 }
 
@@ -189,18 +190,18 @@ pub(super) fn frozen_proxy(context: &Context<'_>, episode: &Episode<'_>) -> Opti
     let hop = context.last_hop(episode);
     context.model.proxy_policy(&context.call(hop)?.name)?;
     let event = context.event(episode.failed.at, episode.span(), &[EventKind::TrafficEndpointsFrozen])?;
-    Some(context.of_flow(hop, Stage::Routing, Cause::StaleEndpoints, event.text.clone()).resting_on([event.id]))
+    Some(context.flow_part(hop, Stage::Routing, Cause::StaleEndpoints, event.text.clone()).with_events([event.id]))
 }
 
 pub(super) fn hung_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let (server, name) = (episode.failed.at, context.name(episode.failed.at));
     let Some(probe) = context.server(server).readiness_probe else {
         let text = format!("{name} pods hang and keep receiving traffic because they have no readiness probe");
-        return context.of_server(server, Stage::Routing, Cause::ReadinessProbe, text);
+        return context.server_part(server, Stage::Routing, Cause::ReadinessProbe, text);
     };
     let time = show_duration(probe.period * u64::from(probe.failures));
     let text = format!("{name} pods hang and keep receiving traffic until their readiness probe has failed for {time}");
-    context.of_server(server, Stage::Routing, Cause::ReadinessProbe, text).ordinary()
+    context.server_part(server, Stage::Routing, Cause::ReadinessProbe, text).ordinary()
 }
 
 pub(super) fn zone_in_dns(context: &Context<'_>, episode: &Episode<'_>) -> Part {
@@ -216,13 +217,13 @@ pub(super) fn zone_in_dns(context: &Context<'_>, episode: &Episode<'_>) -> Part 
     let text = format!(
         "clients use the address of {title} in the failed zone until AWS removes it from DNS{conjunction} {kept}"
     );
-    let part = of_entry(context, episode, Cause::ZoneInDns, text);
+    let part = ingress_part(context, episode, Cause::ZoneInDns, text);
     if cache > ttl { part } else { part.ordinary() }
 }
 
-pub(super) fn small_balancer(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+pub(super) fn undersized_balancer(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     if let Some(event) = context.event(episode.failed.at, episode.span(), &[EventKind::TrafficNoAddresses]) {
-        return of_entry(context, episode, Cause::IpAddresses, event.text.clone()).resting_on([event.id]);
+        return ingress_part(context, episode, Cause::IpAddresses, event.text.clone()).with_events([event.id]);
     }
     let planned = context.balancer(episode.flow).map(|balancer| balancer.planned);
     let text = match planned.and_then(|planned| Some((planned.title(), planned.capacity?))) {
@@ -233,7 +234,7 @@ pub(super) fn small_balancer(context: &Context<'_>, episode: &Episode<'_>) -> Pa
         }
         None => "traffic grows faster than the load balancer scales".to_owned(),
     };
-    of_entry(context, episode, Cause::LoadBalancerCapacity, text)
+    ingress_part(context, episode, Cause::LoadBalancerCapacity, text)
 }
 
 pub(super) fn cut_connections(context: &Context<'_>, episode: &Episode<'_>) -> Part {
@@ -249,7 +250,7 @@ pub(super) fn cut_connections(context: &Context<'_>, episode: &Episode<'_>) -> P
         }
         _ => {
             let text = format!("the load balancer resets its connections to unhealthy {name} targets");
-            of_entry(context, episode, Cause::HealthCheck, text).ordinary()
+            ingress_part(context, episode, Cause::HealthCheck, text).ordinary()
         }
     }
 }
@@ -265,7 +266,7 @@ pub(super) fn idle_connections(context: &Context<'_>, episode: &Episode<'_>) -> 
         (Some(keep_alive), _) => {
             let (name, keep_alive, kept) = (context.name(server), show_duration(keep_alive), show_duration(kept));
             let text = format!("the keep-alive timeout of {name} is {keep_alive}, below the {kept} of {reuser}");
-            context.of_server(server, Stage::Connection, Cause::IdleTimeout, text)
+            context.server_part(server, Stage::Connection, Cause::IdleTimeout, text)
         }
         (None, Some(balancer)) => {
             let text = format!("{reuser} drops idle connections after {}, and clients reuse them", show_duration(kept));
@@ -273,7 +274,7 @@ pub(super) fn idle_connections(context: &Context<'_>, episode: &Episode<'_>) -> 
         }
         (None, None) => {
             let text = failure_in_words(FailureCause::IdleClosed, &context.name(server));
-            context.of_server(server, Stage::Connection, Cause::IdleTimeout, text)
+            context.server_part(server, Stage::Connection, Cause::IdleTimeout, text)
         }
     }
 }
@@ -284,13 +285,13 @@ pub(super) fn application_errors(context: &Context<'_>, episode: &Episode<'_>) -
     let plain = failure_in_words(FailureCause::Application, &context.name(server));
     let fault = context.fault_at(server, episode.span(), Stage::Serving, faults::injects_errors);
     let (text, events) = fault.map_or((plain, Vec::new()), |fault| (fault.text, fault.events));
-    context.of_server(server, Stage::Serving, Cause::Fault, text).resting_on(events)
+    context.server_part(server, Stage::Serving, Cause::Fault, text).with_events(events)
 }
 
 /// Creates a part about the load balancer through which an episode's requests enter.
-fn of_entry(context: &Context<'_>, episode: &Episode<'_>, cause: Cause, text: String) -> Part {
+fn ingress_part(context: &Context<'_>, episode: &Episode<'_>, cause: Cause, text: String) -> Part {
     match context.balancer(episode.flow) {
         Some(balancer) => balancer.part(Stage::Connection, cause, text),
-        None => context.of_flow(episode.flow, Stage::Connection, cause, text),
+        None => context.flow_part(episode.flow, Stage::Connection, cause, text),
     }
 }

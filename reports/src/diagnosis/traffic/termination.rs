@@ -24,7 +24,7 @@ pub(super) fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part>
         let text = format!(
             "the sidecar of {name} exits while the application is still serving, because it is not a native sidecar"
         );
-        return vec![context.of_server(server, Stage::Routing, Cause::PreStop, text).resting_on([event.id])];
+        return vec![context.server_part(server, Stage::Routing, Cause::PreStop, text).with_events([event.id])];
     }
     vec![deleted_pods(context, episode)]
 }
@@ -37,10 +37,10 @@ fn deleted_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let stop = &model.deployments[planned.deployment].control.start.stop;
     let grace = stop.grace.unwrap_or(model.parameters.pod.termination_grace);
     let hop = context.last_hop(episode);
-    let (sender, needed) = lag_of(context, hop);
+    let (sender, needed) = routing_lag(context, hop);
     let lag = format!("{sender} keeps sending to a terminating pod for up to {}", show_duration(needed));
     let serves_for = stop.pre_stop + model.proxy_of(server).map_or(SimDuration::ZERO, |proxy| proxy.shutdown_delay);
-    let part = |cause, text| context.of_server(server, Stage::Routing, cause, text);
+    let part = |cause, text| context.server_part(server, Stage::Routing, cause, text);
     let is_in_flight = episode.failed.cause == FailureCause::PodKilled;
     let is_killed_at_grace = stop.takes(grace) >= grace && (is_in_flight || planned.on_sigterm == OnSigterm::Ignore);
     let grace_text = format!("terminationGracePeriodSeconds of {name} is {}", show_duration(grace));
@@ -62,11 +62,11 @@ fn deleted_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     }
     let senders = context.senders(hop);
     let text = format!("{senders} use open connections to a terminating pod until it closes its port");
-    context.of_flow(hop, Stage::Connection, Cause::DeadConnections, text)
+    context.flow_part(hop, Stage::Connection, Cause::DeadConnections, text)
 }
 
 /// Returns the component that routes a flow, and the time for which it may still pick a deleted pod.
-fn lag_of(context: &Context<'_>, flow: usize) -> (String, SimDuration) {
+fn routing_lag(context: &Context<'_>, flow: usize) -> (String, SimDuration) {
     let model = context.model;
     if let Some(balancer) = context.balancer(flow).filter(|found| found.planned.targets() != TargetType::Instance) {
         return (balancer.planned.title(), balancer.deregistration);

@@ -1,9 +1,9 @@
 //! Lays out a table of the short summary, with one line per row. Numeric values are never truncated.
 
 use crate::Style;
-use crate::table::{Side, Table, Tone};
+use crate::table::{Align, Table, Tone};
 use crate::terminal::tone_of;
-use crate::text::{cut, harmless, width, wrap};
+use crate::text::{harmless, truncate, width, wrap};
 use crate::view::{TableKind, ViewRow, ViewTable, prose};
 
 /// The gap between two cells and before the first, in columns.
@@ -45,8 +45,8 @@ impl Column {
         let heading = self.heading.join(" ");
         let min_width = self.cell_width().max(width(&heading) / 2).min(max_width);
         let two_lines = (min_width..=max_width).map(|columns| wrap(&heading, columns)).find(|lines| lines.len() <= 2);
-        let lines = two_lines.unwrap_or_else(|| vec![prose::without_middle(&heading, max_width)]);
-        self.heading = lines.iter().map(|line| cut(line, max_width)).collect();
+        let lines = two_lines.unwrap_or_else(|| vec![prose::elide_middle(&heading, max_width)]);
+        self.heading = lines.iter().map(|line| truncate(line, max_width)).collect();
     }
 }
 
@@ -64,8 +64,8 @@ pub(super) fn lines(table: &ViewTable, count: usize, style: Style) -> Vec<String
         drop_details(&mut columns, line);
     }
     let columns = fitted(columns, line);
-    let verdicts = (verdict_width > 0).then_some(Side::Left);
-    let sides = columns.iter().map(|column| if column.is_numeric { Side::Right } else { Side::Left });
+    let verdicts = (verdict_width > 0).then_some(Align::Left);
+    let sides = columns.iter().map(|column| if column.is_numeric { Align::Right } else { Align::Left });
     let mut grid = Table::new(&verdicts.into_iter().chain(sides).collect::<Vec<_>>());
     let height = columns.iter().map(|column| column.heading.len()).max().unwrap_or(0);
     if height > 0 {
@@ -84,7 +84,7 @@ pub(super) fn lines(table: &ViewTable, count: usize, style: Style) -> Vec<String
     let mut lines = grid.lines(style);
     // The other tables are fixed, and their last columns only add detail.
     let hidden_columns = if table.kind == TableKind::Alternatives { table.columns.len() - columns.len() } else { 0 };
-    let rest = omitted(&hidden, hidden_columns).map(|text| cut(&format!("  {text}"), style.width));
+    let rest = omitted(&hidden, hidden_columns).map(|text| truncate(&format!("  {text}"), style.width));
     lines.extend(rest.map(|text| Tone::Quiet.paint(&text, style.colour)));
     lines
 }
@@ -143,9 +143,9 @@ fn fitted(mut columns: Vec<Column>, line: usize) -> Vec<Column> {
         let (excess, column) = (total(&columns).saturating_sub(line), &mut columns[at]);
         if excess > 0 && !column.is_numeric && column.width() > text_width {
             let max_width = column.width().saturating_sub(excess).max(text_width);
-            let shorten = if at == 0 { prose::without_middle } else { first_clauses };
+            let shorten = if at == 0 { prose::elide_middle } else { first_clauses };
             column.cells.iter_mut().for_each(|cell| *cell = shorten(cell, max_width));
-            column.heading.iter_mut().for_each(|line| *line = cut(line, max_width));
+            column.heading.iter_mut().for_each(|line| *line = truncate(line, max_width));
         }
     }
     columns
@@ -157,7 +157,7 @@ fn first_clauses(text: &str, columns: usize) -> String {
     // Text before a semicolon is complete, so it needs no ellipsis.
     let prefix = |at: usize| format!("{}{}", &text[..at], if text[at..].starts_with(',') { " …" } else { "" });
     let prefixes = ends.map(prefix).chain([text.to_owned()]);
-    prefixes.rev().find(|candidate| width(candidate) <= columns).unwrap_or_else(|| cut(text, columns))
+    prefixes.rev().find(|candidate| width(candidate) <= columns).unwrap_or_else(|| truncate(text, columns))
 }
 
 /// Describes the omitted rows and columns: `and 4 more (1 missed, 3 met); 2 columns not shown`.
@@ -170,6 +170,6 @@ fn omitted(rows: &[&ViewRow], columns: usize) -> Option<String> {
     let verdicts: Vec<String> = [Missed, Unknown, Open, Met].into_iter().filter_map(with_verdict).collect();
     let verdicts = if verdicts.is_empty() { String::new() } else { format!(" ({})", verdicts.join(", ")) };
     let rows = (!rows.is_empty()).then(|| format!("and {} more{verdicts}", rows.len()));
-    let columns = (columns > 0).then(|| format!("{} not shown", crate::story::counted(columns as u64, "column")));
+    let columns = (columns > 0).then(|| format!("{} not shown", crate::summary::counted(columns as u64, "column")));
     rows.into_iter().chain(columns).reduce(|rows, columns| format!("{rows}; {columns}"))
 }

@@ -3,7 +3,7 @@
 use super::Object;
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
-use crate::yaml::documents_of_part;
+use crate::yaml::parse_fragment;
 use std::path::Path;
 
 const READ: [&str; 3] = ["replicaCount", "tolerations", "nodeSelector"];
@@ -12,7 +12,7 @@ const READ: [&str; 3] = ["replicaCount", "tolerations", "nodeSelector"];
 pub(super) fn table(addon: Object<'_>, diagnostics: &mut Diagnostics) -> Option<Table> {
     let line = addon.line();
     let text = addon.text(&["configurationValues"]).filter(|values| !values.trim().is_empty())?;
-    let root = documents_of_part(Path::new(""), text, 0).ok().and_then(|read| read.roots.into_iter().next());
+    let root = parse_fragment(Path::new(""), text, 0).ok().and_then(|read| read.roots.into_iter().next());
     if root.as_ref().is_none_or(|root| root.peek_entries().iter().any(|entry| !READ.contains(&entry.key.as_str()))) {
         diagnostics.leave_out("configurationValues of the add-on coredns", line);
     }

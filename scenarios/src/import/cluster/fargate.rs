@@ -14,7 +14,7 @@ pub(super) struct Fargate {
     /// The profiles from the AWS CLI, by name.
     described: BTreeMap<String, Profile>,
     /// The profiles inferred from pods, by name.
-    of_pods: BTreeMap<String, Profile>,
+    inferred: BTreeMap<String, Profile>,
 }
 
 #[derive(Debug)]
@@ -41,11 +41,11 @@ impl Fargate {
         let Some(name) = pod.text(&["metadata", "labels", "eks.amazonaws.com/fargate-profile"]) else { return };
         let new = || Profile { line: pod.line(), selectors: BTreeSet::new() };
         let namespace = pod.text(&["metadata", "namespace"]).unwrap_or("default").to_owned();
-        self.of_pods.entry(name.to_owned()).or_insert_with(new).selectors.insert((namespace, Vec::new()));
+        self.inferred.entry(name.to_owned()).or_insert_with(new).selectors.insert((namespace, Vec::new()));
     }
 
     /// Imports the response of `aws eks describe-fargate-profile`.
-    pub fn take_answer(&mut self, profile: Object<'_>) {
+    pub fn take_profile(&mut self, profile: Object<'_>) {
         let mut selectors = BTreeSet::new();
         for selector in profile.items(&["selectors"]) {
             let labels = selector.text_map(&["labels"]).map(|(key, value)| (key.to_owned(), value)).collect();
@@ -58,7 +58,7 @@ impl Fargate {
     /// Returns the `cluster.fargate_profiles` tables.
     pub fn tables(self, diagnostics: &mut Diagnostics) -> Vec<Table> {
         let is_assumed = self.described.is_empty();
-        let profiles = if is_assumed { self.of_pods } else { self.described };
+        let profiles = if is_assumed { self.inferred } else { self.described };
         if let Some((count, line)) = self.nodes.filter(|_| profiles.is_empty()) {
             let text = format!(
                 "{count} on Fargate are ignored, because the input does not say which pods run there; add the pods, \

@@ -1,7 +1,7 @@
 //! Combines the Node objects and the AWS CLI responses into scenario tables.
 
 use super::Cluster;
-use super::answers::Answers;
+use super::eks::EksResponses;
 use super::nodes::{Node, Nodes};
 use super::{node_groups, observed_nodes};
 use crate::catalogue::{self, Region};
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// Writes the cluster's tables to `scenario`, and returns the databases and caches.
 pub(super) fn finish(cluster: Cluster, scenario: &mut Table, diagnostics: &mut Diagnostics) -> super::Candidates {
-    let Cluster { answers: mut eks, mut network, mut nodes, mut pools, fargate, dependencies } = cluster;
+    let Cluster { mut eks, mut network, mut nodes, mut pools, fargate, dependencies } = cluster;
     let vpc = network.select_vpc(&mut eks, diagnostics);
     node_groups::assign_self_managed(&eks, &mut nodes);
     node_groups::assume_capacity_types(&eks, &mut nodes, diagnostics);
@@ -25,7 +25,7 @@ pub(super) fn finish(cluster: Cluster, scenario: &mut Table, diagnostics: &mut D
     let zones = is_known.then(|| Zones::of(&eks, &nodes, line, diagnostics));
     if let Some(zones) = &zones {
         let mut table = Table::new(line);
-        about_cluster(&eks, &nodes, zones, line, &mut table);
+        write_cluster_keys(&eks, &nodes, zones, line, &mut table);
         let (groups, mut members) = node_groups::tables(&eks, &nodes, pools.names(), zones, diagnostics);
         table.tables("node_groups", line, groups);
         members.extend(pool_members);
@@ -43,7 +43,7 @@ pub(super) fn finish(cluster: Cluster, scenario: &mut Table, diagnostics: &mut D
 }
 
 /// Returns the first line that describes the cluster.
-fn first_line(eks: &Answers, nodes: &Nodes) -> Line {
+fn first_line(eks: &EksResponses, nodes: &Nodes) -> Line {
     let groups = eks.groups.values().map(|group| group.line);
     let known = eks.cluster.iter().map(|cluster| cluster.line).chain(groups);
     known.chain(nodes.by_name.values().map(|node| node.line)).min().unwrap_or_default()
@@ -59,7 +59,7 @@ pub(super) struct Zones {
 }
 
 impl Zones {
-    fn of(eks: &Answers, nodes: &Nodes, line: Line, diagnostics: &mut Diagnostics) -> Zones {
+    fn of(eks: &EksResponses, nodes: &Nodes, line: Line, diagnostics: &mut Diagnostics) -> Zones {
         let mut assume = |text: String| diagnostics.assumed.push(Remark { line, about: "cluster".to_owned(), text });
         let used = eks.subnets_in_use();
         let subnets = eks.subnets.iter().filter(|(id, _)| used.is_empty() || used.contains(id));
@@ -124,7 +124,7 @@ impl Zones {
     }
 }
 
-fn about_cluster(eks: &Answers, nodes: &Nodes, zones: &Zones, line: Line, table: &mut Table) {
+fn write_cluster_keys(eks: &EksResponses, nodes: &Nodes, zones: &Zones, line: Line, table: &mut Table) {
     let described = eks.cluster.as_ref();
     let line = described.map_or(line, |cluster| cluster.line);
     if let Some(name) = described.and_then(|cluster| cluster.name.as_ref()) {

@@ -11,13 +11,13 @@ mod security_groups;
 mod subnets;
 
 use super::Object;
-use super::answers::{Answers, Described, DescribedSubnet};
+use super::eks::{DescribedCluster, DescribedSubnet, EksResponses};
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::network::NAT_GATEWAYS;
 use crate::scenario::network::unknown;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-use crate::yaml::{Node, Value, documents_of_part};
+use crate::yaml::{Node, Value, parse_fragment};
 use egress::Egress;
 use hosts::Hosts;
 use resources::Resources;
@@ -52,7 +52,7 @@ impl Network {
     pub fn take_eksctl(&mut self, text: &str) {
         let texts = self.eksctl.get_or_insert_default();
         // The eksctl reader reports any syntax errors.
-        for root in documents_of_part(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default() {
+        for root in parse_fragment(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default() {
             for part in ["metadata", "vpc", "nodeGroups", "managedNodeGroups"].iter().filter_map(|key| root.get(key)) {
                 collect_texts(&part.node, texts);
             }
@@ -61,7 +61,7 @@ impl Network {
 
     /// Drops the resources outside the cluster's VPC, resolves the default routes, and stores the remaining subnets in
     /// `eks`. Returns the VPC ID, if known.
-    pub fn select_vpc(&mut self, eks: &mut Answers, diagnostics: &mut Diagnostics) -> Option<String> {
+    pub fn select_vpc(&mut self, eks: &mut EksResponses, diagnostics: &mut Diagnostics) -> Option<String> {
         let candidates = self.resources.vpc_ids();
         let vpc = self.cluster_vpc(eks, &candidates);
         match vpc.clone() {
@@ -99,7 +99,7 @@ impl Network {
     }
 
     /// The cluster's VPC, by the strongest evidence that points to exactly one.
-    fn cluster_vpc(&self, eks: &Answers, candidates: &BTreeSet<String>) -> Option<String> {
+    fn cluster_vpc(&self, eks: &EksResponses, candidates: &BTreeSet<String>) -> Option<String> {
         let cluster = eks.cluster.as_ref();
         if let Some(id) = cluster.and_then(|cluster| cluster.vpc.clone()) {
             return Some(id);
@@ -122,14 +122,14 @@ impl Network {
     }
 
     /// Whether the nodes of a node group are in private subnets, if the routes of its subnets are known.
-    fn is_private(&self, group: &str, eks: &Answers) -> Option<bool> {
+    fn is_private(&self, group: &str, eks: &EksResponses) -> Option<bool> {
         let used = self.hosts.subnets_of(&hosts::User::NodeGroup(group.to_owned()), eks, &self.resources);
         let is_known = !used.is_empty() && !self.resources.route_tables.is_empty();
         is_known.then(|| used.iter().any(|id| self.egress[*id] != Egress::Internet))
     }
 
     /// Returns the `network` table. `zones` is `None` if only an eksctl file describes the cluster.
-    pub fn table(&self, eks: &Answers, zones: Option<&BTreeSet<String>>, diagnostics: &mut Diagnostics) -> Table {
+    pub fn table(&self, eks: &EksResponses, zones: Option<&BTreeSet<String>>, diagnostics: &mut Diagnostics) -> Table {
         let cluster = eks.cluster.as_ref();
         let line = cluster.map(|cluster| cluster.line).or(self.resources.line).or(self.hosts.line).unwrap_or_default();
         let zones = zones.filter(|_| self.eksctl.is_none());
@@ -164,7 +164,7 @@ impl Network {
 }
 
 /// Writes the address family and the endpoint access.
-fn access(cluster: &Described, has_eksctl: bool, has_nat_addresses: bool, table: &mut Table) {
+fn access(cluster: &DescribedCluster, has_eksctl: bool, has_nat_addresses: bool, table: &mut Table) {
     let (public, private) = cluster.access;
     if cluster.is_ipv6 && !has_eksctl {
         table.text("family", cluster.line, "IPv6");

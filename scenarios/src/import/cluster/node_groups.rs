@@ -1,6 +1,6 @@
 //! The node groups of a cluster, from their nodes and from `aws eks describe-nodegroup`.
 
-use super::answers::{Answers, DescribedGroup};
+use super::eks::{DescribedGroup, EksResponses};
 use super::finish::Zones;
 use super::nodes::{Node, Nodes, Origin, common_labels, common_taints, is_spot, is_temporary};
 use super::observed_nodes::Members;
@@ -24,7 +24,7 @@ struct GroupKey<'n> {
 
 /// Assigns each node without a node group label to the self-managed group that matches its instance type, its taints
 /// and the most labels.
-pub(super) fn assign_self_managed(eks: &Answers, nodes: &mut Nodes) {
+pub(super) fn assign_self_managed(eks: &EksResponses, nodes: &mut Nodes) {
     for node in nodes.by_name.values_mut().filter(|node| node.origin == Origin::Unknown) {
         let fits = |group: &DescribedGroup| {
             !group.is_managed
@@ -50,7 +50,7 @@ pub(super) fn assign_self_managed(eks: &Answers, nodes: &mut Nodes) {
 
 /// Assigns capacity types to the nodes of self-managed groups. These nodes have no such label unless their user data
 /// adds one.
-pub(super) fn assume_capacity_types(eks: &Answers, nodes: &mut Nodes, diagnostics: &mut Diagnostics) {
+pub(super) fn assume_capacity_types(eks: &EksResponses, nodes: &mut Nodes, diagnostics: &mut Diagnostics) {
     for (name, group) in eks.groups.iter().filter(|(_, group)| group.spot || group.mix.is_some()) {
         let origin = Origin::SelfManaged(name.clone());
         let mut members: Vec<&mut Node> = nodes.by_name.values_mut().filter(|node| node.origin == origin).collect();
@@ -76,7 +76,7 @@ pub(super) fn assume_capacity_types(eks: &Answers, nodes: &mut Nodes, diagnostic
 
 /// The tables of all node groups, and their nodes. `names` holds the names that NodePools already have.
 pub(super) fn tables<'n>(
-    eks: &Answers,
+    eks: &EksResponses,
     nodes: &'n Nodes,
     mut names: BTreeSet<String>,
     zones: &Zones,
@@ -114,10 +114,12 @@ pub(super) fn tables<'n>(
             // A taint that AWS does not list was added to the nodes, and their replacements lack it.
             members.taints.retain(|taint| description.taints.contains(taint));
         }
-        tables.push(of_nodes(&members, description, eks, zones, diagnostics));
+        tables.push(table_from_nodes(&members, description, eks, zones, diagnostics));
         all_members.push(members);
     }
-    tables.extend(described.into_iter().map(|(name, group)| of_answer(name, group, eks, zones, diagnostics)));
+    tables.extend(
+        described.into_iter().map(|(name, group)| table_from_description(name, group, eks, zones, diagnostics)),
+    );
     (tables, all_members)
 }
 
@@ -132,10 +134,10 @@ fn unique_name(name: &str, node: &Node, names: &mut BTreeSet<String>) -> String 
 }
 
 /// Returns the table of a group that has nodes, with the settings from its AWS description.
-fn of_nodes(
+fn table_from_nodes(
     members: &Members<'_>,
     described: Option<&DescribedGroup>,
-    eks: &Answers,
+    eks: &EksResponses,
     zones: &Zones,
     diagnostics: &mut Diagnostics,
 ) -> Table {
@@ -210,7 +212,13 @@ fn allocatable(nodes: &[&Node], table: &mut Table) {
 }
 
 /// Returns the table of a group that has no nodes in the input.
-fn of_answer(name: &str, group: &DescribedGroup, eks: &Answers, zones: &Zones, diagnostics: &mut Diagnostics) -> Table {
+fn table_from_description(
+    name: &str,
+    group: &DescribedGroup,
+    eks: &EksResponses,
+    zones: &Zones,
+    diagnostics: &mut Diagnostics,
+) -> Table {
     let line = group.line;
     let mut table = Table::new(line);
     table.text("name", line, name);

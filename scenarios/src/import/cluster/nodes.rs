@@ -2,7 +2,7 @@
 
 use super::{Object, taint};
 use crate::catalogue::{self, InstanceType};
-use crate::diagnostics::{Class, Diagnostics, Remark};
+use crate::diagnostics::{Diagnostics, Impact, Remark};
 use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label, instance_label};
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +74,7 @@ impl Nodes {
         let labels: BTreeMap<String, String> = labels.collect();
         let label = |key: &str| labels.get(key).map(String::as_str);
         if label(COMPUTE_TYPE) == Some("hybrid") {
-            diagnostics.leave_out_as(Class::Warn, "Node (EKS Hybrid Nodes)", object.line());
+            diagnostics.leave_out_as(Impact::Warn, "Node (EKS Hybrid Nodes)", object.line());
             return;
         }
         self.auto_mode |= label(COMPUTE_TYPE) == Some("auto");

@@ -15,7 +15,7 @@ use sim_eks::quantity::counted;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The built-in NodePools of EKS Auto Mode.
-const OF_AUTO_MODE: [&str; 2] = ["general-purpose", "system"];
+const AUTO_MODE_POOLS: [&str; 2] = ["general-purpose", "system"];
 const OPERATORS: [&str; 8] = ["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt", "Gte", "Lte"];
 const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
 
@@ -92,12 +92,12 @@ impl Pools {
     }
 
     fn is_built_in(&self, name: &str) -> bool {
-        self.auto_mode && OF_AUTO_MODE.contains(&name)
+        self.auto_mode && AUTO_MODE_POOLS.contains(&name)
     }
 
     /// The names of all pools, which no node group may have.
     pub fn names(&self) -> BTreeSet<String> {
-        let built_in = OF_AUTO_MODE.into_iter().filter(|_| self.auto_mode).map(str::to_owned);
+        let built_in = AUTO_MODE_POOLS.into_iter().filter(|_| self.auto_mode).map(str::to_owned);
         self.pools.keys().cloned().chain(built_in).collect()
     }
 

@@ -13,7 +13,7 @@ fn import(objects: &str) -> (String, Diagnostics) {
     }
     let mut scenario = Table::new(Line { file: 1, number: 1 });
     cluster.finish(&mut scenario, &mut diagnostics);
-    (text::written(&scenario.into()).trim_start().to_owned(), diagnostics)
+    (text::to_toml(&scenario.into()).trim_start().to_owned(), diagnostics)
 }
 
 /// Loads a scenario with the imported tables.
@@ -25,7 +25,7 @@ fn plan(scenario: &str) -> Plan {
     load(&request).unwrap_or_else(|errors| panic!("{errors}\n{scenario}"))
 }
 
-fn said(remarks: &[Remark]) -> Vec<String> {
+fn messages(remarks: &[Remark]) -> Vec<String> {
     remarks.iter().map(|remark| format!("{}: {}", remark.about, remark.text)).collect()
 }
 
@@ -83,7 +83,7 @@ instance_type = "m5.large"
 allocatable = { cpu = "1930m", memory = "7050Mi", pods = "29" }
 "#;
     assert!(scenario.starts_with(expected), "{scenario}");
-    assert_eq!(said(&diagnostics.assumed).len(), 1, "{:?}", diagnostics.assumed);
+    assert_eq!(messages(&diagnostics.assumed).len(), 1, "{:?}", diagnostics.assumed);
     let plan = plan(&scenario);
     let offering = &plan.cluster.node_groups[0].offerings[0];
     assert_eq!(
@@ -109,7 +109,7 @@ fn group_sizes_come_from_aws_and_allocatable_from_nodes() {
     ] {
         assert!(scenario.contains(line), "{line} is missing in\n{scenario}");
     }
-    assert_eq!(said(&diagnostics.assumed), [""; 0]);
+    assert_eq!(messages(&diagnostics.assumed), [""; 0]);
     assert_eq!(plan(&scenario).cluster.node_groups.len(), 1);
     let alone = import(response).0;
     assert_eq!(plan(&alone).cluster.node_groups[0].max, 9, "{alone}");
@@ -157,7 +157,7 @@ version = "1.34"
 zonal_shift = true
 "#;
     assert!(scenario.contains(expected), "{scenario}");
-    assert!(said(&diagnostics.assumed)[0].contains("the zones of the subnets are unknown"));
+    assert!(messages(&diagnostics.assumed)[0].contains("the zones of the subnets are unknown"));
     let plan = plan(&scenario);
     assert_eq!((plan.cluster.network.access.public, plan.cluster.network.access.private), (true, true));
     assert_eq!(plan.cluster.network.access.public_cidrs[0].to_string(), "203.0.113.0/24");
@@ -168,7 +168,7 @@ zonal_shift = true
 fn non_aws_and_unknown_nodes_get_the_nearest_instance_type() {
     let kind = "kind: Node\nmetadata: {name: kind-control-plane}\nspec: {providerID: \"kind://docker/kind/a\"}\nstatus: {capacity: {cpu: \"8\", memory: 32000000Ki}, allocatable: {cpu: \"8\", memory: 32000000Ki, pods: \"110\"}}\n";
     let (scenario, diagnostics) = import(kind);
-    let diagnostics = said(&diagnostics.assumed);
+    let diagnostics = messages(&diagnostics.assumed);
     assert!(
         diagnostics[0].starts_with("Node kind-control-plane: the node runs on kind, not on AWS, so "),
         "{diagnostics:?}"
@@ -179,7 +179,7 @@ fn non_aws_and_unknown_nodes_get_the_nearest_instance_type() {
     );
     assert_eq!(plan(&scenario).cluster.node_groups[0].preferred().vcpu(), 8);
     let (scenario, diagnostics) = import(&node("a", "m99x.large", "a", GENERAL));
-    assert!(said(&diagnostics.assumed)[0].contains("the instance type m99x.large is unknown"));
+    assert!(messages(&diagnostics.assumed)[0].contains("the instance type m99x.large is unknown"));
     assert_eq!(plan(&scenario).cluster.node_groups[0].preferred().vcpu(), 2);
 }
 
@@ -259,7 +259,7 @@ fn missing_node_pool_is_inferred_from_its_nodes() {
         "{scenario}"
     );
     assert!(
-        said(&diagnostics.warnings)
+        messages(&diagnostics.warnings)
             .iter()
             .any(|it| it.starts_with("NodePool batch: the NodePool has 1 node but is not in the input"))
     );
@@ -280,5 +280,5 @@ fn fargate_profile_is_inferred_from_its_pods() {
     assert_eq!(diagnostics.assumed.len(), 2, "{:?}", diagnostics.assumed);
     assert_eq!(plan(&scenario).cluster.fargate_profiles[0].selectors[0].namespace, "jobs");
     let (_, diagnostics) = import(&node);
-    assert!(said(&diagnostics.warnings)[0].contains("does not say which pods run there"));
+    assert!(messages(&diagnostics.warnings)[0].contains("does not say which pods run there"));
 }

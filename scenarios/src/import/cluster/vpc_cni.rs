@@ -4,7 +4,7 @@ use super::Object;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::eksctl::VPC_CNI;
 use crate::scenario::tree::Line;
-use crate::yaml::documents_of_part;
+use crate::yaml::parse_fragment;
 use sim_eks::Parameters;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,8 +12,8 @@ use std::path::Path;
 /// The VPC CNI settings, by parameter path.
 #[derive(Debug, Default)]
 pub(super) struct VpcCni {
-    of_addon: BTreeMap<&'static str, String>,
-    of_daemon_set: BTreeMap<&'static str, String>,
+    from_addon: BTreeMap<&'static str, String>,
+    from_daemon_set: BTreeMap<&'static str, String>,
 }
 
 impl VpcCni {
@@ -26,12 +26,12 @@ impl VpcCni {
         if name != "vpc-cni" {
             return diagnostics.leave_out(format!("configurationValues of the add-on {name}"), addon.line());
         }
-        let Ok(read) = documents_of_part(Path::new(""), values, 0) else {
+        let Ok(read) = parse_fragment(Path::new(""), values, 0) else {
             return warn(addon.line(), "configurationValues is not valid JSON or YAML".to_owned(), diagnostics);
         };
         let env = read.roots.first().and_then(|root| root.get("env")).map_or(&[][..], |env| env.node.entries());
         for entry in env {
-            self.of_addon.extend(setting(&entry.key, entry.node.as_string(), addon.line(), diagnostics));
+            self.from_addon.extend(setting(&entry.key, entry.node.as_string(), addon.line(), diagnostics));
         }
     }
 
@@ -45,7 +45,7 @@ impl VpcCni {
         set.node.skip();
         for variable in set.items(&["spec", "template", "spec", "containers"]).flat_map(|it| it.items(&["env"])) {
             if let (Some(name), Some(value)) = (variable.text(&["name"]), variable.get(&["value"])) {
-                self.of_daemon_set.extend(setting(name, value.node.as_string(), variable.line(), diagnostics));
+                self.from_daemon_set.extend(setting(name, value.node.as_string(), variable.line(), diagnostics));
             }
         }
     }
@@ -53,8 +53,8 @@ impl VpcCni {
     /// Returns the non-default parameters as paths and values. The running DaemonSet overrides the add-on
     /// configuration.
     pub fn settings(&self) -> Vec<(String, String)> {
-        let mut settings = self.of_addon.clone();
-        settings.extend(self.of_daemon_set.clone());
+        let mut settings = self.from_addon.clone();
+        settings.extend(self.from_daemon_set.clone());
         let is_default = |path: &str, value: &str| {
             let mut parameters = Parameters::default();
             parameters.set(path, value).is_ok() && parameters.vpc_cni == Parameters::default().vpc_cni

@@ -4,7 +4,7 @@ use crate::scenario::tree::{Entry, Item, Line, Node};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The top-level tables that are added or removed as a whole.
-const WHOLE: [&str; 4] = ["cluster", "eksctl", "autoscaler", "second_autoscaler"];
+const ATOMIC_TABLES: [&str; 4] = ["cluster", "eksctl", "autoscaler", "second_autoscaler"];
 
 /// One segment of a path in a tree.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,7 +131,7 @@ impl Walk {
             return;
         }
         let present = || before.into_iter().chain(after);
-        let is_whole = self.path.len() == 1 && WHOLE.contains(&key) && present().count() == 1;
+        let is_whole = self.path.len() == 1 && ATOMIC_TABLES.contains(&key) && present().count() == 1;
         let has_ids = |list: &Item| !list.items().is_empty() && list.items().iter().all(|item| id_of(item).is_some());
         if !is_whole && present().all(|item| !item.entries().is_empty()) {
             self.table(before, after, owner);

@@ -7,7 +7,7 @@ use super::trees::EKSCTL;
 use crate::environment::{Variables, filled_in};
 use crate::import::terraform::text_in;
 use crate::scenario::tree::{Entry, Item, Line, Node};
-use crate::yaml::{self, documents_of_part};
+use crate::yaml::{self, parse_fragment};
 use sim_eks::plan::{Cluster, NodeGroup, Wishes};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,7 +15,7 @@ use std::path::Path;
 /// Parses the `ClusterConfig` in `text` into a tree. The tree is empty if the text is invalid; the eksctl reader
 /// reports that.
 pub(super) fn tree_of(text: &str, file: u32) -> Item {
-    let roots = documents_of_part(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default();
+    let roots = parse_fragment(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default();
     let listed = roots.iter().filter_map(|root| root.peek("items")).flat_map(|list| list.items().map(|(_, item)| item));
     let config = roots.iter().chain(listed).find(|root| text_in(root, &["kind"]) == Some("ClusterConfig"));
     config
@@ -25,7 +25,7 @@ pub(super) fn tree_of(text: &str, file: u32) -> Item {
 fn item_of(node: &yaml::Node, file: u32) -> Item {
     let line = Line { file, ..Line::from(node.line) };
     let entry = |entry: &yaml::Entry| Entry { key: entry.key.clone(), line, item: item_of(&entry.node, file) };
-    let node = match (&node.value, node.truth()) {
+    let node = match (&node.value, node.boolean()) {
         (yaml::Value::Map(entries), _) => {
             Node::Table(entries.iter().filter(|it| !it.node.is_null()).map(entry).collect())
         }
@@ -58,20 +58,20 @@ fn read(text: &str) -> Option<(Cluster, Wishes)> {
 }
 
 /// Detects edits of an eksctl file that do not affect the simulation.
-pub(super) struct Inert<'t> {
+pub(super) struct NoOpDetector<'t> {
     /// The tree and the parsed cluster of each side.
     sides: [(&'t Item, (Cluster, Wishes)); 2],
 }
 
-impl<'t> Inert<'t> {
+impl<'t> NoOpDetector<'t> {
     /// Returns `None` unless both trees have a valid eksctl file.
-    pub fn new(before: &'t Item, after: &'t Item) -> Option<Inert<'t>> {
+    pub fn new(before: &'t Item, after: &'t Item) -> Option<NoOpDetector<'t>> {
         let side = |tree: &'t Item| tree.get(EKSCTL).and_then(|config| Some((config, read(&text_of(config))?)));
-        Some(Inert { sides: [side(before)?, side(after)?] })
+        Some(NoOpDetector { sides: [side(before)?, side(after)?] })
     }
 
     /// Whether both sides still parse to the same cluster with the other side's value.
-    pub fn is(&self, edit: &Edit) -> bool {
+    pub fn is_no_op(&self, edit: &Edit) -> bool {
         let is_unchanged = |((config, parsed), values): (&(&Item, (Cluster, Wishes)), &Vec<Item>)| {
             let mut config = (*config).clone();
             edits::put(&mut config, &edit.path[1..], values);

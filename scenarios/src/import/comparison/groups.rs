@@ -71,16 +71,16 @@ pub(super) fn topics(edit: &Edit) -> Vec<Topic> {
 
 /// Disjoint sets of topics.
 #[derive(Default)]
-struct Sets(BTreeMap<Topic, Topic>);
+struct DisjointSets(BTreeMap<Topic, Topic>);
 
-impl Sets {
+impl DisjointSets {
     /// Returns the representative of a topic's set, which is its smallest member.
-    fn first(&self, topic: &Topic) -> Topic {
+    fn representative(&self, topic: &Topic) -> Topic {
         std::iter::successors(Some(topic), |topic| self.0.get(*topic)).last().unwrap_or(topic).clone()
     }
 
     fn join<'t>(&mut self, topics: impl IntoIterator<Item = &'t Topic>) {
-        let mut representatives: BTreeSet<Topic> = topics.into_iter().map(|topic| self.first(topic)).collect();
+        let mut representatives: BTreeSet<Topic> = topics.into_iter().map(|topic| self.representative(topic)).collect();
         if let Some(first) = representatives.pop_first() {
             self.0.extend(representatives.into_iter().map(|other| (other, first.clone())));
         }
@@ -92,14 +92,14 @@ pub(super) fn changes(trees: &Trees, edits: Vec<Edit>, resources: &[ResourceChan
     let sets = link(&edits, &edit_topics);
     let mut groups: BTreeMap<Topic, Vec<Edit>> = BTreeMap::new();
     for (edit, topics) in edits.into_iter().zip(&edit_topics) {
-        groups.entry(sets.first(&topics[0])).or_default().push(edit);
+        groups.entry(sets.representative(&topics[0])).or_default().push(edit);
     }
     let groups = join_invalid(trees, groups.into_values().collect());
     groups.into_iter().map(|edits| sentences::change(trees, edits, resources)).collect()
 }
 
-fn link(edits: &[Edit], edit_topics: &[Vec<Topic>]) -> Sets {
-    let mut sets = Sets::default();
+fn link(edits: &[Edit], edit_topics: &[Vec<Topic>]) -> DisjointSets {
+    let mut sets = DisjointSets::default();
     let all = || edits.iter().zip(edit_topics);
     let mut by_name: BTreeMap<&str, Vec<&Topic>> = BTreeMap::new();
     for (id, topics) in all().filter_map(|(edit, topics)| Some((edit.added_or_removed()?, topics))) {
@@ -112,10 +112,14 @@ fn link(edits: &[Edit], edit_topics: &[Vec<Topic>]) -> Sets {
     // A new node group may replace an old one. Applied alone, the deletion would leave the cluster without nodes.
     let node_edits = || all().filter(|(_, topics)| matches!(topics[0], Topic::Nodes(_)));
     let added_or_removed = || node_edits().filter(|(edit, _)| edit.added_or_removed().is_some());
-    if added_or_removed().any(|(edit, _)| edit.before.is_empty()) && added_or_removed().any(|(edit, _)| edit.after.is_empty()) {
+    if added_or_removed().any(|(edit, _)| edit.before.is_empty())
+        && added_or_removed().any(|(edit, _)| edit.after.is_empty())
+    {
         sets.join(added_or_removed().flat_map(|(_, topics)| topics));
     }
-    if let Some(cause) = edit_topics.iter().flatten().filter(|it| matches!(it, Topic::Nodes(_) | Topic::Object(_))).min() {
+    if let Some(cause) =
+        edit_topics.iter().flatten().filter(|it| matches!(it, Topic::Nodes(_) | Topic::Object(_))).min()
+    {
         sets.join([cause, &Topic::Placement]);
     }
     if edit_topics.iter().any(|topics| topics[0] == Topic::Source) {

@@ -41,7 +41,7 @@ pub(super) fn read<const N: usize>(
     if !errors.is_empty() {
         return Err(InputErrors::new(errors));
     }
-    common.leave_out(sides.iter().flat_map(|side| &side.files));
+    common.exclude_files(sides.iter().flat_map(|side| &side.files));
     Ok((common, sides))
 }
 
@@ -55,15 +55,15 @@ impl Input {
             other => others.push((file + offset, other)),
         };
         input.files = files::read(paths, recursive, diagnostics, &mut take)?;
-        let Diagnostics { assumed, warnings, refused, not_modelled, empty_file, .. } = &mut input.diagnostics;
-        let remark_lines = assumed.iter_mut().chain(warnings).chain(refused).map(|remark| &mut remark.line);
+        let Diagnostics { assumed, warnings, errors, not_modelled, empty_file, .. } = &mut input.diagnostics;
+        let remark_lines = assumed.iter_mut().chain(warnings).chain(errors).map(|remark| &mut remark.line);
         let lines = remark_lines.chain(not_modelled.values_mut().map(|(_, line)| line));
         lines.map(|line| &mut line.file).chain(empty_file).for_each(|file| *file += offset);
         Ok(input)
     }
 
     /// Drops the content of files that belong to a side, such as a plan in a shared folder.
-    fn leave_out<'p>(&mut self, paths: impl Iterator<Item = &'p PathBuf>) {
+    fn exclude_files<'p>(&mut self, paths: impl Iterator<Item = &'p PathBuf>) {
         let side_paths: Vec<PathBuf> = paths.filter_map(|path| path.canonicalize().ok()).collect();
         let is_side_file: Vec<bool> =
             self.files.iter().map(|it| it.canonicalize().is_ok_and(|it| side_paths.contains(&it))).collect();

@@ -105,7 +105,8 @@ fn resource_sentences(topic: &Topic, resources: &[ResourceChange]) -> Vec<Senten
         for run in changed.chunk_by(|a, b| a.verb() == b.verb()) {
             let addresses: Vec<&str> = run.iter().map(|resource| resource.address.as_str()).collect();
             let verb = run[0].verb();
-            let plural = |subjects: String| Sentence { text: format!("{subjects} are {}", verb.participle()), verb: None };
+            let plural =
+                |subjects: String| Sentence { text: format!("{subjects} are {}", verb.participle()), verb: None };
             sentences.push(match addresses[..] {
                 [one] => Sentence::whole(one, verb),
                 [first, second] => plural(format!("{first} and {second}")),
@@ -165,7 +166,7 @@ fn describe(trees: &Trees, edit: &Edit) -> (String, Phrase) {
         (None, None) => (parts[0].replace('_', " "), &parts[1..]),
     };
     let key = keys.join(".");
-    let [before, after] = [&edit.before, &edit.after].map(|items| shown(items, parts[0] == EKSCTL));
+    let [before, after] = [&edit.before, &edit.after].map(|items| format_value(items, parts[0] == EKSCTL));
     let phrase = match (&edit.before[..], &edit.after[..], before, after) {
         ([], ..) if keys.is_empty() => return (subject, Phrase::Whole(Verb::Created)),
         (_, [], ..) if keys.is_empty() => return (subject, Phrase::Whole(Verb::Deleted)),
@@ -202,14 +203,14 @@ fn name_of(list: &str, id: &str) -> String {
 
 /// Formats a scalar or a short list of scalars. Omits free text from eksctl files, whose commands and policy documents
 /// may contain secrets.
-fn shown(items: &[Item], is_eksctl: bool) -> Option<String> {
+fn format_value(items: &[Item], is_eksctl: bool) -> Option<String> {
     let [item] = items else { return None };
     match &item.node {
         Node::Text(text) if is_eksctl && text.contains([' ', '\n', '=', '{']) => None,
         Node::Text(text) | Node::Integer(text) | Node::Float(text) | Node::Date(text) => Some(shortened(text)),
         Node::Flag(flag) => Some(flag.to_string()),
         Node::List(items) if items.len() <= SHOWN_MAX + 1 => {
-            let all: Option<Vec<String>> = items.chunks(1).map(|item| shown(item, is_eksctl)).collect();
+            let all: Option<Vec<String>> = items.chunks(1).map(|item| format_value(item, is_eksctl)).collect();
             all.map(|all| format!("[{}]", all.join(", ")))
         }
         _ => None,
@@ -217,7 +218,7 @@ fn shown(items: &[Item], is_eksctl: bool) -> Option<String> {
 }
 
 /// Returns the change that creates or deletes the whole cluster.
-pub(super) fn of_whole_cluster(sides: &Sides<'_>, is_created: bool) -> Change {
+pub(super) fn whole_cluster_change(sides: &Sides<'_>, is_created: bool) -> Change {
     let (side, verb) = if is_created { (AFTER, Verb::Created) } else { (BEFORE, Verb::Deleted) };
     let resource = sides.change_of_cluster(side).filter(|change| change.action != Action::Update);
     let summary = format!("{} {verb}", resource.map_or("the cluster", |change| &change.address));

@@ -15,7 +15,7 @@ use crate::environment::Variables;
 use crate::import::files::Piece;
 use crate::import::terraform::{self, Action, Declared, Identity, ResourceChange, Terraform, identities, is_workload};
 use crate::import::workloads::DEFINED_TWICE;
-use crate::import::{Imported, Reading};
+use crate::import::{Imported, Importer};
 use crate::problem::InputErrors;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
@@ -29,7 +29,7 @@ pub(super) const AFTER: usize = 1;
 
 pub(super) struct Sides<'a> {
     pub shared: Input,
-    pub own: [Input; 2],
+    pub inputs: [Input; 2],
     /// The objects of each side's Terraform resources, if both sides have Terraform files.
     declared: [BTreeMap<Identity, Declared>; 2],
     actions: BTreeMap<&'a str, &'a ResourceChange>,
@@ -39,17 +39,17 @@ pub(super) struct Sides<'a> {
 impl<'a> Sides<'a> {
     pub fn new(
         mut shared: Input,
-        own: [Input; 2],
+        inputs: [Input; 2],
         resources: &'a [ResourceChange],
         variables: Option<Variables>,
     ) -> Self {
-        let documents: Vec<_> = own.iter().flat_map(|side| &side.documents).map(|(_, document)| document).collect();
-        shared.documents.iter_mut().for_each(|(_, document)| terraform::leave_to_sides(document, &documents));
-        if let [Some(before), Some(after)] = own.each_ref().map(Input::eksctl) {
+        let documents: Vec<_> = inputs.iter().flat_map(|side| &side.documents).map(|(_, document)| document).collect();
+        shared.documents.iter_mut().for_each(|(_, document)| terraform::remove_managed_by_sides(document, &documents));
+        if let [Some(before), Some(after)] = inputs.each_ref().map(Input::eksctl) {
             eksctl::drop_contradicted(&mut shared.objects, [before, after], variables);
         }
         let actions = resources.iter().map(|resource| (resource.address.as_str(), resource)).collect();
-        let mut sides = Sides { shared, own, declared: Default::default(), actions, variables };
+        let mut sides = Sides { shared, inputs, declared: Default::default(), actions, variables };
         if sides.compares_terraform() {
             // The order matters: the observed objects of the new side depend on whether the change deletes the old
             // cluster.
@@ -61,13 +61,13 @@ impl<'a> Sides<'a> {
     }
 
     pub fn compares_terraform(&self) -> bool {
-        self.own.iter().all(|side| !side.documents.is_empty())
+        self.inputs.iter().all(|side| !side.documents.is_empty())
     }
 
     fn declare(&self, side: usize) -> BTreeMap<Identity, Declared> {
         let mut terraform = Terraform::default();
-        self.observed(side).chain(&self.own[side].objects).for_each(|(_, object)| terraform.observe(object));
-        for (file, document) in self.shared.documents.iter().chain(&self.own[side].documents) {
+        self.observed(side).chain(&self.inputs[side].objects).for_each(|(_, object)| terraform.observe(object));
+        for (file, document) in self.shared.documents.iter().chain(&self.inputs[side].documents) {
             terraform.take(*file, document.clone());
         }
         terraform.declared()
@@ -75,13 +75,15 @@ impl<'a> Sides<'a> {
 
     /// Returns the shared objects of a side. Omits the cluster and its nodes if the change deletes or replaces them.
     fn observed(&self, side: usize) -> impl Iterator<Item = &(u32, Node)> {
-        let is_gone = side == AFTER && self.ended_cluster().is_some();
-        self.shared.objects.iter().filter(move |(_, object)| !(is_gone && objects::is_of_cluster(object)))
+        let is_gone = side == AFTER && self.cluster_deletion().is_some();
+        self.shared.objects.iter().filter(move |(_, object)| !(is_gone && objects::is_cluster_object(object)))
     }
 
     /// Returns the name of the object of `kind` that the resource at `address` declares.
     pub fn name_of(&self, side: usize, kind: &str, address: &str) -> Option<&str> {
-        let found = self.declared[side].iter().find(|((declared_kind, _), declared)| declared_kind == kind && declared.address == address);
+        let found = self.declared[side]
+            .iter()
+            .find(|((declared_kind, _), declared)| declared_kind == kind && declared.address == address);
         found.map(|((_, name), _)| name.as_str())
     }
 
@@ -92,7 +94,7 @@ impl<'a> Sides<'a> {
     }
 
     /// Returns the change that deletes or replaces the cluster.
-    pub fn ended_cluster(&self) -> Option<&'a ResourceChange> {
+    pub fn cluster_deletion(&self) -> Option<&'a ResourceChange> {
         self.change_of_cluster(BEFORE).filter(|change| change.action != Action::Update)
     }
 
@@ -104,11 +106,11 @@ impl<'a> Sides<'a> {
         let members = before.as_ref().map(nodes::members).unwrap_or_default();
         let mut after = (!self.lacks_cluster(AFTER)).then(|| self.import_side(AFTER, &members, true)).transpose()?;
         if let Some((before, after)) = before.as_ref().zip(after.as_mut()).filter(|_| !self.shared.files.is_empty()) {
-            let differences = fitted::of_workloads(before, after);
+            let differences = fitted::workload_edits(before, after);
             if !differences.is_empty() {
                 let unfitted =
                     (self.import_side(BEFORE, &Members::new(), false)?, self.import_side(AFTER, &members, false)?);
-                fitted::undo(after, &differences, &fitted::of_workloads(&unfitted.0, &unfitted.1));
+                fitted::undo(after, &differences, &fitted::workload_edits(&unfitted.0, &unfitted.1));
             }
         }
         let sides = [before, after];
@@ -123,22 +125,22 @@ impl<'a> Sides<'a> {
 
     /// Whether Terraform creates or deletes the other side's cluster, and this side has no cluster instead.
     fn lacks_cluster(&self, side: usize) -> bool {
-        let input = &self.own[side];
+        let input = &self.inputs[side];
         self.change_of_cluster(1 - side).is_some_and(|change| matches!(change.action, Action::Create | Action::Delete))
             && self.declared[side].keys().all(|(kind, _)| kind != "cluster")
             && input.eksctl().is_none()
             && !input.has_scenario()
-            && !input.objects.iter().any(|(_, object)| objects::is_of_cluster(object))
+            && !input.objects.iter().any(|(_, object)| objects::is_cluster_object(object))
     }
 
     /// Imports one side. Uses the shared measurements only if `is_fitted`.
     fn import_side(&self, side: usize, members: &Members, is_fitted: bool) -> Result<Imported, InputErrors> {
         let mut observed: Objects = self.observed(side).cloned().collect();
-        let (this, other) = (self.own_objects(side), self.own_objects(1 - side));
+        let (this, other) = (self.side_objects(side), self.side_objects(1 - side));
         let mut removed: BTreeSet<Identity> = other.keys().filter(|it| !this.contains_key(*it)).cloned().collect();
         let merged = self.merge_declared(side, &mut observed, &mut removed, members);
         objects::remove(&mut observed, &removed);
-        let mut reading = Reading::default();
+        let mut reading = Importer::default();
         if self.compares_terraform() {
             reading.terraform.reconcile(merged);
         }
@@ -153,21 +155,21 @@ impl<'a> Sides<'a> {
         if !is_fitted {
             reading.telemetry = Default::default();
         }
-        feed(&mut reading, &self.own[side], &self.own[side].objects);
-        let files = [&self.shared.files[..], &self.own[side].files].concat();
+        feed(&mut reading, &self.inputs[side], &self.inputs[side].objects);
+        let files = [&self.shared.files[..], &self.inputs[side].files].concat();
         let imported = reading.finish(files, self.variables)?;
         Ok(if has_workloads { without_note(imported, DEFINED_TWICE) } else { imported })
     }
 
     /// Imports a side without the shared files.
     pub fn import_alone(&self, side: usize) -> Option<Imported> {
-        let mut reading = Reading::default();
-        feed(&mut reading, &self.own[side], &self.own[side].objects);
-        reading.finish([&self.shared.files[..], &self.own[side].files].concat(), self.variables).ok()
+        let mut reading = Importer::default();
+        feed(&mut reading, &self.inputs[side], &self.inputs[side].objects);
+        reading.finish([&self.shared.files[..], &self.inputs[side].files].concat(), self.variables).ok()
     }
 
-    pub fn own_objects(&self, side: usize) -> BTreeMap<Identity, &(u32, Node)> {
-        let all = self.own[side].objects.iter();
+    pub fn side_objects(&self, side: usize) -> BTreeMap<Identity, &(u32, Node)> {
+        let all = self.inputs[side].objects.iter();
         all.flat_map(|object| identities(&object.1).into_iter().map(move |identity| (identity, object))).collect()
     }
 
@@ -188,7 +190,7 @@ impl<'a> Sides<'a> {
         let kept = changed.iter().filter(|id| this.contains_key(**id));
         let (has_pods, has_groups) =
             (objects::has_kind(observed, "Pod"), objects::has_kind(observed, "SecurityGroups"));
-        let mut taken = objects::take_out(observed, &kept.map(|id| (*id).clone()).collect());
+        let mut taken = objects::extract(observed, &kept.map(|id| (*id).clone()).collect());
         let mut merged = Vec::new();
         for identity @ (kind, name) in changed {
             removed.extend(objects::configured_by(identity));
@@ -215,7 +217,9 @@ impl<'a> Sides<'a> {
             match (this, other) {
                 _ if kind != "nodegroup" => {}
                 (None, Some(_)) if removed.contains(identity) => drop_group_nodes(observed, name, members),
-                (Some(this), Some(other)) if side == AFTER => nodes::follow(observed, name, [other, this], members),
+                (Some(this), Some(other)) if side == AFTER => {
+                    nodes::apply_group_change(observed, name, [other, this], members)
+                }
                 _ => {}
             }
         }
@@ -223,14 +227,14 @@ impl<'a> Sides<'a> {
     }
 }
 
-fn feed(reading: &mut Reading, input: &Input, objects: &[(u32, Node)]) {
+fn feed(reading: &mut Importer, input: &Input, objects: &[(u32, Node)]) {
     objects.iter().for_each(|(file, object)| reading.take(*file, Piece::Object(object.clone())));
     input.others.iter().for_each(|(file, piece)| reading.take(*file, piece.clone()));
     input
         .documents
         .iter()
         .for_each(|(file, document)| reading.take(*file, Piece::Terraform(Box::new(document.clone()))));
-    reading.diagnostics.join(input.diagnostics.clone());
+    reading.diagnostics.merge(input.diagnostics.clone());
 }
 
 fn without_note(mut imported: Imported, text: &str) -> Imported {

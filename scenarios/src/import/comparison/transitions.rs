@@ -187,7 +187,7 @@ impl Context<'_> {
     }
 
     fn replaced_cluster(&self) -> Option<Transition> {
-        let change = self.sides.ended_cluster().filter(|change| change.is_planned)?;
+        let change = self.sides.cluster_deletion().filter(|change| change.is_planned)?;
         let cause = format!("{} {}", change.address, change.verb());
         let faults =
             ["node.never_joins", "node.terminate"].map(|kind| format!(r#"kind = "{kind}", share = "100%", at = "2m""#));
@@ -233,13 +233,13 @@ impl Context<'_> {
             Transition::new("endpoint", title, (*cause).to_owned(), self.trees.imported(self.trees.with(others)));
         (transition.planned.changes, transition.minutes) = (vec![step], 30);
         transition.objectives += r#", "nodes.not_ready" = "<= 0""#;
-        self.judge_clients(&mut transition, !new.public);
+        self.add_client_objectives(&mut transition, !new.public);
         Some(transition)
     }
 
     /// Adds the API availability objectives for clients. Without `[[clients]]`, they are assumed to reach the public
     /// endpoint from unknown addresses outside the VPC.
-    fn judge_clients(&self, transition: &mut Transition, closes_public_endpoint: bool) {
+    fn add_client_objectives(&self, transition: &mut Transition, closes_public_endpoint: bool) {
         let has_clients = self.trees.after.get("clients").is_some();
         if has_clients || closes_public_endpoint {
             for class in ["admin", "ci"] {

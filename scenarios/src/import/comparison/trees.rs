@@ -53,8 +53,8 @@ impl Trees {
             [list, .., "image"] if WORKLOADS.contains(&list) => repository(&edit.before) != repository(&edit.after),
             _ => true,
         });
-        let detector = eksctl::Inert::new(&self.before, &self.after);
-        all.into_iter().partition(|edit| !detector.as_ref().is_some_and(|detector| detector.is(edit)))
+        let detector = eksctl::NoOpDetector::new(&self.before, &self.after);
+        all.into_iter().partition(|edit| !detector.as_ref().is_some_and(|detector| detector.is_no_op(edit)))
     }
 
     /// Whether a label occurs only as a pod label, and so in no selector.
@@ -62,7 +62,7 @@ impl Trees {
         [&self.before, &self.after].into_iter().all(|tree| {
             let workloads = WORKLOADS.into_iter().filter_map(|list| tree.list(list)).flatten();
             let labeled = workloads.filter(|it| it.get("labels").is_some_and(|labels| labels.get(label).is_some()));
-            labeled.count() == text::written(tree).matches(label).count()
+            labeled.count() == text::to_toml(tree).matches(label).count()
         })
     }
 
@@ -76,7 +76,8 @@ impl Trees {
     /// Converts a tree back to an import.
     pub fn imported(&self, mut tree: Item) -> Imported {
         let cluster = tree.get(EKSCTL).and_then(|config| {
-            let matches_side = |side: &Item| side.get(EKSCTL).is_some_and(|side_config| edits::is_same("", side_config, config));
+            let matches_side =
+                |side: &Item| side.get(EKSCTL).is_some_and(|side_config| edits::is_same("", side_config, config));
             match (matches_side(&self.before), matches_side(&self.after)) {
                 (true, _) => self.base.cluster.clone(),
                 (_, true) => self.after_cluster.clone(),

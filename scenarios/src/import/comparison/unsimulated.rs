@@ -7,8 +7,8 @@ use super::sentences::types_of;
 use super::sides::{AFTER, BEFORE, Sides, is_same};
 use super::trees::{EKSCTL, Trees, key};
 use super::{Comparison, Unsimulated};
-use crate::diagnostics::{Class, Diagnostics};
-use crate::import::Reading;
+use crate::diagnostics::{Diagnostics, Impact};
+use crate::import::Importer;
 use crate::import::fields::{self};
 use crate::import::terraform::{Action, NewNodes, ResourceChange, Verb};
 use crate::scenario::network::NAT_GATEWAYS;
@@ -25,7 +25,7 @@ pub(super) fn gap(subject: &str, reason: impl Into<String>) -> Unsimulated {
     Unsimulated { subject: subject.to_owned(), reason: reason.into() }
 }
 
-pub(super) fn of_resources(resources: &[ResourceChange], comparison: &Comparison) -> Vec<Unsimulated> {
+pub(super) fn resource_gaps(resources: &[ResourceChange], comparison: &Comparison) -> Vec<Unsimulated> {
     let topics: BTreeSet<Topic> = comparison.edits().flat_map(topics).collect();
     let types: BTreeSet<&str> =
         topics.iter().flat_map(|it| types_of(it).iter().chain(contributing_to(it))).copied().collect();
@@ -64,7 +64,8 @@ fn contributing_to(topic: &Topic) -> &'static [&'static str] {
 
 fn reason(resource: &ResourceChange, effect: Effect) -> Option<&'static str> {
     let type_contains = |parts: &[&str]| parts.iter().any(|part| resource.type_name.contains(part));
-    let is_service = type_contains(&["_db_instance", "_rds_cluster", "_docdb_cluster", "_elasticache_", "helm_release"]);
+    let is_service =
+        type_contains(&["_db_instance", "_rds_cluster", "_docdb_cluster", "_elasticache_", "helm_release"]);
     Some(match resource.action {
         // A new permission breaks nothing.
         Action::Create if type_contains(&["aws_iam_", "aws_eks_access_"]) => return None,
@@ -91,8 +92,8 @@ fn reason(resource: &ResourceChange, effect: Effect) -> Option<&'static str> {
 }
 
 /// Returns the unsimulated changes to Kubernetes objects in the non-shared files.
-pub(super) fn of_objects(sides: &Sides<'_>) -> Vec<Unsimulated> {
-    let [before, after] = [BEFORE, AFTER].map(|side| sides.own_objects(side));
+pub(super) fn object_gaps(sides: &Sides<'_>) -> Vec<Unsimulated> {
+    let [before, after] = [BEFORE, AFTER].map(|side| sides.side_objects(side));
     let mut gaps = Vec::new();
     for identity @ (kind, name) in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
         let [old, new] = [&before, &after].map(|side| side.get(identity).map(|(_, object)| object));
@@ -137,14 +138,14 @@ fn has_same_content(old: &Node, new: &Node) -> bool {
 /// Returns the unread fields of an object that can affect a result, or `None` if no importer accepts the object.
 fn unread_fields(object: &Node) -> Option<BTreeSet<String>> {
     let (object, mut diagnostics) = (object.clone(), Diagnostics::default());
-    Reading::default().take_object(1, &object).then(|| fields::report_unread(1, &object, &mut diagnostics))?;
+    Importer::default().take_object(1, &object).then(|| fields::report_unread(1, &object, &mut diagnostics))?;
     let relevant =
-        diagnostics.unread.into_iter().filter(|(_, unread)| matches!(unread.class, Class::Warn | Class::Traffic));
+        diagnostics.unread.into_iter().filter(|(_, unread)| matches!(unread.class, Impact::Warn | Impact::Traffic));
     Some(relevant.map(|(path, _)| path).collect())
 }
 
 /// Returns the changes to eksctl fields that have no effect on the model.
-pub(super) fn of_eksctl(fields: &[Edit]) -> Vec<Unsimulated> {
+pub(super) fn eksctl_gaps(fields: &[Edit]) -> Vec<Unsimulated> {
     let others =
         fields.iter().map(Edit::parts).filter(|parts| !parts.iter().any(|part| HARMLESS_FIELDS.contains(part)));
     others
@@ -154,13 +155,13 @@ pub(super) fn of_eksctl(fields: &[Edit]) -> Vec<Unsimulated> {
 
 /// Returns the changes that a shared file overrides. A scenario file takes precedence over all other files, and its
 /// lists only add to theirs.
-pub(super) fn of_overridden(sides: &Sides<'_>, comparison: &Comparison) -> Vec<Unsimulated> {
-    let has_terraform = sides.own.iter().any(|side| !side.documents.is_empty());
+pub(super) fn overridden_gaps(sides: &Sides<'_>, comparison: &Comparison) -> Vec<Unsimulated> {
+    let has_terraform = sides.inputs.iter().any(|side| !side.documents.is_empty());
     if has_terraform && !sides.compares_terraform() && !sides.shared.objects.is_empty() {
         let reason = "are on one side only, so shared files that describe the same objects replace them";
         return vec![gap("the Terraform resources", reason)];
     }
-    let has_scenario = sides.own.iter().chain([&sides.shared]).any(|input| input.has_scenario());
+    let has_scenario = sides.inputs.iter().chain([&sides.shared]).any(|input| input.has_scenario());
     if has_terraform || !has_scenario || sides.shared.files.is_empty() {
         return Vec::new();
     }
@@ -176,7 +177,7 @@ pub(super) fn of_overridden(sides: &Sides<'_>, comparison: &Comparison) -> Vec<U
 }
 
 /// Reports a Kubernetes version change. The model includes a version's price, but neither its APIs nor the upgrade.
-pub(super) fn of_version(comparison: &Comparison) -> Option<Unsimulated> {
+pub(super) fn version_gap(comparison: &Comparison) -> Option<Unsimulated> {
     let is_version = |edit: &Edit| matches!(edit.parts()[..], ["cluster", "version"] | [EKSCTL, "metadata", "version"]);
     let reason = "is changed, and the upgrade of the control plane, removed APIs and the compatibility of add-ons are not simulated";
     comparison.edits().any(is_version).then(|| gap("the Kubernetes version", reason))
@@ -184,7 +185,7 @@ pub(super) fn of_version(comparison: &Comparison) -> Option<Unsimulated> {
 
 /// Reports a change that may lock nodes out of the public API endpoint. The importer assumes that a cluster's only
 /// endpoint admits NAT gateways with unknown addresses. That holds for a running cluster, but a change may break it.
-pub(super) fn of_endpoint(comparison: &Comparison) -> Option<Unsimulated> {
+pub(super) fn endpoint_gap(comparison: &Comparison) -> Option<Unsimulated> {
     let cidrs = edits::get(&comparison.trees.as_ref()?.after, &[key("network"), key("public_access_cidrs")])?;
     let is_assumed = cidrs.items().iter().any(|cidr| cidr.node == Toml::Text(NAT_GATEWAYS.to_owned()));
     let is_touched = comparison.edits().flat_map(topics).any(|topic| matches!(topic, Topic::Endpoint | Topic::Nat));

@@ -2,7 +2,7 @@
 
 use super::kind_of;
 use super::known::{self};
-use crate::diagnostics::{Class, Diagnostics, Unread};
+use crate::diagnostics::{Diagnostics, Impact, Unread};
 use crate::problem::nearest;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
@@ -30,13 +30,13 @@ fn full_kind(object: &Node) -> String {
     format!("{}/{}", group_of(object), kind_of(object).unwrap_or_default())
 }
 
-fn class_of(object: &Node) -> Class {
-    known::kinds().field(&full_kind(object)).map_or(Class::Warn, |field| field.class)
+fn class_of(object: &Node) -> Impact {
+    known::kinds().field(&full_kind(object)).map_or(Impact::Warn, |field| field.class)
 }
 
 /// Whether leaving out an object of this kind is unlikely to change a verdict.
 pub(crate) fn is_harmless_kind(object: &Node) -> bool {
-    matches!(class_of(object), Class::Ignore | Class::Note)
+    matches!(class_of(object), Impact::Ignore | Impact::Note)
 }
 
 /// The command that renders the manifests which an object points to, if it is such an object.
@@ -46,18 +46,18 @@ pub(crate) fn render_command(object: &Node) -> Option<&'static str> {
 }
 
 /// Counts an unsupported object by kind, or rejects it if its kind is a misspelled built-in one.
-pub(crate) fn report_untaken(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
+pub(crate) fn report_unsupported(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
     let Some(kind) = kind_of(object) else { return diagnostics.leave_out("output of the AWS CLI", line) };
     if let Some(command) = render_command(object) {
         let text = format!("its workloads are not in the input; render them with {command}, and pass the output to -f");
-        return diagnostics.add_unread(kind.to_owned(), Unread { class: Class::Warn, text, count: 1, line });
+        return diagnostics.add_unread(kind.to_owned(), Unread { class: Impact::Warn, text, count: 1, line });
     }
     if known::kinds().listed(&full_kind(object)).is_none() && refuse_misspelt(object, kind) {
         return;
     }
     match class_of(object) {
-        Class::Ignore | Class::Note => diagnostics.leave_out(kind, line),
+        Impact::Ignore | Impact::Note => diagnostics.leave_out(kind, line),
         class => diagnostics.add_unread(kind.to_owned(), Unread::not_modelled(kind, class, line)),
     }
 }

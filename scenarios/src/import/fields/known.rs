@@ -1,6 +1,6 @@
 //! The known kinds and fields of `known.txt`, whose first lines describe its format.
 
-use crate::diagnostics::Class;
+use crate::diagnostics::Impact;
 use crate::yaml::Node;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 /// A known field.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Field {
-    pub class: Class,
+    pub class: Impact,
     /// The name of the field's type, if its subfields are listed.
     pub type_name: Option<&'static str>,
     /// The values that have no effect, separated by `|`.
@@ -17,7 +17,7 @@ pub(super) struct Field {
 
 impl Field {
     /// Creates an entry for a subfield of an untyped field.
-    pub fn of_class(class: Class) -> Field {
+    pub fn of_class(class: Impact) -> Field {
         Field { class, type_name: None, defaults: "" }
     }
 
@@ -56,7 +56,7 @@ impl Type {
         self.by_name.keys().copied()
     }
 
-    fn add(&mut self, class: Class, word: &'static str) {
+    fn add(&mut self, class: Impact, word: &'static str) {
         let (word, defaults) = word.split_once('=').unwrap_or((word, ""));
         let (name, type_name) = word.split_once(':').map_or((word, None), |(name, type_name)| (name, Some(type_name)));
         let field = Field { class, type_name, defaults };
@@ -80,7 +80,7 @@ pub(super) fn kinds() -> &'static Type {
 }
 
 /// The fields that every object has.
-pub(super) fn of_every_object() -> &'static Type {
+pub(super) fn common_fields() -> &'static Type {
     &TYPES["Object"]
 }
 
@@ -93,10 +93,10 @@ fn parse(text: &'static str) -> BTreeMap<&'static str, Type> {
             continue;
         }
         let (class, words) = match line.split_once(' ') {
-            Some(("ignore", words)) => (Class::Ignore, words),
-            Some(("note", words)) => (Class::Note, words),
-            Some(("traffic", words)) => (Class::Traffic, words),
-            Some(("warn", words)) => (Class::Warn, words),
+            Some(("ignore", words)) => (Impact::Ignore, words),
+            Some(("note", words)) => (Impact::Note, words),
+            Some(("traffic", words)) => (Impact::Traffic, words),
+            Some(("warn", words)) => (Impact::Warn, words),
             _ => unreachable!("a line of known.txt starts with a class: {line}"),
         };
         for name in header.split(' ') {
@@ -107,7 +107,7 @@ fn parse(text: &'static str) -> BTreeMap<&'static str, Type> {
     // The header `Type.field` gives that field its type.
     for name in types.keys().copied().collect::<Vec<_>>() {
         if let Some((parent, key)) = name.rsplit_once('.') {
-            let field = types.entry(parent).or_default().by_name.entry(key).or_insert(Field::of_class(Class::Warn));
+            let field = types.entry(parent).or_default().by_name.entry(key).or_insert(Field::of_class(Impact::Warn));
             field.type_name = Some(name);
         }
     }

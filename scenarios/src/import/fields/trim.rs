@@ -2,8 +2,8 @@
 
 use super::Scope;
 use super::unread::is_only_counted;
-use crate::diagnostics::Class;
-use crate::import::Reading;
+use crate::diagnostics::Impact;
+use crate::import::Importer;
 use crate::import::files::strip_object;
 use crate::yaml::{Entry, Node, Usage, Value};
 use serde_json::Value as Json;
@@ -16,7 +16,7 @@ use serde_json::Value as Json;
 pub fn trim_object(object: &mut Json) {
     let mut node = node_of(object);
     strip_object(&mut node);
-    let is_taken = Reading::default().take_object(1, &node);
+    let is_taken = Importer::default().take_object(1, &node);
     for key in ["apiVersion", "kind"] {
         node.get(key);
     }
@@ -30,7 +30,7 @@ pub fn trim_object(object: &mut Json) {
 }
 
 fn only_read_fields() -> Scope {
-    Scope { fields: None, inherited: Class::Ignore, is_root: false }
+    Scope { fields: None, inherited: Impact::Ignore, is_root: false }
 }
 
 pub(crate) fn node_of(json: &Json) -> Node {
@@ -55,7 +55,7 @@ fn retain(json: &mut Json, node: &Node, scope: Scope) {
         (Json::Object(map), Value::Map(_)) => map.retain(|key, value| {
             let Some(child) = node.peek(key) else { return false };
             let field = scope.field(key);
-            let is_reported = field.is_none_or(|field| field.class != Class::Ignore && !field.is_default(child));
+            let is_reported = field.is_none_or(|field| field.class != Impact::Ignore && !field.is_default(child));
             let is_read = child.usage() != Usage::Unread;
             match field {
                 _ if !is_read && !is_reported => return false,

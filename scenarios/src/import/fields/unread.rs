@@ -1,7 +1,7 @@
 //! Reports the fields of an object that the importer did not read.
 
 use super::{Scope, kind_of};
-use crate::diagnostics::{Class, Diagnostics, Unread};
+use crate::diagnostics::{Diagnostics, Impact, Unread};
 use crate::problem::{did_you_mean, nearest};
 use crate::scenario::tree::Line;
 use crate::yaml::{Entry, Node, Usage, Value, shortened};
@@ -66,9 +66,9 @@ impl Walk<'_> {
             let outer = std::mem::replace(&mut self.path, "Pod".to_owned());
             self.visit(&entry.node, Scope::below(field));
             self.path = outer;
-        } else if field.type_name.is_some() && !is_scalar || is_read && field.class != Class::Ignore {
+        } else if field.type_name.is_some() && !is_scalar || is_read && field.class != Impact::Ignore {
             self.visit(&entry.node, Scope::below(field));
-        } else if !is_read && field.class != Class::Ignore && !field.is_default(&entry.node) {
+        } else if !is_read && field.class != Impact::Ignore && !field.is_default(&entry.node) {
             self.report(Unread::not_modelled(&shortened(&entry.key), field.class, line));
         }
     }
@@ -89,5 +89,5 @@ fn unknown(key: &str, scope: Scope, line: Line) -> Unread {
         Some(_) => did_you_mean(key, scope.names()),
         None => format!("; check the spelling and indentation of {}", shortened(key)),
     };
-    Unread { class: Class::Warn, text: format!("unknown field, ignored{hint}"), count: 1, line }
+    Unread { class: Impact::Warn, text: format!("unknown field, ignored{hint}"), count: 1, line }
 }

@@ -37,7 +37,7 @@ pub(super) fn check_bytes(bytes: &[u8]) -> Result<(), String> {
 }
 
 /// Detects the format from the first lines. The error for unsupported output suggests the right command.
-pub(super) fn of(path: &Path, text: &str) -> Result<Content, InputError> {
+pub(super) fn detect(path: &Path, text: &str) -> Result<Content, InputError> {
     let is_comment = |line: &str| line.starts_with('#') || line.starts_with("%YAML") || line == "---";
     let lines = (1..).zip(text.lines().map(str::trim));
     let Some((number, first)) = { lines }.find(|(_, line)| !line.is_empty() && !is_comment(line)) else {
@@ -50,7 +50,7 @@ pub(super) fn of(path: &Path, text: &str) -> Result<Content, InputError> {
         };
         return Err(InputError::new(path, 0, "", why));
     };
-    if let Some(why) = of_command(first) {
+    if let Some(why) = unsupported_output(first) {
         return Err(InputError::new(path, number, "", why));
     }
     Ok(match first {
@@ -61,7 +61,7 @@ pub(super) fn of(path: &Path, text: &str) -> Result<Content, InputError> {
 }
 
 /// Returns an error message if the first line is from human-readable command output, or another unsupported format.
-fn of_command(line: &str) -> Option<String> {
+fn unsupported_output(line: &str) -> Option<String> {
     let mut words = line.split_whitespace();
     let (first, second) = (words.next()?, words.next().unwrap_or_default());
     let is_heading = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_uppercase() || "-()".contains(c));
@@ -146,7 +146,7 @@ fn is_json(text: &str) -> bool {
 }
 
 /// The top-level keys of supported AWS CLI responses.
-const ANSWERS: [&str; 21] = [
+const RESPONSE_KEYS: [&str; 21] = [
     "cluster",
     "nodegroup",
     "fargateProfile",
@@ -203,7 +203,7 @@ pub(super) fn rewrapped(node: Node) -> Node {
 }
 
 /// Files that are often found next to manifests, each with an identifying key and an error message.
-const OTHERS: [(&str, &str); 8] = [
+const UNSUPPORTED_FILES: [(&str, &str); 8] = [
     (
         "AWSTemplateFormatVersion",
         "CloudFormation templates are not supported; describe the deployed cluster with: aws eks describe-cluster \
@@ -250,9 +250,9 @@ pub(super) fn check_object(path: &Path, node: &Node) -> Result<(), InputError> {
             error_at(node.line, "", KUSTOMIZE.to_owned())
         }
         Some(_) => Ok(()),
-        None if ANSWERS.iter().any(|key| node.get(key).is_some()) => Ok(()),
+        None if RESPONSE_KEYS.iter().any(|key| node.get(key).is_some()) => Ok(()),
         None => {
-            let other = OTHERS.iter().find(|(key, _)| node.get(key).is_some());
+            let other = UNSUPPORTED_FILES.iter().find(|(key, _)| node.get(key).is_some());
             let is_values = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("values"));
             let why = match other {
                 _ if is_values => {

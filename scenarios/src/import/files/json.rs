@@ -1,7 +1,7 @@
 //! Reads JSON from a stream, object by object, each value with its line.
 
+use super::dropped_fields::Place;
 use super::objects::Objects;
-use super::reading::Place;
 use crate::problem::InputError;
 use crate::yaml::{Entry, Node, Value};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
@@ -13,20 +13,20 @@ use std::io::{self, Read};
 /// Reads all JSON values of a stream, which may be the concatenated output of several kubectl commands.
 pub(super) fn read(reader: impl Read, objects: &mut Objects<'_>) -> Result<(), InputError> {
     let context = Context::default();
-    let reader = Counted { reader, lines: &context.lines, buffer: vec![0; 1 << 16], at: 0, end: 0 };
+    let reader = LineCounter { reader, lines: &context.lines, buffer: vec![0; 1 << 16], at: 0, end: 0 };
     let mut json = serde_json::Deserializer::from_reader(reader);
     while json.end().is_err() {
         let read = Document { context: &context, objects }.deserialize(&mut json);
-        for (line, key) in context.repeated.take() {
-            objects.repeated(line, &key);
+        for (line, key) in context.duplicate_keys.take() {
+            objects.warn_of_duplicate_key(line, &key);
         }
-        let node = read.map_err(|error| context.stopped.take().unwrap_or_else(|| not_json(&error, objects)))?;
+        let node = read.map_err(|error| context.stopped.take().unwrap_or_else(|| syntax_error(&error, objects)))?;
         node.map_or(Ok(()), |node| objects.document(node))?;
     }
     Ok(())
 }
 
-fn not_json(error: &serde_json::Error, objects: &Objects<'_>) -> InputError {
+fn syntax_error(error: &serde_json::Error, objects: &Objects<'_>) -> InputError {
     let reason = error.to_string();
     let reason = reason.rsplit_once(" at line ").map_or(reason.as_str(), |(reason, _)| reason);
     let why = match error.classify() {
@@ -50,7 +50,7 @@ struct Context {
     /// The input error that aborted parsing.
     stopped: RefCell<Option<InputError>>,
     /// The duplicate keys, with their lines.
-    repeated: RefCell<Vec<(usize, String)>>,
+    duplicate_keys: RefCell<Vec<(usize, String)>>,
 }
 
 impl Context {
@@ -73,7 +73,7 @@ impl Context {
             order.sort_by(|a, b| (&entries[*a].key, a).cmp(&(&entries[*b].key, b)));
             let equal = order.windows(2).filter(|pair| entries[pair[0]].key == entries[pair[1]].key);
             let duplicates = equal.clone().map(|pair| (entries[pair[1]].line, entries[pair[1]].key.clone()));
-            self.repeated.borrow_mut().extend(duplicates);
+            self.duplicate_keys.borrow_mut().extend(duplicates);
             let mut earlier: Vec<usize> = equal.map(|pair| pair[0]).collect();
             earlier.sort_unstable();
             earlier.into_iter().rev().for_each(|at| _ = entries.remove(at));
@@ -83,7 +83,7 @@ impl Context {
 }
 
 /// A reader that counts lines and skips indentation. The parser reads one byte at a time.
-struct Counted<'c, R> {
+struct LineCounter<'c, R> {
     reader: R,
     lines: &'c Cell<usize>,
     buffer: Vec<u8>,
@@ -91,7 +91,7 @@ struct Counted<'c, R> {
     end: usize,
 }
 
-impl<R: Read> Read for Counted<'_, R> {
+impl<R: Read> Read for LineCounter<'_, R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         if self.at == self.end {
             (self.at, self.end) = (0, self.reader.read(&mut self.buffer)?);
@@ -196,7 +196,7 @@ impl<'de> Visitor<'de> for Items<'_, '_, '_> {
 }
 
 /// A key whose value is kept.
-struct Known {
+struct KeptKey {
     line: usize,
     text: String,
     /// The position of the key's value in the object.
@@ -210,7 +210,7 @@ struct Key<'c> {
 }
 
 impl<'de> DeserializeSeed<'de> for Key<'_> {
-    type Value = Option<Known>;
+    type Value = Option<KeptKey>;
 
     fn deserialize<D: Deserializer<'de>>(self, json: D) -> Result<Self::Value, D::Error> {
         json.deserialize_str(self)
@@ -218,7 +218,7 @@ impl<'de> DeserializeSeed<'de> for Key<'_> {
 }
 
 impl<'de> Visitor<'de> for Key<'_> {
-    type Value = Option<Known>;
+    type Value = Option<KeptKey>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a key")
@@ -226,17 +226,17 @@ impl<'de> Visitor<'de> for Key<'_> {
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Self::Value, E> {
         let line = self.context.line();
-        Ok(self.place.below(text).map(|place| Known { line, text: text.to_owned(), place }))
+        Ok(self.place.below(text).map(|place| KeptKey { line, text: text.to_owned(), place }))
     }
 }
 
 /// Reads the value of a kept key, or skips that of a dropped one.
 fn entry<'de, A: MapAccess<'de>>(
-    key: Option<Known>,
+    key: Option<KeptKey>,
     context: &Context,
     map: &mut A,
 ) -> Result<Option<Entry>, A::Error> {
-    let Some(Known { line, text, place }) = key else { return map.next_value::<IgnoredAny>().map(|_| None) };
+    let Some(KeptKey { line, text, place }) = key else { return map.next_value::<IgnoredAny>().map(|_| None) };
     let node = map.next_value_seed(Inner { context, place, line })?;
     Ok(Some(Entry { key: text, line, node }))
 }

@@ -1,6 +1,6 @@
 //! Splits the documents of a file into objects, and passes them to the importer.
 
-use super::reading::strip_object;
+use super::dropped_fields::strip_object;
 use super::{OBJECTS_MAX, Piece, content};
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::manifests::Manifest;
@@ -119,13 +119,13 @@ impl<'a> Objects<'a> {
     }
 
     /// Passes on a piece that is not an object.
-    pub fn hand_over(&mut self, piece: Piece) {
+    pub fn emit(&mut self, piece: Piece) {
         self.count += 1;
         (self.take)(self.file, piece);
     }
 
     /// Warns of a duplicate key.
-    pub fn repeated(&mut self, line: usize, key: &str) {
+    pub fn warn_of_duplicate_key(&mut self, line: usize, key: &str) {
         let line = Line { file: self.file, ..Line::from(line) };
         let text =
             "duplicate key. The last value is used, as in kubectl, but Kustomize and Flux reject the file".to_owned();

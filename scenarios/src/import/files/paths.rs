@@ -14,7 +14,7 @@ pub(in crate::import) const STDIN: &str = "stdin";
 /// The maximum directory depth, which bounds symlink loops.
 const DEPTH_MAX: usize = 32;
 /// The extensions of the files that are read from a folder, each also with `.gz` after it.
-const ENDINGS: [&str; 6] = ["yaml", "yml", "json", "jsonl", "ndjson", "tfstate"];
+const EXTENSIONS: [&str; 6] = ["yaml", "yml", "json", "jsonl", "ndjson", "tfstate"];
 
 /// An input file, or standard input.
 #[derive(Debug, PartialEq)]
@@ -110,11 +110,11 @@ struct Folder {
 impl Folder {
     /// Lists a directory, and descends at most `levels` levels.
     fn read(path: &Path, levels: usize) -> Result<Folder, String> {
-        let why = |error: io::Error| crate::source::why_unreadable(&error);
+        let why = |error: io::Error| crate::source::describe_io_error(&error);
         let entries = fs::read_dir(path).map_err(why)?.collect::<io::Result<Vec<_>>>().map_err(why)?;
         let mut paths: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
         paths.sort();
-        if let Some(problem) = of_tool(path, &paths) {
+        if let Some(problem) = unrendered_directory_error(path, &paths) {
             return Err(problem);
         }
         let mut found = Folder::default();
@@ -126,7 +126,7 @@ impl Folder {
                 }
             } else if terraform::is_source(&path) {
                 found.has_terraform = true;
-            } else if has_known_ending(&path) || is_saved_top(&path) {
+            } else if has_known_extension(&path) || is_saved_top(&path) {
                 found.files.push(path);
             }
         }
@@ -134,10 +134,10 @@ impl Folder {
     }
 }
 
-fn has_known_ending(path: &Path) -> bool {
+fn has_known_extension(path: &Path) -> bool {
     let is_gzip = path.extension().is_some_and(|extension| extension == "gz");
     let name = if is_gzip { Path::new(path.file_stem().unwrap_or_default()) } else { path };
-    name.extension().is_some_and(|extension| ENDINGS.iter().any(|known| extension == *known))
+    name.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
 }
 
 /// Whether a file is a `.txt` with the output of `kubectl top pods`. Other text files are ignored.
@@ -150,7 +150,7 @@ fn is_saved_top(path: &Path) -> bool {
 }
 
 /// Returns an error message with the render command if a directory is a Helm chart or a kustomization.
-fn of_tool(folder: &Path, paths: &[PathBuf]) -> Option<String> {
+fn unrendered_directory_error(folder: &Path, paths: &[PathBuf]) -> Option<String> {
     let has = |name: &str| paths.iter().any(|path| path.ends_with(name));
     let folder = folder.display();
     if has("Chart.yaml") {

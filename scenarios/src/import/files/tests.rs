@@ -219,7 +219,7 @@ fn folders_are_read_as_kubectl_reads_them() {
 const DUMP: &str = include_str!("../../../tests/data/dump.yaml");
 
 /// Reads a text, and streams lists item by item once they exceed `document_max` bytes.
-fn taken_apart(text: &str, document_max: usize) -> Result<Vec<Piece>, InputError> {
+fn read_streaming(text: &str, document_max: usize) -> Result<Vec<Piece>, InputError> {
     let (mut pieces, mut diagnostics) = (Vec::new(), Diagnostics::default());
     let mut take = |_, piece| pieces.push(piece);
     let mut objects = Objects::new(1, Path::new("a.yaml"), 0, &mut diagnostics, &mut take);
@@ -231,10 +231,10 @@ fn taken_apart(text: &str, document_max: usize) -> Result<Vec<Piece>, InputError
 fn streamed_list_equals_list_parsed_at_once() {
     let indented = DUMP.replace("\n  ", "\n    ").replace("\n- ", "\n  - ");
     for text in [DUMP, &indented, &DUMP.replace("items:\n", "items:\n# comment\n\n"), &format!("{DUMP}---\n{DUMP}")] {
-        let whole = taken_apart(text, usize::MAX).expect("good");
+        let whole = read_streaming(text, usize::MAX).expect("good");
         assert!(whole.len() >= 4);
         for length in [0, 1_000, 5_000] {
-            assert!(taken_apart(text, length).as_ref() == Ok(&whole), "{length}");
+            assert!(read_streaming(text, length).as_ref() == Ok(&whole), "{length}");
         }
     }
 }
@@ -245,9 +245,9 @@ fn yaml_and_json_give_the_same_objects() {
     let (read, _) = read_file("a.json", json);
     let plain =
         |pieces: Vec<Piece>| pieces.into_iter().map(|piece| format!("{:?}", without_lines(piece))).collect::<Vec<_>>();
-    let from_yaml = taken_apart(json, usize::MAX).expect("JSON is YAML");
+    let from_yaml = read_streaming(json, usize::MAX).expect("JSON is YAML");
     assert!(read.as_ref() == Ok(&from_yaml), "with the same lines");
-    assert_eq!(plain(read.expect("good")), plain(taken_apart(DUMP, usize::MAX).expect("good")));
+    assert_eq!(plain(read.expect("good")), plain(read_streaming(DUMP, usize::MAX).expect("good")));
 }
 
 fn without_lines(piece: Piece) -> Node {
@@ -295,11 +295,11 @@ proptest! {
     fn fast_reader_agrees_with_the_full_parser(value in value(), blank in any::<bool>()) {
         let text = printed::item(&value);
         let text = if blank { text.replace(":\n", ":\n\n# x\n") } else { text };
-        let parsed = crate::yaml::documents_of_part(Path::new("a"), &text, 6);
-        if let (Some(mut read), Ok(parsed)) = (plain::read(&text, 7), parsed) {
+        let parsed = crate::yaml::parse_fragment(Path::new("a"), &text, 6);
+        if let (Some(mut read), Ok(parsed)) = (fast_yaml::read(&text, 7), parsed) {
             let mut parsed = parsed.roots.into_iter().next().expect("a list");
-            reading::strip(&mut read, reading::Place::Object);
-            reading::strip(&mut parsed, reading::Place::Object);
+            dropped_fields::strip(&mut read, dropped_fields::Place::Object);
+            dropped_fields::strip(&mut parsed, dropped_fields::Place::Object);
             prop_assert_eq!(read, parsed, "{}", text);
         }
     }
@@ -308,7 +308,7 @@ proptest! {
     fn random_and_truncated_files_never_panic(noise in prop::collection::vec(any::<u8>(), 0..200), cut in 0..DUMP.len(), length in 0usize..9_000) {
         let _ = read_file("a", &noise);
         let cut = (0..=cut).rev().find(|at| DUMP.is_char_boundary(*at)).unwrap_or_default();
-        let _ = taken_apart(&DUMP[..cut], length);
+        let _ = read_streaming(&DUMP[..cut], length);
         let mixed = [&DUMP.as_bytes()[..cut], &noise, &DUMP.as_bytes()[cut..]].concat();
         let _ = read_file("a.yaml", mixed);
         let json = include_str!("../../../tests/data/dump.json");
@@ -317,7 +317,7 @@ proptest! {
 
     #[test]
     fn texts_like_yaml_never_panic(text in "([-a-z:{}\\[\\]|>&*# \"']{0,12}\n){0,12}", length in 0usize..50) {
-        let _ = taken_apart(&format!("items:\n{text}"), length);
+        let _ = read_streaming(&format!("items:\n{text}"), length);
         let _ = read_file("a.yaml", text);
     }
 }

@@ -1,9 +1,9 @@
 //! Reads YAML from a stream, document by document, and a long list item by item.
 
 use super::objects::Objects;
-use super::{Piece, helm, plain};
+use super::{Piece, fast_yaml, helm};
 use crate::problem::InputError;
-use crate::yaml::{Documents, Node, Value, documents_of_part};
+use crate::yaml::{Documents, Node, Value, parse_fragment};
 use std::io::BufRead;
 use std::path::Path;
 use std::thread;
@@ -65,14 +65,14 @@ struct Document {
     items: Vec<Part>,
     after: Part,
     /// The indentation of the items' hyphens, while inside the list.
-    hyphens: Option<usize>,
+    item_indent: Option<usize>,
     /// Whether the previous line was `items:`.
     is_list_next: bool,
     bytes: usize,
     /// Whether some items have already been passed to the importer.
     is_long: bool,
     /// The items without a `kind`.
-    unnamed: Vec<Node>,
+    kindless: Vec<Node>,
 }
 
 impl Document {
@@ -83,11 +83,11 @@ impl Document {
             before: Part { line, text: String::new() },
             items: Vec::new(),
             after: Part::default(),
-            hyphens: None,
+            item_indent: None,
             is_list_next: false,
             bytes: 0,
             is_long: false,
-            unnamed: Vec::new(),
+            kindless: Vec::new(),
         }
     }
 
@@ -99,16 +99,16 @@ impl Document {
         let is_item = rest.starts_with("- ") || rest.trim_end() == "-";
         if self.is_list_next && !is_blank {
             self.is_list_next = false;
-            self.hyphens = Some(indent).filter(|_| is_item);
+            self.item_indent = Some(indent).filter(|_| is_item);
         }
         let is_in_list =
-            self.hyphens.is_some_and(|hyphens| is_blank || indent > hyphens || indent == hyphens && is_item);
-        if is_in_list && is_item && self.hyphens == Some(indent) {
+            self.item_indent.is_some_and(|hyphens| is_blank || indent > hyphens || indent == hyphens && is_item);
+        if is_in_list && is_item && self.item_indent == Some(indent) {
             if self.bytes > self.document_max {
-                self.hand_over(objects)?;
+                self.flush_items(objects)?;
             }
             self.items.push(Part { line: number, text: String::new() });
-        } else if !is_in_list && self.hyphens.take().is_some() {
+        } else if !is_in_list && self.item_indent.take().is_some() {
             self.after.line = number;
         }
         self.is_list_next |= self.items.is_empty() && !self.is_long && line.trim_end() == "items:";
@@ -131,14 +131,14 @@ impl Document {
     }
 
     /// Parses the completed items and passes them to the importer.
-    fn hand_over(&mut self, objects: &mut Objects<'_>) -> Result<(), InputError> {
+    fn flush_items(&mut self, objects: &mut Objects<'_>) -> Result<(), InputError> {
         self.is_long = true;
         self.bytes = 0;
         for documents in parsed(objects.path, &self.items, objects.keeps_all_fields()) {
-            for list in diagnostics(documents?, objects) {
+            for list in checked_roots(documents?, objects) {
                 let Value::List(items) = list.value else { continue };
                 for item in items {
-                    self.unnamed.extend(objects.item(item)?);
+                    self.kindless.extend(objects.item(item)?);
                 }
             }
         }
@@ -148,14 +148,14 @@ impl Document {
 
     fn end(mut self, objects: &mut Objects<'_>) -> Result<(), InputError> {
         if self.is_long {
-            self.hand_over(objects)?;
+            self.flush_items(objects)?;
             return self.end_list(objects);
         }
         let mut text = self.before.text;
         self.items.iter().for_each(|item| text.push_str(&item.text));
         text.push_str(&self.after.text);
         if is_eksctl(&text) {
-            objects.hand_over(Piece::Eksctl("\n".repeat(self.before.line - 1) + &text));
+            objects.emit(Piece::Eksctl("\n".repeat(self.before.line - 1) + &text));
             return Ok(());
         }
         nodes(&text, self.before.line, objects)?.into_iter().try_for_each(|node| objects.document(node))
@@ -175,26 +175,26 @@ impl Document {
             }
         }
         let list = list.expect("a list stands below its key");
-        objects.end_list(&list, self.unnamed)
+        objects.end_list(&list, self.kindless)
     }
 }
 
 /// Parses a fragment of the file that starts at `line`.
 fn nodes(text: &str, line: usize, objects: &mut Objects<'_>) -> Result<Vec<Node>, InputError> {
-    documents_of_part(objects.path, text, line - 1).map(|documents| diagnostics(documents, objects))
+    parse_fragment(objects.path, text, line - 1).map(|documents| checked_roots(documents, objects))
 }
 
 /// Warns of duplicate keys, and returns the root nodes.
-fn diagnostics(documents: Documents, objects: &mut Objects<'_>) -> Vec<Node> {
-    documents.repeated.iter().for_each(|error| objects.repeated(error.line, &error.field));
+fn checked_roots(documents: Documents, objects: &mut Objects<'_>) -> Vec<Node> {
+    documents.duplicate_keys.iter().for_each(|error| objects.warn_of_duplicate_key(error.line, &error.field));
     documents.roots
 }
 
 /// Parses items of a list on all cores, in their order.
 fn parsed(path: &Path, items: &[Part], keeps_all_fields: bool) -> Vec<Result<Documents, InputError>> {
-    let parse = |item: &Part| match (!keeps_all_fields).then(|| plain::read(&item.text, item.line)).flatten() {
-        Some(node) => Ok(Documents { roots: vec![node], repeated: Vec::new() }),
-        None => documents_of_part(path, &item.text, item.line - 1),
+    let parse = |item: &Part| match (!keeps_all_fields).then(|| fast_yaml::read(&item.text, item.line)).flatten() {
+        Some(node) => Ok(Documents { roots: vec![node], duplicate_keys: Vec::new() }),
+        None => parse_fragment(path, &item.text, item.line - 1),
     };
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let chunk = items.len().div_ceil(cores).max(1);

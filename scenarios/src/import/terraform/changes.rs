@@ -302,7 +302,7 @@ fn unsimulated(before: &[(u32, Document)], after: &[(u32, Document)]) -> Vec<Res
 }
 
 /// Removes the resources that a side manages from a document that both sides share. Their copies would hide the change.
-pub(in crate::import) fn leave_to_sides(shared: &mut Document, sides: &[&Document]) {
+pub(in crate::import) fn remove_managed_by_sides(shared: &mut Document, sides: &[&Document]) {
     let resources = sides.iter().flat_map(|side| &side.root.resources).filter(|it| it.mode == Mode::Managed);
     // A cluster's id is its name, which is unique only in its region and account.
     let key = |it: &Resource| Some((it.type_name.clone(), it.text("arn").or(it.text("id"))?.to_owned()));

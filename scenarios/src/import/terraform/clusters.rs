@@ -5,14 +5,14 @@ use super::network;
 use super::observed::Observed;
 use super::output::Output;
 use crate::catalogue::{self, Region};
-use crate::yaml::documents_of_part;
+use crate::yaml::parse_fragment;
 use serde_json::json;
 use sim_eks::internal::{ListStyle, short_list};
 use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The cluster that is simulated. The files may have only its VPC or its node groups.
-pub(super) struct Chosen<'i> {
+pub(super) struct SelectedCluster<'i> {
     pub entry: Option<&'i Entry>,
     name: Option<String>,
     all: Vec<&'i Entry>,
@@ -21,7 +21,7 @@ pub(super) struct Chosen<'i> {
 
 /// Selects the cluster that the user chose, that another file describes, or else the only one. An error carries its
 /// file number.
-pub(super) fn choose<'i>(inventory: &'i Inventory, observed: &Observed) -> Result<Chosen<'i>, (u32, String)> {
+pub(super) fn choose<'i>(inventory: &'i Inventory, observed: &Observed) -> Result<SelectedCluster<'i>, (u32, String)> {
     let has_managed = inventory.all("aws_eks_cluster").any(Entry::is_managed);
     let all: Vec<&Entry> = inventory.all("aws_eks_cluster").filter(|it| it.is_managed() == has_managed).collect();
     let list = |clusters: &[&Entry]| short_list(clusters.iter().map(|entry| &entry.address), 10, ListStyle::Commas);
@@ -61,7 +61,7 @@ pub(super) fn choose<'i>(inventory: &'i Inventory, observed: &Observed) -> Resul
         return Err((group.line.file, problem.to_owned()));
     }
     let name = entry.map_or(running, |cluster| cluster.text("name")).map(str::to_owned);
-    Ok(Chosen { entry, name, all, region: region(inventory, entry) })
+    Ok(SelectedCluster { entry, name, all, region: region(inventory, entry) })
 }
 
 fn is_selected(cluster: &Entry, selector: &str) -> bool {
@@ -81,7 +81,7 @@ fn region(inventory: &Inventory, cluster: Option<&Entry>) -> Option<&'static Reg
     catalogue::region(cluster_region.or_else(zone_region).or_else(data_source_region)?)
 }
 
-impl Chosen<'_> {
+impl SelectedCluster<'_> {
     /// Whether a resource belongs to this cluster: by the cluster name that it gives, and then by the nearest module.
     pub fn owns(&self, resource: &Entry, cluster_name: Option<&str>) -> bool {
         let fits = |name: Option<&str>| name.zip(cluster_name).is_none_or(|(actual, given)| actual == given);
@@ -101,7 +101,7 @@ impl Chosen<'_> {
     }
 }
 
-pub(super) fn translate(inventory: &Inventory, chosen: &Chosen<'_>, output: &mut Output<'_>) {
+pub(super) fn translate(inventory: &Inventory, chosen: &SelectedCluster<'_>, output: &mut Output<'_>) {
     if let Some(cluster) = chosen.entry {
         describe(inventory, chosen, cluster, output);
     }
@@ -130,7 +130,7 @@ pub(super) fn translate(inventory: &Inventory, chosen: &Chosen<'_>, output: &mut
     }
 }
 
-fn describe(inventory: &Inventory, chosen: &Chosen<'_>, cluster: &Entry, output: &mut Output<'_>) {
+fn describe(inventory: &Inventory, chosen: &SelectedCluster<'_>, cluster: &Entry, output: &mut Output<'_>) {
     let subnets = network::subnet_ids(inventory, cluster, "vpc_config.subnet_ids", output);
     let described = json!({
         "name": cluster.text("name").map_or_else(|| cluster.label(), str::to_owned),
@@ -178,7 +178,7 @@ fn describe_add_on(add_on: &Entry, output: &mut Output<'_>) {
     if name != "coredns" || is_running {
         return;
     }
-    let roots = documents_of_part(Path::new(""), values.unwrap_or_default(), 0).map(|it| it.roots).unwrap_or_default();
+    let roots = parse_fragment(Path::new(""), values.unwrap_or_default(), 0).map(|it| it.roots).unwrap_or_default();
     let keys = ["affinity", "topologySpreadConstraints", "autoScaling", "podDisruptionBudget", "resources"];
     let unread: Vec<&str> = keys.into_iter().filter(|key| roots.iter().any(|root| root.peek(key).is_some())).collect();
     if !unread.is_empty() {

@@ -36,7 +36,7 @@ pub(super) fn of_attributes<'v>(attributes: impl IntoIterator<Item = (&'v String
 
 pub(super) fn of_attribute(key: &str, value: &Value) -> u64 {
     match value {
-        _ if TAGS.contains(&key) => of_value(&Value::Object(tags_of_controllers(value))),
+        _ if TAGS.contains(&key) => of_value(&Value::Object(controller_tags(value))),
         _ if is_harmless(key) => 0,
         value => keyed(key, of_value(value)),
     }
@@ -57,7 +57,7 @@ pub(super) fn of_value(value: &Value) -> u64 {
     Digest.deserialize(value).expect("every JSON value has a digest")
 }
 
-fn tags_of_controllers(tags: &Value) -> Map<String, Value> {
+fn controller_tags(tags: &Value) -> Map<String, Value> {
     let map_tags = tags.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value));
     let block_tags =
         tags.as_array().into_iter().flatten().filter_map(|tag| Some((tag["key"].as_str()?, &tag["value"])));

@@ -15,7 +15,7 @@ pub(in crate::import) fn is_source(path: &Path) -> bool {
 }
 
 /// Returns an error message if a text is non-JSON Terraform output. The other parsers' errors would quote its lines.
-pub(in crate::import) fn near_miss(path: &Path, start: &str) -> Option<&'static str> {
+pub(in crate::import) fn unsupported_format(path: &Path, start: &str) -> Option<&'static str> {
     const OF_PLAN: [&str; 6] = [
         "Terraform used the selected providers",
         "OpenTofu used the selected providers",

@@ -6,7 +6,7 @@
 
 mod values;
 
-use super::clusters::Chosen;
+use super::clusters::SelectedCluster;
 use super::digest;
 use super::inventory::{Entry, Inventory};
 use super::observed::is_workload;
@@ -23,7 +23,7 @@ const LOAD_BALANCER_CONTROLLER: &str = "aws-load-balancer-controller";
 const SCHEDULING: [&str; 5] =
     ["nodeSelector", "tolerations", "affinity", "topologySpreadConstraints", "priorityClassName"];
 
-pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mut Output<'_>) {
+pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut Output<'_>) {
     let observed = output.observed;
     let has_workloads = observed.has_workloads || output.kinds().any(is_workload);
     let has_pools = observed.names("NodePool").next().is_some() || output.kinds().any(|kind| kind == "NodePool");
@@ -35,7 +35,7 @@ pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mu
         };
         let running =
             ["Deployment", "StatefulSet", "DaemonSet"].iter().find_map(|it| observed.names(it).find(|it| is_named(it)));
-        if running.is_some() && observed.wins {
+        if running.is_some() && observed.takes_precedence {
             continue;
         }
         let Some(chart) = chart else {

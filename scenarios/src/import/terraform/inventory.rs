@@ -18,7 +18,7 @@ pub(super) struct Entry {
 
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
-    by_type: BTreeMap<String, OfType>,
+    by_type: BTreeMap<String, ResourcesOfType>,
     /// The previous versions of the routes, rules and NAT gateways that a plan deletes or changes.
     pub outdated: Vec<Entry>,
     /// The number of the file whose argument selects a cluster, and the selector.
@@ -26,7 +26,7 @@ pub(super) struct Inventory {
 }
 
 #[derive(Debug, Default)]
-struct OfType {
+struct ResourcesOfType {
     entries: Vec<Entry>,
     /// Indexes into `entries`.
     by_id: BTreeMap<String, usize>,
@@ -120,7 +120,7 @@ impl Inventory {
     }
 }
 
-impl OfType {
+impl ResourcesOfType {
     /// Adds an entry. For the same AWS object, a resource wins over a data source, and otherwise the later entry wins.
     fn add(&mut self, entry: Entry) {
         // A cluster's id is its name, which is unique only in its region and account.

@@ -1,17 +1,17 @@
 //! The Kubernetes objects of `kubectl_manifest` and `kubernetes_manifest`.
 
 use super::allowed::UNREAD_WORKLOADS;
-use super::clusters::Chosen;
+use super::clusters::SelectedCluster;
 use super::inventory::{Entry, Inventory};
 use super::observed::{self, is_workload};
 use super::output::Output;
 use crate::import::fields::node_of;
 use crate::import::files::strip_object;
-use crate::yaml::{self, Node, Value, documents_of_part};
+use crate::yaml::{self, Node, Value, parse_fragment};
 use sim_eks::quantity::counted;
 use std::path::Path;
 
-pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mut Output<'_>) {
+pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut Output<'_>) {
     let mut first_workload = None;
     for resource in cluster.members(inventory, "kubectl_manifest kubernetes_manifest") {
         let Some(objects) = objects_of(resource) else {
@@ -53,7 +53,7 @@ fn objects_of(resource: &Entry) -> Option<Vec<Node>> {
     }
     // The parsed copy has its sensitive fields masked.
     let text = resource.text("yaml_body_parsed").or(resource.text("yaml_body"))?;
-    Some(documents_of_part(Path::new(""), text, 0).ok()?.roots)
+    Some(parse_fragment(Path::new(""), text, 0).ok()?.roots)
 }
 
 fn set_namespace(object: &mut Node, namespace: &str) {

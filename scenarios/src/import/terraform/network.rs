@@ -1,6 +1,6 @@
 //! The VPC, its subnets, NAT gateways and endpoints, as `aws ec2 describe-*` reports them.
 
-use super::clusters::Chosen;
+use super::clusters::SelectedCluster;
 use super::inventory::{Entry, Inventory};
 use super::output::Output;
 use super::resources::Index;
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const SUBNETS: &str = "aws_subnet aws_default_subnet";
 
-pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mut Output<'_>) {
+pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut Output<'_>) {
     let secondary = grouped(inventory, "aws_vpc_ipv4_cidr_block_association", "vpc_id", "cidr_block");
     for vpc in inventory.all("aws_vpc") {
         let Some(cidr) = vpc.text("cidr_block") else { continue };
@@ -77,7 +77,7 @@ fn grouped<'i>(
     groups
 }
 
-fn subnets(inventory: &Inventory, cluster: &Chosen<'_>, output: &mut Output<'_>) {
+fn subnets(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut Output<'_>) {
     let zones = cluster.region.map(|region| region.eligible_zones()).unwrap_or_default();
     let mut guessed = Vec::new();
     // A data source that is read during apply has no values yet.

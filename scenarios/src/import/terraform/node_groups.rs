@@ -2,7 +2,7 @@
 
 mod templates;
 
-use super::clusters::Chosen;
+use super::clusters::SelectedCluster;
 use super::inventory::{Entry, Inventory};
 use super::network::{self, SUBNETS};
 use super::output::Output;
@@ -17,7 +17,7 @@ const NODE_TEMPLATE_TAG: &str = "k8s.io/cluster-autoscaler/node-template/";
 
 struct Translator<'i, 'o, 'a> {
     inventory: &'i Inventory,
-    cluster: &'i Chosen<'i>,
+    cluster: &'i SelectedCluster<'i>,
     output: &'o mut Output<'a>,
     names: BTreeSet<String>,
     security_groups: Vec<String>,
@@ -26,7 +26,7 @@ struct Translator<'i, 'o, 'a> {
 }
 
 /// Returns the ids of the security groups that the nodes have.
-pub(super) fn translate(inventory: &Inventory, cluster: &Chosen<'_>, output: &mut Output<'_>) -> Vec<String> {
+pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut Output<'_>) -> Vec<String> {
     let (names, security_groups, guessed_zones) = Default::default();
     let mut translator = Translator { inventory, cluster, output, names, security_groups, guessed_zones };
     for group in cluster.members(inventory, "aws_eks_node_group") {
@@ -63,7 +63,7 @@ impl Translator<'_, '_, '_> {
             (None, true) if !template.is_missing => types.push("t3.medium"),
             _ => {}
         }
-        if template.is_newer_than_that_of(group) {
+        if template.is_newer_than_used_by(group) {
             let text =
                 "the nodes use an earlier version of the launch template, but only the latest one is in the input";
             self.output.warn(group, "launch_template.version", text);

@@ -30,10 +30,10 @@ pub(crate) type Identity = (String, String);
 #[derive(Debug, Default)]
 pub(super) struct Observed {
     /// Whether observed objects replace declared ones. Otherwise they only provide names.
-    pub wins: bool,
+    pub takes_precedence: bool,
     identities: BTreeSet<Identity>,
     /// The managed node groups that Nodes belong to.
-    groups_of_nodes: BTreeSet<String>,
+    node_label_groups: BTreeSet<String>,
     pub has_workloads: bool,
     pub has_pods: bool,
     pub has_nodes: bool,
@@ -49,7 +49,7 @@ impl Observed {
             "Node" => {
                 self.has_nodes = true;
                 let group = text(object, &["metadata", "labels", "eks.amazonaws.com/nodegroup"]);
-                self.groups_of_nodes.extend(group.map(str::to_owned));
+                self.node_label_groups.extend(group.map(str::to_owned));
             }
             _ => self.identities.extend(identities(object)),
         }
@@ -61,7 +61,7 @@ impl Observed {
 
     /// Whether another file has this object.
     pub fn has(&self, object: &Node) -> bool {
-        self.wins && identities(object).iter().any(|identity| self.identities.contains(identity))
+        self.takes_precedence && identities(object).iter().any(|identity| self.identities.contains(identity))
     }
 
     /// Returns the names or IDs of a kind. Kubernetes objects are named `namespace/name`.
@@ -71,7 +71,7 @@ impl Observed {
     }
 
     pub fn has_node_group(&self, name: &str) -> bool {
-        self.groups_of_nodes.contains(name) || self.names("nodegroup").any(|group| group == name)
+        self.node_label_groups.contains(name) || self.names("nodegroup").any(|group| group == name)
     }
 }
 

@@ -55,12 +55,12 @@ pub(in crate::import) fn read(
     let mut json = serde_json::Deserializer::from_reader(BufReader::with_capacity(1 << 16, reader));
     let (mut documents, mut values) = (Vec::new(), 0);
     while json.end().is_err() {
-        let mut found = Found { values, ..Found::default() };
+        let mut found = PartialDocument { values, ..PartialDocument::default() };
         let read = Part { found: &mut found, section: Section::File, level: Level::File }.deserialize(&mut json);
         let error = |(field, problem): (String, String)| InputError::new(path, 0, field, problem);
         // An unknown version explains any other problem.
         found.check_header().map_err(|(field, problem)| error((field.to_owned(), problem.to_owned())))?;
-        read.map_err(|cause| found.stopped.take().map_or_else(|| not_json(path, &cause), error))?;
+        read.map_err(|cause| found.stopped.take().map_or_else(|| syntax_error(path, &cause), error))?;
         values = found.values;
         let document = found.into_document().map_err(|problem| error((String::new(), problem.to_owned())))?;
         documents.push(Document { selector: selector.map(str::to_owned), ..document });
@@ -68,7 +68,7 @@ pub(in crate::import) fn read(
     Ok(documents)
 }
 
-fn not_json(path: &Path, error: &serde_json::Error) -> InputError {
+fn syntax_error(path: &Path, error: &serde_json::Error) -> InputError {
     let reason = error.to_string();
     let reason = reason.rsplit_once(" at line ").map_or(reason.as_str(), |(reason, _)| reason);
     let column = error.column();
@@ -87,7 +87,7 @@ fn not_json(path: &Path, error: &serde_json::Error) -> InputError {
 
 /// A document that is being read.
 #[derive(Default)]
-struct Found {
+struct PartialDocument {
     document: Document,
     /// The top-level keys, with their values if they are in [`HEADER`].
     header: BTreeMap<&'static str, Value>,
@@ -104,7 +104,7 @@ struct Found {
 const HEADER: [&str; 4] = ["format_version", "version", "errored", "complete"];
 const MARKERS: [&str; 2] = ["encrypted_data", "@module"];
 
-impl Found {
+impl PartialDocument {
     fn check_header(&self) -> Result<(), (&'static str, &'static str)> {
         let is_known =
             |version: &Value| version.as_str().is_some_and(|it| it.starts_with("0.") || it.starts_with("1."));
@@ -192,7 +192,7 @@ impl Found {
         }
         if *is_plan {
             self.prior.complete(self.changes, &mut root.resources, unsimulated);
-            *outdated = settle_outdated(&self.prior.resources, &mut root.resources);
+            *outdated = find_outdated(&self.prior.resources, &mut root.resources);
             self.document.prior = Some(self.prior);
         }
         self.document.is_partial = self.header.get("complete") == Some(&Value::Bool(false));
@@ -201,7 +201,7 @@ impl Found {
 }
 
 /// Returns the old resources that others may still refer to. Drops the data sources that describe what the plan deletes.
-fn settle_outdated(prior: &[Resource], planned: &mut Vec<Resource>) -> Vec<Resource> {
+fn find_outdated(prior: &[Resource], planned: &mut Vec<Resource>) -> Vec<Resource> {
     let by_address: BTreeMap<&String, &Resource> = planned.iter().map(|it| (&it.address, it)).collect();
     let planned_version = |old: &Resource| by_address.get(&old.address).copied();
     let outdated = prior.iter().filter(|old| prior::is_outdated(old, planned_version(old))).cloned().collect();
@@ -246,7 +246,7 @@ enum Level {
 
 /// A part of the file that contains resources.
 struct Part<'f> {
-    found: &'f mut Found,
+    found: &'f mut PartialDocument,
     section: Section,
     level: Level,
 }

@@ -1,7 +1,7 @@
 //! The security groups of the cluster and its nodes, as `aws ec2 describe-security-groups` reports them. Their rules are the union
 //! of inline blocks and rule resources.
 
-use super::clusters::Chosen;
+use super::clusters::SelectedCluster;
 use super::inventory::{Entry, Inventory};
 use super::output::Output;
 use super::resources::{Resource, text_at, value_at};
@@ -37,12 +37,12 @@ struct Rule {
 /// Translates the security groups in use. `node_security_groups` has the IDs of those in the launch templates.
 pub(super) fn translate(
     inventory: &Inventory,
-    cluster: &Chosen<'_>,
+    cluster: &SelectedCluster<'_>,
     node_security_groups: &[String],
     output: &mut Output<'_>,
 ) {
     let (Some(source), Some(primary)) = (cluster.entry, cluster.security_group()) else { return };
-    if output.observed.wins && output.observed.names("SecurityGroups").next().is_some() {
+    if output.observed.takes_precedence && output.observed.names("SecurityGroups").next().is_some() {
         return;
     }
     match collect(inventory, source, primary, node_security_groups) {

@@ -3,7 +3,7 @@
 
 use super::observed::text;
 use crate::scenario::tree::{self, Item};
-use crate::yaml::{Node, documents_of_part};
+use crate::yaml::{Node, parse_fragment};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -40,7 +40,7 @@ impl UserData {
             found.ami_type = Some("AL2023_");
             let start = ["apiVersion", "\"apiVersion\"", "kind:"].iter().filter_map(|key| part.find(key)).min();
             let start = part.find("\n{").into_iter().chain(start).min().unwrap_or(0);
-            match documents_of_part(Path::new(""), &part[start..], 0) {
+            match parse_fragment(Path::new(""), &part[start..], 0) {
                 Ok(read) => read.roots.iter().for_each(|root| found.read_node_config(root)),
                 Err(_) => found.is_incomplete = true,
             }

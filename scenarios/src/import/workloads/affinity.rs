@@ -2,9 +2,9 @@
 
 mod writing;
 
+use super::node_rules::weight;
 use super::owners::Kind;
 use super::part::Part;
-use super::placing::weight;
 use super::pod::{JOB_LABELS, Origin, REVISION_LABELS};
 use super::selectors::{Labels, Selector};
 use sim_eks::objects::ZONE_LABEL;
@@ -78,7 +78,14 @@ impl Constraints {
     }
 
     /// Adds an anti-affinity to the pods of a namespace that have these labels.
-    pub fn avoid(&mut self, namespace: &str, labels: Labels, topology_key: &str, weight: Option<u64>, origin: Origin) {
+    pub fn add_anti_affinity(
+        &mut self,
+        namespace: &str,
+        labels: Labels,
+        topology_key: &str,
+        weight: Option<u64>,
+        origin: Origin,
+    ) {
         let scope = Scope {
             topology_key: topology_key.to_owned(),
             selector: Some(Selector::of_labels(labels)),
@@ -96,7 +103,7 @@ impl Constraints {
     }
 
     /// Adds the kinds of constraint that admission has added to a running pod of the same template.
-    pub fn adopt(&mut self, observed: Constraints) {
+    pub fn merge_observed(&mut self, observed: Constraints) {
         if self.terms.is_empty() {
             self.terms = observed.terms;
         }

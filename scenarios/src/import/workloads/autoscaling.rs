@@ -6,13 +6,13 @@ mod metrics;
 
 use super::owners::{Key, Kind, Owners, Workload, controller};
 use super::part::Part;
-use super::remarks::{Remarks, about};
+use super::remarks::{Remarks, display_name};
 use super::resources::in_units;
 use crate::diagnostics::Diagnostics;
 use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
-pub(super) use behavior::within;
+pub(super) use behavior::integer_in_range;
 use metrics::{Amount, Metric, ResourceMetric};
 use sim_eks::objects::MetricResource;
 use std::collections::BTreeMap;
@@ -32,7 +32,7 @@ pub(super) struct Scalers(BTreeMap<(String, String, String), Scaler>);
 impl Scalers {
     /// Reads a HorizontalPodAutoscaler or a ScaledObject.
     pub fn take(&mut self, kind: &str, namespace: String, name: String, object: Part<'_>) {
-        let remarks = Remarks::new(about(kind, &namespace, &name));
+        let remarks = Remarks::new(display_name(kind, &namespace, &name));
         let read = if kind == "ScaledObject" { keda::read } else { Scaler::read };
         let scaler = read(&namespace, object, remarks);
         self.0.insert((namespace, kind.to_owned(), name), scaler);
@@ -52,7 +52,7 @@ impl Scalers {
                 continue;
             };
             scaler.remarks.warn(scaler.line, problem);
-            scaler.remarks.tell(diagnostics);
+            scaler.remarks.report(diagnostics);
         }
         for (target, mut scalers) in by_target {
             // In a dump, the HPA that KEDA creates duplicates the ScaledObject and also has a status, so prefer it.
@@ -67,7 +67,7 @@ impl Scalers {
                 let text = format!(
                     "{} has several autoscalers (AmbiguousSelector), so Kubernetes only enforces their minimum \
                          and maximum replicas",
-                    target.about()
+                    target.display_name()
                 );
                 scaler.remarks.warn(scaler.line, text);
                 scaler.metrics = vec![Metric::Other("External", "ambiguous selector".to_owned())];
@@ -75,7 +75,7 @@ impl Scalers {
             if let Some(workload) = owners.workloads.get_mut(&target) {
                 scaler.scale(workload);
             }
-            scaler.remarks.tell(diagnostics);
+            scaler.remarks.report(diagnostics);
         }
     }
 }
@@ -102,10 +102,11 @@ struct Scaler {
 
 impl Scaler {
     fn read(namespace: &str, object: Part<'_>, remarks: Remarks) -> Scaler {
-        let min = within(object, "spec.minReplicas", 0, REPLICAS_MAX).unwrap_or(1);
+        let min = integer_in_range(object, "spec.minReplicas", 0, REPLICAS_MAX).unwrap_or(1);
         Scaler {
             min,
-            max: within(object, "spec.maxReplicas", min.max(1), i32::MAX as u64).map(|max| max.min(REPLICAS_MAX)),
+            max: integer_in_range(object, "spec.maxReplicas", min.max(1), i32::MAX as u64)
+                .map(|max| max.min(REPLICAS_MAX)),
             metrics: metrics::targets(object),
             behavior: behavior::keys(object.at("spec.behavior")),
             current: metrics::current(object),
@@ -180,7 +181,7 @@ impl Scaler {
         // With pod-level resources, utilization refers to those (`calculateRequests`).
         let fit_amount = |metric: &mut ResourceMetric| {
             let pod_request =
-                containers.of_pod.requests.get(metric.resource.name()).filter(|_| metric.container.is_none());
+                containers.pod_level.requests.get(metric.resource.name()).filter(|_| metric.container.is_none());
             if let (Amount::Percent(percent), Some(request)) =
                 (metric.amount, pod_request.filter(|request| **request > 0))
             {

@@ -1,10 +1,10 @@
 //! Bare pods. Identical pods with numbered names, such as `load-0` to `load-999`, become one workload.
 
-use super::observed::Sighting;
+use super::observed::ObservedPod;
 use super::owners::{Key, Kind, Owners, Source, Workload};
 use super::part::Part;
 use super::pod::Pod;
-use super::remarks::{Remarks, about};
+use super::remarks::{Remarks, display_name};
 use std::collections::BTreeMap;
 
 /// A group of identical pods.
@@ -23,13 +23,13 @@ pub(super) struct BarePods(BTreeMap<(String, String), Vec<Series>>);
 impl BarePods {
     /// Adds a pod to the series that it matches, or starts a new one.
     pub fn take(&mut self, object: Part<'_>, namespace: String, name: String) {
-        let mut pod = Pod::read(object, &namespace, Remarks::new(about("Pod", &namespace, &name)));
-        let sighting = pod.is_admitted.then(|| Sighting::of(object, &pod));
+        let mut pod = Pod::read(object, &namespace, Remarks::new(display_name("Pod", &namespace, &name)));
+        let sighting = pod.is_admitted.then(|| ObservedPod::of(object, &pod));
         pod.observed.extend(sighting);
         let stem = object.text("metadata.generateName").unwrap_or(name.trim_end_matches(|c: char| c.is_ascii_digit()));
         let stem = stem.trim_end_matches('-').to_owned();
         let all = self.0.entry((namespace, stem)).or_default();
-        match all.iter_mut().find(|series| series.pod.is_like(&pod)) {
+        match all.iter_mut().find(|series| series.pod.is_equivalent(&pod)) {
             Some(series) => {
                 series.pods += 1;
                 // The first pod by name represents the series, so that document order does not matter.

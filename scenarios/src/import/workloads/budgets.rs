@@ -2,7 +2,7 @@
 
 use super::owners::{Key, Kind, Owners};
 use super::part::Part;
-use super::remarks::about;
+use super::remarks::display_name;
 use super::selectors::Selector;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
@@ -58,7 +58,7 @@ impl Budgets {
             let is_sole_budget_of = |key: &Key| key.kind.list() == "deployments" && budgets_of[key] == 1;
             match (&selected[..], &budget.limit) {
                 ([], _) => {
-                    let about = about("PodDisruptionBudget", &namespace, &name);
+                    let about = display_name("PodDisruptionBudget", &namespace, &name);
                     let text = "selects no pod in the input, so it has no effect".to_owned();
                     diagnostics.warnings.push(Remark { line: budget.line, about, text });
                 }

@@ -3,11 +3,11 @@
 mod main_container;
 mod writing;
 
+use super::lifecycle::run_time;
 use super::part::Part;
 use super::pod::{Origin, annotation};
 use super::remarks::Remarks;
 use super::resources::{Amounts, Requests, Resources, amounts, in_units};
-use super::start::run_time;
 pub(super) use main_container::TargetPort;
 use std::collections::BTreeSet;
 
@@ -75,7 +75,7 @@ pub(super) struct Containers {
     /// The init containers in order, then the regular containers sorted by name.
     pub all: Vec<Container>,
     /// The pod-level `resources`, which override those of the containers.
-    pub of_pod: Resources,
+    pub pod_level: Resources,
     /// The pod overhead from the RuntimeClass.
     pub overhead: Amounts,
     pub host_network: bool,
@@ -101,7 +101,7 @@ impl Containers {
         all.extend(spec.items("containers").map(|each| Container::read(each, Role::Regular, host_network, remarks)));
         let mut containers = Containers {
             all: Vec::new(),
-            of_pod: Resources::as_written(spec, remarks),
+            pod_level: Resources::as_written(spec, remarks),
             overhead: amounts(spec.get("overhead"), remarks),
             host_network,
             default_container: annotation(pod, "kubectl.kubernetes.io/default-container").map(str::to_owned),
@@ -168,8 +168,8 @@ impl Containers {
     pub fn total(&self, resource: &str) -> u128 {
         let container_total = || self.running_sum(resource).max(self.init_peak(resource));
         // The pod's limit is its request only if no container has one, as in `defaultPodRequests`.
-        let limit = self.of_pod.limits.get(resource).filter(|_| container_total() == 0);
-        let pod_level = self.of_pod.requests.get(resource).or(limit).copied();
+        let limit = self.pod_level.limits.get(resource).filter(|_| container_total() == 0);
+        let pod_level = self.pod_level.requests.get(resource).or(limit).copied();
         pod_level.unwrap_or_else(container_total).saturating_add(self.overhead.get(resource).copied().unwrap_or(0))
     }
 
@@ -193,7 +193,7 @@ impl Containers {
     /// The names of all resources that the pod requests.
     fn requested(&self) -> BTreeSet<&str> {
         let lists = self.all.iter().map(|container| &container.resources.requests);
-        lists.chain([&self.of_pod.requests, &self.overhead]).flat_map(Amounts::keys).map(String::as_str).collect()
+        lists.chain([&self.pod_level.requests, &self.overhead]).flat_map(Amounts::keys).map(String::as_str).collect()
     }
 }
 

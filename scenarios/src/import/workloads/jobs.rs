@@ -1,18 +1,18 @@
 //! Jobs and CronJobs.
 
+use super::lifecycle::seconds;
 use super::owners::{Key, Kind, Owners, Source, Workload, controller};
 use super::part::Part;
 use super::pod::Pod;
 use super::remarks::Remarks;
-use super::start::seconds;
 use super::times::seconds_between;
 use std::collections::BTreeMap;
 
 /// The longest run of each CronJob's finished Jobs, in seconds.
 #[derive(Debug, Default)]
-pub(super) struct Runs(BTreeMap<(String, String), u64>);
+pub(super) struct JobRunTimes(BTreeMap<(String, String), u64>);
 
-impl Runs {
+impl JobRunTimes {
     /// Imports an unfinished Job. For a finished Job of a CronJob, only records the run time.
     pub fn job(&mut self, owners: &mut Owners, object: Part<'_>, namespace: String, name: String) {
         let mut conditions =
@@ -89,7 +89,7 @@ pub(super) fn cron_job(owners: &mut Owners, object: Part<'_>, namespace: String,
 fn add(owners: &mut Owners, key: Key, object: Part<'_>, job: Part<'_>) {
     let Some(template) = job.at("spec.template") else { return };
     let kind = object.text("kind").unwrap_or("Job");
-    let remarks = Remarks::new(super::about(kind, &key.namespace, &key.name));
+    let remarks = Remarks::new(super::display_name(kind, &key.namespace, &key.name));
     let mut pod = Pod::read(template, &key.namespace, remarks);
     pod.table = pod.table.at(object.line());
     let line = job.at("spec").unwrap_or(job).line();
@@ -107,5 +107,5 @@ fn add(owners: &mut Owners, key: Key, object: Part<'_>, job: Part<'_>) {
     if let Some(ttl) = job.count("spec.ttlSecondsAfterFinished") {
         pod.table.text("ttl", line, seconds(ttl));
     }
-    owners.add(key, Workload { source: Source::Itself, replicas: None, pod });
+    owners.add(key, Workload { source: Source::Declared, replicas: None, pod });
 }

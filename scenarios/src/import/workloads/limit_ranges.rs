@@ -13,7 +13,7 @@ pub(super) struct LimitRanges(BTreeMap<String, BTreeMap<String, Vec<Limits>>>);
 /// An entry of `spec.limits`.
 #[derive(Debug)]
 struct Limits {
-    is_of_pod: bool,
+    is_pod_level: bool,
     defaults: Resources,
     min: Amounts,
     max: Amounts,
@@ -30,7 +30,7 @@ impl LimitRanges {
     /// Applies the defaults of a namespace. Returns the reason if the API server would reject the pod.
     pub fn admit(&self, namespace: &str, containers: &mut Containers) -> Option<String> {
         let ranges = self.0.get(namespace)?;
-        for limits in ranges.values().flatten().filter(|limits| !limits.is_of_pod) {
+        for limits in ranges.values().flatten().filter(|limits| !limits.is_pod_level) {
             for container in &mut containers.all {
                 fill(&mut container.resources.limits, &limits.defaults.limits);
                 fill(&mut container.resources.requests, &limits.defaults.requests);
@@ -55,11 +55,11 @@ impl Limits {
         fill(&mut defaults.limits, &max);
         fill(&mut defaults.requests, &defaults.limits);
         fill(&mut defaults.requests, &min);
-        Some(Limits { is_of_pod: kind == "Pod", defaults, min, max, max_ratio })
+        Some(Limits { is_pod_level: kind == "Pod", defaults, min, max, max_ratio })
     }
 
     fn violation_by(&self, containers: &Containers) -> Option<String> {
-        if !self.is_of_pod {
+        if !self.is_pod_level {
             return containers.all.iter().find_map(|container| {
                 self.violation(&container.resources).map(|why| format!("the container {} has {why}", container.name))
             });
@@ -93,7 +93,7 @@ impl Limits {
         }
         // A default limit may be below the container's own request, which makes the pod invalid.
         if let Some((resource, limit)) = limits.iter().find(|(resource, limit)| request(resource) > **limit) {
-            return (!self.is_of_pod)
+            return (!self.is_pod_level)
                 .then(|| format!("a {resource} request above its limit of {}", show(resource, *limit)));
         }
         let exceeds = |resource: &String, ratio: u128| {

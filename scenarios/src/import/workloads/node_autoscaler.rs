@@ -3,10 +3,10 @@
 mod settings;
 
 use super::affinity;
+use super::lifecycle::without_tag;
 use super::namespaces::Namespaces;
 use super::owners::{Key, Kind, Owners, Workload};
 use super::part::Part;
-use super::start::without_tag;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use settings::Setting;
@@ -57,7 +57,7 @@ pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut T
                 workload.pod.remarks.warn(line, format!("a second {kind} is not simulated"));
             }
         }
-        workload.pod.remarks.tell(diagnostics);
+        workload.pod.remarks.report(diagnostics);
     }
     match tables.remove("karpenter") {
         // The Deployment replaces the default table that the NodePools implied.
@@ -88,7 +88,8 @@ fn table(key: &Key, kind: &str, workload: &mut Workload, scenario: &mut Table) -
     if key.namespace != "kube-system" {
         table.text("namespace", line, &key.namespace);
     }
-    let apply = if kind == "karpenter" { settings::of_karpenter } else { settings::of_cluster_autoscaler };
+    let apply =
+        if kind == "karpenter" { settings::apply_karpenter_settings } else { settings::apply_cluster_autoscaler_flags };
     apply(&workload.pod.program.settings, &mut table, scenario, &mut workload.pod.remarks);
     table.shaped("autoscaler").0
 }

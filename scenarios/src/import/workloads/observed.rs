@@ -18,7 +18,7 @@ const CRASH_LOOP_RESTARTS: u64 = 3;
 
 /// A pod in a dump.
 #[derive(Clone, Debug)]
-pub(super) struct Sighting {
+pub(super) struct ObservedPod {
     pub name: String,
     /// The 0-based ordinal in a StatefulSet.
     pub ordinal: Option<u64>,
@@ -28,16 +28,16 @@ pub(super) struct Sighting {
     pub claims: Vec<String>,
 }
 
-impl Sighting {
+impl ObservedPod {
     /// Reads the state of a pod whose spec has been read as `pod`.
-    pub fn of(object: Part<'_>, pod: &Pod) -> Sighting {
+    pub fn of(object: Part<'_>, pod: &Pod) -> ObservedPod {
         let is_waiting =
             |status: &Part<'_>| status.text("state.waiting.reason").is_some_and(|reason| FAILING.contains(&reason));
         let is_restarting = |status: &Part<'_>| {
             status.flag("ready") == Some(false) && status.count("restartCount") >= Some(CRASH_LOOP_RESTARTS)
         };
         let mut statuses = object.items("status.containerStatuses");
-        Sighting {
+        ObservedPod {
             name: object.text("metadata.name").unwrap_or_default().to_owned(),
             ordinal: None,
             node: object.text("spec.nodeName").filter(|name| !name.is_empty()).map(str::to_owned),
@@ -53,7 +53,7 @@ impl Sighting {
 struct Group {
     /// The newest pod, which has the current template.
     newest: (Age, Pod),
-    pods: Vec<Sighting>,
+    pods: Vec<ObservedPod>,
     /// Whether an operator creates the pods itself.
     is_operated: bool,
 }
@@ -77,8 +77,8 @@ impl ObservedPods {
         if super::is_built_in(&key) {
             return object.skip();
         }
-        let pod = Pod::read(object, namespace, Remarks::new(key.about()));
-        let (observed, age) = (Sighting::of(object, &pod), Age::of(object));
+        let pod = Pod::read(object, namespace, Remarks::new(key.display_name()));
+        let (observed, age) = (ObservedPod::of(object, &pod), Age::of(object));
         let Some(group) = self.0.get_mut(&key) else {
             let is_operated = kind == Kind::Deployment && !owner_kind.starts_with("Replica");
             self.0.insert(key, Group { newest: (age, pod), pods: vec![observed], is_operated });
@@ -98,12 +98,12 @@ impl ObservedPods {
                 if key.kind == Kind::StatefulSet {
                     number_by_name(&mut pods, workload.pod.volumes.first_ordinal);
                 }
-                adopt(&mut workload.pod, newest, pods);
+                merge_observed(&mut workload.pod, newest, pods);
                 continue;
             }
             // A claim that some pods do not mount, or that carries its pod's name, belongs to one pod.
             let is_shared = |claim: &String| {
-                let is_per_pod = |pod: &Sighting| key.kind == Kind::StatefulSet && claim.ends_with(&pod.name);
+                let is_per_pod = |pod: &ObservedPod| key.kind == Kind::StatefulSet && claim.ends_with(&pod.name);
                 pods.iter().all(|pod| pod.claims.contains(claim) && !is_per_pod(pod))
             };
             let claims = newest.volumes.claims.len();
@@ -129,7 +129,7 @@ impl ObservedPods {
     }
 }
 
-fn number_by_name(pods: &mut [Sighting], first_ordinal: u64) {
+fn number_by_name(pods: &mut [ObservedPod], first_ordinal: u64) {
     for pod in pods {
         let suffix = pod.name.rsplit_once('-').and_then(|(_, suffix)| suffix.parse::<u64>().ok());
         pod.ordinal = suffix.and_then(|ordinal| ordinal.checked_sub(first_ordinal));
@@ -137,7 +137,7 @@ fn number_by_name(pods: &mut [Sighting], first_ordinal: u64) {
 }
 
 /// Merges the injected containers, defaults and changed requests of the newest pod into a declared template.
-fn adopt(declared: &mut Pod, observed: Pod, pods: Vec<Sighting>) {
+fn merge_observed(declared: &mut Pod, observed: Pod, pods: Vec<ObservedPod>) {
     let totals = |pod: &Pod| ["cpu", "memory"].map(|resource| pod.containers.total(resource));
     let before = totals(declared);
     for running in observed.containers.all {
@@ -155,8 +155,8 @@ fn adopt(declared: &mut Pod, observed: Pod, pods: Vec<Sighting>) {
         fill(&mut container.resources.limits, &fallback.limits);
     }
     fill(&mut declared.containers.overhead, &observed.containers.overhead);
-    declared.node_rules.adopt(observed.node_rules);
-    declared.constraints.adopt(observed.constraints);
+    declared.node_rules.merge_observed(observed.node_rules);
+    declared.constraints.merge_observed(observed.constraints);
     declared.volumes.has_local_storage |= observed.volumes.has_local_storage;
     let (line, keys) = (declared.table.line(), Item::from(observed.table));
     for key in ["priority", "preemption_policy", "credentials", "do_not_disrupt", "safe_to_evict"] {
@@ -185,7 +185,7 @@ pub(super) fn write(pod: &mut Pod, is_known: impl Fn(&str) -> bool) -> usize {
     // Fargate gives each pod a node of its own, which the model starts itself.
     let on_ec2 =
         pod.observed.iter().filter(|observed| !observed.node.as_ref().is_some_and(|node| node.starts_with("fargate-")));
-    let (placed, unknown): (Vec<&Sighting>, Vec<&Sighting>) =
+    let (placed, unknown): (Vec<&ObservedPod>, Vec<&ObservedPod>) =
         on_ec2.partition(|observed| observed.node.as_deref().is_none_or(&is_known));
     let mut table = Table::new(line);
     for (list, map, is_crash_looping) in

@@ -6,11 +6,11 @@ use super::containers::Container;
 use super::owners::{Key, Kind, Owners, Source, Workload};
 use super::part::Part;
 use super::pod::{Origin, Pod};
-use super::remarks::{Remarks, about};
+use super::remarks::{Remarks, display_name};
 use super::resources::{Resources, in_units};
 use super::selectors::Labels;
 use super::storage::Claim;
-use super::summaries::Summaries;
+use super::summaries::AggregatedNotes;
 use crate::scenario::tree::Line;
 use sim_eks::objects::HOSTNAME_LABEL;
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,7 +66,7 @@ impl Operators {
         let group =
             object.text("apiVersion").and_then(|version| version.split_once('/')).map_or("", |(group, _)| group);
         let Some(spec) = object.get("spec").filter(|_| group.contains('.')) else { return false };
-        let reader = Reader { object, spec, namespace, name, about: about(kind, namespace, name) };
+        let reader = Reader { object, spec, namespace, name, about: display_name(kind, namespace, name) };
         let derived = match (group, kind) {
             ("monitoring.coreos.com", "Prometheus" | "Alertmanager") => Some(vec![reader.prometheus(kind)]),
             ("postgresql.cnpg.io", "Cluster") => Some(vec![reader.postgres()]),
@@ -85,13 +85,13 @@ impl Operators {
     }
 
     /// Adds workloads for the resources whose pods are not in the input.
-    pub fn finish(&mut self, owners: &mut Owners, summaries: &mut Summaries) {
+    pub fn finish(&mut self, owners: &mut Owners, summaries: &mut AggregatedNotes) {
         for (reference, Resource { line, derived }) in std::mem::take(&mut self.resources) {
             if self.owners.contains(&reference) {
                 continue;
             }
             let (namespace, kind, name) = reference;
-            let about = about(&kind, &namespace, &name);
+            let about = display_name(&kind, &namespace, &name);
             let Some(derived) = derived else {
                 let text = "its operator creates pods that are not in the input, so they are not simulated; add the output \
                      of kubectl get pods -o yaml";
@@ -108,7 +108,7 @@ impl Operators {
                 summaries.assume(line, &about, text);
                 pod.table = pod.table.at(line);
                 pod.table.text("pod_management", line, "Parallel");
-                let workload = Workload { source: Source::Itself, replicas: Some(replicas), pod };
+                let workload = Workload { source: Source::Declared, replicas: Some(replicas), pod };
                 owners.workloads.insert(key(Kind::StatefulSet), workload);
             }
         }
@@ -135,7 +135,7 @@ impl<'a> Reader<'a> {
         let blank = self.object.get("metadata").unwrap_or(self.object);
         let mut pod = Pod::read_parts(blank, spec.unwrap_or(blank), self.namespace, Remarks::new(&self.about));
         pod.labels = labels;
-        pod.containers.of_pod = Resources::default();
+        pod.containers.pod_level = Resources::default();
         if !pod.containers.has(container) {
             pod.containers.add(Container {
                 name: container.to_owned(),
@@ -185,7 +185,7 @@ impl<'a> Reader<'a> {
         let mut pod = self.pod(Some(self.spec), "postgres", self.spec, pod_labels.clone());
         let affinity = self.spec.get("affinity");
         if let Some(affinity) = affinity {
-            pod.node_rules.adopt(super::placing::NodeRules::read(affinity, false, false));
+            pod.node_rules.merge_observed(super::node_rules::NodeRules::read(affinity, false, false));
         }
         for field in ["additionalPodAffinity", "additionalPodAntiAffinity"] {
             if let Some(terms) = affinity.and_then(|affinity| affinity.get(field)) {
@@ -199,7 +199,7 @@ impl<'a> Reader<'a> {
             let text = |field| affinity.and_then(|affinity| affinity.text(field)).filter(|text| !text.is_empty());
             let weight = (text("podAntiAffinityType") != Some("required")).then_some(100);
             let topology = text("topologyKey").unwrap_or(HOSTNAME_LABEL);
-            pod.constraints.avoid(self.namespace, pod_labels, topology, weight, Origin(self.spec.line()));
+            pod.constraints.add_anti_affinity(self.namespace, pod_labels, topology, weight, Origin(self.spec.line()));
         }
         for field in ["storage", "walStorage"] {
             self.spec.get(field).into_iter().for_each(|it| Self::add_volume(&mut pod, field, it, "storageClass"));
@@ -251,7 +251,7 @@ impl<'a> Reader<'a> {
             }
             let origin = Origin(set.line());
             if !pod.constraints.has_terms() {
-                pod.constraints.avoid(self.namespace, cluster_labels, HOSTNAME_LABEL, Some(100), origin);
+                pod.constraints.add_anti_affinity(self.namespace, cluster_labels, HOSTNAME_LABEL, Some(100), origin);
             }
             for (index, template) in set.items("volumeClaimTemplates").enumerate() {
                 pod.volumes.templates.insert(format!("data-{index}"), Claim::read(template));

@@ -2,7 +2,7 @@
 
 use super::part::Part;
 use super::pod::Pod;
-use super::remarks::about;
+use super::remarks::display_name;
 use super::selectors::Selector;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,8 +48,8 @@ pub(super) struct Key {
 
 impl Key {
     /// Returns the workload's name for messages, such as `Deployment shop/web`.
-    pub fn about(&self) -> String {
-        about(self.kind.name(), &self.namespace, &self.name)
+    pub fn display_name(&self) -> String {
+        display_name(self.kind.name(), &self.namespace, &self.name)
     }
 }
 
@@ -58,7 +58,7 @@ impl Key {
 pub(super) enum Source {
     Pods,
     ReplicaSets,
-    Itself,
+    Declared,
 }
 
 /// A workload that is being imported.
@@ -119,8 +119,8 @@ impl Owners {
 
     /// Adds a declared workload. A later definition replaces an earlier one, as with `kubectl apply`.
     pub fn add(&mut self, key: Key, mut workload: Workload) {
-        if let Some(earlier) = self.workloads.get(&key).filter(|earlier| earlier.source == Source::Itself) {
-            let is_same = earlier.replicas == workload.replicas && earlier.pod.is_like(&workload.pod);
+        if let Some(earlier) = self.workloads.get(&key).filter(|earlier| earlier.source == Source::Declared) {
+            let is_same = earlier.replicas == workload.replicas && earlier.pod.is_equivalent(&workload.pod);
             workload.pod.is_redefined = earlier.pod.is_redefined || !is_same;
             if !is_same {
                 workload.pod.remarks.warn(workload.pod.table.line(), DEFINED_TWICE);
@@ -133,7 +133,7 @@ impl Owners {
     /// provides the template.
     pub fn add_replica_set(&mut self, key: Key, replicas: u64, age: Age, pod: Pod) {
         let before = match self.workloads.get(&key) {
-            Some(known) if known.source == Source::Itself => return,
+            Some(known) if known.source == Source::Declared => return,
             known => known.and_then(|known| known.replicas).unwrap_or(0),
         };
         let rank = (replicas > 0, age);

@@ -2,19 +2,19 @@
 
 use super::affinity::Constraints;
 use super::containers::Containers;
+use super::lifecycle::write_termination;
 use super::node_autoscaler::Program;
-use super::observed::Sighting;
+use super::node_rules::NodeRules;
+use super::observed::ObservedPod;
 use super::owners::controller;
 use super::part::Part;
-use super::placing::NodeRules;
 use super::remarks::Remarks;
 use super::resources::Requests;
 use super::selectors::Labels;
 use super::serving::{Links, serving};
-use super::start::end;
 use super::storage::Volumes;
 use super::traffic::EntryProgram;
-use crate::diagnostics::Class;
+use crate::diagnostics::Impact;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ pub(super) struct Pod {
     pub priority_class: Option<(String, Line)>,
     pub runtime_class: Option<(String, Line)>,
     /// The pods that a dump shows.
-    pub observed: Vec<Sighting>,
+    pub observed: Vec<ObservedPod>,
     /// Whether this comes from a pod that has passed admission.
     pub is_admitted: bool,
     /// Whether a later document has changed the workload, so that observed pods are those of the old template.
@@ -94,7 +94,7 @@ impl Pod {
         let is_pod = pod.text("kind") == Some("Pod");
         let owner = controller(pod).map(|(kind, _)| kind);
         let containers = Containers::read(pod, spec, &mut remarks);
-        end(spec, &mut table, &mut remarks);
+        write_termination(spec, &mut table, &mut remarks);
         disruption_annotations(pod, &mut table);
         gates_and_scheduler(spec, &mut table, &mut remarks);
         let named = |field| spec.get(field).and_then(|name| Some((name.text("")?.to_owned(), name.line())));
@@ -120,8 +120,8 @@ impl Pod {
     }
 
     /// Whether another pod or template is equivalent, ignoring source positions.
-    pub fn is_like(&self, other: &Pod) -> bool {
-        self.table.says_the_same(&other.table)
+    pub fn is_equivalent(&self, other: &Pod) -> bool {
+        self.table.has_same_content(&other.table)
             && (&self.labels, &self.containers, &self.node_rules)
                 == (&other.labels, &other.containers, &other.node_rules)
             && (&self.constraints, &self.volumes) == (&other.constraints, &other.volumes)
@@ -173,11 +173,11 @@ fn gates_and_scheduler(spec: Part<'_>, table: &mut Table, remarks: &mut Remarks)
         remarks.assume(gates.line(), format!("its scheduling gates are assumed to be removed after {GATE}"));
     }
     if let Some(name) = spec.get("schedulerName").filter(|name| !SCHEDULERS.contains(&name.node.text())) {
-        remarks.leave_out_as(Class::Warn, "Pod.spec.schedulerName", name.line());
+        remarks.leave_out_as(Impact::Warn, "Pod.spec.schedulerName", name.line());
     }
     if let Some(claims) = spec.get("resourceClaims").filter(|claims| !claims.is_empty()) {
         claims.skip();
-        remarks.leave_out_as(Class::Warn, "Pod.spec.resourceClaims", claims.line());
+        remarks.leave_out_as(Impact::Warn, "Pod.spec.resourceClaims", claims.line());
     }
 }
 

@@ -16,7 +16,7 @@ struct Class {
 pub(super) struct Priorities {
     classes: BTreeMap<String, Class>,
     /// The name of the `globalDefault` class.
-    usual: Option<String>,
+    global_default: Option<String>,
 }
 
 impl Priorities {
@@ -27,8 +27,10 @@ impl Priorities {
         self.classes.insert(name.clone(), Class { value, never_preempts });
         // Among several defaults the lowest wins, as in `getDefaultPriorityClass` of the Priority admission plugin.
         let rank = |name: &String| (self.classes[name].value.parse::<i64>().unwrap_or(0), name.clone());
-        if object.is_set("globalDefault") && self.usual.as_ref().is_none_or(|default| rank(&name) < rank(default)) {
-            self.usual = Some(name);
+        if object.is_set("globalDefault")
+            && self.global_default.as_ref().is_none_or(|default| rank(&name) < rank(default))
+        {
+            self.global_default = Some(name);
         }
     }
 
@@ -38,7 +40,7 @@ impl Priorities {
             return;
         }
         let named = pod.priority_class.take();
-        let (name, line) = match (&named, &self.usual) {
+        let (name, line) = match (&named, &self.global_default) {
             (Some((name, line)), _) => (name, *line),
             (None, Some(default)) => (default, pod.table.line()),
             (None, None) => return,

@@ -1,7 +1,7 @@
 //! ResourceQuotas.
 
 use super::part::Part;
-use crate::diagnostics::{Class, Diagnostics};
+use crate::diagnostics::{Diagnostics, Impact};
 use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
@@ -66,7 +66,11 @@ impl Quotas {
                 // No simulated pod has `activeDeadlineSeconds`.
                 Some("BestEffort" | "NotBestEffort" | "NotTerminating") | None => {}
                 Some(other) => {
-                    diagnostics.leave_out_as(Class::Warn, format!("ResourceQuota with the scope {other}"), part.line());
+                    diagnostics.leave_out_as(
+                        Impact::Warn,
+                        format!("ResourceQuota with the scope {other}"),
+                        part.line(),
+                    );
                     return object.skip();
                 }
             }

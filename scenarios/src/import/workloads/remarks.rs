@@ -1,6 +1,6 @@
 //! The diagnostics of one workload, buffered until it is certain that the workload is part of the scenario.
 
-use crate::diagnostics::{Class, Diagnostics, Remark};
+use crate::diagnostics::{Diagnostics, Impact, Remark};
 use crate::scenario::tree::Line;
 
 /// The buffered diagnostics of one object.
@@ -34,8 +34,8 @@ impl Remarks {
         self.diagnostics.not_modelled.entry(name.into()).or_insert((1, line));
     }
 
-    /// Like [`Self::leave_out`], for a feature that can change a verdict.
-    pub fn leave_out_as(&mut self, class: Class, name: impl Into<String>, line: Line) {
+    /// Like [`Self::exclude_files`], for a feature that can change a verdict.
+    pub fn leave_out_as(&mut self, class: Impact, name: impl Into<String>, line: Line) {
         let name = name.into();
         self.diagnostics.classes.insert(name.clone(), class);
         self.leave_out(name, line);
@@ -46,13 +46,13 @@ impl Remarks {
     }
 
     /// Moves the buffered messages to `diagnostics`.
-    pub fn tell(self, diagnostics: &mut Diagnostics) {
-        diagnostics.join(self.diagnostics);
+    pub fn report(self, diagnostics: &mut Diagnostics) {
+        diagnostics.merge(self.diagnostics);
     }
 }
 
 /// Formats an object's name for messages. The namespace `default` is omitted.
-pub(super) fn about(kind: &str, namespace: &str, name: &str) -> String {
+pub(super) fn display_name(kind: &str, namespace: &str, name: &str) -> String {
     match namespace {
         "default" => format!("{kind} {name}"),
         _ => format!("{kind} {namespace}/{name}"),

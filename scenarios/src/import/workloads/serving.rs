@@ -4,7 +4,7 @@ use super::addresses::{Address, AddressBook, Configuration};
 use super::owners::Key;
 use super::part::Part;
 use super::pod::Pod;
-use crate::diagnostics::Class;
+use crate::diagnostics::Impact;
 use crate::scenario::table::Table;
 
 /// A pod's references to other objects.
@@ -42,6 +42,6 @@ pub(super) fn resolve_addresses(key: &Key, pod: &mut Pod, book: &AddressBook) {
     let configuration = std::mem::take(&mut pod.links.configuration);
     pod.links.addresses = book.addresses(&key.namespace, &configuration);
     if let Some(line) = book.missing_config_map(&key.namespace, &configuration) {
-        pod.remarks.leave_out_as(Class::Traffic, "envFrom with a ConfigMap that is not in the input", line);
+        pod.remarks.leave_out_as(Impact::Traffic, "envFrom with a ConfigMap that is not in the input", line);
     }
 }

@@ -6,7 +6,7 @@ use super::owners::{Key, Kind, Workload};
 use super::part::Part;
 use super::pod::{Origin, Pod, annotation};
 use super::resources::show_bytes;
-use super::summaries::Summaries;
+use super::summaries::AggregatedNotes;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 pub(super) use objects::{Claim, Storage};
@@ -82,7 +82,7 @@ pub(super) struct Binder<'a> {
     storage: &'a Storage,
     /// The zone of each imported node, by name.
     node_zones: &'a BTreeMap<String, Option<String>>,
-    summaries: &'a mut Summaries,
+    summaries: &'a mut AggregatedNotes,
     claims: BTreeMap<(String, String), ZonalClaim>,
 }
 
@@ -90,7 +90,7 @@ impl<'a> Binder<'a> {
     pub fn new(
         storage: &'a Storage,
         node_zones: &'a BTreeMap<String, Option<String>>,
-        summaries: &'a mut Summaries,
+        summaries: &'a mut AggregatedNotes,
     ) -> Binder<'a> {
         Binder { storage, node_zones, summaries, claims: BTreeMap::new() }
     }

@@ -1,10 +1,10 @@
 //! The update strategies of Deployments, StatefulSets, DaemonSets and Argo Rollouts.
 
+use super::lifecycle::seconds;
 use super::owners::{Key, Kind, Owners, Source};
 use super::part::Part;
 use super::pod::Pod;
 use super::remarks::Remarks;
-use super::start::seconds;
 use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Node};
@@ -192,7 +192,7 @@ struct ReferringRollout {
 impl ReferringRollouts {
     /// Imports a Rollout that has a `workloadRef`.
     pub fn take(&mut self, namespace: String, name: String, object: Part<'_>) {
-        let mut remarks = Remarks::new(super::about("Rollout", &namespace, &name));
+        let mut remarks = Remarks::new(super::display_name("Rollout", &namespace, &name));
         let mut table = Table::new(object.line());
         read("Rollout", object, &mut table, &mut remarks);
         let deployment = object.text("spec.workloadRef.name").unwrap_or_default().to_owned();
@@ -206,8 +206,10 @@ impl ReferringRollouts {
         for rollout in std::mem::take(&mut self.0) {
             let referenced = Key { name: rollout.deployment, ..rollout.key.clone() };
             let Some(mut workload) = owners.workloads.remove(&referenced) else {
-                let text =
-                    format!("its workloadRef, {}, is not in the input, so the Rollout is ignored", referenced.about());
+                let text = format!(
+                    "its workloadRef, {}, is not in the input, so the Rollout is ignored",
+                    referenced.display_name()
+                );
                 diagnostics.warnings.push(Remark { line: rollout.table.line(), about: rollout.remarks.about, text });
                 continue;
             };
@@ -217,9 +219,9 @@ impl ReferringRollouts {
                     workload.pod.table.set(&entry.key, entry.line, entry.item.node);
                 }
             }
-            (workload.source, workload.replicas) = (Source::Itself, rollout.replicas);
+            (workload.source, workload.replicas) = (Source::Declared, rollout.replicas);
             owners.workloads.insert(rollout.key, workload);
-            rollout.remarks.tell(diagnostics);
+            rollout.remarks.report(diagnostics);
         }
     }
 }

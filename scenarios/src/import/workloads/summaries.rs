@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 /// The objects that each note is about, by whether it is a warning and by its text.
 #[derive(Debug, Default)]
-pub(super) struct Summaries(BTreeMap<(bool, String), BTreeMap<String, Line>>);
+pub(super) struct AggregatedNotes(BTreeMap<(bool, String), BTreeMap<String, Line>>);
 
-impl Summaries {
+impl AggregatedNotes {
     /// Records a warning.
     pub fn warn(&mut self, line: Line, about: &str, text: &str) {
         self.0.entry((true, text.to_owned())).or_default().entry(about.to_owned()).or_insert(line);

@@ -3,18 +3,18 @@
 use super::containers::TargetPort;
 use super::limit_ranges::LimitRanges;
 use super::namespaces::Namespaces;
+use super::node_rules::Toleration;
 use super::observed::{self, ObservedPods};
 use super::operators::Operators;
 use super::owners::{Key, Kind, Owners};
 use super::part::Part;
-use super::placing::Toleration;
 use super::pod::{JOB_LABELS, Pod};
-use super::remarks::{Remarks, about};
+use super::remarks::{Remarks, display_name};
 use super::resources::{Amounts, amounts, fill};
 use super::selectors::Labels;
 use super::storage::{Binder, Storage};
-use super::summaries::Summaries;
-use super::{hooks, is_of, sidecars};
+use super::summaries::AggregatedNotes;
+use super::{hooks, is_listed_kind, sidecars};
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
 use sim_eks::objects::ZONE_LABEL;
@@ -53,7 +53,7 @@ pub(super) struct Templates {
     node_zones: BTreeMap<String, Option<String>>,
     /// The selector and the target ports of each Service, by namespace.
     services: BTreeMap<String, Vec<(Labels, Vec<TargetPort>)>>,
-    summaries: Summaries,
+    summaries: AggregatedNotes,
 }
 
 impl Templates {
@@ -63,14 +63,14 @@ impl Templates {
         let name = object.text("metadata.name").unwrap_or_default();
         if hooks::is_idle_hook(kind, object) {
             let text = "ignored, because Helm and Argo CD hooks do not run in steady state";
-            self.summaries.assume(object.line(), &about(kind, namespace, name), text);
+            self.summaries.assume(object.line(), &display_name(kind, namespace, name), text);
             object.skip();
             return true;
         }
-        if !is_of(&KINDS, kind, object) {
+        if !is_listed_kind(&KINDS, kind, object) {
             return self.operators.take(kind, namespace, name, object);
         }
-        let mut remarks = Remarks::new(about(kind, namespace, name));
+        let mut remarks = Remarks::new(display_name(kind, namespace, name));
         match kind {
             "PersistentVolumeClaim" => self.storage.take_claim(namespace, name, object),
             "PersistentVolume" => self.storage.take_volume(name, object),
@@ -95,7 +95,7 @@ impl Templates {
                 self.services.entry(namespace.to_owned()).or_default().push((object.texts("spec.selector"), ports));
             }
         }
-        remarks.tell(diagnostics);
+        remarks.report(diagnostics);
         !["Namespace", "Node", "Service"].contains(&kind)
     }
 

@@ -8,10 +8,10 @@ mod webhooks;
 
 use super::owners::{Key, Kind, Workload};
 use super::part::Part;
-use super::remarks::{Remarks, about};
+use super::remarks::{Remarks, display_name};
 use super::selectors::Labels;
-use super::writing::{Home, Neighbourhood};
-use crate::diagnostics::{Class, Diagnostics};
+use super::writing::{SelectableWorkload, WorkloadIndex};
+use crate::diagnostics::{Diagnostics, Impact};
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use config_maps::ConfigMaps;
@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 type Name = (String, String);
 
 /// The workloads behind each Service that has any.
-type Served<'a> = BTreeMap<&'a Name, Vec<&'a Home>>;
+type Served<'a> = BTreeMap<&'a Name, Vec<&'a SelectableWorkload>>;
 
 /// The maximum number of tables in a scenario list.
 const TABLES_MAX: usize = 10_000;
@@ -74,7 +74,7 @@ pub(super) struct Tables {
 impl Traffic {
     /// Imports an object that only concerns traffic. Returns false for any other object.
     pub fn take(&mut self, kind: &str, object: Part<'_>, diagnostics: &mut Diagnostics) -> bool {
-        let is_known = super::is_of(&KINDS, kind, object);
+        let is_known = super::is_listed_kind(&KINDS, kind, object);
         if is_known && kind.ends_with("WebhookConfiguration") {
             if kind.starts_with("Mutating") {
                 self.entries.take_webhooks(object);
@@ -106,7 +106,7 @@ impl Traffic {
     }
 
     /// Marks a workload as using IRSA if its ServiceAccount has an IAM role.
-    pub fn give_credentials(&self, key: &Key, workload: &mut Workload) {
+    pub fn apply_irsa(&self, key: &Key, workload: &mut Workload) {
         let role = self.roles.get(&(key.namespace.clone(), workload.pod.links.service_account.clone()));
         if let Some(line) = role.filter(|_| !workload.pod.table.has("credentials")) {
             workload.pod.table.text("credentials", *line, "irsa");
@@ -114,19 +114,23 @@ impl Traffic {
     }
 
     /// Returns the scenario lists from `services` to `calls`.
-    pub fn tables(&self, workloads: &[(Key, Workload)], all: &Neighbourhood, diagnostics: &mut Diagnostics) -> Tables {
+    pub fn tables(&self, workloads: &[(Key, Workload)], all: &WorkloadIndex, diagnostics: &mut Diagnostics) -> Tables {
         let served =
             self.services.iter().filter_map(|(name, service)| Some((name, service.workloads(name, all, diagnostics)?)));
         let served: Served<'_> = served.collect();
         self.note_daemon_endpoints(&served, workloads, diagnostics);
         let services = self.service_tables(&served);
-        let cluster = entry::Cluster { traffic: self, served: &served, workloads, homes: all };
+        let cluster = entry::Cluster { traffic: self, served: &served, workloads, index: all };
         let mut tables = self.entries.tables(&cluster, diagnostics);
         let calls = calls::tables(self, &served, (workloads, all), &tables.proxies, diagnostics);
         tables.lists.extend([("services", services), ("calls", calls)]);
         for (list, tables) in &mut tables.lists {
             for table in tables.drain(tables.len().min(TABLES_MAX)..) {
-                diagnostics.leave_out_as(Class::Traffic, format!("{list} beyond the first {TABLES_MAX}"), table.line());
+                diagnostics.leave_out_as(
+                    Impact::Traffic,
+                    format!("{list} beyond the first {TABLES_MAX}"),
+                    table.line(),
+                );
             }
             *tables = tables.drain(..).map(|table| table.shaped(list).0).collect();
         }
@@ -139,7 +143,7 @@ impl Traffic {
         let several = served.iter().filter(|(_, backends)| backends.len() > 1);
         let shared: BTreeSet<(&String, &String)> =
             several.flat_map(|(name, backends)| backends.iter().map(|backend| (&name.0, &backend.name))).collect();
-        let table = |(name, backends): (&&Name, &Vec<&Home>)| {
+        let table = |(name, backends): (&&Name, &Vec<&SelectableWorkload>)| {
             self.services[*name].table(name, backends, shared.contains(&(&name.0, &name.1)))
         };
         served.iter().filter_map(table).collect()
@@ -151,7 +155,7 @@ impl Traffic {
             for name in served.keys().filter(|name| name.0 == key.namespace) {
                 let service = &self.services[*name];
                 if service.selector.iter().all(|(label, value)| workload.pod.labels.get(label) == Some(value)) {
-                    diagnostics.leave_out_as(Class::Traffic, "Service with DaemonSet pods as endpoints", service.line);
+                    diagnostics.leave_out_as(Impact::Traffic, "Service with DaemonSet pods as endpoints", service.line);
                 }
             }
         }
@@ -178,7 +182,7 @@ fn target_port(port: Part<'_>) -> Option<(u64, String)> {
 
 impl Service {
     fn read(object: Part<'_>, (namespace, name): &Name, diagnostics: &mut Diagnostics) -> Service {
-        let mut remarks = Remarks::new(about("Service", namespace, name));
+        let mut remarks = Remarks::new(display_name("Service", namespace, name));
         for (path, value) in [
             ("spec.sessionAffinity", "ClientIP"),
             ("spec.internalTrafficPolicy", "Local"),
@@ -186,12 +190,12 @@ impl Service {
             ("spec.publishNotReadyAddresses", "true"),
         ] {
             if let Some(part) = object.at(path).filter(|part| part.node.text() == Some(value)) {
-                remarks.leave_out_as(Class::Traffic, format!("Service.{path}: {value}"), part.line());
+                remarks.leave_out_as(Impact::Traffic, format!("Service.{path}: {value}"), part.line());
             }
         }
         let mut annotations = object.at("metadata.annotations").into_iter().flat_map(Part::entries);
         if let Some((_, hint)) = annotations.find(|(key, _)| key.starts_with("service.kubernetes.io/topology-")) {
-            remarks.leave_out_as(Class::Traffic, "Service with topology-aware hints", hint.line());
+            remarks.leave_out_as(Impact::Traffic, "Service with topology-aware hints", hint.line());
         }
         let is_known = |word: &&str| ["PreferClose", "PreferSameZone", "PreferSameNode"].contains(word);
         let protocol =
@@ -203,7 +207,7 @@ impl Service {
             distribution: object.text("spec.trafficDistribution").filter(is_known).map(str::to_owned),
             is_grpc: protocol.is_some_and(|protocol| protocol.starts_with("grpc") || protocol.ends_with("h2c")),
         };
-        remarks.tell(diagnostics);
+        remarks.report(diagnostics);
         service
     }
 
@@ -211,9 +215,9 @@ impl Service {
     fn workloads<'h>(
         &self,
         name: &Name,
-        all: &'h Neighbourhood,
+        all: &'h WorkloadIndex,
         diagnostics: &mut Diagnostics,
-    ) -> Option<Vec<&'h Home>> {
+    ) -> Option<Vec<&'h SelectableWorkload>> {
         let selected = all.selected(&name.0, &self.selector);
         if selected.is_empty() {
             diagnostics.leave_out("Service without a Deployment or StatefulSet in the input", self.line);
@@ -223,7 +227,7 @@ impl Service {
     }
 
     /// Returns the Service's table, unless the name of its only workload implies it.
-    fn table(&self, (namespace, name): &Name, backends: &[&Home], is_shared: bool) -> Option<Table> {
+    fn table(&self, (namespace, name): &Name, backends: &[&SelectableWorkload], is_shared: bool) -> Option<Table> {
         let (line, mut table) = (self.line, Table::new(self.line));
         table.text("name", line, name).text("namespace", line, namespace);
         match backends {

@@ -10,7 +10,7 @@ use crate::scenario::tree::Entry;
 use std::collections::BTreeMap;
 
 /// Pod fields that only some workload kinds support, by scenario key.
-const PLACING: [(&str, &str); 4] = [
+const KIND_SPECIFIC_FIELDS: [(&str, &str); 4] = [
     ("gpus", "containers.resources.nvidia.com/gpu"),
     ("gated_for", "schedulingGates"),
     ("init_containers", "initContainers"),
@@ -41,7 +41,7 @@ pub(super) fn write(
     let mut workloads: Vec<(Key, Workload)> = std::mem::take(&mut owners.workloads).into_iter().collect();
     workloads.sort_by_key(|(_, workload)| workload.pod.table.line());
     let names: Vec<String> = workloads.iter().map(|(key, _)| owners.name(key).to_owned()).collect();
-    let workload_index = Neighbourhood::of(&workloads, &names);
+    let workload_index = WorkloadIndex::of(&workloads, &names);
     let hosts = external_hosts(&workloads, &workload_index);
     let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &workload_index, diagnostics);
     let mut lists = BTreeMap::from_iter(lists);
@@ -54,7 +54,7 @@ pub(super) fn write(
     for ((key, mut workload), name) in workloads.into_iter().zip(names) {
         let table = table(&key, name, &mut workload);
         lists.entry(key.kind.list()).or_default().push(table);
-        workload.pod.remarks.tell(diagnostics);
+        workload.pod.remarks.report(diagnostics);
     }
     for list in LISTS {
         if let Some(tables) = lists.remove(list).filter(|tables| !tables.is_empty()) {
@@ -65,11 +65,11 @@ pub(super) fn write(
     hosts
 }
 
-fn external_hosts(workloads: &[(Key, Workload)], workload_index: &Neighbourhood) -> Vec<ExternalHost> {
+fn external_hosts(workloads: &[(Key, Workload)], workload_index: &WorkloadIndex) -> Vec<ExternalHost> {
     let mut hosts = Vec::new();
     for (index, (_, workload)) in workloads.iter().enumerate() {
         for address in workload.pod.links.addresses.iter().filter(|address| address.service.is_none()) {
-            let caller = workload_index.home(index).map(|candidate| candidate.name.clone());
+            let caller = workload_index.get(index).map(|candidate| candidate.name.clone());
             hosts.push(ExternalHost { caller, host: address.host.clone(), line: address.line });
         }
     }
@@ -98,14 +98,14 @@ fn table(key: &Key, name: String, workload: &mut Workload) -> Table {
 }
 
 fn leave_out(kind: Kind, other: &Entry, workload: &mut Workload) {
-    let field = PLACING.iter().find(|(key, _)| *key == other.key).map(|(_, field)| field);
+    let field = KIND_SPECIFIC_FIELDS.iter().find(|(key, _)| *key == other.key).map(|(_, field)| field);
     if let Some(field) = field {
         workload.pod.remarks.leave_out(format!("{}.spec.template.spec.{field}", kind.name()), other.line);
     }
 }
 
 /// A Deployment or StatefulSet that a Service may select.
-pub(super) struct Home {
+pub(super) struct SelectableWorkload {
     pub index: usize,
     namespace: String,
     labels: Labels,
@@ -114,46 +114,49 @@ pub(super) struct Home {
 }
 
 /// The selectable workloads, indexed by label, because a large cluster has thousands.
-pub(super) struct Neighbourhood {
-    homes: Vec<Home>,
+pub(super) struct WorkloadIndex {
+    workloads: Vec<SelectableWorkload>,
     by_label: BTreeMap<(String, String), Vec<usize>>,
 }
 
-impl Neighbourhood {
-    fn of(workloads: &[(Key, Workload)], names: &[String]) -> Neighbourhood {
+impl WorkloadIndex {
+    fn of(workloads: &[(Key, Workload)], names: &[String]) -> WorkloadIndex {
         let listed =
             || workloads.iter().zip(names).enumerate().filter(|(_, ((key, _), _))| key.kind.list() == LISTS[0]);
         let mut name_counts: BTreeMap<&str, u32> = BTreeMap::new();
         listed().for_each(|(_, (_, name))| *name_counts.entry(name).or_insert(0) += 1);
-        let selectable = listed().map(|(index, ((key, workload), name))| Home {
+        let selectable = listed().map(|(index, ((key, workload), name))| SelectableWorkload {
             index,
             namespace: key.namespace.clone(),
             labels: workload.pod.labels.clone(),
             name: if name_counts[name.as_str()] > 1 { format!("{}/{name}", key.namespace) } else { name.clone() },
         });
-        let selectable: Vec<Home> = selectable.collect();
+        let selectable: Vec<SelectableWorkload> = selectable.collect();
         let mut by_label: BTreeMap<(String, String), Vec<usize>> = BTreeMap::new();
         for (position, candidate) in selectable.iter().enumerate() {
             for (key, value) in &candidate.labels {
                 by_label.entry((key.clone(), value.clone())).or_default().push(position);
             }
         }
-        Neighbourhood { homes: selectable, by_label }
+        WorkloadIndex { workloads: selectable, by_label }
     }
 
     /// The workload with this index, if a Service can select it.
-    pub fn home(&self, index: usize) -> Option<&Home> {
-        self.homes.binary_search_by_key(&index, |candidate| candidate.index).ok().map(|position| &self.homes[position])
+    pub fn get(&self, index: usize) -> Option<&SelectableWorkload> {
+        self.workloads
+            .binary_search_by_key(&index, |candidate| candidate.index)
+            .ok()
+            .map(|position| &self.workloads[position])
     }
 
     /// Returns the workloads whose pods a Service selects. An empty selector selects none.
-    pub fn selected(&self, namespace: &str, selector: &Labels) -> Vec<&Home> {
+    pub fn selected(&self, namespace: &str, selector: &Labels) -> Vec<&SelectableWorkload> {
         let with = |(key, value): (&String, &String)| self.by_label.get(&(key.clone(), value.clone()));
         let smallest = selector.iter().filter_map(with).min_by_key(|positions| positions.len());
-        let is_selected = |candidate: &&Home| {
+        let is_selected = |candidate: &&SelectableWorkload| {
             candidate.namespace == namespace
                 && selector.iter().all(|(key, value)| candidate.labels.get(key) == Some(value))
         };
-        smallest.into_iter().flatten().map(|position| &self.homes[*position]).filter(is_selected).collect()
+        smallest.into_iter().flatten().map(|position| &self.workloads[*position]).filter(is_selected).collect()
     }
 }

@@ -6,13 +6,13 @@ use sim_eks::Plan;
 use sim_eks::plan::{Deployment, WorkloadKind};
 
 /// The namespaces of cluster add-ons.
-pub(crate) const OF_THE_CLUSTER: [&str; 2] = ["kube-system", "karpenter"];
+pub(crate) const ADD_ON_NAMESPACES: [&str; 2] = ["kube-system", "karpenter"];
 /// Maximum number of workloads that a scenario changes. Those with the most replicas are chosen.
-const CHANGED: usize = 50;
+const CHANGED_WORKLOADS_MAX: usize = 50;
 
 /// Whether a workload is an application: neither a Job nor an add-on.
 pub fn is_application(workload: &Deployment) -> bool {
-    workload.control.job.is_none() && !OF_THE_CLUSTER.contains(&&*workload.namespace)
+    workload.control.job.is_none() && !ADD_ON_NAMESPACES.contains(&&*workload.namespace)
 }
 
 /// Returns the plan's applications that have at least one replica.
@@ -27,7 +27,7 @@ pub fn fitted(scenario: &str, plan: &Plan) -> Vec<String> {
     };
     let mut largest: Vec<&Deployment> = applications(plan).collect();
     largest.sort_by_key(|workload| std::cmp::Reverse(workload.replicas));
-    largest.truncate(CHANGED);
+    largest.truncate(CHANGED_WORKLOADS_MAX);
     let stateless = largest.iter().filter(|workload| workload.control.kind == WorkloadKind::Deployment);
     let changes = match scenario {
         "suite-1/nat-lost" => stateless.map(|workload| change_of(workload, Some(2))).collect(),

@@ -4,7 +4,7 @@
 //! value also changes its aliases, so later edits restore their old values.
 
 use crate::manifests::value::{Value, map};
-use crate::yaml::documents_of_part;
+use crate::yaml::parse_fragment;
 use granit_parser::{Event, Parser, ScalarStyle, Span, StructureStyle};
 use std::ops::Range;
 use std::path::Path;
@@ -13,7 +13,7 @@ use std::path::Path;
 const EDITS_MAX: usize = 1_010;
 
 /// A YAML value with its byte range in the source text.
-struct Written {
+struct SyntaxNode {
     range: Range<usize>,
     is_flow: bool,
     form: Form,
@@ -21,35 +21,35 @@ struct Written {
 
 enum Form {
     /// A scalar's text; empty for an alias.
-    Single(String),
-    List(Vec<Written>),
+    Scalar(String),
+    List(Vec<SyntaxNode>),
     /// Keys and their values.
-    Map(Vec<(Written, Written)>),
+    Map(Vec<(SyntaxNode, SyntaxNode)>),
 }
 
 /// A byte range of the text and its replacement.
 type Replacement = (Range<usize>, String);
 
-fn without_mark(text: &str) -> &str {
+fn strip_bom(text: &str) -> &str {
     text.strip_prefix('\u{feff}').unwrap_or(text)
 }
 
 /// Returns the ClusterConfig document of a text.
 pub(super) fn config(text: &str) -> Option<Value> {
-    let documents = documents_of_part(Path::new(""), without_mark(text), 0).ok()?;
+    let documents = parse_fragment(Path::new(""), strip_bom(text), 0).ok()?;
     documents.roots.iter().map(Value::from).find(|root| root.kind() == "ClusterConfig")
 }
 
 /// Returns the text with its ClusterConfig changed to `desired`, or `None` if that fails.
 pub(super) fn edited(original: &str, desired: &Value) -> Option<String> {
-    let mut text = without_mark(original).to_owned();
+    let mut text = strip_bom(original).to_owned();
     let bom = &original[..original.len() - text.len()];
     for _ in 0..EDITS_MAX {
         let current = config(&text)?;
         if is_same(&current, desired) {
             return Some(format!("{bom}{text}"));
         }
-        let root = written_config(&text)?;
+        let root = parse_config_syntax(&text)?;
         let is_json = root.is_flow && text[root.range.start + 1..].trim_start().starts_with('"');
         let (range, new) = Source { text: &text, is_json }.first_edit(&root, &current, desired)?;
         let new = if text.contains("\r\n") { new.replace('\n', "\r\n") } else { new };
@@ -71,12 +71,12 @@ fn is_same(this: &Value, that: &Value) -> bool {
     }
 }
 
-fn written_config(text: &str) -> Option<Written> {
+fn parse_config_syntax(text: &str) -> Option<SyntaxNode> {
     let mut events = Parser::new_from_str(text).map_while(Result::ok);
     while let Some(event) = events.next() {
         if matches!(event.0, Event::MappingStart(..) | Event::SequenceStart(..)) {
             let root = read(text, event, &mut events, 0)?;
-            if matches!(root.value_of("kind"), Some((_, Written { form: Form::Single(kind), .. })) if kind == "ClusterConfig")
+            if matches!(root.value_of("kind"), Some((_, SyntaxNode { form: Form::Scalar(kind), .. })) if kind == "ClusterConfig")
             {
                 return Some(root);
             }
@@ -91,9 +91,9 @@ fn read<'e>(
     (first, span): (Event<'e>, Span),
     events: &mut dyn Iterator<Item = (Event<'e>, Span)>,
     previous_end: usize,
-) -> Option<Written> {
+) -> Option<SyntaxNode> {
     let Range { start, mut end } = span.byte_range()?;
-    let single = |range, scalar: &str| Some(Written { range, is_flow: true, form: Form::Single(scalar.to_owned()) });
+    let single = |range, scalar: &str| Some(SyntaxNode { range, is_flow: true, form: Form::Scalar(scalar.to_owned()) });
     let (style, is_map) = match first {
         Event::Scalar(scalar, ScalarStyle::Plain, ..)
             if *scalar != text[start..end] && ["", "~"].contains(&&*scalar) || start == end =>
@@ -128,21 +128,22 @@ fn read<'e>(
         true => Form::Map(std::iter::from_fn(|| children.next().zip(children.next())).collect()),
         false => Form::List(children.collect()),
     };
-    Some(Written { range: start..end, is_flow, form })
+    Some(SyntaxNode { range: start..end, is_flow, form })
 }
 
 fn after_colon(text: &str, key_end: usize) -> Option<usize> {
     Some(key_end + text[key_end..].find(':')? + 1)
 }
 
-impl Written {
-    fn entries(&self) -> &[(Written, Written)] {
+impl SyntaxNode {
+    fn entries(&self) -> &[(SyntaxNode, SyntaxNode)] {
         if let Form::Map(entries) = &self.form { entries } else { &[] }
     }
 
     /// Returns the index and value of a key that is written in this mapping, not merged with `<<`.
-    fn value_of(&self, key: &str) -> Option<(usize, &Written)> {
-        let is_key = |(entry_key, _): &(Written, Written)| matches!(&entry_key.form, Form::Single(text) if text == key);
+    fn value_of(&self, key: &str) -> Option<(usize, &SyntaxNode)> {
+        let is_key =
+            |(entry_key, _): &(SyntaxNode, SyntaxNode)| matches!(&entry_key.form, Form::Scalar(text) if text == key);
         self.entries().iter().position(is_key).map(|index| (index, &self.entries()[index].1))
     }
 }
@@ -155,7 +156,7 @@ struct Source<'t> {
 
 impl Source<'_> {
     /// Returns one edit that brings `node`, whose value is `current`, closer to `desired`.
-    fn first_edit(&self, node: &Written, current: &Value, desired: &Value) -> Option<Replacement> {
+    fn first_edit(&self, node: &SyntaxNode, current: &Value, desired: &Value) -> Option<Replacement> {
         match (&node.form, desired) {
             (Form::Map(entries), Value::Map(new)) if !entries.is_empty() && !new.is_empty() => {
                 let mut keys = new.iter().chain(current.entries()).map(|(key, _)| key.as_str());
@@ -173,7 +174,7 @@ impl Source<'_> {
         }
     }
 
-    fn edit_entry(&self, node: &Written, key: &str, current: &Value, desired: &Value) -> Option<Replacement> {
+    fn edit_entry(&self, node: &SyntaxNode, key: &str, current: &Value, desired: &Value) -> Option<Replacement> {
         let entries = node.entries();
         let Some((index, value)) = node.value_of(key) else {
             return self.append(node, &entries.last()?.1, &map([(key, desired.clone())]));
@@ -189,7 +190,7 @@ impl Source<'_> {
     }
 
     /// Inserts the single item or entry of `addition` after `last`, the last value of a collection.
-    fn append(&self, collection: &Written, last: &Written, addition: &Value) -> Option<Replacement> {
+    fn append(&self, collection: &SyntaxNode, last: &SyntaxNode, addition: &Value) -> Option<Replacement> {
         if collection.is_flow {
             let flow = addition.to_flow(self.is_json);
             return Some((last.range.end..last.range.end, format!(", {}", &flow[1..flow.len() - 1])));
@@ -202,7 +203,7 @@ impl Source<'_> {
         Some((end..end, lines.concat()))
     }
 
-    fn remove(&self, mapping: &Written, index: usize) -> Option<Replacement> {
+    fn remove(&self, mapping: &SyntaxNode, index: usize) -> Option<Replacement> {
         let entries = mapping.entries();
         let (start, end) = (entries[index].0.range.start, entries[index].1.range.end);
         let line_start = self.line_start(start);

@@ -2,7 +2,7 @@
 
 use super::POD_SPEC;
 use crate::manifests::value::{Value, map};
-use crate::patch::editor::{Edit, Editor, Setting, Target, Unpatched, text_of};
+use crate::patch::editor::{Edit, Editor, PatchError, Setting, Target, text_of};
 use crate::patch::secrets::holds_secret;
 use crate::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
 use crate::scenario::tree::Item;
@@ -42,7 +42,7 @@ impl Editor<'_> {
             ["pre_stop"] => return self.edit_pre_stop(workload, main_name, setting.seconds()?),
             [resource @ ("cpu" | "memory")] => {
                 if spec.at(&["resources", "requests", resource]).exists() {
-                    return Err(Unpatched::Unclear);
+                    return Err(PatchError::Unsupported);
                 }
                 let request = main_request(resource, setting.value, target.before, main)?;
                 container(spec, main_name)?.set(&["resources", "requests", resource], Value::Text(request));
@@ -63,7 +63,7 @@ impl Editor<'_> {
         for container in spec.list(&["containers"]) {
             let hook = container.at(&["lifecycle", "preStop"]);
             if !hook.exists() || *container.get("name") == main {
-                let longer = sleeping(hook, seconds, can_sleep)?;
+                let longer = hook_with_sleep(hook, seconds, can_sleep)?;
                 needs_programs |= longer.get("exec").exists() && !is_sleep_command(hook);
                 container.set(&["lifecycle", "preStop"], longer);
             }
@@ -86,10 +86,11 @@ fn main_table(workload: &Item) -> Option<&Item> {
 fn container<'v>(spec: &'v mut Value, name: Option<&str>) -> Edit<&'v mut Value> {
     let has_name = |container: &Value| name.is_none_or(|name| container.get("name").text() == name);
     let lists = ["containers", "initContainers"];
-    let list = lists.into_iter().find(|list| spec.get(list).items().iter().any(has_name)).ok_or(Unpatched::Unclear)?;
+    let list =
+        lists.into_iter().find(|list| spec.get(list).items().iter().any(has_name)).ok_or(PatchError::Unsupported)?;
     let found = spec.list(&[list]).iter_mut().find(|container| has_name(container));
     // A strategic merge patch finds a container by its name.
-    found.filter(|container| container.get("name").exists()).ok_or(Unpatched::Unclear)
+    found.filter(|container| container.get("name").exists()).ok_or(PatchError::Unsupported)
 }
 
 /// Returns the main container's request that brings the pod's request to `total`.
@@ -99,7 +100,7 @@ fn main_request(resource: &str, total: &str, workload: &Item, main: Option<&Item
     let amount = |table: &Item| table.get(resource).and_then(|item| parse(text_of(item)).ok()).unwrap_or(0);
     let others = workload.list("containers").unwrap_or_default().iter().filter(|other| !std::ptr::eq(*other, main));
     let others: u64 = others.chain(workload.get("overhead")).map(amount).sum();
-    let request = parse(total).ok().and_then(|total| total.checked_sub(others)).ok_or(Unpatched::Unclear)?;
+    let request = parse(total).ok().and_then(|total| total.checked_sub(others)).ok_or(PatchError::Unsupported)?;
     Ok(if resource == "cpu" { show_cpu(request) } else { show_memory(request) })
 }
 
@@ -116,7 +117,7 @@ fn edit_container(container: &mut Value, key: &[&str], target: &Target<'_>) -> E
         [probe @ ("startup_probe" | "liveness_probe" | "readiness_probe"), ref key @ ..] => {
             return edit_probe(container, probe, key, setting);
         }
-        _ => return Err(Unpatched::NoField),
+        _ => return Err(PatchError::NoField),
     }
     Ok(())
 }
@@ -145,16 +146,16 @@ fn edit_probe(container: &mut Value, probe: &str, key: &[&str], setting: &Settin
         ["timeout"] => ("timeoutSeconds", setting.seconds()?),
         ["initial_delay"] if setting.is_null() => ("initialDelaySeconds", 0),
         ["initial_delay"] => ("initialDelaySeconds", setting.seconds()?),
-        _ => return Err(Unpatched::Unclear),
+        _ => return Err(PatchError::Unsupported),
     };
     if !container.get(probe).exists() {
         // Only a startup probe can be added. It copies the handler of the liveness or readiness probe.
         let sources = ["livenessProbe", "readinessProbe"].into_iter().filter(|_| probe == "startupProbe");
         let mut fields = sources.flat_map(|source| container.get(source).entries());
-        let handler = fields.find(|(field, _)| HANDLERS.contains(&field.as_str())).ok_or(Unpatched::Unclear)?;
+        let handler = fields.find(|(field, _)| HANDLERS.contains(&field.as_str())).ok_or(PatchError::Unsupported)?;
         let new = Value::Map(vec![handler.clone()]);
         if holds_secret(&new) {
-            return Err(Unpatched::Secret);
+            return Err(PatchError::Secret);
         }
         container.set(&[probe], new);
     }
@@ -167,7 +168,7 @@ fn is_sleep_command(hook: &Value) -> bool {
 }
 
 /// Returns a preStop hook that sleeps for `seconds` in total and still runs the commands of `hook`.
-fn sleeping(hook: &Value, seconds: u64, can_sleep: bool) -> Edit<Value> {
+fn hook_with_sleep(hook: &Value, seconds: u64, can_sleep: bool) -> Edit<Value> {
     let exec = |words: Vec<&str>| map([("exec", map([("command", words.into_iter().collect())]))]);
     let command: Vec<&str> = hook.at(&["exec", "command"]).items().iter().map(Value::text).collect();
     let is_program = |word: &str, program: &str| word.rsplit('/').next() == Some(program);
@@ -181,16 +182,16 @@ fn sleeping(hook: &Value, seconds: u64, can_sleep: bool) -> Edit<Value> {
             map([("sleep", map([("seconds", seconds.into())]))])
         }
         [] if !hook.exists() => exec(vec!["sleep", &seconds.to_string()]),
-        [] => return Err(Unpatched::Unclear),
+        [] => return Err(PatchError::Unsupported),
         [program, _] if is_program(program, "sleep") => exec(vec![program, &seconds.to_string()]),
         [shell, "-c", _] if words.len() == 4 && slept > 0 => exec(vec![shell, "-c", &format!("sleep {seconds}")]),
         [shell, "-c", script] if is_program(shell, "sh") || is_program(shell, "bash") => {
-            exec(vec![shell, "-c", &format!("sleep {}; {script}", extra.ok_or(Unpatched::Unclear)?)])
+            exec(vec![shell, "-c", &format!("sleep {}; {script}", extra.ok_or(PatchError::Unsupported)?)])
         }
         _ => {
-            let script = format!("sleep {}; exec \"$@\"", extra.ok_or(Unpatched::Unclear)?);
+            let script = format!("sleep {}; exec \"$@\"", extra.ok_or(PatchError::Unsupported)?);
             exec([&["sh", "-c", &script, "sh"], &command[..]].concat())
         }
     };
-    if holds_secret(&longer) { Err(Unpatched::Secret) } else { Ok(longer) }
+    if holds_secret(&longer) { Err(PatchError::Secret) } else { Ok(longer) }
 }

@@ -2,7 +2,7 @@
 
 use super::POD_SPEC;
 use crate::manifests::value::{Value, map};
-use crate::patch::editor::{Edit, Editor, Target, Unpatched, text_of};
+use crate::patch::editor::{Edit, Editor, PatchError, Target, text_of};
 use crate::scenario::tree::Item;
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
@@ -48,7 +48,8 @@ impl Editor<'_> {
             ["timed_tolerations", index, "duration"] => {
                 let taint = nth(target.before, "timed_tolerations", index).and_then(|table| table.text("taint"));
                 let is_target = |it: &&mut Value| it.get("tolerationSeconds").exists() && Some(&*taint_of(it)) == taint;
-                let toleration = spec.list(&["tolerations"]).iter_mut().find(is_target).ok_or(Unpatched::Unclear)?;
+                let toleration =
+                    spec.list(&["tolerations"]).iter_mut().find(is_target).ok_or(PatchError::Unsupported)?;
                 toleration.set(&["tolerationSeconds"], setting.seconds()?);
             }
             ["tolerations"] => edit_tolerations(spec, target),
@@ -79,7 +80,7 @@ impl Editor<'_> {
             }
             ["topology_spread", index, key] => edit_constraint(spec, index, key, target, selector)?,
             ["pod_affinity_terms", index, "weight"] => relax_term(spec, index, target)?,
-            _ => return Err(Unpatched::Unclear),
+            _ => return Err(PatchError::Unsupported),
         }
         Ok(())
     }
@@ -93,9 +94,9 @@ impl Editor<'_> {
         {
             let (weight, term) =
                 entry.split_once(": ").map_or((None, entry), |(weight, term)| (weight.parse::<u64>().ok(), term));
-            let (name, topology) = term.rsplit_once(' ').ok_or(Unpatched::Unclear)?;
+            let (name, topology) = term.rsplit_once(' ').ok_or(PatchError::Unsupported)?;
             let topology = if topology == "zone" { ZONE_LABEL } else { HOSTNAME_LABEL };
-            let other = self.workload_of(self.table("deployments", name).ok_or(Unpatched::Unclear)?)?;
+            let other = self.workload_of(self.table("deployments", name).ok_or(PatchError::Unsupported)?)?;
             if !is_added {
                 let labels = self.objects[other].pod_labels().clone();
                 let spec = self.objects[workload].entry(&POD_SPEC);
@@ -199,7 +200,7 @@ fn edit_skew(spec: &mut Value, topology: &str, skews: [Option<u64>; 2], selector
         ([_, None], _) => spec.retain(&[SPREAD], |constraint| !is_target(constraint)),
         ([_, Some(skew)], None) => spec.list(&[SPREAD]).push(new_constraint(topology, skew, selector?)),
         ([Some(_), Some(skew)], Some(index)) => spec.list(&[SPREAD])[index].set(&["maxSkew"], skew),
-        ([None, Some(_)], Some(_)) => return Err(Unpatched::Unclear),
+        ([None, Some(_)], Some(_)) => return Err(PatchError::Unsupported),
     }
     Ok(())
 }
@@ -209,12 +210,13 @@ fn edit_constraint(spec: &mut Value, index: &str, key: &str, target: &Target<'_>
     let constraints = spec.list(&[SPREAD]);
     let Some(table) = nth(target.before, "topology_spread", index) else {
         // An index past the end adds a constraint. Its topology key must be set first.
-        let topology = Some(setting.value).filter(|_| key == "topology_key").ok_or(Unpatched::Unclear)?;
+        let topology = Some(setting.value).filter(|_| key == "topology_key").ok_or(PatchError::Unsupported)?;
         constraints.push(new_constraint(topology, 1, selector?));
         return Ok(());
     };
     let [topology, when] = ["topology_key", "when_unsatisfiable"].map(|key| table.text(key).unwrap_or_default());
-    let constraint = constraints.iter_mut().rfind(|it| is_constraint(it, topology, when)).ok_or(Unpatched::Unclear)?;
+    let constraint =
+        constraints.iter_mut().rfind(|it| is_constraint(it, topology, when)).ok_or(PatchError::Unsupported)?;
     let field = match key {
         // Without these keys, a scenario's constraint selects the workload's own pods.
         "selector" | "selector_expressions" | "selects_nothing" if setting.is_null() => {
@@ -227,7 +229,7 @@ fn edit_constraint(spec: &mut Value, index: &str, key: &str, target: &Target<'_>
         "min_domains" => "minDomains",
         "node_affinity_policy" => "nodeAffinityPolicy",
         "node_taints_policy" => "nodeTaintsPolicy",
-        _ => return Err(Unpatched::Unclear),
+        _ => return Err(PatchError::Unsupported),
     };
     if setting.is_null() {
         constraint.remove(&[field])
@@ -240,7 +242,7 @@ fn edit_constraint(spec: &mut Value, index: &str, key: &str, target: &Target<'_>
 /// Turns a required affinity term into a preferred one.
 fn relax_term(spec: &mut Value, index: &str, target: &Target<'_>) -> Edit {
     let table = nth(target.before, "pod_affinity_terms", index).filter(|it| it.get("weight").is_none());
-    let table = table.ok_or(Unpatched::Unclear)?;
+    let table = table.ok_or(PatchError::Unsupported)?;
     let kind =
         |table: &Item| ["anti", "topology_key", "weight"].map(|key| table.get(key).map(|it| text_of(it).to_owned()));
     let tables = target.before.list("pod_affinity_terms").unwrap_or_default();
@@ -250,8 +252,9 @@ fn relax_term(spec: &mut Value, index: &str, target: &Target<'_>) -> Edit {
     let has_topology = |(_, term): &(usize, &Value)| table.text("topology_key") == Some(term.get("topologyKey").text());
     let terms: Vec<(usize, &Value)> = affinity.get(REQUIRED).items().iter().enumerate().filter(has_topology).collect();
     // Terms imported as shorthand have no table. If there are none, tables and terms are in the same order.
-    let position = same_kind.iter().position(|other| std::ptr::eq(*other, table)).filter(|_| terms.len() == same_kind.len());
-    let term = terms[position.ok_or(Unpatched::Unclear)?].1.clone();
+    let position =
+        same_kind.iter().position(|other| std::ptr::eq(*other, table)).filter(|_| terms.len() == same_kind.len());
+    let term = terms[position.ok_or(PatchError::Unsupported)?].1.clone();
     affinity.retain(&[REQUIRED], |other| *other != term);
     affinity.list(&[PREFERRED]).push(weighted(target.setting.count()?, term));
     Ok(())

@@ -1,15 +1,15 @@
 //! The keys of call graphs: request classes, stages, alternatives, client-side balancing and the age of connections.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::{Key, Shape, key};
 
 pub(super) const TRAFFIC: &[Key] = &[
-    key("class", Text, Then("same as name"), "The request class. Calls and service times can depend on it."),
+    key("class", Text, Derived("same as name"), "The request class. Calls and service times can depend on it."),
     key(
         "max_connection_age",
         Duration,
-        Then("parameter app_client.connection_age"),
+        Derived("parameter app_client.connection_age"),
         "How long a client reuses a connection, 1ms to 31d.",
     ),
     key(
@@ -21,17 +21,17 @@ pub(super) const TRAFFIC: &[Key] = &[
 ];
 
 pub(super) const CALL: &[Key] = &[
-    key("classes", Texts, Then("all"), "The request classes that make this call."),
+    key("classes", Texts, Derived("all"), "The request classes that make this call."),
     key(
         "stage",
         Count(1, 1_000),
-        Then("after the previous call in the list"),
+        Derived("after the previous call in the list"),
         "A caller makes calls with the same stage in parallel. Lower stages run first.",
     ),
     key(
         "one_of",
         Text,
-        Then("none"),
+        Derived("none"),
         "The name of a group of alternative calls. The caller makes exactly one call of the group per request.",
     ),
     key("weight", Count(0, 1_000_000), Default("1"), "With one_of: the relative probability of this call."),
@@ -44,16 +44,16 @@ pub(super) const CALL: &[Key] = &[
     key(
         "resolve_interval",
         Duration,
-        Then("30s, as in grpc-go"),
+        Derived("30s, as in grpc-go"),
         "With client-side balancing: the minimum interval between DNS lookups, up to 1h.",
     ),
     key(
         "dns_ttl",
         Duration,
-        Then("5s, as in CoreDNS"),
+        Derived("5s, as in CoreDNS"),
         "With client-side balancing: how long DNS may return a stale list of pods, up to 1h.",
     ),
-    key("max_connection_age", Duration, Then("no limit"), "How long the caller reuses a connection, 1ms to 31d."),
+    key("max_connection_age", Duration, Derived("no limit"), "How long the caller reuses a connection, 1ms to 31d."),
     key(
         "guessed",
         Flag,
@@ -69,7 +69,12 @@ pub(super) const CALL: &[Key] = &[
 ];
 
 pub(super) const DEPLOYMENT: &[Key] = &[
-    key("classes", Tables(&CLASS), Then("none"), "With traffic: service time and CPU overrides for request classes."),
+    key(
+        "classes",
+        Tables(&CLASS),
+        Derived("none"),
+        "With traffic: service time and CPU overrides for request classes.",
+    ),
     key(
         "cpu_distribution",
         OneOf(&["proportional", "independent"]),
@@ -85,13 +90,13 @@ pub(super) const DEPLOYMENT: &[Key] = &[
     key(
         "operations",
         Tables(&OPERATION),
-        Then("none"),
+        Derived("none"),
         "With traffic: the kinds of requests that the workload serves, each with its own sequence of calls. At most 255.",
     ),
     key(
         "max_connection_age",
         Duration,
-        Then("no limit"),
+        Derived("no limit"),
         "With traffic: the connection age at which the server asks the client to reconnect (gRPC GOAWAY), 1ms to 31d.",
     ),
     key(
@@ -111,12 +116,12 @@ pub(super) const DEPLOYMENT: &[Key] = &[
 pub(super) const OPERATIONS_OF_DEPENDENCY: Key = key(
     "operations",
     Tables(&QUERY),
-    Then("none"),
+    Derived("none"),
     "The kinds of requests that the dependency serves, if they differ in latency. At most 255.",
 );
 
 const OPERATION_KEYS: &[Key] = &[
-    key("name", Text, Refused, "The name, by which a caller's step selects it."),
+    key("name", Text, Required, "The name, by which a caller's step selects it."),
     key(
         "weight",
         Count(0, 1_000_000_000),
@@ -126,7 +131,7 @@ const OPERATION_KEYS: &[Key] = &[
     key(
         "service_time",
         Text,
-        Then("that of the workload or dependency"),
+        Derived("that of the workload or dependency"),
         "The time spent on a request, excluding calls: a duration or a distribution. The mean CPU time changes in proportion.",
     ),
 ];
@@ -134,7 +139,7 @@ const OPERATION_KEYS: &[Key] = &[
 const STEPS: &[Key] = &[key(
     "steps",
     Tables(&STEP),
-    Then("none"),
+    Derived("none"),
     "Its calls, in order. They follow the workload's calls that are in no step of any operation.",
 )];
 
@@ -145,29 +150,29 @@ static QUERY: Shape = Shape { about: "A kind of request to a dependency.", keys:
 static STEP: Shape = Shape {
     about: "A use of one of the workload's calls. All uses share the call's connections, timeout, retries and metrics.",
     keys: &[
-        key("call", Text, Refused, "The name of the call."),
+        key("call", Text, Required, "The name of the call."),
         key("times", Count(1, 1_000), Default("1"), "How often the call is made in sequence."),
         key("fan_out", Count(1, 1_000), Default("1"), "The number of parallel calls each time."),
         key("share", Text, Default("100%"), "The probability of the call each time, if fan_out is 1."),
         key("parallel", Flag, Default("false"), "Whether it starts together with the last call of the previous step."),
-        key("operation", Text, Then("random, by weight"), "The operation of the called workload or dependency."),
+        key("operation", Text, Derived("random, by weight"), "The operation of the called workload or dependency."),
     ],
 };
 
 static CLASS: Shape = Shape {
     about: "The service time and CPU time of one request class.",
     keys: &[
-        key("name", Text, Refused, "The class, as set in one or more traffic entries."),
+        key("name", Text, Required, "The class, as set in one or more traffic entries."),
         key(
             "service_time",
             Text,
-            Then("the workload's value"),
+            Derived("the workload's value"),
             "The time that a pod spends on a request, excluding calls: a duration or a distribution.",
         ),
         key(
             "cpu_per_request",
             Duration,
-            Then("the workload's value"),
+            Derived("the workload's value"),
             "The mean CPU time per request, included in the service time.",
         ),
     ],

@@ -1,22 +1,22 @@
 //! The keys of disruption budgets, rollouts, CronJobs and quotas.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::{Count, Cpu, Duration, Flag, Memory, OneOf, Tables, Text, Texts};
 use super::selector::{SELECTOR, SELECTOR_EXPRESSIONS};
-use super::{Key, MANY, Shape, key};
+use super::{COUNT_MAX, Key, Shape, key};
 
 /// Keys of a scenario.
 pub(super) const TOP_LEVEL: &[Key] = &[
     key(
         "disruption_budgets",
         Tables(&DISRUPTION_BUDGET),
-        Then("none"),
+        Derived("none"),
         "PodDisruptionBudgets, in addition to those that workloads define with pdb_min_available or pdb_max_unavailable.",
     ),
     key(
         "resource_quotas",
         Tables(&RESOURCE_QUOTA),
-        Then("none"),
+        Derived("none"),
         "ResourceQuotas, which limit the pods of a namespace.",
     ),
 ];
@@ -42,11 +42,11 @@ pub(super) const DEPLOYMENT: &[Key] = &[
         Default("false"),
         "Whether the Deployment is paused. A paused Deployment scales but does not roll out updates.",
     ),
-    key("partition", Count(0, MANY), Default("0"), "The lowest StatefulSet ordinal that an update replaces."),
+    key("partition", Count(0, COUNT_MAX), Default("0"), "The lowest StatefulSet ordinal that an update replaces."),
     key(
         "canary_steps",
         Tables(&CANARY_STEP),
-        Then("none"),
+        Derived("none"),
         "Canary: the steps before the new version is fully promoted.",
     ),
     key(
@@ -57,8 +57,8 @@ pub(super) const DEPLOYMENT: &[Key] = &[
     ),
     key(
         "preview_replicas",
-        Count(0, MANY),
-        Then("all replicas"),
+        Count(0, COUNT_MAX),
+        Derived("all replicas"),
         "BlueGreen: the number of new pods that run before promotion (previewReplicaCount).",
     ),
     key(
@@ -92,7 +92,7 @@ pub(super) const JOB: &[Key] = &[
     key(
         "starting_deadline",
         Duration,
-        Then("none"),
+        Derived("none"),
         "How long after its scheduled time a CronJob may still create a Job (startingDeadlineSeconds).",
     ),
     key("suspend", Flag, Default("false"), "Whether the Job or CronJob is suspended and creates no pods."),
@@ -104,7 +104,7 @@ pub(super) const DAEMON_SET: &[Key] = &[
     key(
         "max_unavailable",
         Text,
-        Then("parameter controllers.daemon_set_max_unavailable"),
+        Derived("parameter controllers.daemon_set_max_unavailable"),
         "Rolling update: the maximum number of nodes without an available pod, such as \"1\" or \"10%\".",
     ),
     MIN_READY,
@@ -120,29 +120,39 @@ const MIN_READY: Key = key(
 static CANARY_STEP: Shape = Shape {
     about: "A step of a canary rollout. Set exactly one of these keys.",
     keys: &[
-        key("weight", Count(0, 100), Then("none"), "The percentage of replicas that run the new version (setWeight)."),
-        key("replicas", Count(0, MANY), Then("none"), "With keep_stable: the number of new pods (setCanaryScale)."),
-        key("pause", Duration, Then("none"), "How long the rollout pauses."),
+        key(
+            "weight",
+            Count(0, 100),
+            Derived("none"),
+            "The percentage of replicas that run the new version (setWeight).",
+        ),
+        key(
+            "replicas",
+            Count(0, COUNT_MAX),
+            Derived("none"),
+            "With keep_stable: the number of new pods (setCanaryScale).",
+        ),
+        key("pause", Duration, Derived("none"), "How long the rollout pauses."),
     ],
 };
 
 static DISRUPTION_BUDGET: Shape = Shape {
     about: "A PodDisruptionBudget. It covers all pods that its selector matches.",
     keys: &[
-        key("name", Text, Refused, "The name."),
+        key("name", Text, Required, "The name."),
         key("namespace", Text, Default("default"), "The namespace."),
         SELECTOR,
         SELECTOR_EXPRESSIONS,
         key(
             "min_available",
             Text,
-            Then("none"),
+            Derived("none"),
             "The pods that must stay Ready after an eviction, such as \"2\" or \"80%\" (minAvailable).",
         ),
         key(
             "max_unavailable",
             Text,
-            Then("none"),
+            Derived("none"),
             "The replicas that may be unavailable after an eviction, such as \"1\" or \"20%\" (maxUnavailable).",
         ),
         key(
@@ -157,21 +167,21 @@ static DISRUPTION_BUDGET: Shape = Shape {
 static RESOURCE_QUOTA: Shape = Shape {
     about: "A ResourceQuota. The API server rejects a pod that would exceed the quota, or that omits a CPU or memory value that the quota limits.",
     keys: &[
-        key("name", Text, Refused, "The name."),
+        key("name", Text, Required, "The name."),
         key("namespace", Text, Default("default"), "The namespace that the quota applies to."),
-        key("pods", Count(0, u32::MAX as u64), Then("no limit"), "The maximum number of pods."),
-        key("cpu", Cpu, Then("no limit"), "The maximum total of CPU requests."),
-        key("memory", Memory, Then("no limit"), "The maximum total of memory requests."),
-        key("cpu_limit", Cpu, Then("no limit"), "The maximum total of CPU limits."),
-        key("memory_limit", Memory, Then("no limit"), "The maximum total of memory limits."),
-        key("gpus", Count(0, u32::MAX as u64), Then("no limit"), "The maximum total of nvidia.com/gpu requests."),
+        key("pods", Count(0, u32::MAX as u64), Derived("no limit"), "The maximum number of pods."),
+        key("cpu", Cpu, Derived("no limit"), "The maximum total of CPU requests."),
+        key("memory", Memory, Derived("no limit"), "The maximum total of memory requests."),
+        key("cpu_limit", Cpu, Derived("no limit"), "The maximum total of CPU limits."),
+        key("memory_limit", Memory, Derived("no limit"), "The maximum total of memory limits."),
+        key("gpus", Count(0, u32::MAX as u64), Derived("no limit"), "The maximum total of nvidia.com/gpu requests."),
         key(
             "scope",
             OneOf(&["BestEffort", "NotBestEffort"]),
-            Then("all pods"),
+            Derived("all pods"),
             "Counts only pods without requests (BestEffort), or only pods with requests (NotBestEffort).",
         ),
-        key("priorities", Texts, Then("all"), "Counts only pods with one of these priorities, such as \"1000\"."),
-        key("except_priorities", Texts, Then("none"), "Excludes pods with one of these priorities."),
+        key("priorities", Texts, Derived("all"), "Counts only pods with one of these priorities, such as \"1000\"."),
+        key("except_priorities", Texts, Derived("none"), "Excludes pods with one of these priorities."),
     ],
 };

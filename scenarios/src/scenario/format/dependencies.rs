@@ -1,6 +1,6 @@
 //! The keys of dependencies outside the cluster.
 
-use super::Absent::{Refused, Then};
+use super::Absent::{Derived, Required};
 use super::Kind::{Count, Duration, OneOf, Tables, Text, Texts};
 use super::{Key, Shape, key};
 
@@ -8,36 +8,41 @@ use super::{Key, Shape, key};
 pub(super) const TOP_LEVEL: &[Key] = &[key(
     "dependencies",
     Tables(&DEPENDENCY),
-    Then("none"),
+    Derived("none"),
     "Databases, caches and other services outside the cluster.",
 )];
 
-const BY_TYPE: super::Absent = Then("depends on type");
+const BY_TYPE: super::Absent = Derived("depends on type");
 
 static DEPENDENCY: Shape = Shape {
     about: "A database, cache or other service outside the cluster, with a primary and standbys that it can fail over to.",
     keys: &[
-        key("name", Text, Refused, "The name used in calls, faults, metrics and reports."),
+        key("name", Text, Required, "The name used in calls, faults, metrics and reports."),
         key(
             "type",
             OneOf(&["rds", "rds-multi-az", "rds-multi-az-cluster", "aurora", "elasticache", "zonal", "regional"]),
-            Refused,
+            Required,
             "The service type, which sets the defaults. A regional service has no zone.",
         ),
         key(
             "zone",
             Text,
-            Then("random in each replication"),
+            Derived("random in each replication"),
             "The zone of the primary: a letter, a name or \"first\".",
         ),
-        key("standby_zones", Texts, Then("random"), "The zones of the standbys, in the order of promotion."),
+        key("standby_zones", Texts, Derived("random"), "The zones of the standbys, in the order of promotion."),
         key(
             "standbys",
             Count(0, 15),
-            Then("set by type or standby_zones, otherwise 0"),
+            Derived("set by type or standby_zones, otherwise 0"),
             "The number of replicas that can be promoted automatically.",
         ),
-        key("zones", Texts, Then("the cluster's zones"), "The zones from which instance zones are chosen at random."),
+        key(
+            "zones",
+            Texts,
+            Derived("the cluster's zones"),
+            "The zones from which instance zones are chosen at random.",
+        ),
         key(
             "failover_time",
             Text,
@@ -47,16 +52,16 @@ static DEPENDENCY: Shape = Shape {
         key(
             "detection_time",
             Duration,
-            Then("10s"),
+            Derived("10s"),
             "How long the primary must be unreachable before failover begins. Included in failover_time.",
         ),
         key(
             "restart_time",
             Text,
-            Then("uniform(2m, 10m)"),
+            Derived("uniform(2m, 10m)"),
             "The time from the return of power, or from a failure of the primary, until that instance accepts writes again.",
         ),
-        key("dns_ttl", Duration, Then("5s"), "The TTL of the DNS record."),
+        key("dns_ttl", Duration, Derived("5s"), "The TTL of the DNS record."),
         key(
             "latency",
             Text,
@@ -67,14 +72,14 @@ static DEPENDENCY: Shape = Shape {
         key(
             "request_bytes",
             Count(0, 1 << 30),
-            Then("parameter server.request_bytes"),
+            Derived("parameter server.request_bytes"),
             "The combined size of a call and its response in bytes, used for cross-zone data transfer cost.",
         ),
-        key("client_dns_cache", Duration, Then("0s"), "How long clients cache an address beyond the TTL."),
+        key("client_dns_cache", Duration, Derived("0s"), "How long clients cache an address beyond the TTL."),
         key(
             "client_dead_after",
             Duration,
-            Then("10s"),
+            Derived("10s"),
             "How long clients keep a connection to an unresponsive instance. Without a socket timeout, Linux takes 924s.",
         ),
     ],

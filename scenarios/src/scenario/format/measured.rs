@@ -1,36 +1,36 @@
 //! The keys for measurements from the real cluster.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::{Count, Cpu, Duration, Memory, OneOf, Tables, Text, Texts};
-use super::{Absent, Key, MANY, Shape, key};
+use super::{Absent, COUNT_MAX, Key, Shape, key};
 
 /// Keys of a scenario.
 pub(super) const TOP_LEVEL: &[Key] = &[
     key(
         "measured",
         Tables(&MEASURED),
-        Then("none"),
+        Derived("none"),
         "What was measured of each workload in the real cluster. Runs are compared with these values, and `size` uses their peaks.",
     ),
     key(
         "measured_load",
         OneOf(&["as-written", "peak"]),
-        Then("peak for `size`, otherwise as-written"),
+        Derived("peak for `size`, otherwise as-written"),
         "Whether traffic, CPU usage and memory usage stay as written, or are raised to the measured peaks.",
     ),
 ];
 
-const NOT_MEASURED: Absent = Then("not measured");
+const NOT_MEASURED: Absent = Derived("not measured");
 
 static MEASURED: Shape = Shape {
     about: "The measurements of one workload over a window of time.",
     keys: &[
-        key("name", Text, Refused, "The name of the Deployment, StatefulSet, Job or DaemonSet."),
-        key("namespace", Text, Then("that of the only workload with this name"), "The namespace."),
-        key("source", Text, Then("not stated"), "Where the values come from, such as \"Prometheus\"."),
-        key("window", Duration, Then("not stated"), "The length of time that the values cover."),
-        key("peak_interval", Duration, Then("not stated"), "The length of time over which each peak is averaged."),
-        key("pods", Count(1, MANY), Then("the workload's replicas"), "The mean number of pods."),
+        key("name", Text, Required, "The name of the Deployment, StatefulSet, Job or DaemonSet."),
+        key("namespace", Text, Derived("that of the only workload with this name"), "The namespace."),
+        key("source", Text, Derived("not stated"), "Where the values come from, such as \"Prometheus\"."),
+        key("window", Duration, Derived("not stated"), "The length of time that the values cover."),
+        key("peak_interval", Duration, Derived("not stated"), "The length of time over which each peak is averaged."),
+        key("pods", Count(1, COUNT_MAX), Derived("the workload's replicas"), "The mean number of pods."),
         key("rate", Text, NOT_MEASURED, "The mean request rate of all pods together, such as \"200/s\"."),
         key("peak_rate", Text, NOT_MEASURED, "The highest request rate of all pods together."),
         key("cpu", Cpu, NOT_MEASURED, "The mean CPU usage of all pods together."),
@@ -44,7 +44,7 @@ static MEASURED: Shape = Shape {
         key(
             "samples",
             Count(1, i64::MAX as u64),
-            Then("so large that sampling error is negligible"),
+            Derived("so large that sampling error is negligible"),
             "The number of requests on which the latencies are based.",
         ),
         key(
@@ -56,9 +56,14 @@ static MEASURED: Shape = Shape {
         key(
             "cpu_basis",
             OneOf(&["measured", "upper-bound", "assumed"]),
-            Then("measured if the workload has cpu_per_request or load and this table has cpu, otherwise assumed"),
+            Derived("measured if the workload has cpu_per_request or load and this table has cpu, otherwise assumed"),
             "What the workload's CPU time per request is based on. An upper bound includes the usage of idle pods.",
         ),
-        key("notes", Texts, Then("none"), "Likely reasons for a poor fit. The first is shown if the latency differs."),
+        key(
+            "notes",
+            Texts,
+            Derived("none"),
+            "Likely reasons for a poor fit. The first is shown if the latency differs.",
+        ),
     ],
 };

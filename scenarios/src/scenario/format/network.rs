@@ -1,72 +1,77 @@
 //! The keys of `[network]`: the VPC and the network paths to the API server.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::{Key, Shape, key};
 
 const ACCESS: Key = key(
     "access",
     OneOf(&["public", "public-and-private", "private"]),
-    Then("from the cluster file, otherwise public"),
+    Derived("from the cluster file, otherwise public"),
     "The API server endpoint access: through public addresses, through network interfaces in the VPC, or both.",
 );
 const PUBLIC_CIDRS: Key = key(
     "public_access_cidrs",
     Texts,
-    Then("from the cluster file, otherwise all addresses"),
+    Derived("from the cluster file, otherwise all addresses"),
     "The 1 to 40 CIDR blocks that may reach the public endpoint. \"nat-gateways\" means the public addresses of all NAT gateways, which nodes in private subnets connect from.",
 );
 const NAT: Key = key(
     "nat",
     OneOf(&["Single", "HighlyAvailable", "Regional", "Disable"]),
-    Then("from the cluster file, otherwise Single"),
+    Derived("from the cluster file, otherwise Single"),
     "The NAT gateways for private subnets: a single gateway, one per zone, a regional gateway that expands to each zone with hosts, or none.",
 );
 const VPC_ENDPOINTS: Key = key(
     "vpc_endpoints",
     Texts,
-    Then("from the cluster file, otherwise none"),
+    Derived("from the cluster file, otherwise none"),
     "The AWS services that have a VPC endpoint: ec2, ecr.api, ecr.dkr, s3, sts, logs, autoscaling, cloudformation, elasticloadbalancing, eks, sqs, ssm.",
 );
 const DNS_HOSTNAMES: Key = key(
     "dns_hostnames",
     Flag,
-    Then("true"),
+    Derived("true"),
     "The VPC's enableDnsHostnames attribute. The cluster endpoint resolves to private addresses only if it is true.",
 );
 const DNS_SUPPORT: Key = key(
     "dns_support",
     Flag,
-    Then("true"),
+    Derived("true"),
     "The VPC's enableDnsSupport attribute. If it is false, no names resolve in the VPC.",
 );
 const EXTRA_CIDRS: Key = key(
     "extra_cidrs",
     Texts,
-    Then("from the cluster file"),
+    Derived("from the cluster file"),
     "CIDR blocks or addresses that may reach the private endpoint: port 443 in ControlPlaneSecurityGroup.",
 );
 const FREE_ADDRESSES: Key = key(
     "free_addresses",
     Counts,
-    Then("all except the five that AWS reserves"),
+    Derived("all except the five that AWS reserves"),
     "The free IP addresses of each subnet, by subnet name, before nodes and EKS network interfaces are allocated theirs. `ekssim show` lists the names.",
 );
 const SECURITY_GROUPS: Key = key(
     "security_groups",
     Tables(&SECURITY_GROUP),
-    Then("the groups that eksctl creates"),
+    Derived("the groups that eksctl creates"),
     "Additional security groups, and additional rules for the groups that eksctl creates.",
 );
 
 pub(super) static NETWORK: Shape = Shape {
     about: "Overrides for the cluster's VPC and its API server endpoint access.",
     keys: &[
-        key("cidr", Text, Then("192.168.0.0/16"), "The VPC's CIDR block, /16 to /24. A cluster file takes precedence."),
+        key(
+            "cidr",
+            Text,
+            Derived("192.168.0.0/16"),
+            "The VPC's CIDR block, /16 to /24. A cluster file takes precedence.",
+        ),
         key(
             "family",
             OneOf(&["IPv4", "IPv6"]),
-            Then("IPv4"),
+            Derived("IPv4"),
             "The IP family of pods and Services. A cluster file takes precedence.",
         ),
         ACCESS,
@@ -77,24 +82,24 @@ pub(super) static NETWORK: Shape = Shape {
         DNS_SUPPORT,
         EXTRA_CIDRS,
         FREE_ADDRESSES,
-        key("connected", Tables(&CONNECTED), Then("none"), "Networks with a private connection to the VPC."),
+        key("connected", Tables(&CONNECTED), Derived("none"), "Networks with a private connection to the VPC."),
         SECURITY_GROUPS,
         key(
             "subnets",
             Tables(&SUBNET),
-            Then("one public and one private subnet per zone"),
+            Derived("one public and one private subnet per zone"),
             "The subnets of the VPC. They replace the subnets of the cluster file.",
         ),
         key(
             "nat_gateways",
             Tables(&NAT_GATEWAY),
-            Then("set by nat"),
+            Derived("set by nat"),
             "The NAT gateways of the listed subnets. If nat is set, it replaces them.",
         ),
         key(
             "unknown",
             Texts,
-            Then("none"),
+            Derived("none"),
             "The settings that no input file described: \"nat\", \"access\". Until that key is set, a run assumes one NAT gateway per zone or a public endpoint, and warns.",
         ),
     ],
@@ -103,20 +108,20 @@ pub(super) static NETWORK: Shape = Shape {
 static SUBNET: Shape = Shape {
     about: "A subnet. Nodes whose group is not listed in any subnet use the first private or public subnet of their zone.",
     keys: &[
-        key("name", Text, Refused, "The name, unique in the VPC."),
-        key("zone", Text, Refused, "The Availability Zone. A subnet outside the cluster's zones is ignored."),
-        key("cidr", Text, Refused, "The CIDR block, /16 to /28."),
+        key("name", Text, Required, "The name, unique in the VPC."),
+        key("zone", Text, Required, "The Availability Zone. A subnet outside the cluster's zones is ignored."),
+        key("cidr", Text, Required, "The CIDR block, /16 to /28."),
         key("public", Flag, Default("false"), "Whether the default route targets an internet gateway."),
         key(
             "nat_gateway",
             Text,
-            Then("the gateway in the same zone, otherwise the first"),
+            Derived("the gateway in the same zone, otherwise the first"),
             "The name of the NAT gateway that a private subnet's default route targets, or \"none\".",
         ),
         key(
             "available_addresses",
             Count(0, 65_531),
-            Then("all except the five that AWS reserves"),
+            Derived("all except the five that AWS reserves"),
             "The number of free IP addresses (AvailableIpAddressCount).",
         ),
         key(
@@ -128,20 +133,20 @@ static SUBNET: Shape = Shape {
         key(
             "control_plane",
             Flag,
-            Then("true if no subnet sets it"),
+            Derived("true if no subnet sets it"),
             "Whether EKS may place its network interfaces in this subnet.",
         ),
-        key("node_groups", Texts, Then("none"), "The node groups that use this subnet in its zone."),
+        key("node_groups", Texts, Derived("none"), "The node groups that use this subnet in its zone."),
         key(
             "node_pools",
             Texts,
-            Then("none"),
+            Derived("none"),
             "The NodePools that use this subnet. A listed NodePool launches nodes only in the subnets that list it.",
         ),
         key(
             "fargate_profiles",
             Texts,
-            Then("none"),
+            Derived("none"),
             "The Fargate profiles that use this subnet. A listed profile runs pods only in the subnets that list it.",
         ),
     ],
@@ -150,12 +155,12 @@ static SUBNET: Shape = Shape {
 static NAT_GATEWAY: Shape = Shape {
     about: "A NAT gateway, or another egress route that fails with its zone.",
     keys: &[
-        key("name", Text, Refused, "The name that subnets refer to."),
-        key("zone", Text, Refused, "The Availability Zone."),
+        key("name", Text, Required, "The name that subnets refer to."),
+        key("zone", Text, Required, "The Availability Zone."),
         key(
             "address",
             Text,
-            Then("an address in 203.0.113.0/24"),
+            Derived("an address in 203.0.113.0/24"),
             "The public IP address, which public_access_cidrs must allow.",
         ),
         key(
@@ -170,9 +175,9 @@ static NAT_GATEWAY: Shape = Shape {
 pub(super) static CONNECTED: Shape = Shape {
     about: "A network with a private connection to the VPC.",
     keys: &[
-        key("name", Text, Refused, "The name that a client's place can refer to."),
+        key("name", Text, Required, "The name that a client's place can refer to."),
         key("kind", OneOf(&["vpn", "direct-connect", "peering"]), Default("vpn"), "The connection type."),
-        key("cidr", Text, Refused, "The CIDR block. It must not overlap the VPC's."),
+        key("cidr", Text, Required, "The CIDR block. It must not overlap the VPC's."),
     ],
 };
 
@@ -182,25 +187,25 @@ pub(super) static SECURITY_GROUP: Shape = Shape {
         key(
             "name",
             Text,
-            Refused,
+            Required,
             "A new name, or the name of a group that eksctl creates: eks-cluster-sg, ControlPlaneSecurityGroup, ClusterSharedNodeSecurityGroup.",
         ),
         key(
             "inbound",
             Texts,
-            Then("none"),
+            Derived("none"),
             "Inbound rules, added to the existing rules: \"443 from 10.0.0.0/8\", \"1025-65535 from ControlPlaneSecurityGroup\", \"all from eks-cluster-sg\".",
         ),
         key(
             "outbound",
             Texts,
-            Then("all traffic"),
+            Derived("all traffic"),
             "Outbound rules, which replace the existing rules: \"443 to 0.0.0.0/0\", \"all to eks-cluster-sg\".",
         ),
         key(
             "replaces",
             OneOf(&["eks-cluster-sg", "ControlPlaneSecurityGroup"]),
-            Then("none"),
+            Derived("none"),
             "The eksctl group that this group replaces. It does not inherit that group's self-referencing and CIDR inbound rules.",
         ),
         key(
@@ -212,13 +217,13 @@ pub(super) static SECURITY_GROUP: Shape = Shape {
         key(
             "node_groups",
             Texts,
-            Then("none"),
+            Derived("none"),
             "The node groups that use this security group. They get only the security groups that list them.",
         ),
         key(
             "node_pools",
             Texts,
-            Then("none"),
+            Derived("none"),
             "The NodePools that use this security group. They get only the security groups that list them.",
         ),
     ],

@@ -1,21 +1,21 @@
 //! The keys of nodes and of their autoscalers.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
-use super::{Key, MANY, Shape, key};
+use super::{COUNT_MAX, Key, Shape, key};
 
 /// Keys of a scenario.
 pub(super) const TOP_LEVEL: &[Key] = &[
     key(
         "second_autoscaler",
         Table(&AUTOSCALER),
-        Then("none"),
+        Derived("none"),
         "A Cluster Autoscaler that scales the node groups while Karpenter or EKS Auto Mode scales the NodePools.",
     ),
     key(
         "observed_nodes",
         Tables(&OBSERVED_NODES),
-        Then("new nodes, spread evenly over the zones of each group"),
+        Derived("new nodes, spread evenly over the zones of each group"),
         "The nodes that exist at the start of the run. Nodes that conflict with their group's size, instance types or zones are skipped.",
     ),
 ];
@@ -23,10 +23,10 @@ pub(super) const TOP_LEVEL: &[Key] = &[
 static OBSERVED_NODES: Shape = Shape {
     about: "A set of nodes that differ only in name.",
     keys: &[
-        key("group", Text, Refused, "The node group or NodePool."),
-        key("names", Texts, Refused, "The node names."),
-        key("zone", Text, Refused, "The Availability Zone."),
-        key("instance_type", Text, Refused, "The EC2 instance type."),
+        key("group", Text, Required, "The node group or NodePool."),
+        key("names", Texts, Required, "The node names."),
+        key("zone", Text, Required, "The Availability Zone."),
+        key("instance_type", Text, Required, "The EC2 instance type."),
         key("spot", Flag, Default("false"), "Whether the nodes are Spot Instances."),
         key("unschedulable", Flag, Default("false"), "Whether the nodes are cordoned."),
         key("not_ready", Flag, Default("false"), "Whether the Ready condition is False or Unknown."),
@@ -37,12 +37,12 @@ static OBSERVED_NODES: Shape = Shape {
             Default("false"),
             "The annotation cluster-autoscaler.kubernetes.io/scale-down-disabled.",
         ),
-        key("labels", TextMap, Then("none"), "Labels that add to or override those of the group and instance type."),
-        key("taints", Texts, Then("none"), "Taints in addition to the group's: \"key=value:NoSchedule\"."),
+        key("labels", TextMap, Derived("none"), "Labels that add to or override those of the group and instance type."),
+        key("taints", Texts, Derived("none"), "Taints in addition to the group's: \"key=value:NoSchedule\"."),
         key(
             "allocatable",
             TextMap,
-            Then("the group's values"),
+            Derived("the group's values"),
             "The allocatable resources: { cpu = \"1930m\", memory = \"7Gi\", ephemeral-storage = \"70Gi\" }. The pod capacity applies to all nodes of this instance type in the group, unless the group sets it.",
         ),
     ],
@@ -54,19 +54,19 @@ static NODE_BUDGET: Shape = Shape {
         key(
             "nodes",
             Text,
-            Refused,
+            Required,
             "The maximum number of nodes that are deleting or NotReady at a time, such as \"2\" or \"20%\".",
         ),
         key(
             "reasons",
             Texts,
-            Then("all"),
+            Derived("all"),
             "The disruption reasons that the budget applies to: Empty, Drifted, Underutilized.",
         ),
         key(
             "schedule",
             Text,
-            Then("always active"),
+            Derived("always active"),
             "When the budget is active. A run has no time of day, so a budget with a schedule is inactive and causes a warning.",
         ),
     ],
@@ -81,99 +81,99 @@ pub(super) static AUTOSCALER: Shape = Shape {
 };
 
 const AUTOSCALER_KEYS: &[Key] = &[
-    key("kind", OneOf(&["cluster-autoscaler", "karpenter", "auto-mode"]), Refused, "The autoscaler to run."),
-    key("namespace", Text, Then("kube-system"), "The namespace of the autoscaler's Deployment."),
+    key("kind", OneOf(&["cluster-autoscaler", "karpenter", "auto-mode"]), Required, "The autoscaler to run."),
+    key("namespace", Text, Derived("kube-system"), "The namespace of the autoscaler's Deployment."),
     key(
         "replicas",
         Count(1, 10),
-        Then("1, or 2 for Karpenter"),
+        Derived("1, or 2 for Karpenter"),
         "The number of replicas. Only the elected leader is active.",
     ),
-    key("cpu", Cpu, Then("100m, or 1 for Karpenter"), "The CPU request of each pod."),
-    key("memory", Memory, Then("600Mi, or 1Gi for Karpenter"), "The memory request of each pod."),
-    key("node_selector", TextMap, Then("none"), "The labels that a node must have to run the pods (nodeSelector)."),
+    key("cpu", Cpu, Derived("100m, or 1 for Karpenter"), "The CPU request of each pod."),
+    key("memory", Memory, Derived("600Mi, or 1Gi for Karpenter"), "The memory request of each pod."),
+    key("node_selector", TextMap, Derived("none"), "The labels that a node must have to run the pods (nodeSelector)."),
     key(
         "tolerations",
         Texts,
-        Then("none, or CriticalAddonsOnly for Karpenter"),
+        Derived("none, or CriticalAddonsOnly for Karpenter"),
         "The taints that the pods tolerate, written as for a Deployment.",
     ),
     key(
         "expander",
         OneOf(&["random", "least-waste", "most-pods", "priority"]),
-        Then("least-waste"),
+        Derived("least-waste"),
         "How the Cluster Autoscaler chooses among node groups that fit the pending pods (--expander).",
     ),
     key(
         "priorities",
         Counts,
-        Then("0 for each group"),
+        Derived("0 for each group"),
         "The priority of each node group, by name, for the priority expander. The highest priority is scaled up first.",
     ),
-    key("scale_down", Flag, Then("true"), "The Cluster Autoscaler's --scale-down-enabled."),
+    key("scale_down", Flag, Derived("true"), "The Cluster Autoscaler's --scale-down-enabled."),
     key(
         "skip_nodes_with_local_storage",
         Flag,
-        Then("true"),
+        Derived("true"),
         "Whether pods with an emptyDir or hostPath volume prevent the Cluster Autoscaler from removing their node.",
     ),
     key(
         "skip_nodes_with_system_pods",
         Flag,
-        Then("true"),
+        Derived("true"),
         "Whether kube-system pods without a PodDisruptionBudget prevent the Cluster Autoscaler from removing their node.",
     ),
     key(
         "balance_similar_node_groups",
         Flag,
-        Then("false"),
+        Derived("false"),
         "Whether the Cluster Autoscaler splits a scale-up among node groups that differ only in their zone.",
     ),
     key(
         "max_nodes_total",
         Count(0, 1_000_000),
-        Then("0, which means no limit"),
+        Derived("0, which means no limit"),
         "The Cluster Autoscaler's --max-nodes-total.",
     ),
     key(
         "expendable_pods_priority_cutoff",
         Text,
-        Then("-10"),
+        Derived("-10"),
         "Pods with a lower priority neither trigger a scale-up nor block a scale-down.",
     ),
     key(
         "interruption_queue",
         Flag,
-        Then("true"),
+        Derived("true"),
         "Whether Karpenter has an SQS queue for Spot interruption notices. Without it, Karpenter does not drain nodes before an interruption.",
     ),
     key(
         "cluster_endpoint",
         Flag,
-        Then("false"),
+        Derived("false"),
         "Whether the cluster endpoint is configured in Karpenter, so that it can start without the EKS API.",
     ),
 ];
 
 /// The Deployment keys that control the scheduling and eviction of an autoscaler's pods.
 const POD_KEYS: &[Key] = &[
-    of_deployment("labels"),
-    of_deployment("toleration_seconds"),
-    of_deployment("pdb_min_available"),
-    of_deployment("pdb_max_unavailable"),
-    of_deployment("node_affinity"),
-    of_deployment("preferred_nodes"),
-    of_deployment("node_affinity_terms"),
-    of_deployment("preferred_node_terms"),
-    of_deployment("pod_affinity_terms"),
-    of_deployment("topology_spread"),
-    of_deployment("timed_tolerations"),
-    of_deployment("safe_to_evict"),
-    of_deployment("observed_pods"),
+    deployment_key("labels"),
+    deployment_key("toleration_seconds"),
+    deployment_key("pdb_min_available"),
+    deployment_key("pdb_max_unavailable"),
+    deployment_key("node_affinity"),
+    deployment_key("preferred_nodes"),
+    deployment_key("node_affinity_terms"),
+    deployment_key("preferred_node_terms"),
+    deployment_key("pod_affinity_terms"),
+    deployment_key("topology_spread"),
+    deployment_key("timed_tolerations"),
+    deployment_key("safe_to_evict"),
+    deployment_key("observed_pods"),
 ];
 
 /// Looks up a Deployment key by name. An unknown name is a compile error.
-const fn of_deployment(name: &str) -> Key {
+const fn deployment_key(name: &str) -> Key {
     let keys = super::workload::DEPLOYMENT.keys;
     let mut index = 0;
     while !keys[index].name.as_bytes().eq_ignore_ascii_case(name.as_bytes()) {
@@ -185,11 +185,11 @@ const fn of_deployment(name: &str) -> Key {
 pub(super) static NODE_POOL: Shape = Shape {
     about: "A Karpenter NodePool.",
     keys: &[
-        key("name", Text, Refused, "The name, unique among node groups and NodePools."),
+        key("name", Text, Required, "The name, unique among node groups and NodePools."),
         key(
             "requirements",
             Texts,
-            Then("any instance type, On-Demand"),
+            Derived("any instance type, On-Demand"),
             "Requirements on node labels: \"karpenter.k8s.aws/instance-category in c,m,r\", \"karpenter.sh/capacity-type in spot\".",
         ),
         key(
@@ -198,16 +198,26 @@ pub(super) static NODE_POOL: Shape = Shape {
             Default("0"),
             "If several NodePools fit a pod, Karpenter tries the one with the highest weight first.",
         ),
-        key("replicas", Count(0, MANY), Then("scaled to the pods"), "The fixed number of nodes of a static NodePool."),
+        key(
+            "replicas",
+            Count(0, COUNT_MAX),
+            Derived("scaled to the pods"),
+            "The fixed number of nodes of a static NodePool.",
+        ),
         super::cpu::CPU_CREDITS,
         super::cpu::NETWORK_MBPS,
-        key("cpu_limit", Count(0, 1_000_000), Then("no limit"), "The maximum total of vCPUs."),
-        key("memory_limit", Memory, Then("no limit"), "The maximum total of memory."),
-        key("node_limit", Count(0, 1_000_000), Then("no limit"), "The maximum number of nodes."),
-        key("gpu_limit", Count(0, 1_000_000), Then("no limit"), "The maximum total of GPUs."),
-        key("private", Flag, Then("same as the first node group"), "Whether the nodes are in private subnets."),
-        key("max_pods", Count(1, 10_000), Then("the instance type's limit"), "The kubelet's maxPods."),
-        key("volume_gib", Count(1, 65_536), Then("parameter cost.volume_gib"), "The size of a node's volume in GiB."),
+        key("cpu_limit", Count(0, 1_000_000), Derived("no limit"), "The maximum total of vCPUs."),
+        key("memory_limit", Memory, Derived("no limit"), "The maximum total of memory."),
+        key("node_limit", Count(0, 1_000_000), Derived("no limit"), "The maximum number of nodes."),
+        key("gpu_limit", Count(0, 1_000_000), Derived("no limit"), "The maximum total of GPUs."),
+        key("private", Flag, Derived("same as the first node group"), "Whether the nodes are in private subnets."),
+        key("max_pods", Count(1, 10_000), Derived("the instance type's limit"), "The kubelet's maxPods."),
+        key(
+            "volume_gib",
+            Count(1, 65_536),
+            Derived("parameter cost.volume_gib"),
+            "The size of a node's volume in GiB.",
+        ),
         key(
             "custom_ami",
             Flag,
@@ -220,13 +230,13 @@ pub(super) static NODE_POOL: Shape = Shape {
             Default("false"),
             "Whether the nodes have the annotation karpenter.sh/do-not-disrupt.",
         ),
-        key("zones", Texts, Then("all zones of the cluster"), "The Availability Zones in which it launches nodes."),
-        key("labels", TextMap, Then("none"), "Additional node labels."),
-        key("taints", Texts, Then("none"), "The node taints, in kubectl syntax: \"key=value:NoSchedule\"."),
+        key("zones", Texts, Derived("all zones of the cluster"), "The Availability Zones in which it launches nodes."),
+        key("labels", TextMap, Derived("none"), "Additional node labels."),
+        key("taints", Texts, Derived("none"), "The node taints, in kubectl syntax: \"key=value:NoSchedule\"."),
         key(
             "consolidation",
             OneOf(&["when-empty", "when-empty-or-underutilized", "balanced"]),
-            Then("when-empty-or-underutilized, or balanced in EKS Auto Mode with Kubernetes 1.37 or later"),
+            Derived("when-empty-or-underutilized, or balanced in EKS Auto Mode with Kubernetes 1.37 or later"),
             "The consolidation policy: which nodes Karpenter removes to save cost. With balanced, the savings must outweigh the pod disruption.",
         ),
         key(
@@ -244,19 +254,19 @@ pub(super) static NODE_POOL: Shape = Shape {
         key(
             "budgets",
             Tables(&NODE_BUDGET),
-            Then("disruption_percent"),
+            Derived("disruption_percent"),
             "The disruption budgets, which replace the default of disruption_percent. The most restrictive budget applies.",
         ),
         key(
             "expire_after",
             Duration,
-            Then("720h, or 336h in EKS Auto Mode"),
+            Derived("720h, or 336h in EKS Auto Mode"),
             "The maximum age of a node (expireAfter). An expired node is drained regardless of disruption_percent.",
         ),
         key(
             "termination_grace_period",
             Duration,
-            Then("no limit, or 24h in EKS Auto Mode"),
+            Derived("no limit, or 24h in EKS Auto Mode"),
             "How long a node may drain before its remaining pods are deleted, regardless of PodDisruptionBudgets (terminationGracePeriod).",
         ),
     ],
@@ -265,28 +275,33 @@ pub(super) static NODE_POOL: Shape = Shape {
 pub(super) static CAPACITY_BUFFER: Shape = Shape {
     about: "A CapacityBuffer: spare capacity that Karpenter keeps for additional pods of a workload. Its size is the larger of replicas and percentage, capped by limits.",
     keys: &[
-        key("name", Text, Refused, "The name."),
+        key("name", Text, Required, "The name."),
         key(
             "deployment",
             Text,
-            Refused,
+            Required,
             "The Deployment or StatefulSet to keep capacity for, as NAMESPACE/NAME if the name is ambiguous. Use one with replicas = 0 to represent a PodTemplate.",
         ),
-        key("replicas", Count(0, MANY), Then("set by percentage or limits"), "The buffer size as a number of pods."),
+        key(
+            "replicas",
+            Count(0, COUNT_MAX),
+            Derived("set by percentage or limits"),
+            "The buffer size as a number of pods.",
+        ),
         key(
             "percentage",
             Count(0, 1_000),
-            Then("set by replicas or limits"),
+            Derived("set by replicas or limits"),
             "The buffer size as a percentage of the workload's desired replicas, rounded up.",
         ),
-        key("limits", Table(&BUFFER_LIMITS), Then("none"), "The maximum total requests of the buffer's pods."),
+        key("limits", Table(&BUFFER_LIMITS), Derived("none"), "The maximum total requests of the buffer's pods."),
     ],
 };
 
 static BUFFER_LIMITS: Shape = Shape {
     about: "The maximum total requests of a CapacityBuffer's pods.",
     keys: &[
-        key("cpu", Cpu, Then("no limit"), "The maximum total of CPU requests."),
-        key("memory", Memory, Then("no limit"), "The maximum total of memory requests."),
+        key("cpu", Cpu, Derived("no limit"), "The maximum total of CPU requests."),
+        key("memory", Memory, Derived("no limit"), "The maximum total of memory requests."),
     ],
 };

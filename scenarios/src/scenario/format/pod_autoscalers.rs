@@ -1,6 +1,6 @@
 //! The keys of HorizontalPodAutoscalers beyond `hpa_min`, `hpa_max` and `hpa_target`.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::{Key, Shape, key};
 
@@ -12,14 +12,19 @@ pub(super) const DEPLOYMENT: &[Key] = &[
     key(
         "hpa_metrics",
         Tables(&METRIC),
-        Then("CPU utilization with hpa_target"),
+        Derived("CPU utilization with hpa_target"),
         "HorizontalPodAutoscaler: the metrics. If hpa_target is also set, it sets their CPU utilization target.",
     ),
-    key("hpa_scale_up", Table(&RULES), Then("the Kubernetes defaults"), "HorizontalPodAutoscaler: behavior.scaleUp."),
+    key(
+        "hpa_scale_up",
+        Table(&RULES),
+        Derived("the Kubernetes defaults"),
+        "HorizontalPodAutoscaler: behavior.scaleUp.",
+    ),
     key(
         "hpa_scale_down",
         Table(&RULES),
-        Then("the Kubernetes defaults"),
+        Derived("the Kubernetes defaults"),
         "HorizontalPodAutoscaler: behavior.scaleDown.",
     ),
 ];
@@ -27,16 +32,21 @@ pub(super) const DEPLOYMENT: &[Key] = &[
 static METRIC: Shape = Shape {
     about: "A HorizontalPodAutoscaler metric.",
     keys: &[
-        key("name", Text, Refused, "cpu or memory, or the name of a custom or external metric."),
+        key("name", Text, Required, "cpu or memory, or the name of a custom or external metric."),
         key(
             "type",
             OneOf(&["Resource", "Pods", "Object", "External"]),
             Default("Resource"),
             "The metric source. Only Resource metrics are simulated. Other metrics are treated as unavailable.",
         ),
-        key("container", Text, Then("the whole pod"), "The container of a ContainerResource metric."),
-        key("utilization", Text, Then("average_value"), "The target as a percentage of the request, such as \"60%\"."),
-        key("average_value", Text, Then("utilization"), "The target value per pod, such as \"500m\" or \"1Gi\"."),
+        key("container", Text, Derived("the whole pod"), "The container of a ContainerResource metric."),
+        key(
+            "utilization",
+            Text,
+            Derived("average_value"),
+            "The target as a percentage of the request, such as \"60%\".",
+        ),
+        key("average_value", Text, Derived("utilization"), "The target value per pod, such as \"500m\" or \"1Gi\"."),
     ],
 };
 
@@ -47,7 +57,7 @@ static RULES: Shape = Shape {
         key(
             "stabilization_window",
             Duration,
-            Then("0s for scale-up, parameter hpa.scale_down_stabilization for scale-down"),
+            Derived("0s for scale-up, parameter hpa.scale_down_stabilization for scale-down"),
             "The autoscaler uses the most conservative recommendation within this window, up to 1h.",
         ),
         key(
@@ -59,13 +69,13 @@ static RULES: Shape = Shape {
         key(
             "policies",
             Tables(&POLICY),
-            Then("4 pods or 100% per 15s for scale-up, 100% per 15s for scale-down"),
+            Derived("4 pods or 100% per 15s for scale-up, 100% per 15s for scale-down"),
             "The limits on the rate of scaling.",
         ),
         key(
             "tolerance",
             Text,
-            Then("parameter hpa.tolerance"),
+            Derived("parameter hpa.tolerance"),
             "The deviation from the target that does not trigger scaling, such as \"5%\". Requires Kubernetes 1.35.",
         ),
     ],
@@ -74,13 +84,13 @@ static RULES: Shape = Shape {
 static POLICY: Shape = Shape {
     about: "A scaling policy: the maximum change in replicas per period.",
     keys: &[
-        key("type", OneOf(&["Pods", "Percent"]), Refused, "The unit of the value."),
+        key("type", OneOf(&["Pods", "Percent"]), Required, "The unit of the value."),
         key(
             "value",
             Count(1, i32::MAX as u64),
-            Refused,
+            Required,
             "A number of pods, or a percentage of the replicas at the start of the period.",
         ),
-        key("period", Duration, Refused, "The period, 1s to 30m."),
+        key("period", Duration, Required, "The period, 1s to 30m."),
     ],
 };

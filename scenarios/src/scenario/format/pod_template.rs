@@ -1,15 +1,15 @@
 //! The keys of pod templates: scheduling constraints, containers and volumes.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::selector::{NAMESPACES, SELECTOR, SELECTOR_EXPRESSIONS};
-use super::{Key, MANY, Shape, key};
+use super::{COUNT_MAX, Key, Shape, key};
 
 /// Keys of a scenario.
 pub(super) const TOP_LEVEL: &[Key] = &[key(
     "volume_claims",
     Tables(&VOLUME_CLAIM),
-    Then("none"),
+    Derived("none"),
     "PersistentVolumeClaims for zonal volumes, such as EBS volumes.",
 )];
 
@@ -25,18 +25,18 @@ pub(super) const DAEMON_SET: &[Key] = keys![[DAEMON_SET_NAMESPACE, LABELS].as_sl
 const STARTUP_PROBE: Key = key(
     "startup_probe",
     Table(&PROBE),
-    Then("the main container's probe, if any"),
+    Derived("the main container's probe, if any"),
     "The startup probe of the main container. The other probes begin after it succeeds.",
 );
 
 const DAEMON_SET_NAMESPACE: Key = key("namespace", Text, Default("kube-system"), "The namespace.");
 
-const LABELS: Key = key("labels", TextMap, Then("none"), "The pod labels, which selectors match.");
+const LABELS: Key = key("labels", TextMap, Derived("none"), "The pod labels, which selectors match.");
 
 const VOLUME_CLAIMS: Key = key(
     "volume_claims",
     Texts,
-    Then("none"),
+    Derived("none"),
     "The names of the volume_claims that every pod mounts. The pods can run only in the zone of these volumes.",
 );
 
@@ -44,7 +44,7 @@ const VOLUME_CLAIMS: Key = key(
 pub(super) const OBSERVED_PODS: Key = key(
     "observed_pods",
     Table(&OBSERVED),
-    Then("the scheduler places the pods"),
+    Derived("the scheduler places the pods"),
     "Where the pods run at the start of the run. Discarded if --set or a variant changes their requests or scheduling constraints.",
 );
 
@@ -53,13 +53,13 @@ const TEMPLATE: &[Key] = &[
     key(
         "host_ports",
         Texts,
-        Then("none"),
+        Derived("none"),
         "The host ports that a pod uses, such as \"TCP/80\". Two pods with the same port cannot share a node.",
     ),
     key(
         "other_requests",
         TextMap,
-        Then("none"),
+        Derived("none"),
         "A pod's requests other than CPU, memory and GPUs: { ephemeral-storage = \"10Gi\" }.",
     ),
     key(
@@ -71,7 +71,7 @@ const TEMPLATE: &[Key] = &[
     key(
         "safe_to_evict",
         Flag,
-        Then("the Cluster Autoscaler's rules decide"),
+        Derived("the Cluster Autoscaler's rules decide"),
         "The annotation cluster-autoscaler.kubernetes.io/safe-to-evict.",
     ),
     key(
@@ -83,77 +83,82 @@ const TEMPLATE: &[Key] = &[
     key(
         "init_requests",
         Table(&REQUESTS),
-        Then("none"),
+        Derived("none"),
         "With containers: a pod's peak requests while its init containers run.",
     ),
     key(
         "overhead",
         Table(&REQUESTS),
-        Then("none"),
+        Derived("none"),
         "With containers: additional pod requests, such as the overhead of a RuntimeClass.",
     ),
     key(
         "containers",
         Tables(&CONTAINER),
-        Then("one container, described by the workload's keys"),
+        Derived("one container, described by the workload's keys"),
         "The pod's containers, including native sidecars. If the workload omits cpu and memory, the pod requests the containers' total. If it sets them, the main container gets the difference.",
     ),
     key(
         "node_affinity_terms",
         Tables(&NODE_TERM),
-        Then("none"),
+        Derived("none"),
         "Required node affinity with alternatives. A node must match at least one term, and also node_affinity.",
     ),
-    key("preferred_node_terms", Tables(&PREFERRED_NODE_TERM), Then("none"), "Preferred node affinity."),
+    key("preferred_node_terms", Tables(&PREFERRED_NODE_TERM), Derived("none"), "Preferred node affinity."),
     key(
         "pod_affinity_terms",
         Tables(&AFFINITY_TERM),
-        Then("none"),
+        Derived("none"),
         "Pod affinity and anti-affinity by label selector.",
     ),
     key(
         "topology_spread",
         Tables(&TOPOLOGY_SPREAD),
-        Then("the scheduler's default constraints"),
+        Derived("the scheduler's default constraints"),
         "Topology spread constraints.",
     ),
-    key("timed_tolerations", Tables(&TIMED_TOLERATION), Then("none"), "Tolerations with tolerationSeconds."),
+    key("timed_tolerations", Tables(&TIMED_TOLERATION), Derived("none"), "Tolerations with tolerationSeconds."),
     super::cpu::CPU_USE,
 ];
 
 static REQUESTS: Shape = Shape {
     about: "CPU and memory requests.",
-    keys: &[key("cpu", Cpu, Then("0"), "CPU."), key("memory", Memory, Then("0"), "Memory.")],
+    keys: &[key("cpu", Cpu, Derived("0"), "CPU."), key("memory", Memory, Derived("0"), "Memory.")],
 };
 
 static CONTAINER: Shape = Shape {
     about: "A container.",
     keys: &[
-        key("name", Text, Refused, "The name, unique in the pod."),
+        key("name", Text, Required, "The name, unique in the pod."),
         key(
             "main",
             Flag,
             Default("false"),
             "Whether this container runs the application that serves requests. If a pod has several containers, exactly one must set it.",
         ),
-        key("cpu", Cpu, Then("no request"), "The CPU request."),
-        key("memory", Memory, Then("no request"), "The memory request."),
-        key("cpu_limit", Cpu, Then("no limit"), "The CPU limit."),
+        key("cpu", Cpu, Derived("no request"), "The CPU request."),
+        key("memory", Memory, Derived("no request"), "The memory request."),
+        key("cpu_limit", Cpu, Derived("no limit"), "The CPU limit."),
         super::cpu::CPU_USE,
-        key("memory_limit", Memory, Then("no limit"), "The memory limit."),
+        key("memory_limit", Memory, Derived("no limit"), "The memory limit."),
         key(
             "startup_probe",
             Table(&PROBE),
-            Then("none"),
+            Derived("none"),
             "The startup probe. The other probes begin after it succeeds.",
         ),
         key(
             "liveness_probe",
             Table(&PROBE),
-            Then("none"),
+            Derived("none"),
             "The liveness probe. If it fails, the kubelet restarts the container.",
         ),
-        key("readiness_probe", Table(&PROBE), Then("none"), "The readiness probe. If it fails, the pod is not Ready."),
+        key(
+            "readiness_probe",
+            Table(&PROBE),
+            Derived("none"),
+            "The readiness probe. If it fails, the pod is not Ready.",
+        ),
     ],
 };
 
@@ -175,7 +180,7 @@ static PROBE: Shape = Shape {
         ),
         key(
             "failures",
-            Count(1, MANY),
+            Count(1, COUNT_MAX),
             Default("3"),
             "The number of consecutive failures after which the probe has failed (failureThreshold).",
         ),
@@ -185,7 +190,7 @@ static PROBE: Shape = Shape {
 const REQUIREMENTS: Key = key(
     "requirements",
     Texts,
-    Refused,
+    Required,
     "The requirements that a node's labels must all meet, written as in node_affinity. The key metadata.name matches the node name.",
 );
 
@@ -193,18 +198,18 @@ static NODE_TERM: Shape = Shape { about: "A required node affinity term.", keys:
 
 static PREFERRED_NODE_TERM: Shape = Shape {
     about: "A preferred node affinity term.",
-    keys: &[key("weight", Count(1, 100), Refused, "The score added to a matching node."), REQUIREMENTS],
+    keys: &[key("weight", Count(1, 100), Required, "The score added to a matching node."), REQUIREMENTS],
 };
 
 const TOPOLOGY_KEY: Key = key(
     "topology_key",
     Text,
-    Refused,
+    Required,
     "The node label that defines the topology domains, such as topology.kubernetes.io/zone or kubernetes.io/hostname.",
 );
 
 const OWN_SELECTOR: Key =
-    Key { absent: Then("the workload's own pods, unless selector_expressions is set"), ..SELECTOR };
+    Key { absent: Derived("the workload's own pods, unless selector_expressions is set"), ..SELECTOR };
 
 const SELECTS_NOTHING: Key = key(
     "selects_nothing",
@@ -229,7 +234,7 @@ static AFFINITY_TERM: Shape = Shape {
             Default("false"),
             "Whether this is anti-affinity: the pod avoids the domains of the selected pods.",
         ),
-        key("weight", Count(1, 100), Then("the term is required"), "The weight of a preferred term."),
+        key("weight", Count(1, 100), Derived("the term is required"), "The weight of a preferred term."),
         TOPOLOGY_KEY,
         OWN_SELECTOR,
         SELECTOR_EXPRESSIONS,
@@ -245,7 +250,7 @@ static TOPOLOGY_SPREAD: Shape = Shape {
         TOPOLOGY_KEY,
         key(
             "max_skew",
-            Count(1, MANY),
+            Count(1, COUNT_MAX),
             Default("1"),
             "The maximum difference in pods between a domain and the domain with the lowest count (maxSkew).",
         ),
@@ -257,8 +262,8 @@ static TOPOLOGY_SPREAD: Shape = Shape {
         ),
         key(
             "min_domains",
-            Count(1, MANY),
-            Then("1"),
+            Count(1, COUNT_MAX),
+            Derived("1"),
             "With DoNotSchedule: if there are fewer domains than this, the global minimum is treated as 0 (minDomains).",
         ),
         key(
@@ -283,11 +288,11 @@ static TOPOLOGY_SPREAD: Shape = Shape {
 static TIMED_TOLERATION: Shape = Shape {
     about: "A toleration of NoExecute taints with a time limit (tolerationSeconds).",
     keys: &[
-        key("taint", Text, Refused, "The taints to match: \"key\", \"key=value\", or \"*\" for all."),
+        key("taint", Text, Required, "The taints to match: \"key\", \"key=value\", or \"*\" for all."),
         key(
             "duration",
             Duration,
-            Refused,
+            Required,
             "How long the pod stays on a node with a matching taint before it is evicted.",
         ),
     ],
@@ -296,32 +301,32 @@ static TIMED_TOLERATION: Shape = Shape {
 static VOLUME_CLAIM: Shape = Shape {
     about: "A PersistentVolumeClaim for a zonal volume.",
     keys: &[
-        key("name", Text, Refused, "The name, unique in the namespace."),
+        key("name", Text, Required, "The name, unique in the namespace."),
         key("namespace", Text, Default("default"), "The namespace."),
         key("size", Memory, Default("1Gi"), "The volume size."),
-        key("zone", Text, Then("the zone where its first pod is scheduled"), "The Availability Zone of the volume."),
+        key("zone", Text, Derived("the zone where its first pod is scheduled"), "The Availability Zone of the volume."),
         key(
             "stateful_set",
             Text,
-            Then("none"),
+            Derived("none"),
             "The StatefulSet in the same namespace that created the claim for one of its pods.",
         ),
-        key("ordinal", Count(0, MANY), Then("none"), "With stateful_set: the ordinal of that pod."),
+        key("ordinal", Count(0, COUNT_MAX), Derived("none"), "With stateful_set: the ordinal of that pod."),
     ],
 };
 
 static OBSERVED: Shape = Shape {
     about: "The workload's pods that exist at the start of the run, on nodes from observed_nodes. The remaining replicas are scheduled as usual.",
     keys: &[
-        key("nodes", Texts, Then("none"), "The node of each running pod."),
-        key("crash_looping", Texts, Then("none"), "The node of each pod in CrashLoopBackOff."),
-        key("ordinals", TextMap, Then("none"), "The nodes of a StatefulSet's running pods: { 0 = \"node-a\" }."),
+        key("nodes", Texts, Derived("none"), "The node of each running pod."),
+        key("crash_looping", Texts, Derived("none"), "The node of each pod in CrashLoopBackOff."),
+        key("ordinals", TextMap, Derived("none"), "The nodes of a StatefulSet's running pods: { 0 = \"node-a\" }."),
         key(
             "crash_looping_ordinals",
             TextMap,
-            Then("none"),
+            Derived("none"),
             "The nodes of a StatefulSet's pods in CrashLoopBackOff, by ordinal.",
         ),
-        key("pending", Count(0, MANY), Default("0"), "The number of Pending pods that have no node."),
+        key("pending", Count(0, COUNT_MAX), Default("0"), "The number of Pending pods that have no node."),
     ],
 };

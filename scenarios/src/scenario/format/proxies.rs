@@ -1,33 +1,33 @@
 //! The keys of proxies that run in pods, of their routes, and of a service mesh.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::{Absent, Key, Shape, key};
 
-const NAME: Key = key("name", Text, Refused, "The name, unique in the namespace.");
+const NAME: Key = key("name", Text, Required, "The name, unique in the namespace.");
 const NAMESPACE: Key = key("namespace", Text, Default("default"), "The namespace.");
-const BY_PRESET: Absent = Then("the preset's value");
-const INHERITED: Absent = Then("the value of the proxy or its preset");
+const BY_PRESET: Absent = Derived("the preset's value");
+const INHERITED: Absent = Derived("the value of the proxy or its preset");
 
 /// The lists of a scenario and of a variant.
 pub(super) const TOP_LEVEL: &[Key] = &[
     key(
         "proxies",
         Tables(&PROXY),
-        Then("none"),
+        Derived("none"),
         "Proxies that run in pods: ingress controllers, gateways and sidecars.",
     ),
-    key("routes", Tables(&ROUTE), Then("none"), "The backends to which each proxy forwards requests."),
+    key("routes", Tables(&ROUTE), Derived("none"), "The backends to which each proxy forwards requests."),
     key(
         "mesh_policies",
         Tables(&MESH_POLICY),
-        Then("none"),
+        Derived("none"),
         "How the proxies of a service mesh send requests to a Service.",
     ),
     key(
         "unknown_entries",
         Tables(&UNKNOWN_ENTRY),
-        Then("none"),
+        Derived("none"),
         "Workloads whose traffic enters through a component that is not simulated.",
     ),
 ];
@@ -35,7 +35,7 @@ pub(super) const TOP_LEVEL: &[Key] = &[
 pub(super) const DEPLOYMENT: &[Key] = &[key(
     "sidecar",
     Text,
-    Then("none"),
+    Derived("none"),
     "The sidecar proxy in each pod: the name of an entry in proxies, or the preset \"istio-sidecar\". Include its requests in cpu and memory.",
 )];
 
@@ -81,7 +81,7 @@ const DESTINATION_POLICY: &[Key] = &[
     ),
     key("balancing", OneOf(&["round-robin", "least-request", "random"]), INHERITED, "The load balancing algorithm."),
     key("locality", Flag, INHERITED, "Whether the proxy prefers the pods in its own zone while enough are healthy."),
-    key("outlier_detection", Table(&OUTLIER_DETECTION), Then("off"), "Ejection of pods that fail repeatedly."),
+    key("outlier_detection", Table(&OUTLIER_DETECTION), Derived("off"), "Ejection of pods that fail repeatedly."),
     key(
         "keep_alive",
         Duration,
@@ -91,7 +91,7 @@ const DESTINATION_POLICY: &[Key] = &[
 ];
 
 const BACKENDS: Key =
-    key("backends", Tables(&BACKEND), Then("one Service"), "Several backends that receive requests by weight.");
+    key("backends", Tables(&BACKEND), Derived("one Service"), "Several backends that receive requests by weight.");
 
 const PROXY_KEYS: &[Key] = &[
     NAME,
@@ -99,14 +99,14 @@ const PROXY_KEYS: &[Key] = &[
     key(
         "preset",
         OneOf(&["ingress-nginx", "istio-gateway", "istio-sidecar", "generic"]),
-        Then("same as name if that is a preset, otherwise generic"),
+        Derived("same as name if that is a preset, otherwise generic"),
         "The software whose defaults apply. generic has the defaults of plain Envoy.",
     ),
-    key("deployment", Text, Then("same as name"), "The workload that runs the proxy. A sidecar has none."),
+    key("deployment", Text, Derived("same as name"), "The workload that runs the proxy. A sidecar has none."),
     key(
         "control_plane",
         Text,
-        Then("the proxy watches the API server directly"),
+        Derived("the proxy watches the API server directly"),
         "The workload that sends endpoints to the proxy, such as istiod. While it has no serving pod, the proxy gets no endpoint updates.",
     ),
     key(
@@ -136,8 +136,8 @@ static PROXY: Shape = Shape {
 const ROUTE_KEYS: &[Key] = &[
     NAME,
     NAMESPACE,
-    key("proxy", Text, Then("the only proxy that is not a sidecar"), "The proxy that serves this route."),
-    key("service", Text, Then("same as name"), "The backend Service or Deployment, which may be another proxy."),
+    key("proxy", Text, Derived("the only proxy that is not a sidecar"), "The proxy that serves this route."),
+    key("service", Text, Derived("same as name"), "The backend Service or Deployment, which may be another proxy."),
     BACKENDS,
 ];
 
@@ -147,7 +147,7 @@ static ROUTE: Shape = Shape {
 };
 
 const MESH_POLICY_KEYS: &[Key] =
-    &[key("name", Text, Refused, "The Service or Deployment that the policy applies to."), NAMESPACE, BACKENDS];
+    &[key("name", Text, Required, "The Service or Deployment that the policy applies to."), NAMESPACE, BACKENDS];
 
 static MESH_POLICY: Shape = Shape {
     about: "The VirtualService and DestinationRule of a Service. Sidecars apply all keys. Istio gateways apply only connect_timeout, upstream, balancing, locality, outlier_detection and keep_alive.",
@@ -157,11 +157,11 @@ static MESH_POLICY: Shape = Shape {
 static BACKEND: Shape = Shape {
     about: "One of several weighted backends.",
     keys: &[
-        key("service", Text, Then("deployment"), "The Service or Deployment that receives the requests."),
+        key("service", Text, Derived("deployment"), "The Service or Deployment that receives the requests."),
         key(
             "deployment",
             Text,
-            Then("service"),
+            Derived("service"),
             "The Deployment that receives the requests, even if a Service has the same name.",
         ),
         key("weight", Count(0, 1_000_000), Default("1"), "The weight, relative to the other backends."),
@@ -203,9 +203,9 @@ static OUTLIER_DETECTION: Shape = Shape {
 static UNKNOWN_ENTRY: Shape = Shape {
     about: "An entry point that is not simulated. Traffic to its workload goes through an assumed ALB, with a warning.",
     keys: &[
-        key("name", Text, Refused, "The backend Service or Deployment."),
+        key("name", Text, Required, "The backend Service or Deployment."),
         NAMESPACE,
-        key("entry", Text, Refused, "A description, such as \"Ingress class traefik\"."),
-        key("place", Text, Then("none"), "The file and line that define the entry point."),
+        key("entry", Text, Required, "A description, such as \"Ingress class traefik\"."),
+        key("place", Text, Derived("none"), "The file and line that define the entry point."),
     ],
 };

@@ -1,6 +1,6 @@
 //! The keys of a label selector, for every table that selects pods.
 
-use super::Absent::Then;
+use super::Absent::Derived;
 use super::Kind::{TextMap, Texts};
 use super::{Key, key};
 
@@ -8,7 +8,7 @@ use super::{Key, key};
 pub(super) const SELECTOR: Key = key(
     "selector",
     TextMap,
-    Then("no pods, unless selector_expressions is set"),
+    Derived("no pods, unless selector_expressions is set"),
     "The labels of the selected pods (matchLabels). {} selects all pods.",
 );
 
@@ -16,7 +16,7 @@ pub(super) const SELECTOR: Key = key(
 pub(super) const SELECTOR_EXPRESSIONS: Key = key(
     "selector_expressions",
     Texts,
-    Then("none"),
+    Derived("none"),
     "Requirements on the labels of the selected pods (matchExpressions): \"key in a,b\", \"key notin a,b\", \"key exists\" or \"key doesnotexist\".",
 );
 
@@ -24,6 +24,6 @@ pub(super) const SELECTOR_EXPRESSIONS: Key = key(
 pub(super) const NAMESPACES: Key = key(
     "namespaces",
     Texts,
-    Then("the workload's namespace"),
+    Derived("the workload's namespace"),
     "The namespaces of the selected pods. \"*\" selects all namespaces.",
 );

@@ -5,41 +5,41 @@ mod chaos;
 mod dependencies;
 mod faults;
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::aliases::{DURATION, key_with_alias};
-use super::{Key, MANY, Shape, key};
+use super::{COUNT_MAX, Key, Shape, key};
 pub(crate) use changes::CHANGES;
 pub(crate) use faults::FAULTS;
 
 const AT: Key = key(
     "at",
     Duration,
-    Then("set by `after`"),
+    Derived("set by `after`"),
     "The start time, measured from the start of the run. Must be before the end of the run.",
 );
-const LASTS: Key = key_with_alias(DURATION, Duration, Then("permanent"), "How long the effect lasts.");
+const LASTS: Key = key_with_alias(DURATION, Duration, Derived("permanent"), "How long the effect lasts.");
 
 /// The timing keys, which most kinds include.
 pub(crate) const TIMING: [Key; 2] = [AT, LASTS];
 
 /// The keys that every fault and change accepts in addition to those of its kind.
 pub(crate) static STEP: &[Key] = &[
-    key("name", Text, Then("none"), "A name that other faults and changes can refer to with `after`."),
+    key("name", Text, Derived("none"), "A name that other faults and changes can refer to with `after`."),
     key(
         "after",
         Text,
-        Then("`at` sets the start time"),
+        Derived("`at` sets the start time"),
         "The name of another fault or change. This one starts when that one starts, plus `wait`.",
     ),
-    key("wait", Duration, Then("0s"), "The delay from the start of the fault or change that `after` names."),
+    key("wait", Duration, Derived("0s"), "The delay from the start of the fault or change that `after` names."),
     key(
         "repeat",
         Count(1, 1000),
-        Then("once"),
+        Derived("once"),
         "The total number of occurrences. Requires `every`. Random targets are chosen again each time.",
     ),
-    key("every", Duration, Then("no repetition"), "The interval from one start to the next. Requires `repeat`."),
+    key("every", Duration, Derived("no repetition"), "The interval from one start to the next. Requires `repeat`."),
 ];
 
 /// A stop condition.
@@ -49,11 +49,11 @@ pub(super) static STOP_CONDITION: Shape = Shape {
         key(
             "measure",
             OneOf(&["traffic.availability", "workload.availability"]),
-            Refused,
+            Required,
             "The metric to watch: the request success rate or replica availability.",
         ),
-        key("below", Text, Refused, "The threshold, such as \"95%\"."),
-        key("for", Duration, Refused, "How long all data points must stay below the threshold."),
+        key("below", Text, Required, "The threshold, such as \"95%\"."),
+        key("for", Duration, Required, "How long all data points must stay below the threshold."),
         key(
             "period",
             Duration,
@@ -66,15 +66,19 @@ pub(super) static STOP_CONDITION: Shape = Shape {
 const ZONE: Key = key(
     "zone",
     Text,
-    Refused,
+    Required,
     "The Availability Zone: a letter, a name, \"first\" or \"second\" for the cluster's first or second zone, or \"every\" to evaluate each zone in turn.",
 );
 const ANY_ZONE: Key =
-    key("zone", Text, Then("all zones"), "The Availability Zone, or \"every\" to evaluate each zone in turn.");
-const ANY_GROUP: Key = key("node_group", Text, Then("all node groups"), "The node group or NodePool.");
+    key("zone", Text, Derived("all zones"), "The Availability Zone, or \"every\" to evaluate each zone in turn.");
+const ANY_GROUP: Key = key("node_group", Text, Derived("all node groups"), "The node group or NodePool.");
 const WORKLOAD: Key =
-    key("deployment", Text, Refused, "The Deployment or StatefulSet, as NAMESPACE/NAME if the name is ambiguous.");
+    key("deployment", Text, Required, "The Deployment or StatefulSet, as NAMESPACE/NAME if the name is ambiguous.");
 const SHARE: Key = key("share", Text, Default("100%"), "The percentage of targets to affect, chosen at random.");
-const COUNT: Key =
-    key("count", Count(1, MANY), Then("set by `share`"), "The number of targets to affect, instead of `share`.");
-const BY: Key = key("by", Duration, Refused, "The added delay.");
+const COUNT: Key = key(
+    "count",
+    Count(1, COUNT_MAX),
+    Derived("set by `share`"),
+    "The number of targets to affect, instead of `share`.",
+);
+const BY: Key = key("by", Duration, Required, "The added delay.");

@@ -1,28 +1,28 @@
 //! The keys of traffic, Services, load balancers and calls.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::aliases::{DURATION, key_with_alias};
 use super::{Absent, Key, Shape, calls, key};
 
 const NAMESPACE: Key = key("namespace", Text, Default("default"), "The namespace.");
 const RETRIES: Key =
-    key("retries", Count(0, 100), Then("parameter app_client.retries"), "The maximum number of retries.");
+    key("retries", Count(0, 100), Derived("parameter app_client.retries"), "The maximum number of retries.");
 const BACKOFF: Key = key(
     "backoff",
     Duration,
-    Then("parameter app_client.backoff"),
+    Derived("parameter app_client.backoff"),
     "The delay before the first retry, up to 1h. It doubles with each retry.",
 );
 const RETRY_BUDGET: Key =
-    key("retry_budget", Text, Then("no limit"), "The maximum retries as a percentage of requests, such as \"10%\".");
+    key("retry_budget", Text, Derived("no limit"), "The maximum retries as a percentage of requests, such as \"10%\".");
 const CONNECTIONS: Key = key(
     "connections",
     OneOf(&["pooled", "per-request", "multiplexed"]),
     Default("pooled"),
     "How connections are used: HTTP/1.1 with keep-alive, a new connection for each attempt, or one connection for all requests (HTTP/2, gRPC).",
 );
-const BY_TYPE: Absent = Then("depends on type");
+const BY_TYPE: Absent = Derived("depends on type");
 
 pub(super) static TRAFFIC: Shape = Shape {
     about: "Requests to an application, either open loop (rate or file) or closed loop (users).",
@@ -30,11 +30,11 @@ pub(super) static TRAFFIC: Shape = Shape {
 };
 
 const TRAFFIC_KEYS: &[Key] = &[
-    key("name", Text, Refused, "The name in metrics and reports."),
+    key("name", Text, Required, "The name in metrics and reports."),
     key(
         "to",
         Text,
-        Then("same as name"),
+        Derived("same as name"),
         "The load balancer, Service, Deployment or route that receives the requests.",
     ),
     key(
@@ -46,7 +46,7 @@ const TRAFFIC_KEYS: &[Key] = &[
     key(
         "rate",
         Text,
-        Then("set file or users instead"),
+        Derived("set file or users instead"),
         "Requests per second, minute or hour, such as \"200/s\" or \"600/m\". With users, their maximum total rate.",
     ),
     key(
@@ -64,38 +64,38 @@ const TRAFFIC_KEYS: &[Key] = &[
     key(
         "peak",
         Text,
-        Then("none"),
+        Derived("none"),
         "The peak rate of a ramp, spike or daily curve: a rate such as \"600/s\" or a multiple such as \"3x\".",
     ),
     key(
         "at",
         Duration,
-        Then("half the period for daily"),
+        Derived("half the period for daily"),
         "When a ramp or spike starts, or when the daily curve peaks.",
     ),
-    key("over", Duration, Then("immediately"), "How long a ramp or spike takes to rise, and a spike to fall."),
-    key_with_alias(DURATION, Duration, Then("none"), "How long a spike stays at its peak."),
+    key("over", Duration, Derived("immediately"), "How long a ramp or spike takes to rise, and a spike to fall."),
+    key_with_alias(DURATION, Duration, Derived("none"), "How long a spike stays at its peak."),
     key("period", Duration, Default("24h"), "The period of the daily curve, 1s to 31d."),
     key(
         "file",
         Text,
-        Then("set rate or users instead"),
+        Derived("set rate or users instead"),
         "A CSV file with the columns time_s and requests_per_s, relative to this file. Rates are interpolated linearly between rows.",
     ),
     key(
         "clients",
         Count(1, 1_000_000),
-        Then("parameter app_client.clients"),
+        Derived("parameter app_client.clients"),
         "The number of clients that share an open-loop rate.",
     ),
     key(
         "users",
         Count(1, 1_000_000),
-        Then("open loop"),
+        Derived("open loop"),
         "Closed loop: the number of users. Each user waits for a response before sending the next request.",
     ),
     key("think_time", Text, Default("1s"), "How long a user waits after each response: a duration or a distribution."),
-    key("timeout", Duration, Then("parameter app_client.timeout"), "The timeout of each attempt, 1ms to 1h."),
+    key("timeout", Duration, Derived("parameter app_client.timeout"), "The timeout of each attempt, 1ms to 1h."),
     RETRIES,
     BACKOFF,
     RETRY_BUDGET,
@@ -105,19 +105,24 @@ const TRAFFIC_KEYS: &[Key] = &[
 pub(super) static SERVICE: Shape = Shape {
     about: "A Service. Define one to put several workloads behind one name, to give a workload another name, or to set a traffic distribution.",
     keys: &[
-        key("name", Text, Refused, "The name, unique in the namespace."),
+        key("name", Text, Required, "The name, unique in the namespace."),
         NAMESPACE,
-        key("deployment", Text, Then("same as name"), "The Deployment or StatefulSet whose pods the Service selects."),
+        key(
+            "deployment",
+            Text,
+            Derived("same as name"),
+            "The Deployment or StatefulSet whose pods the Service selects.",
+        ),
         key(
             "selector",
             TextMap,
-            Then("set by deployment"),
+            Derived("set by deployment"),
             "The labels of the selected pods, which may belong to several Deployments and StatefulSets in the namespace.",
         ),
         key(
             "traffic_distribution",
             OneOf(&["PreferClose", "PreferSameZone", "PreferSameNode"]),
-            Then("any endpoint"),
+            Derived("any endpoint"),
             "The endpoints that kube-proxy prefers (trafficDistribution).",
         ),
     ],
@@ -126,20 +131,20 @@ pub(super) static SERVICE: Shape = Shape {
 pub(super) static LOAD_BALANCER: Shape = Shape {
     about: "A load balancer with one target group: a Service of type LoadBalancer, or an Ingress backend.",
     keys: &[
-        key("name", Text, Refused, "The name, unique in the namespace."),
+        key("name", Text, Required, "The name, unique in the namespace."),
         NAMESPACE,
-        key("service", Text, Then("same as name"), "The backend Service or Deployment."),
+        key("service", Text, Derived("same as name"), "The backend Service or Deployment."),
         key(
             "type",
             OneOf(&["alb", "nlb", "nlb-in-tree", "classic", "classic-http"]),
             Default("alb"),
             "alb and nlb are managed by the AWS Load Balancer Controller. nlb-in-tree, classic (TCP listener) and classic-http (HTTP listener) are managed by the cloud controller manager.",
         ),
-        key("group", Text, Then("a dedicated ALB"), "The IngressGroup. Its members share one ALB."),
+        key("group", Text, Derived("a dedicated ALB"), "The IngressGroup. Its members share one ALB."),
         key(
             "target_type",
             OneOf(&["ip", "instance"]),
-            Then("ip for alb and nlb, otherwise instance"),
+            Derived("ip for alb and nlb, otherwise instance"),
             "Whether the targets are pods (ip) or nodes (instance).",
         ),
         key(
@@ -163,14 +168,14 @@ pub(super) static LOAD_BALANCER: Shape = Shape {
         key(
             "slow_start",
             Duration,
-            Then("off"),
+            Derived("off"),
             "How long an ALB takes to ramp a new target up to full traffic, up to 15m.",
         ),
         key("cross_zone", Flag, BY_TYPE, "Whether cross-zone load balancing is enabled."),
         key(
             "zonal_shift",
             Flag,
-            Then("parameter elb.zonal_shift"),
+            Derived("parameter elb.zonal_shift"),
             "Whether zonal shift is enabled. If it is disabled on any load balancer that receives traffic, no load balancer shifts.",
         ),
         key(
@@ -203,7 +208,7 @@ pub(super) static LOAD_BALANCER: Shape = Shape {
         key(
             "capacity",
             Text,
-            Then("no limit"),
+            Derived("no limit"),
             "The request rate that the load balancer can handle before it scales, such as \"500/s\".",
         ),
     ],
@@ -215,13 +220,13 @@ pub(super) static CALL: Shape = Shape {
 };
 
 const CALL_KEYS: &[Key] = &[
-    key("name", Text, Then("FROM-TO"), "The name in metrics and reports."),
-    key("from", Text, Refused, "The calling Deployment."),
-    key("to", Text, Refused, "The called Service or Deployment."),
+    key("name", Text, Derived("FROM-TO"), "The name in metrics and reports."),
+    key("from", Text, Required, "The calling Deployment."),
+    key("to", Text, Required, "The called Service or Deployment."),
     key("fan_out", Count(1, 1_000), Default("1"), "The number of parallel calls. The request waits for all of them."),
     key("share", Text, Default("100%"), "The percentage of requests that make the call, if fan_out is 1."),
     key("required", Flag, Default("true"), "Whether the request fails if the call fails."),
-    key("timeout", Duration, Then("parameter app_client.call_timeout"), "The timeout of each attempt, 1ms to 1h."),
+    key("timeout", Duration, Derived("parameter app_client.call_timeout"), "The timeout of each attempt, 1ms to 1h."),
     RETRIES,
     BACKOFF,
     RETRY_BUDGET,

@@ -1,11 +1,11 @@
 //! The keys of workloads, API clients and webhooks.
 
-use super::Absent::{Default, Refused, Then};
+use super::Absent::{Default, Derived, Required};
 use super::Kind::*;
 use super::aliases::{TOLERATION_SECONDS, key_with_alias};
 use super::selector::SELECTOR_EXPRESSIONS;
 use super::traffic::PROBE;
-use super::{Key, MANY, Shape, calls, controllers, key, pod_autoscalers, pod_template, proxies};
+use super::{COUNT_MAX, Key, Shape, calls, controllers, key, pod_autoscalers, pod_template, proxies};
 
 const PRIORITY: Key = key(
     "priority",
@@ -15,9 +15,9 @@ const PRIORITY: Key = key(
 );
 
 const IMAGE: Key =
-    key("image", Text, Then("a unique image"), "The image name. Workloads with the same image share it on a node.");
+    key("image", Text, Derived("a unique image"), "The image name. Workloads with the same image share it on a node.");
 const IMAGE_SIZE: Key =
-    key("image_size", Memory, Then("parameter image.size_mib"), "The download size of the image, such as \"3Gi\".");
+    key("image_size", Memory, Derived("parameter image.size_mib"), "The download size of the image, such as \"3Gi\".");
 const REGISTRY: Key = key(
     "registry",
     OneOf(&["ecr", "public", "internet"]),
@@ -34,13 +34,13 @@ const PULL_POLICY: Key = key(
 const NODE_AFFINITY: Key = key(
     "node_affinity",
     Texts,
-    Then("none"),
+    Derived("none"),
     "Required node affinity. A node's labels must meet all requirements: \"key in a,b\", \"key notin a,b\", \"key exists\", \"key doesnotexist\", \"key gt 7\", \"key lt 7\".",
 );
 const PREFERRED_NODES: Key = key(
     "preferred_nodes",
     Texts,
-    Then("none"),
+    Derived("none"),
     "Preferred node affinity, each with a weight of 1 to 100: \"50: key in a,b\".",
 );
 const GPUS: Key = key("gpus", Count(0, 64), Default("0"), "The GPU request of each pod.");
@@ -51,7 +51,7 @@ pub(super) static WORKLOAD: Shape = Shape {
         key(
             "pods_per_node",
             Count(0, 1_000),
-            Then("10, or 0 with a pod trace"),
+            Derived("10, or 0 with a pod trace"),
             "The number of pods per node, capped at what fits in two thirds of the node.",
         ),
         key(
@@ -65,20 +65,20 @@ pub(super) static WORKLOAD: Shape = Shape {
         key(
             "pods",
             Text,
-            Then("no trace"),
+            Derived("no trace"),
             "A pod trace: a CSV file, relative to this file, with the columns arrival_s, cpu_milli, memory_mib and duration_s. A client submits each row as a bare pod that runs for its duration.",
         ),
         key(
             "pods_from",
             Duration,
-            Then("0s"),
+            Derived("0s"),
             "The trace time at which the run starts, such as \"3d\". Pods that are running at that time exist from the start.",
         ),
-        key("pods_for", Duration, Then("until the end of the run"), "How much of the trace to replay."),
+        key("pods_for", Duration, Derived("until the end of the run"), "How much of the trace to replay."),
         key(
             "churn",
             Text,
-            Then("none"),
+            Derived("none"),
             "The rate at which a load test deletes and recreates the Deployments' pods. As in the Kubernetes scalability SLOs, it counts both operations, so \"20/s\" deletes ten pods per second.",
         ),
     ],
@@ -97,9 +97,9 @@ pub(super) static DEPLOYMENT: Shape = Shape {
 };
 
 const DEPLOYMENT_KEYS: &[Key] = &[
-    key("name", Text, Refused, "The name, unique in the namespace."),
+    key("name", Text, Required, "The name, unique in the namespace."),
     key("namespace", Text, Default("default"), "The namespace."),
-    key("replicas", Count(0, MANY), Default("1"), "The number of desired replicas."),
+    key("replicas", Count(0, COUNT_MAX), Default("1"), "The number of desired replicas."),
     key(
         "kind",
         OneOf(&["Deployment", "StatefulSet"]),
@@ -115,30 +115,30 @@ const DEPLOYMENT_KEYS: &[Key] = &[
     key(
         "volume",
         Memory,
-        Then("no volume"),
+        Derived("no volume"),
         "The size of the EBS volume that each StatefulSet pod claims, such as \"20Gi\". The volume binds the pod to the zone where it is first scheduled.",
     ),
     key("cpu", Cpu, Default("100m"), "The CPU request of each pod."),
     key("memory", Memory, Default("128Mi"), "The memory request of each pod."),
-    key("memory_used", Memory, Then("the memory request"), "The actual memory usage of each pod."),
+    key("memory_used", Memory, Derived("the memory request"), "The actual memory usage of each pod."),
     key(
         "memory_limit",
         Memory,
-        Then("no limit"),
+        Derived("no limit"),
         "The memory limit of each pod. A container that exceeds it is OOMKilled and restarts with exponential backoff.",
     ),
-    key("labels", TextMap, Then("none"), "The pod labels, which selectors and Fargate profiles match."),
-    key("node_selector", TextMap, Then("none"), "The labels that a node must have (nodeSelector)."),
+    key("labels", TextMap, Derived("none"), "The pod labels, which selectors and Fargate profiles match."),
+    key("node_selector", TextMap, Derived("none"), "The labels that a node must have (nodeSelector)."),
     key(
         "tolerations",
         Texts,
-        Then("none"),
+        Derived("none"),
         "The taints that the pods tolerate: \"key\", \"key=value\", \"key:NoSchedule\", \"key=value:NoSchedule\", or \"*\" for all keys.",
     ),
     key_with_alias(
         TOLERATION_SECONDS,
         Seconds,
-        Then("parameter node_lifecycle.toleration"),
+        Derived("parameter node_lifecycle.toleration"),
         "How long the pods stay on an unreachable or NotReady node before they are evicted (tolerationSeconds).",
     ),
     key(
@@ -161,30 +161,30 @@ const DEPLOYMENT_KEYS: &[Key] = &[
     key(
         "init_containers",
         Texts,
-        Then("none"),
+        Derived("none"),
         "The init containers, in order. Each has a run time and, if its image differs, the image's name, size and registry: \"30s\", \"30s migrate 200Mi\", \"1s busybox public\".",
     ),
     key(
         "answers_after",
         Duration,
-        Then("parameter pod.readiness_delay"),
+        Derived("parameter pod.readiness_delay"),
         "The application's startup time: from the container's start until it would pass a readiness probe.",
     ),
     super::cpu::STARTUP_CPU,
     key(
         "readiness_initial_delay",
         Duration,
-        Then("none"),
+        Derived("none"),
         "The time from the container's start to the first readiness probe (initialDelaySeconds).",
     ),
-    key("readiness_period", Duration, Then("10s"), "The interval between readiness probes (periodSeconds)."),
+    key("readiness_period", Duration, Derived("10s"), "The interval between readiness probes (periodSeconds)."),
     key(
         "ends_after",
         Duration,
-        Then("the whole grace period"),
+        Derived("the whole grace period"),
         "The application's shutdown time: from SIGTERM until it exits.",
     ),
-    key("pre_stop", Duration, Then("none"), "The duration of the preStop hook, which runs before SIGTERM."),
+    key("pre_stop", Duration, Derived("none"), "The duration of the preStop hook, which runs before SIGTERM."),
     key(
         "pre_stop_script",
         Flag,
@@ -194,7 +194,7 @@ const DEPLOYMENT_KEYS: &[Key] = &[
     key(
         "termination_grace",
         Duration,
-        Then("parameter pod.termination_grace"),
+        Derived("parameter pod.termination_grace"),
         "How long a deleted pod may run before it is killed, including the preStop hook (terminationGracePeriodSeconds).",
     ),
     NODE_AFFINITY,
@@ -202,84 +202,89 @@ const DEPLOYMENT_KEYS: &[Key] = &[
     key(
         "pod_affinity",
         Texts,
-        Then("none"),
+        Derived("none"),
         "Required pod affinity: the Deployments whose pods must be in the same zone or on the same host. Write \"cache zone\", or \"shop/cache zone\" if the name is ambiguous.",
     ),
     key(
         "pod_anti_affinity",
         Texts,
-        Then("none"),
+        Derived("none"),
         "Required pod anti-affinity: the Deployments, including this one, whose pods must not be in the same zone or on the same host: \"web host\".",
     ),
-    key("preferred_pod_affinity", Texts, Then("none"), "Preferred pod affinity, with a weight: \"50: cache zone\"."),
+    key("preferred_pod_affinity", Texts, Derived("none"), "Preferred pod affinity, with a weight: \"50: cache zone\"."),
     key(
         "preferred_pod_anti_affinity",
         Texts,
-        Then("none"),
+        Derived("none"),
         "Preferred pod anti-affinity, with a weight: \"100: web host\".",
     ),
     key(
         "zone_skew",
-        Count(1, MANY),
-        Then("set by spread_zones"),
+        Count(1, COUNT_MAX),
+        Derived("set by spread_zones"),
         "The maxSkew of a topology spread constraint across zones.",
     ),
-    key("host_skew", Count(1, MANY), Then("any"), "The maxSkew of a topology spread constraint across nodes."),
+    key("host_skew", Count(1, COUNT_MAX), Derived("any"), "The maxSkew of a topology spread constraint across nodes."),
     GPUS,
     key(
         "gated_for",
         Duration,
-        Then("no gate"),
+        Derived("no gate"),
         "How long each pod has a scheduling gate before a controller removes it.",
     ),
     key(
         "max_surge",
         Text,
-        Then("parameter controllers.max_surge"),
+        Derived("parameter controllers.max_surge"),
         "Rolling update: the maximum number of pods above the desired replicas, such as \"1\" or \"25%\" (maxSurge).",
     ),
     key(
         "max_unavailable",
         Text,
-        Then("parameter controllers.max_unavailable"),
+        Derived("parameter controllers.max_unavailable"),
         "Rolling update: the maximum number of unavailable replicas, such as \"1\" or \"25%\" (maxUnavailable). A StatefulSet defaults to 1, and ignores it before Kubernetes 1.37.",
     ),
     key(
         "workers",
         Count(1, 10_000),
-        Then("parameter server.workers"),
+        Derived("parameter server.workers"),
         "With traffic: the number of requests that a pod processes concurrently.",
     ),
     key(
         "queue",
-        Count(0, MANY),
-        Then("parameter server.queue"),
+        Count(0, COUNT_MAX),
+        Derived("parameter server.queue"),
         "With traffic: the number of requests that can wait for a worker.",
     ),
     key(
         "service_time",
         Text,
-        Then("parameter server.service_time"),
+        Derived("parameter server.service_time"),
         "With traffic: the time that a pod spends on a request, excluding calls, such as \"20ms\" or \"lognormal(median 20ms, p95 80ms)\".",
     ),
     key(
         "cpu_per_request",
         Duration,
-        Then("load divided by the initial rate, otherwise parameter server.cpu_per_request"),
+        Derived("load divided by the initial rate, otherwise parameter server.cpu_per_request"),
         "With traffic: the mean CPU time per request, included in the service time.",
     ),
-    key("cpu_limit", Cpu, Then("no limit"), "The CPU limit of the main container, above which it is throttled."),
+    key("cpu_limit", Cpu, Derived("no limit"), "The CPU limit of the main container, above which it is throttled."),
     key(
         "blocking",
         Flag,
         Default("false"),
         "With traffic: whether a worker stays busy during its calls, as in a thread pool.",
     ),
-    key("keep_alive", Duration, Then("no limit"), "With traffic: how long the server keeps an idle connection open."),
+    key(
+        "keep_alive",
+        Duration,
+        Derived("no limit"),
+        "With traffic: how long the server keeps an idle connection open.",
+    ),
     key(
         "request_bytes",
         Count(0, 1_000_000_000),
-        Then("parameter server.request_bytes"),
+        Derived("parameter server.request_bytes"),
         "With traffic: the combined size of a request and its response in bytes.",
     ),
     key(
@@ -291,29 +296,29 @@ const DEPLOYMENT_KEYS: &[Key] = &[
     key(
         "readiness_probe",
         Table(&PROBE),
-        Then("load does not affect readiness"),
+        Derived("load does not affect readiness"),
         "With traffic: the readiness probe, which an overloaded pod can fail.",
     ),
     key(
         "liveness_probe",
         Table(&PROBE),
-        Then("none"),
+        Derived("none"),
         "The liveness probe. It restarts a container that starts too slowly (answers_after) or, with traffic, is overloaded.",
     ),
     key(
         "credentials",
         OneOf(&["irsa", "pod-identity"]),
-        Then("none"),
+        Derived("none"),
         "With traffic: how a new pod gets the AWS credentials that it needs before it can serve.",
     ),
-    key("load", Cpu, Then("none"), "The total CPU demand, divided evenly among the Ready pods."),
+    key("load", Cpu, Derived("none"), "The total CPU demand, divided evenly among the Ready pods."),
     key(
         "hpa_max",
-        Count(1, MANY),
-        Then("no autoscaler"),
+        Count(1, COUNT_MAX),
+        Derived("no autoscaler"),
         "HorizontalPodAutoscaler: the maximum replicas (maxReplicas). Requires load or traffic.",
     ),
-    key("hpa_min", Count(1, MANY), Default("1"), "HorizontalPodAutoscaler: the minimum replicas (minReplicas)."),
+    key("hpa_min", Count(1, COUNT_MAX), Default("1"), "HorizontalPodAutoscaler: the minimum replicas (minReplicas)."),
     key(
         "hpa_target",
         Text,
@@ -323,13 +328,13 @@ const DEPLOYMENT_KEYS: &[Key] = &[
     key(
         "pdb_min_available",
         Text,
-        Then("no PodDisruptionBudget"),
+        Derived("no PodDisruptionBudget"),
         "PodDisruptionBudget: the pods that must stay Ready after an eviction, such as \"2\" or \"80%\" (minAvailable).",
     ),
     key(
         "pdb_max_unavailable",
         Text,
-        Then("no PodDisruptionBudget"),
+        Derived("no PodDisruptionBudget"),
         "PodDisruptionBudget: the replicas that may be unavailable after an eviction, such as \"1\" or \"20%\" (maxUnavailable).",
     ),
 ];
@@ -340,15 +345,15 @@ pub(super) static JOB: Shape = Shape {
 };
 
 const JOB_KEYS: &[Key] = &[
-    key("name", Text, Refused, "The name, unique among the workloads in the namespace."),
+    key("name", Text, Required, "The name, unique among the workloads in the namespace."),
     key("namespace", Text, Default("default"), "The namespace."),
     key("cpu", Cpu, Default("100m"), "The CPU request of each pod."),
     key("memory", Memory, Default("128Mi"), "The memory request of each pod."),
-    key("completions", Count(1, MANY), Default("1"), "The number of pods that must succeed."),
-    key("parallelism", Count(1, MANY), Default("1"), "The maximum number of pods that run at a time."),
+    key("completions", Count(1, COUNT_MAX), Default("1"), "The number of pods that must succeed."),
+    key("parallelism", Count(1, COUNT_MAX), Default("1"), "The maximum number of pods that run at a time."),
     key(
         "backoff_limit",
-        Count(0, MANY),
+        Count(0, COUNT_MAX),
         Default("6"),
         "The number of failed pods above which the Job fails (backoffLimit).",
     ),
@@ -359,16 +364,16 @@ const JOB_KEYS: &[Key] = &[
         "How long a pod runs: a duration, or a distribution such as \"lognormal(median 2m, p95 10m)\".",
     ),
     key("failures", Text, Default("0%"), "The percentage of pods that exit with an error, such as \"5%\"."),
-    key("ttl", Duration, Then("no limit"), "How long a finished Job is kept (ttlSecondsAfterFinished)."),
+    key("ttl", Duration, Derived("no limit"), "How long a finished Job is kept (ttlSecondsAfterFinished)."),
     key("created", Duration, Default("0s"), "When it is created. Must be before the end of the run."),
     key(
         "schedule",
         Text,
-        Then("the Job is created once"),
+        Derived("the Job is created once"),
         "The CronJob schedule, such as \"*/15 * * * *\". The run starts at 0:00 on Monday, January 1.",
     ),
-    key("node_selector", TextMap, Then("none"), "The labels that a node must have (nodeSelector)."),
-    key("tolerations", Texts, Then("none"), "The taints that the pods tolerate, written as for a Deployment."),
+    key("node_selector", TextMap, Derived("none"), "The labels that a node must have (nodeSelector)."),
+    key("tolerations", Texts, Derived("none"), "The taints that the pods tolerate, written as for a Deployment."),
     PRIORITY,
     IMAGE,
     IMAGE_SIZE,
@@ -385,14 +390,14 @@ pub(super) static DAEMON_SET: Shape = Shape {
 };
 
 const DAEMON_SET_KEYS: &[Key] = &[
-    key("name", Text, Refused, "The name, unique among DaemonSets."),
+    key("name", Text, Required, "The name, unique among DaemonSets."),
     key("cpu", Cpu, Default("50m"), "The CPU request of each pod."),
     key("memory", Memory, Default("64Mi"), "The memory request of each pod."),
-    key("node_selector", TextMap, Then("none"), "The labels that a node must have (nodeSelector)."),
+    key("node_selector", TextMap, Derived("none"), "The labels that a node must have (nodeSelector)."),
     key(
         "tolerations",
         Texts,
-        Then("the default DaemonSet tolerations"),
+        Derived("the default DaemonSet tolerations"),
         "The taints that the pods tolerate, written as for a Deployment. DaemonSet pods always tolerate the not-ready and unreachable taints.",
     ),
     NODE_AFFINITY,
@@ -407,7 +412,12 @@ const DAEMON_SET_KEYS: &[Key] = &[
     IMAGE_SIZE,
     REGISTRY,
     PULL_POLICY,
-    key("created", Duration, Then("exists from the start"), "When it is created. Must be before the end of the run."),
+    key(
+        "created",
+        Duration,
+        Derived("exists from the start"),
+        "When it is created. Must be before the end of the run.",
+    ),
 ];
 
 pub(super) static CLIENT: Shape = Shape {
@@ -416,11 +426,11 @@ pub(super) static CLIENT: Shape = Shape {
         key(
             "class",
             OneOf(&["admin", "ci", "exec", "agents", "operator"]),
-            Refused,
+            Required,
             "The client type. admin reads objects, ci applies them, and exec opens streams to pods (kubectl exec). agents run on every node and an operator on some nodes, each with one service account.",
         ),
-        key("name", Text, Then("same as class"), "The name in reports."),
-        key("count", Count(1, MANY), Default("1"), "The number of instances. Agents always have one per node."),
+        key("name", Text, Derived("same as class"), "The name in reports."),
+        key("count", Count(1, COUNT_MAX), Default("1"), "The number of instances. Agents always have one per node."),
         key(
             "login",
             OneOf(&["iam", "oidc"]),
@@ -433,29 +443,34 @@ pub(super) static CLIENT: Shape = Shape {
             Default("internet"),
             "The location of an administrator or CI client: \"internet\", \"public-subnet\", \"private-subnet\", \"vpc\" (a private subnet if the zone has one, otherwise a public subnet), or the name of a connected network or subnet.",
         ),
-        key("zone", Text, Then("the first zone"), "The zone of the client's subnet, if place does not name a subnet."),
+        key(
+            "zone",
+            Text,
+            Derived("the first zone"),
+            "The zone of the client's subnet, if place does not name a subnet.",
+        ),
         key(
             "address",
             Text,
-            Then("198.51.100.1 on the internet, otherwise an address in its network or subnet"),
+            Derived("198.51.100.1 on the internet, otherwise an address in its network or subnet"),
             "The client's source IP address.",
         ),
         key(
             "security_groups",
             Texts,
-            Then("NAME-sg, which has no inbound rules"),
+            Derived("NAME-sg, which has no inbound rules"),
             "The security groups of the client's host in the VPC.",
         ),
         key(
             "does",
             OneOf(&["list", "watch", "get", "apply", "create", "update"]),
-            Then("list for agents, get for an operator"),
+            Derived("list for agents, get for an operator"),
             "The request that agents or an operator send: list or watch all pods, or get, patch, create or replace (PUT) one object.",
         ),
         key(
             "interval",
             Duration,
-            Then("10m for agents, none for an operator"),
+            Derived("10m for agents, none for an operator"),
             "For agents or an operator: the delay from the end of one request to the start of the next.",
         ),
         key("workers", Count(1, 1_000), Default("1"), "The maximum number of requests in flight per instance."),
@@ -473,8 +488,8 @@ pub(super) static CLIENT: Shape = Shape {
             "Whether failed requests are retried with exponential backoff instead of immediately.",
         ),
         key("system", Flag, Default("false"), "Whether the service account is in kube-system."),
-        key("namespace", Text, Then("all namespaces"), "The namespace in which to list pods."),
-        key("labels", TextMap, Then("none"), "The label selector for listing pods."),
+        key("namespace", Text, Derived("all namespaces"), "The namespace in which to list pods."),
+        key("labels", TextMap, Derived("none"), "The label selector for listing pods."),
         key("own_node", Flag, Default("false"), "Whether each instance lists only the pods on its own node."),
         key(
             "measured",
@@ -488,7 +503,7 @@ pub(super) static CLIENT: Shape = Shape {
 pub(super) static WEBHOOK: Shape = Shape {
     about: "An admission webhook, which API servers call before they persist a write.",
     keys: &[
-        key("name", Text, Refused, "The name."),
+        key("name", Text, Required, "The name."),
         key(
             "reviews",
             OneOf(&["pods", "all"]),
@@ -498,7 +513,7 @@ pub(super) static WEBHOOK: Shape = Shape {
         key(
             "deployment",
             Text,
-            Then("the webhook runs outside the cluster"),
+            Derived("the webhook runs outside the cluster"),
             "The Deployment that serves the webhook, as NAMESPACE/NAME if the name is ambiguous.",
         ),
         key(
@@ -507,11 +522,11 @@ pub(super) static WEBHOOK: Shape = Shape {
             Default("443"),
             "The pod port that API servers call through the EKS network interfaces.",
         ),
-        key("namespaces", Texts, Then("all"), "The namespaces in which the webhook intercepts pod creation."),
+        key("namespaces", Texts, Derived("all"), "The namespaces in which the webhook intercepts pod creation."),
         key(
             "selector",
             TextMap,
-            Then("any"),
+            Derived("any"),
             "The labels of the pods whose creation the webhook intercepts (objectSelector).",
         ),
         SELECTOR_EXPRESSIONS,

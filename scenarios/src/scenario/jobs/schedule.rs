@@ -40,7 +40,7 @@ impl Schedule {
         let mut fields = BOUNDS.map(|_| Vec::new());
         for (index, word) in words.iter().enumerate() {
             for part in word.split(',') {
-                fields[index].extend(part_of(part, index)?);
+                fields[index].extend(expand_part(part, index)?);
             }
         }
         let is_restricted = |word: &str| !word.starts_with(['*', '?']);
@@ -48,7 +48,7 @@ impl Schedule {
     }
 
     /// Whether the schedule fires at a minute within the first 31 days.
-    fn names(&self, minute: u32) -> bool {
+    fn matches(&self, minute: u32) -> bool {
         if let Some(interval) = self.interval {
             return u64::from(minute).is_multiple_of(interval);
         }
@@ -62,12 +62,12 @@ impl Schedule {
 
     /// Returns the firing times within the first `minutes` of a run.
     pub fn times(&self, minutes: u32) -> impl Iterator<Item = u32> {
-        (0..minutes).filter(|minute| self.names(*minute))
+        (0..minutes).filter(|minute| self.matches(*minute))
     }
 }
 
 /// Expands one part of a field: `5`, `1-5`, `*/15`, `10-20/2` or `mon`.
-fn part_of(part: &str, field: usize) -> Option<impl Iterator<Item = u32> + use<>> {
+fn expand_part(part: &str, field: usize) -> Option<impl Iterator<Item = u32> + use<>> {
     let (range, step) = part.split_once('/').map_or((part, None), |(range, step)| (range, Some(step)));
     let step = step.map_or(Some(1), |step| step.parse::<usize>().ok().filter(|step| *step > 0))?;
     let (low, high) = BOUNDS[field].clone().into_inner();

@@ -27,7 +27,7 @@ impl Unknown {
 }
 
 /// Replaces the import's warning with the one that applies after `--set`. An eksctl file has defaults of its own.
-pub(super) fn settle(
+pub(super) fn apply_assumptions(
     network: &Fields,
     is_from_eksctl: bool,
     cluster: &mut Cluster,

@@ -23,7 +23,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     model.notes.extend(unfinished.into_iter().chain(ignored));
     budgets::resolve(file, workloads, model, errors);
     quotas::resolve(file, model, errors);
-    if errors.are_none() {
+    if errors.is_empty() {
         steps::objects::resolve(file, model, errors);
     }
 }

@@ -5,7 +5,7 @@ use crate::catalogue;
 use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::node_pools::requirements::{Subject, subject};
-use crate::scenario::{autoscaler, placing};
+use crate::scenario::{autoscaler, scheduling};
 use sim_eks::Model;
 use sim_eks::objects::{
     DisruptionReason, HOSTNAME_LABEL, INSTANCE_MEMORY_LABEL, NodeBudget, NodePoolSettings, TopologySpread, ZONE_LABEL,
@@ -58,7 +58,7 @@ pub(super) fn resolve(file: &Fields, _workloads: &[WorkloadTable<'_>], model: &m
         settings.has_custom_ami = fields.flag("custom_ami") == Some(&true);
         settings.budgets = budgets(name, fields, &mut model.notes, errors);
         // Reading invalid requirements again would repeat their errors.
-        if errors.are_none() {
+        if errors.is_empty() {
             settings.label_choices = label_choices(name, fields, &selected, &mut model.notes, errors);
         }
         let group = &mut model.cluster.node_groups[index];
@@ -143,7 +143,7 @@ fn label_choices(
     errors: &mut Errors,
 ) -> Vec<BTreeMap<String, String>> {
     let mut by_key: BTreeMap<String, Vec<NodeRequirement>> = BTreeMap::new();
-    for requirement in placing::requirements(fields, "requirements", errors) {
+    for requirement in scheduling::requirements(fields, "requirements", errors) {
         if subject(&requirement) == Subject::Custom {
             by_key.entry(requirement.key.clone()).or_default().push(requirement);
         }

@@ -6,7 +6,7 @@ use super::findings::Findings;
 use crate::problem::quoted;
 use crate::quantity::{parse_cpu, parse_memory};
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::traffic::values::{HOUR, SECOND, parsed, refuse, time};
+use crate::scenario::traffic::values::{HOUR, SECOND, parsed, reject, time};
 use sim_eks::Model;
 use sim_eks::objects::{
     HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget, ScalingBehavior, ScalingPolicy,
@@ -25,7 +25,7 @@ pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &m
         let fields = table.fields;
         if !fields.has("hpa_max") {
             for key in ["hpa_metrics", "hpa_scale_up", "hpa_scale_down"].into_iter().filter(|key| fields.has(key)) {
-                refuse(fields, key, "requires hpa_max", errors);
+                reject(fields, key, "requires hpa_max", errors);
             }
             continue;
         }
@@ -39,8 +39,8 @@ pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &m
         drop_tolerances(&mut autoscaler, model, index, &place, &mut findings);
         check_metrics(&autoscaler, model, index, &place, &mut findings);
         start_within_bounds(&autoscaler, model, index, &place, &mut findings);
-        if follows(fields, MetricResource::Memory) && !fields.has("memory_used") {
-            refuse(
+        if scales_on(fields, MetricResource::Memory) && !fields.has("memory_used") {
+            reject(
                 fields,
                 "hpa_metrics",
                 "an autoscaler on memory requires the pods' memory usage; set memory_used",
@@ -56,7 +56,7 @@ pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &m
 }
 
 /// Whether a Deployment's table has an HPA that scales on `resource`.
-pub(in crate::scenario) fn follows(fields: &Fields, resource: MetricResource) -> bool {
+pub(in crate::scenario) fn scales_on(fields: &Fields, resource: MetricResource) -> bool {
     let listed = fields.tables("hpa_metrics");
     let is_listed = listed.into_iter().flatten().any(|metric| {
         metric.text("type").is_some_and(|kind| kind == "Resource")
@@ -75,7 +75,7 @@ fn metrics(fields: &Fields, shorthand: &Metric, errors: &mut Errors) -> Vec<Metr
         });
         metrics.push(shorthand.clone());
     } else if listed.is_empty() {
-        refuse(
+        reject(
             fields,
             "hpa_metrics",
             "the list is empty; add a metric, or remove the key to use CPU utilization",
@@ -89,13 +89,13 @@ fn metric(fields: &Fields, errors: &mut Errors) -> Option<Metric> {
     let name = fields.text("name")?;
     if fields.text("type")? != "Resource" {
         for key in ["container", "utilization", "average_value"].into_iter().filter(|key| fields.has(key)) {
-            refuse(fields, key, "applies only to a metric of type Resource", errors);
+            reject(fields, key, "applies only to a metric of type Resource", errors);
         }
         return Some(Metric::Other(name.clone()));
     }
     let Some(resource) = [MetricResource::Cpu, MetricResource::Memory].into_iter().find(|each| each.name() == name)
     else {
-        refuse(
+        reject(
             fields,
             "name",
             format!("expected cpu or memory, found {}; other metrics need a type", quoted(name)),
@@ -104,7 +104,7 @@ fn metric(fields: &Fields, errors: &mut Errors) -> Option<Metric> {
         return None;
     };
     if fields.has("utilization") == fields.has("average_value") {
-        refuse(fields, "utilization", "expected exactly one of utilization and average_value", errors);
+        reject(fields, "utilization", "expected exactly one of utilization and average_value", errors);
         return None;
     }
     let positive = |text: &str| percent(text).filter(|percent| *percent > 0.0);

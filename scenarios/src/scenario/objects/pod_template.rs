@@ -6,7 +6,7 @@ use crate::problem::quoted;
 use crate::quantity::parse;
 use crate::scenario::cluster::text_map;
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::placing::requirements;
+use crate::scenario::scheduling::requirements;
 use crate::scenario::workload::containers::{containers, limited_container};
 use crate::scenario::workload::toleration;
 use sim_eks::Model;
@@ -83,7 +83,7 @@ fn is_set(fields: &Fields, key: &str) -> bool {
     fields.flag(key) == Some(&true)
 }
 
-fn says(fields: &Fields, key: &str, word: &str) -> bool {
+fn has_value(fields: &Fields, key: &str, word: &str) -> bool {
     fields.text(key).is_some_and(|text| text == word)
 }
 
@@ -158,12 +158,12 @@ fn topology_spread(fields: &Fields, namespace: &str, errors: &mut Errors) -> Top
     spread.selector = selected_pods(fields, namespace, errors);
     spread.topology_key = fields.text("topology_key").cloned().unwrap_or_default();
     spread.max_skew = fields.count("max_skew").map_or(1, |skew| *skew as u32);
-    spread.schedule_anyway = says(fields, "when_unsatisfiable", "ScheduleAnyway");
+    spread.schedule_anyway = has_value(fields, "when_unsatisfiable", "ScheduleAnyway");
     // The API server rejects `minDomains` with `ScheduleAnyway`. Ignoring it lets `--set` relax a constraint with one
     // key.
     spread.min_domains = fields.count("min_domains").filter(|_| !spread.schedule_anyway).map(|min| *min as u32);
-    spread.ignores_node_affinity = says(fields, "node_affinity_policy", "Ignore");
-    spread.honors_taints = says(fields, "node_taints_policy", "Honor");
+    spread.ignores_node_affinity = has_value(fields, "node_affinity_policy", "Ignore");
+    spread.honors_taints = has_value(fields, "node_taints_policy", "Honor");
     spread.same_revision = is_set(fields, "same_revision");
     spread
 }

@@ -2,7 +2,7 @@
 
 use super::WorkloadTable;
 use crate::problem::{did_you_mean, quoted};
-use crate::scenario::cluster::own_zone_names;
+use crate::scenario::cluster::cluster_zone_names;
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
@@ -33,7 +33,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
         }
         model.objects.volume_claims.push(claim);
     }
-    let zones = own_zone_names(&model.cluster);
+    let zones = cluster_zone_names(&model.cluster);
     let text =
         format!("the volume is outside the cluster's zones ({zones}), so it is placed in the zone of its first pod");
     warn(&in_other_zones, &text, model);

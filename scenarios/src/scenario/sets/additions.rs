@@ -3,7 +3,7 @@
 //!
 //! They only build the tables that a scenario file would have. Validating the kinds and keys is left to the format.
 
-use super::{Set, child, child_or_new, move_to, put, typed};
+use super::{Set, child, child_or_new, put, set_line, typed};
 use crate::problem::{quoted, shortened};
 use crate::scenario::format::{Absent, CHANGES, FAULTS, Key, STEP, Shape};
 use crate::scenario::tree::{Item, Line, Node};
@@ -159,7 +159,7 @@ fn step(list: &str, text: &str, addition: Addition) -> Result<Item, String> {
     }
     let shape = shape_of(list, &kind);
     if let Some(shape) = shape {
-        fill_in(&mut pairs, shape, addition);
+        apply_defaults(&mut pairs, shape, addition);
     }
     let line = addition.line;
     let mut table = Item { line, node: Node::Table(Vec::new()) };
@@ -171,16 +171,16 @@ fn step(list: &str, text: &str, addition: Addition) -> Result<Item, String> {
         let key = shape.and_then(|shape| shape.keys.iter().chain(STEP).find(|key| key.is_named(&name)));
         let node = key.map_or_else(|| Ok(Node::Text(value.clone())), |key| typed(&key.kind, &value))?;
         let mut item = Item { line, node };
-        move_to(&mut item, line);
+        set_line(&mut item, line);
         put(&mut table, &name, item);
     }
     Ok(table)
 }
 
 /// Treats `name` as the step's target, and adds a default time and zone.
-fn fill_in(pairs: &mut Vec<(String, String)>, shape: &Shape, addition: Addition) {
+fn apply_defaults(pairs: &mut Vec<(String, String)>, shape: &Shape, addition: Addition) {
     let position = |pairs: &[(String, String)], name: &str| pairs.iter().position(|(key, _)| key == name);
-    let is_required = |key: &Key| matches!(key.absent, Absent::Refused);
+    let is_required = |key: &Key| matches!(key.absent, Absent::Required);
     let target = shape.keys.iter().find(|key| TARGETS.contains(&key.name));
     let target = target.filter(|key| position(pairs, key.name).is_none());
     match (target, position(pairs, "name")) {
@@ -230,7 +230,7 @@ fn added_steps<'i>(scenario: &'i Item, sets: &'i [Set]) -> impl Iterator<Item = 
 }
 
 /// Appends the added steps to the title, so that it still describes the run.
-pub(crate) fn fit_title(scenario: &mut Item, sets: &[Set]) {
+pub(crate) fn extend_title(scenario: &mut Item, sets: &[Set]) {
     let mut kinds: Vec<&str> = added_steps(scenario, sets).filter_map(|step| step.text("kind")).collect();
     kinds.dedup();
     if let Some(title) = scenario.text("title").filter(|_| !kinds.is_empty()) {
@@ -240,7 +240,7 @@ pub(crate) fn fit_title(scenario: &mut Item, sets: &[Set]) {
 }
 
 /// Lengthens the run so that it shows the recovery from the added steps, unless its duration is set.
-pub(crate) fn fit_duration(scenario: &mut Item, sets: &[Set]) -> Option<Note> {
+pub(crate) fn extend_duration(scenario: &mut Item, sets: &[Set]) -> Option<Note> {
     if sets.iter().any(|set| set.segments == ["duration"]) {
         return None;
     }

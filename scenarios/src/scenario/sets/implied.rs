@@ -1,6 +1,6 @@
 //! Implicit list entries, which `--set` adds when a path refers to them.
 
-use super::{child, in_toml, is_named, move_to, put};
+use super::{child, is_named, parse_toml, put, set_line};
 use crate::scenario::tree::{Item, Line, Node};
 
 /// The default CoreDNS Deployment as a table. A test checks that it matches the built-in one.
@@ -18,13 +18,13 @@ pub(super) fn add(table: &mut Item, list: &str, selector: &str, line: Line) {
         "topology_spread" if selector.parse() == Ok(listed.map_or(0, <[Item]>::len)) => Some(Node::Table(Vec::new())),
         "deployments" if ["coredns", "kube-system/coredns"].contains(&selector) => {
             let is_missing = listed.is_some_and(|items| !items.iter().any(|item| is_named(item, selector)));
-            in_toml(COREDNS).ok().filter(|_| is_missing)
+            parse_toml(COREDNS).ok().filter(|_| is_missing)
         }
         _ => None,
     };
     let Some(node) = node else { return };
     let mut item = Item { line, node };
-    move_to(&mut item, line);
+    set_line(&mut item, line);
     match child(table, list).map(|list| &mut list.node) {
         Some(Node::List(items)) => items.push(item),
         Some(_) => {}

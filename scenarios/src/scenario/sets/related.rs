@@ -62,7 +62,7 @@ pub(super) fn remove_outdated(workload: &mut Item, path: &[&str]) {
 }
 
 /// Merges `change` into `table`, without the keys that the change invalidates.
-pub(in crate::scenario) fn changed_by(table: &Item, change: &Item) -> Item {
+pub(in crate::scenario) fn merged_with(table: &Item, change: &Item) -> Item {
     let mut kept = table.clone();
     for entry in change.entries() {
         let removes_containers = entry.key == "containers" && entry.item.items().is_empty();
@@ -70,11 +70,11 @@ pub(in crate::scenario) fn changed_by(table: &Item, change: &Item) -> Item {
             remove_outdated(&mut kept, &[&entry.key]);
         }
     }
-    kept.under(change)
+    kept.overridden_by(change)
 }
 
 /// Returns the path that duplicates `path` between a workload and its main container, and must get the same value.
-pub(super) fn twin(workload: &Item, path: &[&str], value: &str) -> Option<Vec<String>> {
+pub(super) fn mirrored_path(workload: &Item, path: &[&str], value: &str) -> Option<Vec<String>> {
     let containers = workload.list("containers")?;
     let is_main = |container: &&Item| container.get("main").is_some_and(|main| main.node == Node::Flag(true));
     let main = containers.iter().find(is_main).or(containers.first())?;

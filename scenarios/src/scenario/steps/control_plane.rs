@@ -11,16 +11,16 @@ use sim_kernel::Law;
 /// Reads the zone of a control plane member. `Some(None)` means the leader's zone.
 pub(super) fn member(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Option<ZoneId>> {
     match fields.text("zone").map(String::as_str) {
-        None if fields.is_spoilt("zone") => None,
+        None if fields.is_invalid("zone") => None,
         None | Some("leader") => Some(None),
         Some(_) => zone(fields, cluster, CONTROL_PLANE_ZONES, errors).map(Some),
     }
 }
 
 /// Reads which etcd members a partition isolates.
-pub(super) fn cut_off(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<PartitionTarget> {
+pub(super) fn partition_target(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<PartitionTarget> {
     let name = match fields.text("target").map(String::as_str) {
-        None if fields.is_spoilt("target") => return None,
+        None if fields.is_invalid("target") => return None,
         None | Some("leader") => return Some(PartitionTarget::Leader),
         Some("all") => return Some(PartitionTarget::All),
         Some(name) => name,
@@ -55,7 +55,7 @@ pub(super) fn storage(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -
 }
 
 fn slow_disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<StorageChange> {
-    let (member, fsync) = (disk(fields, cluster, errors), law(fields, errors));
+    let (member, fsync) = (disk(fields, cluster, errors), fsync_distribution(fields, errors));
     if fields.has("fsync") && fields.has("times") {
         let problem = "cannot be set together with fsync";
         errors.add(fields.line_of("times"), fields.field("times"), problem);
@@ -63,7 +63,7 @@ fn slow_disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<
     }
     let times = match fields.count("times") {
         Some(times) => *times as u32,
-        None if fields.is_spoilt("times") => return None,
+        None if fields.is_invalid("times") => return None,
         None => 1,
     };
     Some(StorageChange::SlowDisk { member: member?, fsync: fsync?, times })
@@ -88,9 +88,9 @@ fn disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Membe
 }
 
 /// Reads a slow disk's fsync distribution, in the format of `etcd.slow_fsync`. Returns `Some(None)` if it is unset.
-fn law(fields: &Fields, errors: &mut Errors) -> Option<Option<Law>> {
+fn fsync_distribution(fields: &Fields, errors: &mut Errors) -> Option<Option<Law>> {
     let Some(text) = fields.text("fsync") else {
-        return (!fields.is_spoilt("fsync")).then_some(None);
+        return (!fields.is_invalid("fsync")).then_some(None);
     };
     let mut parameters = Parameters::default();
     match parameters.set("etcd.slow_fsync", text) {

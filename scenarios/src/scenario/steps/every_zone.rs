@@ -1,12 +1,12 @@
 //! `zone = "every"`: steps that a study runs in each zone in turn.
 
-use super::Written;
-use super::sequence::refuse_overlaps;
+use super::LocatedStep;
+use super::sequence::reject_overlaps;
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::plan::{Cluster, ZoneId};
 
 /// Whether a fault or change is written with `zone = "every"`.
-pub(super) fn is_meant(fields: &Fields) -> bool {
+pub(super) fn is_every_zone(fields: &Fields) -> bool {
     fields.text("zone").is_some_and(|zone| zone.eq_ignore_ascii_case("every"))
 }
 
@@ -16,7 +16,7 @@ pub(super) fn first_zone(cluster: &Cluster) -> ZoneId {
 }
 
 /// Rejects steps that would overlap with a zone-specific step once they are moved to its zone.
-pub(super) fn refuse_overlaps_in_other_zones(steps: &[Written], cluster: &Cluster, errors: &mut Errors) {
+pub(super) fn reject_overlaps_in_other_zones(steps: &[LocatedStep], cluster: &Cluster, errors: &mut Errors) {
     if !steps.iter().any(|located| located.is_in_every_zone) {
         return;
     }
@@ -25,8 +25,8 @@ pub(super) fn refuse_overlaps_in_other_zones(steps: &[Written], cluster: &Cluste
         for located in moved.iter_mut().filter(|located| located.is_in_every_zone) {
             located.step.change = located.step.change.clone().exchanged(first_zone(cluster), zone);
         }
-        if errors.are_none() {
-            refuse_overlaps(&moved, errors);
+        if errors.is_empty() {
+            reject_overlaps(&moved, errors);
         }
     }
 }

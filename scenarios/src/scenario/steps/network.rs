@@ -1,6 +1,6 @@
 //! Faults and changes of the VPC and of the network between zones.
 
-use super::Stage;
+use super::StepContext;
 use super::targets::{percent, zone};
 use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
@@ -33,9 +33,9 @@ pub(super) fn shift_cluster(
 }
 
 /// Reads a change to endpoint access or a security group, or a cluster deletion.
-pub(super) fn change_of_network(
+pub(super) fn network_change(
     fields: &Fields,
-    context: &Stage<'_>,
+    context: &StepContext<'_>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Option<Change> {
@@ -52,7 +52,7 @@ pub(super) fn change_of_network(
             found.map(|client| Change::DeleteCluster { client })
         }
         kind => {
-            let (group, rule) = network::change_of_rule(fields, vpc, context.clients, errors)?;
+            let (group, rule) = network::read_rule_change(fields, vpc, context.clients, errors)?;
             Some(Change::SecurityRule { group, rule, allow: kind == "security_group.allow" })
         }
     }
@@ -60,19 +60,20 @@ pub(super) fn change_of_network(
 
 pub(super) fn nat_loss(
     fields: &Fields,
-    context: &Stage<'_>,
+    context: &StepContext<'_>,
     lasts: Option<SimDuration>,
     errors: &mut Errors,
 ) -> Option<Change> {
     let cluster = context.cluster;
     let zone = match fields.text("zone") {
         Some(_) => Some(zone(fields, cluster, cluster.zones.len(), errors)?),
-        None if fields.is_spoilt("zone") => return None,
+        None if fields.is_invalid("zone") => return None,
         None => None,
     };
     let gateways = &cluster.network.nat_gateways;
-    let is_target = |nat: &NatGateway| super::every_zone::is_meant(fields) || zone.is_none_or(|zone| zone == nat.zone);
-    if !context.column.finds(&cluster.network, |network| network.nat_gateways.iter().any(is_target)) {
+    let is_target =
+        |nat: &NatGateway| super::every_zone::is_every_zone(fields) || zone.is_none_or(|zone| zone == nat.zone);
+    if !context.column.has_target(&cluster.network, |network| network.nat_gateways.iter().any(is_target)) {
         let names: Vec<&str> = gateways.iter().map(|nat| cluster.zones[nat.zone.index()].name.as_str()).collect();
         let problem = match zone {
             Some(zone) if !names.is_empty() => {
@@ -108,7 +109,7 @@ pub(super) fn interface_loss(
 
 pub(super) fn service_endpoint_loss(
     fields: &Fields,
-    context: &Stage<'_>,
+    context: &StepContext<'_>,
     lasts: Option<SimDuration>,
     errors: &mut Errors,
 ) -> Option<Change> {
@@ -116,7 +117,7 @@ pub(super) fn service_endpoint_loss(
     let known = &context.cluster.network.vpc_endpoints;
     let found = AwsService::ALL.into_iter().find(|service| service.name() == name);
     let vpc = &context.cluster.network;
-    let is_known = |service| context.column.finds(vpc, |network| network.vpc_endpoints.contains(&service));
+    let is_known = |service| context.column.has_target(vpc, |network| network.vpc_endpoints.contains(&service));
     let problem = match found {
         Some(service) if is_known(service) => return Some(Change::ServiceEndpointLoss { service, lasts }),
         None => not_one_of(name, AwsService::ALL.map(AwsService::name).into_iter()),

@@ -12,7 +12,7 @@ pub(crate) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     let tables = tables(file);
     for (fields, at) in tables.iter().zip(times::resolve(&tables, errors)) {
         let first = at.filter(|at| *at < model.duration).map(|at| SimTime::ZERO + at);
-        let times = repetition::beginnings(fields, first, model.duration, 0, errors).into_iter();
+        let times = repetition::start_times(fields, first, model.duration, 0, errors).into_iter();
         if let Some(kind) = kind(fields) {
             let lasts = fields.duration("duration").copied();
             model.objects.faults.extend(times.map(|at| Fault::new(at, lasts, kind.clone())));

@@ -1,7 +1,7 @@
 //! Steps that repeat: each repetition is a step of the plan.
 
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::traffic::values::{MONTH, SECOND, refuse, time};
+use crate::scenario::traffic::values::{MONTH, SECOND, reject, time};
 use sim_eks::quantity::show_duration;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -9,7 +9,7 @@ use sim_kernel::{SimDuration, SimTime};
 const STEPS_MAX: u64 = 10_000;
 
 /// Returns the start time of each repetition of a step. `step_count` is the number of steps that the plan already has.
-pub(super) fn beginnings(
+pub(super) fn start_times(
     fields: &Fields,
     first: Option<SimTime>,
     duration: SimDuration,
@@ -18,10 +18,10 @@ pub(super) fn beginnings(
 ) -> Vec<SimTime> {
     match (fields.has("repeat"), fields.has("every")) {
         (true, false) => {
-            refuse(fields, "every", "missing required key; repeat requires the interval between repetitions", errors)
+            reject(fields, "every", "missing required key; repeat requires the interval between repetitions", errors)
         }
         (false, true) => {
-            refuse(fields, "repeat", "missing required key; every requires the total number of occurrences", errors)
+            reject(fields, "repeat", "missing required key; every requires the total number of occurrences", errors)
         }
         _ => {}
     }
@@ -40,6 +40,6 @@ pub(super) fn beginnings(
     } else {
         return (0..times).map(|time| first + every * time).collect();
     };
-    refuse(fields, "repeat", problem, errors);
+    reject(fields, "repeat", problem, errors);
     Vec::new()
 }

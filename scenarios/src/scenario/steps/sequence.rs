@@ -1,6 +1,6 @@
 //! Checks across several steps: overlapping faults, and changes that depend on earlier ones.
 
-use super::Written;
+use super::LocatedStep;
 use crate::problem::quoted;
 use crate::scenario::fields::Errors;
 use crate::scenario::network;
@@ -9,7 +9,7 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
 /// Rejects the revocation of a rule that the security group neither has nor gets from another step.
-pub(super) fn refuse_lost_rules(steps: &[Written], cluster: &Cluster, errors: &mut Errors) {
+pub(super) fn reject_unknown_revocations(steps: &[LocatedStep], cluster: &Cluster, errors: &mut Errors) {
     let vpc = &cluster.network;
     for located in steps {
         let Change::SecurityRule { group, rule, allow: false } = &located.step.change else { continue };
@@ -25,7 +25,12 @@ pub(super) fn refuse_lost_rules(steps: &[Written], cluster: &Cluster, errors: &m
 }
 
 /// Carries the previous `publicAccessCidrs` into access changes that omit them, and warns about changes without effect.
-pub(super) fn keep_ranges(steps: &mut [Written], cluster: &Cluster, notes: &mut Vec<Note>, errors: &Errors) {
+pub(super) fn inherit_public_cidrs(
+    steps: &mut [LocatedStep],
+    cluster: &Cluster,
+    notes: &mut Vec<Note>,
+    errors: &Errors,
+) {
     let mut before = cluster.network.access.clone();
     for located in steps {
         let Change::EndpointAccess { access } = &mut located.step.change else { continue };
@@ -42,7 +47,7 @@ pub(super) fn keep_ranges(steps: &mut [Written], cluster: &Cluster, notes: &mut 
 }
 
 /// Rejects a fault on a target that is still down from another fault, which is probably a mistake in the file.
-pub(super) fn refuse_overlaps(steps: &[Written], errors: &mut Errors) {
+pub(super) fn reject_overlaps(steps: &[LocatedStep], errors: &mut Errors) {
     for (index, later) in steps.iter().enumerate() {
         for earlier in &steps[..index] {
             let (Some((target, from, until)), Some((same, start, end))) = (extent(&earlier.step), extent(&later.step))
@@ -75,10 +80,10 @@ pub(super) fn refuse_overlaps(steps: &[Written], errors: &mut Errors) {
 }
 
 /// A fault's target: its description and index.
-type Taken = (&'static str, usize);
+type Target = (&'static str, usize);
 
 /// Returns a fault's target, start and end, in nanoseconds.
-fn extent(step: &Step) -> Option<(Taken, u64, u64)> {
+fn extent(step: &Step) -> Option<(Target, u64, u64)> {
     let (target, index, lasts) = match &step.change {
         Change::ZonePowerLoss { zone, lasts } => ("the zone", Some(zone.index()), lasts),
         Change::ApiServerLoss { zone, lasts } => ("the zone's API server", zone.map(ZoneId::index), lasts),

@@ -12,7 +12,7 @@ pub(super) fn instances(
     cluster: &Cluster,
     errors: &mut Errors,
 ) -> Option<(Option<ZoneId>, Option<usize>)> {
-    let has = |key: &str| fields.text(key).is_some() || fields.is_spoilt(key);
+    let has = |key: &str| fields.text(key).is_some() || fields.is_invalid(key);
     let at = has("zone").then(|| zone(fields, cluster, cluster.zones.len(), errors));
     let group = has("node_group").then(|| node_group(fields, cluster, errors));
     if at == Some(None) || group == Some(None) {
@@ -24,7 +24,7 @@ pub(super) fn instances(
 /// Resolves a zone by letter, name, `first` or `every`, among the plan's first `among` zones.
 pub(super) fn zone(fields: &Fields, cluster: &Cluster, among: usize, errors: &mut Errors) -> Option<ZoneId> {
     let name = fields.text("zone")?;
-    if every_zone::is_meant(fields) && among >= cluster.zones.len() {
+    if every_zone::is_every_zone(fields) && among >= cluster.zones.len() {
         return Some(every_zone::first_zone(cluster));
     }
     let found = cluster.zone(name).filter(|zone| zone.index() < among);
@@ -102,11 +102,11 @@ pub(super) fn daemon_set(fields: &Fields, cluster: &Cluster, errors: &mut Errors
 
 /// Resolves the node group of a change.
 pub(super) fn node_group(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<usize> {
-    node_group_of(fields, cluster, "node group", |_| true, errors)
+    matching_node_group(fields, cluster, "node group", |_| true, errors)
 }
 
 /// Resolves a node group by name, `first` or `last`, among those that satisfy `fits`. `kind` describes them in errors.
-pub(super) fn node_group_of(
+pub(super) fn matching_node_group(
     fields: &Fields,
     cluster: &Cluster,
     kind: &str,
@@ -140,11 +140,11 @@ pub(super) fn node_group_of(
 
 /// Reads `share` as a fraction in (0, 1]. It defaults to 1.
 pub(super) fn share(fields: &Fields, errors: &mut Errors) -> Option<f64> {
-    if fields.has("share") { share_of(fields, "share", errors) } else { Some(1.0) }
+    if fields.has("share") { fraction_at(fields, "share", errors) } else { Some(1.0) }
 }
 
 /// Reads an optional percentage as a fraction in (0, 1].
-pub(super) fn share_of(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {
+pub(super) fn fraction_at(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {
     let text = fields.text(key)?;
     let share = percent(text).filter(|share| *share > 0.0 && *share <= 1.0);
     if share.is_none() {

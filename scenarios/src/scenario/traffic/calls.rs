@@ -4,7 +4,7 @@ pub(super) mod guesses;
 mod stages;
 
 use super::names::Directory;
-use super::values::{HOUR, ZERO, client, count, refuse, refuse_any, share, time, word};
+use super::values::{HOUR, ZERO, client, count, reject, reject_any, share, time, word};
 use super::{classes, tables};
 use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
@@ -18,7 +18,7 @@ const DEPTH_MAX: usize = 64;
 
 /// A call with its table. `from` is the index of a Deployment, and `call.to` that of a target.
 #[derive(Clone)]
-pub(super) struct Listed<'f> {
+pub(super) struct ListedCall<'f> {
     pub from: usize,
     pub call: Call,
     pub settings: CallSettings,
@@ -27,27 +27,27 @@ pub(super) struct Listed<'f> {
 
 /// Reads the calls, ordered by stage within each caller. A user-defined call replaces a guessed or measured one of the
 /// same name.
-pub(super) fn read<'f>(file: &'f Fields, directory: &Directory, errors: &mut Errors) -> Vec<Listed<'f>> {
-    let mut all: Vec<Listed<'_>> =
+pub(super) fn read<'f>(file: &'f Fields, directory: &Directory, errors: &mut Errors) -> Vec<ListedCall<'f>> {
+    let mut all: Vec<ListedCall<'_>> =
         tables(file, "calls").iter().filter_map(|fields| call(file, fields, directory, errors)).collect();
     let is_user_defined =
-        |listed: &Listed<'_>| !listed.settings.guessed && listed.fields.flag("measured") != Some(&true);
+        |listed: &ListedCall<'_>| !listed.settings.guessed && listed.fields.flag("measured") != Some(&true);
     let known = all.iter().filter(|listed| is_user_defined(listed));
     let known: BTreeSet<String> = known.map(|listed| listed.call.name.clone()).collect();
     all.retain(|listed| is_user_defined(listed) || !known.contains(&listed.call.name));
     let mut names = BTreeSet::new();
-    for Listed { call, fields, .. } in all.iter().filter(|listed| !names.insert(&listed.call.name)) {
-        refuse(fields, "name", format!("duplicate call {}; give each call a unique name", quoted(&call.name)), errors);
+    for ListedCall { call, fields, .. } in all.iter().filter(|listed| !names.insert(&listed.call.name)) {
+        reject(fields, "name", format!("duplicate call {}; give each call a unique name", quoted(&call.name)), errors);
     }
     stages::arrange(all, errors)
 }
 
-fn call<'f>(file: &Fields, fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<Listed<'f>> {
+fn call<'f>(file: &Fields, fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<ListedCall<'f>> {
     let (from, to) = (directory.deployment(fields, "from", errors), directory.callee(fields, "to", errors));
     let (mut client, settings) = (client(fields, errors), settings(file, fields, errors));
     if settings.balancing.is_some() {
         if fields.has("connections") && client.connections != Reuse::Multiplexed {
-            refuse(
+            reject(
                 fields,
                 "balancing",
                 "client-side balancing applies to gRPC clients and requires connections = \"multiplexed\"",
@@ -58,28 +58,29 @@ fn call<'f>(file: &Fields, fields: &'f Fields, directory: &Directory, errors: &m
     }
     let (share, fan_out) = (share(fields, "share", errors)?, count(fields, "fan_out")?);
     if fan_out > 1 && share < 1.0 {
-        refuse(fields, "share", "cannot be set together with a fan_out above 1", errors);
+        reject(fields, "share", "cannot be set together with a fan_out above 1", errors);
     }
     let (from, to) = (from?, to?);
     let name =
         fields.text("name").cloned().unwrap_or_else(|| format!("{}-{}", directory.name(from), directory.name(to)));
     let call = Call { name, to, fan_out: f64::from(fan_out) * share, required: *fields.flag("required")?, client };
-    Some(Listed { from, call, settings, fields })
+    Some(ListedCall { from, call, settings, fields })
 }
 
 fn settings(file: &Fields, fields: &Fields, errors: &mut Errors) -> CallSettings {
     let mut settings = CallSettings::default();
     if let Some(class_names) = fields.texts("classes") {
         if class_names.is_empty() {
-            refuse(fields, "classes", "the list is empty; remove the key to include all classes", errors);
+            reject(fields, "classes", "the list is empty; remove the key to include all classes", errors);
         }
-        let sources = classes::of_sources(file).filter(|(_, class)| class_names.iter().any(|one| one.text == *class));
+        let sources =
+            classes::source_classes(file).filter(|(_, class)| class_names.iter().any(|one| one.text == *class));
         settings.sources = Some(sources.map(|(name, _)| name.to_owned()).collect());
     }
     let weight = f64::from(count(fields, "weight").unwrap_or(1));
     settings.alternative = fields.text("one_of").map(|group| Alternative::new(group, weight));
     if !fields.has("one_of") {
-        refuse_any(fields, &["weight"], "requires one_of; use share for a single call", errors);
+        reject_any(fields, &["weight"], "requires one_of; use share for a single call", errors);
     }
     settings.balancing = balancing(fields, errors);
     settings.max_connection_age = classes::connection_age(fields, errors);
@@ -93,7 +94,7 @@ fn balancing(fields: &Fields, errors: &mut Errors) -> Option<ClientBalancing> {
         "least-request" => Algorithm::LeastOutstanding,
         "random" => Algorithm::Random,
         _ => {
-            refuse_any(fields, &["resolve_interval", "dns_ttl"], "requires client-side balancing", errors);
+            reject_any(fields, &["resolve_interval", "dns_ttl"], "requires client-side balancing", errors);
             return None;
         }
     });
@@ -104,7 +105,7 @@ fn balancing(fields: &Fields, errors: &mut Errors) -> Option<ClientBalancing> {
 }
 
 /// Stores the non-default settings of these calls in the model.
-pub(super) fn store_settings<'a, 'f: 'a>(calls: impl Iterator<Item = &'a Listed<'f>>, model: &mut Model) {
+pub(super) fn store_settings<'a, 'f: 'a>(calls: impl Iterator<Item = &'a ListedCall<'f>>, model: &mut Model) {
     let special = calls.filter(|listed| listed.settings != CallSettings::default());
     model.objects.traffic.calls.extend(special.map(|listed| (listed.call.name.clone(), listed.settings.clone())));
 }
@@ -112,7 +113,7 @@ pub(super) fn store_settings<'a, 'f: 'a>(calls: impl Iterator<Item = &'a Listed<
 /// Returns the targets that are reachable from `entries`, in topological order, or `None` after an error.
 pub(super) fn reached(
     entries: impl DoubleEndedIterator<Item = usize>,
-    calls: &[Listed<'_>],
+    calls: &[ListedCall<'_>],
     directory: &Directory,
     errors: &mut Errors,
 ) -> Option<Vec<usize>> {
@@ -126,7 +127,7 @@ pub(super) fn reached(
 
 /// A depth-first search along the calls.
 struct Walk<'a, 'f> {
-    calls: &'a [Listed<'f>],
+    calls: &'a [ListedCall<'f>],
     directory: &'a Directory,
     chain: Vec<usize>,
     done: Vec<usize>,
@@ -142,14 +143,14 @@ impl Walk<'_, '_> {
         for &member in directory.members(target).iter().rev() {
             self.visit(member, errors)?;
         }
-        for Listed { call, fields, .. } in calls.iter().rev().filter(|listed| listed.from == target) {
+        for ListedCall { call, fields, .. } in calls.iter().rev().filter(|listed| listed.from == target) {
             if directory.members(call.to).iter().chain([&call.to]).any(|called| self.chain.contains(called)) {
-                refuse(fields, "to", "the calls form a cycle, so a request would never finish", errors);
+                reject(fields, "to", "the calls form a cycle, so a request would never finish", errors);
                 return None;
             }
             if self.chain.len() >= DEPTH_MAX {
                 let problem = format!("the call chain exceeds the limit of {DEPTH_MAX} workloads");
-                refuse(fields, "to", problem, errors);
+                reject(fields, "to", problem, errors);
                 return None;
             }
             self.visit(call.to, errors)?;

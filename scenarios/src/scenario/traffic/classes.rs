@@ -1,7 +1,7 @@
 //! Reads request classes, and the source and server settings that call graphs need.
 
 use super::tables;
-use super::values::{HOUR, MILLISECOND, MONTH, ZERO, law, parsed, refuse, time, word};
+use super::values::{HOUR, MILLISECOND, MONTH, ZERO, distribution, parsed, reject, time, word};
 use crate::problem::{did_you_mean, quoted};
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::tree::Line;
@@ -14,7 +14,7 @@ use sim_kernel::SimDuration;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the name and class of each traffic source.
-pub(super) fn of_sources(file: &Fields) -> impl Iterator<Item = (&str, &str)> {
+pub(super) fn source_classes(file: &Fields) -> impl Iterator<Item = (&str, &str)> {
     let named = tables(file, "traffic").iter().filter_map(|fields| Some((word(fields, "name")?, fields)));
     named.map(|(name, fields)| (name, word(fields, "class").unwrap_or(name)))
 }
@@ -56,7 +56,7 @@ fn read_server(fields: &Fields, index: usize, model: &mut Model, errors: &mut Er
     let variation: Option<f64> = parsed(fields, "cpu_variation", "a number from 0.1 to 10", parse, errors);
     settings.cpu_variation = variation.filter(|variation| *variation != 1.0);
     if settings.cpu_variation.is_some() && !settings.has_independent_cpu {
-        refuse(fields, "cpu_variation", "requires cpu_distribution = \"independent\"", errors);
+        reject(fields, "cpu_variation", "requires cpu_distribution = \"independent\"", errors);
     }
     settings.drops_abandoned = fields.flag("drops_abandoned") == Some(&true);
     settings.fails_health_check = match word(fields, "fails_health_check") {
@@ -66,7 +66,7 @@ fn read_server(fields: &Fields, index: usize, model: &mut Model, errors: &mut Er
     };
     if settings.fails_health_check == Some(TerminationStep::Sigterm) && server.on_sigterm != OnSigterm::Ignore {
         let problem = "\"sigterm\" requires on_sigterm = \"ignore\"; otherwise the server closes its port on SIGTERM";
-        refuse(fields, "fails_health_check", problem, errors);
+        reject(fields, "fails_health_check", problem, errors);
     }
     if settings != Default::default() {
         model.objects.traffic.servers.insert(server.name.clone(), settings);
@@ -78,19 +78,19 @@ fn costs(workload: &Fields, server: &Server, model: &Model, errors: &mut Errors)
     let mut costs = BTreeMap::new();
     for fields in tables(workload, "classes") {
         let mut cost = ClassCost::default();
-        cost.service_time = law(fields, "service_time", errors);
+        cost.service_time = distribution(fields, "service_time", errors);
         cost.cpu_per_request = time(fields, "cpu_per_request", ZERO..=HOUR, errors);
         let mean = cost.service_time.as_ref().unwrap_or(default).mean();
         if let Some(cpu) = cost.cpu_per_request.filter(|cpu| *cpu > SimDuration::from_secs_f64(mean)) {
             let (cpu, mean_ms) = (show_duration(cpu), mean * 1e3);
             let problem =
                 format!("{cpu} is greater than the mean service_time ({mean_ms:.1}ms), which includes the CPU time");
-            refuse(fields, "cpu_per_request", problem, errors);
+            reject(fields, "cpu_per_request", problem, errors);
         }
         if let Some(name) = fields.text("name")
             && costs.insert(name.clone(), cost).is_some()
         {
-            refuse(fields, "name", format!("duplicate class {}", quoted(name)), errors);
+            reject(fields, "name", format!("duplicate class {}", quoted(name)), errors);
         }
     }
     costs
@@ -99,7 +99,7 @@ fn costs(workload: &Fields, server: &Server, model: &Model, errors: &mut Errors)
 /// Warns about unknown classes, because a typo would silently remove calls and costs. It is not an error, because a
 /// variant may drop traffic.
 fn warn_of_unknown_classes(file: &Fields, model: &mut Model, errors: &Errors) {
-    let known: BTreeSet<&str> = of_sources(file).map(|(_, class)| class).collect();
+    let known: BTreeSet<&str> = source_classes(file).map(|(_, class)| class).collect();
     let call_classes = tables(file, "calls").iter().flat_map(|call| call.texts("classes").into_iter().flatten());
     let costs = tables(file, "deployments").iter().flat_map(|workload| tables(workload, "classes"));
     let cost_classes = costs.filter_map(|cost| Some((word(cost, "name")?, cost.line_of("name"))));

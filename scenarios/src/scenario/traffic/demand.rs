@@ -2,7 +2,8 @@
 
 use super::rates_file;
 use super::values::{
-    MILLISECOND, MONTH, SECOND, ZERO, count, is_rate, law, parse_rate, parsed, rate, refuse, refuse_any, time, word,
+    MILLISECOND, MONTH, SECOND, ZERO, count, distribution, is_rate, parse_rate, parsed, rate, reject, reject_any, time,
+    word,
 };
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::plan::Note;
@@ -21,7 +22,7 @@ struct Curve {
     surge: Surge,
 }
 
-const OF_SHAPES: [&str; 6] = ["shape", "peak", "at", "over", "duration", "period"];
+const SHAPE_KEYS: [&str; 6] = ["shape", "peak", "at", "over", "duration", "period"];
 
 pub(super) fn read(
     fields: &Fields,
@@ -33,11 +34,11 @@ pub(super) fn read(
     if fields.has("users") {
         return Some((closed_loop(fields, errors)?, None));
     }
-    refuse_any(fields, &["think_time"], "requires users", errors);
+    reject_any(fields, &["think_time"], "requires users", errors);
     let Curve { rates, period, surge } = if fields.has("file") {
-        refuse_any(
+        reject_any(
             fields,
-            &[&OF_SHAPES[..], &["rate"]].concat(),
+            &[&SHAPE_KEYS[..], &["rate"]].concat(),
             "cannot be set together with file, which defines the rates",
             errors,
         );
@@ -51,8 +52,8 @@ pub(super) fn read(
 }
 
 fn closed_loop(fields: &Fields, errors: &mut Errors) -> Option<Demand> {
-    let others = [&OF_SHAPES[..], &["file", "arrivals", "clients"]].concat();
-    refuse_any(
+    let others = [&SHAPE_KEYS[..], &["file", "arrivals", "clients"]].concat();
+    reject_any(
         fields,
         &others,
         "cannot be set together with users, who send each request after the previous response",
@@ -62,7 +63,7 @@ fn closed_loop(fields: &Fields, errors: &mut Errors) -> Option<Demand> {
     let pace_s = rate(fields, "rate", 0.001, errors).map(|rate| (f64::from(users) / rate).min(MONTH.as_secs_f64()));
     Some(Demand::Closed {
         users,
-        think: law(fields, "think_time", errors)?,
+        think: distribution(fields, "think_time", errors)?,
         pace: pace_s.map_or(MILLISECOND, SimDuration::from_secs_f64),
     })
 }
@@ -73,15 +74,15 @@ fn check_keys(fields: &Fields, shape: &str, errors: &mut Errors) {
         "ramp" => (&["peak", "at"], &["duration", "period"]),
         "spike" => (&["peak", "at", "duration"], &["period"]),
         "daily" => (&["peak"], &["over", "duration"]),
-        _ => (&[], &OF_SHAPES[1..]),
+        _ => (&[], &SHAPE_KEYS[1..]),
     };
     if !fields.has("rate") {
-        refuse(fields, "rate", "missing required key; set rate (such as \"200/s\"), file or users", errors);
+        reject(fields, "rate", "missing required key; set rate (such as \"200/s\"), file or users", errors);
     }
     for key in needed.iter().filter(|key| !fields.has(key)) {
-        refuse(fields, key, format!("missing required key; the shape {shape} requires {}", needed.join(", ")), errors);
+        reject(fields, key, format!("missing required key; the shape {shape} requires {}", needed.join(", ")), errors);
     }
-    refuse_any(fields, unused, &format!("does not apply to the shape {shape}"), errors);
+    reject_any(fields, unused, &format!("does not apply to the shape {shape}"), errors);
 }
 
 fn curve(fields: &Fields, duration: SimDuration, errors: &mut Errors) -> Option<Curve> {

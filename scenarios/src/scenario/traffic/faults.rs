@@ -1,6 +1,6 @@
 //! Reads the faults that affect only requests.
 
-use super::values::{parsed, refuse, share};
+use super::values::{parsed, reject, share};
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::steps;
 use sim_eks::plan::Deployment;
@@ -16,7 +16,7 @@ pub(crate) fn read(fields: &Fields, deployments: &[Deployment], errors: &mut Err
 
 fn impairment(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Option<TrafficFault> {
     if !fields.has("slowdown") && !fields.has("errors") {
-        refuse(fields, "slowdown", "missing required key; set slowdown, errors or both", errors);
+        reject(fields, "slowdown", "missing required key; set slowdown, errors or both", errors);
     }
     let factor = |text: &str| text.trim_end_matches('x').parse().ok().filter(|factor| (1.0..=1000.0).contains(factor));
     let slowdown = parsed(fields, "slowdown", "a multiplier from 1x to 1000x", factor, errors);

@@ -2,7 +2,7 @@
 
 use super::names::{Directory, Names};
 use super::tables;
-use super::values::{HOUR, SECOND, ZERO, count, rate, refuse, refuse_any, time, word};
+use super::values::{HOUR, SECOND, ZERO, count, rate, reject, reject_any, time, word};
 use crate::scenario::fields::{Errors, Fields};
 use sim_eks::Plan;
 use sim_eks::plan::traffic::{Algorithm, LoadBalancer, LoadBalancerKind, TargetType};
@@ -30,7 +30,7 @@ fn load_balancer(fields: &Fields, directory: &Directory, errors: &mut Errors) ->
         _ => LoadBalancerKind::ClassicHttp,
     };
     if kind != LoadBalancerKind::Alb {
-        refuse_any(fields, &["group", "algorithm", "slow_start"], "applies only to an ALB", errors);
+        reject_any(fields, &["group", "algorithm", "slow_start"], "applies only to an ALB", errors);
     }
     Some(LoadBalancer {
         kind,
@@ -74,10 +74,10 @@ fn target_type(fields: &Fields, kind: LoadBalancerKind, errors: &mut Errors) -> 
     let has_pods = word(fields, "target_type").map_or(!kind.is_in_tree(), |word| word == "ip");
     let is_local = word(fields, "external_traffic_policy") == Some("Local");
     if has_pods && kind.is_in_tree() {
-        refuse(fields, "target_type", "\"ip\" targets require the type alb or nlb", errors);
+        reject(fields, "target_type", "\"ip\" targets require the type alb or nlb", errors);
     }
     if has_pods && is_local {
-        refuse(
+        reject(
             fields,
             "external_traffic_policy",
             "applies only to instance targets; set target_type to \"instance\"",
@@ -85,7 +85,7 @@ fn target_type(fields: &Fields, kind: LoadBalancerKind, errors: &mut Errors) -> 
         );
     }
     if !has_pods && fields.flag("readiness_gate") == Some(&true) {
-        refuse(
+        reject(
             fields,
             "readiness_gate",
             "requires target_type = \"ip\", because instance targets are nodes, not pods",

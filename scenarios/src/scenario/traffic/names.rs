@@ -4,7 +4,7 @@
 //! then the dependencies outside the cluster.
 
 use super::tables;
-use super::values::{refuse, word};
+use super::values::{reject, word};
 use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::objects::pod_selector;
@@ -23,7 +23,7 @@ impl Names {
     pub fn add(&mut self, fields: &Fields, index: usize, errors: &mut Errors) {
         let (Some(name), Some(namespace)) = (fields.text("name"), fields.text("namespace")) else { return };
         if self.0.entry(name.clone()).or_default().insert(namespace.clone(), index).is_some() {
-            refuse(fields, "name", format!("duplicate name {} in the namespace {namespace}", quoted(name)), errors);
+            reject(fields, "name", format!("duplicate name {} in the namespace {namespace}", quoted(name)), errors);
         }
     }
 
@@ -108,16 +108,16 @@ impl Directory {
         errors: &mut Errors,
     ) -> Option<usize> {
         if fields.has("deployment") {
-            refuse(fields, "selector", "cannot be set together with deployment", errors);
+            reject(fields, "selector", "cannot be set together with deployment", errors);
         }
         if fields.leaves("selector")?.is_empty() {
-            refuse(fields, "selector", "the selector is empty, so the Service would have no pods", errors);
+            reject(fields, "selector", "the selector is empty, so the Service would have no pods", errors);
             return None;
         }
         workloads.retain(|index| deployments.get(*index).is_some_and(|planned| planned.control.job.is_none()));
         workloads.sort_by_key(|index| (std::cmp::Reverse(deployments[*index].replicas), &deployments[*index].name));
         if workloads.is_empty() {
-            refuse(fields, "selector", "the selector matches no Deployment or StatefulSet in the namespace", errors);
+            reject(fields, "selector", "the selector matches no Deployment or StatefulSet in the namespace", errors);
         }
         if workloads.len() <= 1 {
             return workloads.pop();
@@ -212,13 +212,13 @@ impl Directory {
                     several.iter().map(|index| format!("{}/{query}", self.names[*index].0)).collect();
                 format!("{} is ambiguous; use one of {}", quoted(query), names.join(", "))
             }
-            None if errors.are_full() => String::new(),
+            None if errors.is_full() => String::new(),
             None => {
                 let known: BTreeSet<&str> = among.iter().flat_map(|names| names.0.keys()).map(String::as_str).collect();
                 not_one_of(query, known.iter().copied())
             }
         };
-        refuse(fields, key, problem, errors);
+        reject(fields, key, problem, errors);
         None
     }
 }

@@ -1,7 +1,7 @@
 //! Operations: the kinds of requests of one workload or dependency, each with its own sequence of calls.
 
 use super::names::Directory;
-use super::values::{count, law, refuse, share};
+use super::values::{count, distribution, reject, share};
 use super::{servers, tables};
 use crate::problem::{did_you_mean, quoted};
 use crate::scenario::fields::{Errors, Fields};
@@ -145,26 +145,26 @@ fn list(owner: &Fields, errors: &mut Errors) -> Vec<Operation> {
     let listed = tables(owner, "operations");
     if listed.len() > OPERATIONS_MAX {
         let problem = format!("expected at most {OPERATIONS_MAX} operations, found {}", listed.len());
-        refuse(owner, "operations", problem, errors);
+        reject(owner, "operations", problem, errors);
         return Vec::new();
     }
     let mut operations: Vec<Operation> = Vec::new();
     for fields in listed {
         let Some(operation) = operation(fields, errors) else { continue };
         if operations.iter().any(|other| other.name == operation.name) {
-            refuse(fields, "name", format!("duplicate operation {}", quoted(&operation.name)), errors);
+            reject(fields, "name", format!("duplicate operation {}", quoted(&operation.name)), errors);
         }
         operations.push(operation);
     }
     let steps: u64 = operations.iter().flat_map(|it| &it.steps).map(|step| u64::from(step.times)).sum();
     if steps > STEPS_MAX {
-        refuse(owner, "operations", format!("expected at most {STEPS_MAX} calls in all steps, found {steps}"), errors);
+        reject(owner, "operations", format!("expected at most {STEPS_MAX} calls in all steps, found {steps}"), errors);
     }
     operations
 }
 
 fn operation(fields: &Fields, errors: &mut Errors) -> Option<Operation> {
-    let service_time = law(fields, "service_time", errors);
+    let service_time = distribution(fields, "service_time", errors);
     let steps = tables(fields, "steps").iter().filter_map(|fields| step(fields, errors)).collect();
     let mut operation = Operation::new(fields.text("name")?, f64::from(count(fields, "weight")?));
     (operation.service_time, operation.steps) = (service_time, steps);
@@ -174,7 +174,7 @@ fn operation(fields: &Fields, errors: &mut Errors) -> Option<Operation> {
 fn step(fields: &Fields, errors: &mut Errors) -> Option<OperationStep> {
     let (share, fan_out) = (share(fields, "share", errors)?, count(fields, "fan_out")?);
     if fan_out > 1 && share < 1.0 {
-        refuse(fields, "share", "cannot be set together with a fan_out above 1", errors);
+        reject(fields, "share", "cannot be set together with a fan_out above 1", errors);
     }
     let mut step = OperationStep::new(fields.text("call")?);
     (step.times, step.fan_out) = (count(fields, "times")?, f64::from(fan_out) * share);

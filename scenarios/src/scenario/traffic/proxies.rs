@@ -9,7 +9,7 @@ mod servers;
 
 use super::names::{Directory, Names};
 use super::tables;
-use super::values::{HOUR, SECOND, ZERO, law, refuse, refuse_any, time, word};
+use super::values::{HOUR, SECOND, ZERO, distribution, reject, reject_any, time, word};
 use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 pub(super) use paths::Paths;
@@ -105,7 +105,7 @@ impl<'f> Proxies<'f> {
     fn route(&self, fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<Route<'f>> {
         let (keys, mut backends) = (policy::read(fields, errors), backends(fields, directory, errors));
         if fields.has("backends") {
-            refuse_any(fields, &["service"], "cannot be set together with backends", errors);
+            reject_any(fields, &["service"], "cannot be set together with backends", errors);
         } else {
             let target = directory.service(fields, if fields.has("service") { "service" } else { "name" }, errors);
             backends.extend(target.map(|target| Backend { target, share: 1.0 }));
@@ -113,7 +113,7 @@ impl<'f> Proxies<'f> {
         let proxy =
             if fields.has("proxy") { self.find(fields, "proxy", errors)? } else { self.only_gateway(fields, errors)? };
         if self.listed[proxy].proxy.is_sidecar() {
-            refuse(fields, "proxy", "a sidecar has no routes; use mesh_policies", errors);
+            reject(fields, "proxy", "a sidecar has no routes; use mesh_policies", errors);
         }
         let workload = self.listed[proxy].workload?;
         (!backends.is_empty()).then_some(Route { proxy, workload, backends, keys, fields })
@@ -125,7 +125,7 @@ impl<'f> Proxies<'f> {
         if let [only] = gateways[..] {
             return Some(only);
         }
-        refuse(
+        reject(
             route,
             "proxy",
             format!("missing required key; {} proxies could serve this route", gateways.len()),
@@ -143,7 +143,7 @@ impl<'f> Proxies<'f> {
         }
         let index = self.find(fields, "sidecar", errors)?;
         if !self.listed[index].proxy.is_sidecar() {
-            refuse(fields, "sidecar", format!("expected a proxy with the preset \"{SIDECAR_PRESET}\""), errors);
+            reject(fields, "sidecar", format!("expected a proxy with the preset \"{SIDECAR_PRESET}\""), errors);
             return None;
         }
         Some(index)
@@ -160,7 +160,7 @@ impl<'f> Proxies<'f> {
             [] => not_one_of(name, self.listed.iter().map(|listed| listed.proxy.name.as_str())),
             _ => format!("{} exists in several namespaces; use NAMESPACE/NAME", quoted(name)),
         };
-        refuse(fields, key, problem, errors);
+        reject(fields, key, problem, errors);
         None
     }
 
@@ -186,7 +186,7 @@ fn proxy<'f>(fields: &'f Fields, directory: &Directory, model: &Model, errors: &
     };
     let mut proxy = preset.proxy(name.to_owned());
     proxy.control_plane = directory.deployment(fields, "control_plane", errors).map(|it| model.workload_full_name(it));
-    proxy.endpoint_lag = law(fields, "endpoint_lag", errors).unwrap_or(proxy.endpoint_lag);
+    proxy.endpoint_lag = distribution(fields, "endpoint_lag", errors).unwrap_or(proxy.endpoint_lag);
     proxy.shutdown_delay = time(fields, "shutdown_delay", ZERO..=HOUR, errors).unwrap_or(proxy.shutdown_delay);
     proxy.drain_time = time(fields, "drain_time", ZERO..=HOUR, errors).unwrap_or(proxy.drain_time);
     proxy.accept_time = time(fields, "accept_time", ZERO..=HOUR, errors).unwrap_or(proxy.accept_time);
@@ -194,10 +194,10 @@ fn proxy<'f>(fields: &'f Fields, directory: &Directory, model: &Model, errors: &
     proxy.latency = time(fields, "latency", ZERO..=SECOND, errors).unwrap_or(proxy.latency);
     proxy.cpu_per_request = time(fields, "cpu_per_request", ZERO..=SECOND, errors).unwrap_or(proxy.cpu_per_request);
     let workload = if proxy.is_sidecar() {
-        refuse_any(fields, &["deployment"], "does not apply to a sidecar; set sidecar on the workload instead", errors);
+        reject_any(fields, &["deployment"], "does not apply to a sidecar; set sidecar on the workload instead", errors);
         None
     } else {
-        refuse_any(fields, &["native"], "applies only to a sidecar", errors);
+        reject_any(fields, &["native"], "applies only to a sidecar", errors);
         directory.deployment(fields, if fields.has("deployment") { "deployment" } else { "name" }, errors)
     };
     ListedProxy { proxy, workload, keys: policy::read(fields, errors), fields }
@@ -210,12 +210,12 @@ fn backends(parent: &Fields, directory: &Directory, errors: &mut Errors) -> Vec<
     let weight = |fields: &Fields| fields.count("weight").map_or(1.0, |weight| *weight as f64);
     let total: f64 = listed.iter().map(weight).sum();
     if parent.tables("backends").is_some() && total == 0.0 {
-        refuse(parent, "backends", "expected at least one backend with a weight above 0", errors);
+        reject(parent, "backends", "expected at least one backend with a weight above 0", errors);
     }
     let mut backends = Vec::new();
     for fields in listed {
         if fields.has("service") == fields.has("deployment") {
-            refuse(fields, "service", "expected exactly one of service and deployment", errors);
+            reject(fields, "service", "expected exactly one of service and deployment", errors);
         } else if let Some(target) = directory.backend(fields, namespace, errors).filter(|_| weight(fields) > 0.0) {
             backends.push(Backend { target, share: weight(fields) / total });
         }

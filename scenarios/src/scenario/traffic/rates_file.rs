@@ -39,7 +39,7 @@ pub(super) fn read(
         .ok()?;
     let table = Table::open(path, &text, columns::is_known);
     let mut remarks = Vec::new();
-    let points = rates(&table, duration.as_secs_f64(), &mut remarks).map_err(|found| errors.adopt(found)).ok()?;
+    let points = rates(&table, duration.as_secs_f64(), &mut remarks).map_err(|found| errors.merge(found)).ok()?;
     for (kind, text) in remarks {
         let note = Note { kind, place: table.file_name(), field: "traffic".to_owned(), text };
         // Several sources may share a file.

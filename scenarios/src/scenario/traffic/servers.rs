@@ -1,11 +1,11 @@
 //! Reads the request-serving settings of Deployments.
 
 use super::names::{Directory, SharedService};
-use super::values::{HOUR, MILLISECOND, MONTH, SECOND, ZERO, count, law, refuse, time, word};
+use super::values::{HOUR, MILLISECOND, MONTH, SECOND, ZERO, count, distribution, reject, time, word};
 use super::{assume, tables};
 use crate::quantity::show_cpu;
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::objects::pod_autoscalers::follows;
+use crate::scenario::objects::pod_autoscalers::scales_on;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::MetricResource;
 use sim_eks::plan::Deployment;
@@ -31,7 +31,7 @@ pub(super) fn read(
         deployment,
         workers: count(fields, "workers"),
         queue: count(fields, "queue"),
-        service_time: law(fields, "service_time", errors),
+        service_time: distribution(fields, "service_time", errors),
         cpu_per_request: time(fields, "cpu_per_request", ZERO..=HOUR, errors),
         cpu_limit_milli: own_limit.or(main.and_then(|main| main.milli_cpu_limit)),
         replaces_load_milli: planned.control.load_milli_cpu.unwrap_or(0),
@@ -56,7 +56,7 @@ pub(super) fn read(
 }
 
 /// Builds the server of a Service that selects several workloads, and adds its object to the model.
-pub(super) fn of_shared_service(
+pub(super) fn shared_service_server(
     target: usize,
     service: &SharedService,
     directory: &Directory,
@@ -106,10 +106,10 @@ fn check_cpu(fields: &Fields, server: &Server, requested: u64, plan: &Plan, erro
             show_duration(cpu),
             mean * 1e3
         );
-        refuse(fields, "cpu_per_request", problem, errors);
+        reject(fields, "cpu_per_request", problem, errors);
     }
     if let Some(limit) = server.cpu_limit_milli.filter(|limit| *limit < requested) {
-        refuse(
+        reject(
             fields,
             "cpu_limit",
             format!("{} is less than the CPU request ({})", show_cpu(limit), show_cpu(requested)),
@@ -159,13 +159,13 @@ pub(super) fn check_unreached(file: &Fields, plan: &Plan, errors: &mut Errors) {
         plan.traffic.servers.iter().any(|server| describes(fields, &plan.deployments[server.deployment]))
     };
     for fields in tables(file, "deployments").iter().filter(|fields| !is_reached(fields)) {
-        law(fields, "service_time", errors);
-        if follows(fields, MetricResource::Cpu) && !fields.has("load") {
-            refuse(fields, "hpa_max", "an autoscaler on CPU requires the pods' CPU usage; set load", errors);
+        distribution(fields, "service_time", errors);
+        if scales_on(fields, MetricResource::Cpu) && !fields.has("load") {
+            reject(fields, "hpa_max", "an autoscaler on CPU requires the pods' CPU usage; set load", errors);
         }
         if fields.duration("pre_stop").is_some() && !fields.has("ends_after") && !super::proxies::runs_in(file, fields)
         {
-            refuse(
+            reject(
                 fields,
                 "pre_stop",
                 "has no effect without ends_after, because the pod then uses its whole grace period",

@@ -3,7 +3,7 @@
 //! placeholder Deployment is added.
 
 use super::{assume, tables};
-use crate::library::OF_THE_CLUSTER;
+use crate::library::ADD_ON_NAMESPACES;
 use crate::scenario::fields::Fields;
 use crate::scenario::sets::{Set, is_named};
 use crate::scenario::tree::{Item, Node};
@@ -64,7 +64,7 @@ pub(crate) fn retarget(scenario: &mut Item, imported: Option<&Item>, sets: &[Set
     let is_chosen = named.is_none();
     let Some(traffic) = &named.or_else(|| main_entry(imported?, old)) else { return };
     if is_chosen {
-        notes.push(warning_of_choice(scenario, old, traffic));
+        notes.push(target_choice_warning(scenario, old, traffic));
     }
     let traffic = traffic.as_str();
     let (deployment, reference) = match imported.filter(|imported| imported.get("deployments").is_some()) {
@@ -95,7 +95,7 @@ fn main_entry(imported: &Item, target: &str) -> Option<String> {
     let items = |list: &str| imported.list(list).unwrap_or_default().iter();
     let is_application = |workload: &Item| {
         let mut proxies = items("proxies").filter_map(|proxy| proxy.text("deployment").or(proxy.text("name")));
-        !OF_THE_CLUSTER.contains(&workload.text("namespace").unwrap_or("default"))
+        !ADD_ON_NAMESPACES.contains(&workload.text("namespace").unwrap_or("default"))
             && !proxies.any(|name| is_named(workload, name))
             && number(workload, "replicas") > 0
     };
@@ -120,7 +120,7 @@ fn unique_name<'i>(item: &Item, list: impl Iterator<Item = &'i Item>) -> Option<
     })
 }
 
-fn warning_of_choice(scenario: &Item, target: &str, chosen: &str) -> Note {
+fn target_choice_warning(scenario: &Item, target: &str, chosen: &str) -> Note {
     let traffic = scenario.list("traffic").unwrap_or_default().iter().find(|table| is_named(table, target));
     let rate =
         traffic.and_then(|table| table.text("rate")).map_or(String::new(), |rate| format!(", at an assumed {rate}"));

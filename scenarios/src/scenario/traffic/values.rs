@@ -15,13 +15,13 @@ pub(crate) const SECOND: SimDuration = SimDuration::from_secs(1);
 pub(crate) const HOUR: SimDuration = SimDuration::from_mins(60);
 pub(crate) const MONTH: SimDuration = SimDuration::from_secs(31 * 86_400);
 
-pub(crate) fn refuse(fields: &Fields, key: &str, problem: impl Into<String>, errors: &mut Errors) {
+pub(crate) fn reject(fields: &Fields, key: &str, problem: impl Into<String>, errors: &mut Errors) {
     errors.add(fields.line_of(key), fields.field(key), problem);
 }
 
 /// Reports an error for each of `keys` that is set.
-pub(super) fn refuse_any(fields: &Fields, keys: &[&str], problem: &str, errors: &mut Errors) {
-    keys.iter().filter(|key| fields.has(key)).for_each(|key| refuse(fields, key, problem, errors));
+pub(super) fn reject_any(fields: &Fields, keys: &[&str], problem: &str, errors: &mut Errors) {
+    keys.iter().filter(|key| fields.has(key)).for_each(|key| reject(fields, key, problem, errors));
 }
 
 /// Parses an optional string. `expected` describes a valid value in errors.
@@ -35,7 +35,7 @@ pub(crate) fn parsed<T>(
     let text = fields.text(key)?;
     let read = parse(text);
     if read.is_none() {
-        refuse(fields, key, format!("expected {expected}, found {}", quoted(text)), errors);
+        reject(fields, key, format!("expected {expected}, found {}", quoted(text)), errors);
     }
     read
 }
@@ -49,7 +49,7 @@ pub(crate) fn time(
     let found = *fields.duration(key)?;
     if !allowed.contains(&found) {
         let [found, low, high] = [found, *allowed.start(), *allowed.end()].map(show_duration);
-        refuse(fields, key, format!("expected {low} to {high}, found {found}"), errors);
+        reject(fields, key, format!("expected {low} to {high}, found {found}"), errors);
         return None;
     }
     Some(found)
@@ -84,14 +84,14 @@ pub(super) fn share(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f
     parsed(fields, key, "a percentage from 0% to 100%", parse, errors)
 }
 
-pub(crate) fn law(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Law> {
+pub(crate) fn distribution(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Law> {
     let text = fields.text(key)?;
     let problem = match Law::parse(text) {
         Ok(law) if (0.0..=HOUR.as_secs_f64()).contains(&law.mean()) => return Some(law),
         Ok(_) => format!("expected a mean of 0s to 1h, found {}", quoted(text)),
         Err(error) => error.to_string(),
     };
-    refuse(fields, key, problem, errors);
+    reject(fields, key, problem, errors);
     None
 }
 

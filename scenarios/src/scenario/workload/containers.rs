@@ -100,7 +100,7 @@ pub(in crate::scenario) fn limited_container(workload: &Fields) -> Option<Contai
 
 fn check_list(workload: &Fields, errors: &mut Errors) {
     let all = listed(workload);
-    if all.is_empty() && !workload.is_spoilt("containers") {
+    if all.is_empty() && !workload.is_invalid("containers") {
         for key in ["init_requests", "overhead"].into_iter().filter(|key| workload.has(key)) {
             errors.add(
                 workload.line_of(key),

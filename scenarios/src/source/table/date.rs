@@ -26,7 +26,7 @@ pub(super) struct DateTime {
     /// The month and the day, in that order unless the order is ambiguous.
     pub fields: [u32; 2],
     /// Whether either the day or the month may come first, as in `01/02/2026`.
-    pub is_order_open: bool,
+    pub is_order_ambiguous: bool,
     nanos_of_day: u64,
     /// Seconds ahead of UTC, if stated.
     pub offset_s: Option<i64>,
@@ -45,7 +45,7 @@ impl DateTime {
         };
         let mut parts = date.split(['-', '/', '.', ' ', ',']).filter(|part| !part.is_empty());
         let (first, second, third) = (parts.next()?, parts.next()?, parts.next()?);
-        let (year, month, day, is_order_open) = match (month_named(first), month_named(second)) {
+        let (year, month, day, is_order_ambiguous) = match (month_named(first), month_named(second)) {
             _ if parts.next().is_some() => return None,
             (None, named) if first.len() == 4 => (first, named.or(integer(second))?, third, false),
             (Some(month), _) => (third, month, second, false),
@@ -58,13 +58,13 @@ impl DateTime {
             _ => integer(year)?,
         };
         let (nanos_of_day, offset_s) = time_of_day(time).filter(|(nanos, _)| *nanos <= DAY)?;
-        Some(DateTime { year, fields: [month, integer(day)?], is_order_open, nanos_of_day, offset_s })
+        Some(DateTime { year, fields: [month, integer(day)?], is_order_ambiguous, nanos_of_day, offset_s })
     }
 
     /// Nanoseconds since 1970; `None` if there is no such day. A time without an offset counts as UTC.
     pub fn nanos(self, is_day_first: bool) -> Option<u64> {
         let [first, second] = self.fields;
-        let (month, day) = if self.is_order_open && is_day_first { (second, first) } else { (first, second) };
+        let (month, day) = if self.is_order_ambiguous && is_day_first { (second, first) } else { (first, second) };
         let years = Some(self.year).filter(|year| (1970..2100).contains(year))? - 1970;
         let lengths = month_lengths(self.year);
         let month = month.checked_sub(1)? as usize;
@@ -79,7 +79,7 @@ impl DateTime {
 /// Parses a date and time such as `2026-03-01T12:00:00Z` into seconds since 1970. The default offset is UTC. Returns
 /// `None` for any other text, and for an ambiguous date such as `01/02/2026`.
 pub fn parse_time(text: &str) -> Option<i64> {
-    let nanos = DateTime::read(text.trim()).filter(|date| !date.is_order_open)?.nanos(false)?;
+    let nanos = DateTime::read(text.trim()).filter(|date| !date.is_order_ambiguous)?.nanos(false)?;
     Some((nanos / SECOND) as i64)
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct Numbers {
 /// A cell whose separator may mark decimals or thousands.
 pub(crate) struct Ambiguous {
     line: usize,
-    place: usize,
+    column: usize,
     cell: String,
     pub mark: char,
 }
@@ -60,7 +60,7 @@ impl Numbers {
             Some(Shape::Decimal(_)) => self.has_commas = true,
             Some(Shape::Ambiguous(mark)) => {
                 let first = &mut self.ambiguous[usize::from(mark == ',')];
-                first.get_or_insert_with(|| Ambiguous { line: row.line, place: column, cell: cell.to_owned(), mark });
+                first.get_or_insert_with(|| Ambiguous { line: row.line, column, cell: cell.to_owned(), mark });
             }
             Some(Shape::Integer) | None => {}
         }
@@ -122,7 +122,7 @@ impl Ambiguous {
             "expected an unambiguous number, found {}; the {used} may be a thousands separator, so remove it or use a decimal {other}",
             quoted(&self.cell)
         );
-        table.error(self.line, self.place, problem)
+        table.error(self.line, self.column, problem)
     }
 }
 

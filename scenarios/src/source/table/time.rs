@@ -42,7 +42,7 @@ pub(crate) struct TimeSurvey {
     /// Whether a date such as `13/01/2026` has settled the order.
     is_day_first: Option<bool>,
     /// The line, column and text of the first date in which the day and month are ambiguous.
-    open_date: Option<(usize, usize, String)>,
+    ambiguous_date: Option<(usize, usize, String)>,
     /// The first number, the lowest and the highest.
     numbers: Option<[f64; 3]>,
     /// The distance from the first number to the next different one.
@@ -63,12 +63,12 @@ impl TimeSurvey {
             self.has_long_fraction |= text.split_once('.').is_some_and(|(_, fraction)| fraction.len() >= 4);
         } else if let Some(date) = DateTime::read(cell) {
             let first = *self.first_date.get_or_insert(date);
-            let day = |date: DateTime| (date.year, date.fields, date.is_order_open);
+            let day = |date: DateTime| (date.year, date.fields, date.is_order_ambiguous);
             self.has_several_days |= day(first) != day(date);
             let [left, right] = date.fields;
-            if date.is_order_open && left != right {
+            if date.is_order_ambiguous && left != right {
                 self.is_day_first = self.is_day_first.or((left.max(right) > 12).then_some(left > 12));
-                self.open_date.get_or_insert_with(|| (line, column, cell.to_owned()));
+                self.ambiguous_date.get_or_insert_with(|| (line, column, cell.to_owned()));
             }
         } else if is_time_of_day(cell) {
             self.has_times_of_day = true;
@@ -85,7 +85,7 @@ impl TimeSurvey {
         if let Some(first) = self.first_date {
             // Within a single day, the order changes no interval.
             if let (Some((line, column, cell)), None, true) =
-                (&self.open_date, self.is_day_first, self.has_several_days)
+                (&self.ambiguous_date, self.is_day_first, self.has_several_days)
             {
                 let problem = format!(
                     "expected an unambiguous date, found {}; the day or the month may come first, so format dates as YYYY-MM-DD",

@@ -37,9 +37,9 @@ pub(super) fn assign_bands(served: &mut [Vec<Served>], is_throttled: impl Fn(Nod
         let means = mean_by_span_name(visits);
         for visit in visits.iter() {
             let (parts, mean) = (requests.entry(visit.request).or_default(), means[&visit.span_name]);
-            parts.sum += visit.own_time;
+            parts.sum += visit.self_time;
             parts.expected += mean;
-            parts.squares += (visit.own_time - mean) * (visit.own_time - mean);
+            parts.squares += (visit.self_time - mean) * (visit.self_time - mean);
         }
     }
     if !are_correlated(&requests) {
@@ -53,7 +53,7 @@ fn mean_by_span_name(visits: &[Served]) -> BTreeMap<u32, f64> {
     let mut totals: BTreeMap<u32, (f64, f64)> = BTreeMap::new();
     for visit in visits {
         let (sum, count) = totals.entry(visit.span_name).or_default();
-        *sum += visit.own_time;
+        *sum += visit.self_time;
         *count += 1.0;
     }
     totals.into_iter().map(|(name, (sum, count))| (name, sum / count)).collect()

@@ -51,12 +51,12 @@ impl Findings {
         }
     }
 
-    pub fn tell(mut self, graph: &Graph, inventory: &Inventory, diagnostics: &mut Diagnostics) {
-        self.of_names(graph, inventory);
-        self.of_usage();
-        self.of_calls(graph, inventory);
-        self.of_background_calls(graph, inventory);
-        self.of_traffic(graph, inventory);
+    pub fn report(mut self, graph: &Graph, inventory: &Inventory, diagnostics: &mut Diagnostics) {
+        self.check_names(graph, inventory);
+        self.check_usage();
+        self.check_calls(graph, inventory);
+        self.check_background_calls(graph, inventory);
+        self.check_traffic(graph, inventory);
         if !inventory.calls.iter().any(|call| is_set(call, "guessed")) {
             diagnostics.assumed.retain(|remark| remark.about != "calls");
         }
@@ -66,7 +66,7 @@ impl Findings {
         diagnostics.assumed.extend(self.assumed.into_iter().map(remark));
     }
 
-    fn of_names(&mut self, graph: &Graph, inventory: &Inventory) {
+    fn check_names(&mut self, graph: &Graph, inventory: &Inventory) {
         const MAPPING: &str = "To say which workload a name means, pass a file with a [[services]] entry for it";
         let assumed = inventory.workloads.iter().filter(|workload| workload.is_assumed && !workload.is_dropped);
         let assumed: Vec<String> = assumed.map(|workload| workload.name.clone()).collect();
@@ -98,7 +98,7 @@ impl Findings {
         });
     }
 
-    fn of_usage(&mut self) {
+    fn check_usage(&mut self) {
         self.warn_of("memory_used", &self.above_limit.clone(), |listed| {
             format!("the measured memory exceeds the limit in your files, so the limit is used instead: {listed}")
         });
@@ -107,7 +107,7 @@ impl Findings {
         });
     }
 
-    fn of_calls(&mut self, graph: &Graph, inventory: &Inventory) {
+    fn check_calls(&mut self, graph: &Graph, inventory: &Inventory) {
         let name = |node: NodeId| inventory.reference(graph.nodes[node].target);
         let is_used = |node: NodeId| graph.nodes[node].rate > 0.0;
         let back =
@@ -133,7 +133,7 @@ impl Findings {
     }
 
     /// Reports services that get fewer requests than were measured, because background work is not simulated.
-    fn of_background_calls(&mut self, graph: &Graph, inventory: &Inventory) {
+    fn check_background_calls(&mut self, graph: &Graph, inventory: &Inventory) {
         let name = |id: NodeId| inventory.reference(graph.nodes[id].target);
         let mut waited_for: Vec<f64> = graph.nodes.iter().map(|node| node.traced_entry).collect();
         graph.edges.iter().for_each(|((_, to), edge)| waited_for[*to] += edge.traced);
@@ -155,7 +155,7 @@ impl Findings {
         });
     }
 
-    fn of_traffic(&mut self, graph: &Graph, inventory: &Inventory) {
+    fn check_traffic(&mut self, graph: &Graph, inventory: &Inventory) {
         let entries = || graph.nodes.iter().filter(|node| node.entry_rate > 0.0);
         if entries().next().is_none() {
             return;

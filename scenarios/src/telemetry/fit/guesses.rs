@@ -49,7 +49,7 @@ pub(super) fn count_edges(ends: Ends<'_>, inventory: &Inventory, graph: &mut Gra
 }
 
 /// Removes the guesses that telemetry refutes, and keeps the others from adding to measured times.
-pub(super) fn settle(ends: Ends<'_>, inventory: &mut Inventory, graph: &mut Graph, findings: &mut Findings) {
+pub(super) fn reconcile(ends: Ends<'_>, inventory: &mut Inventory, graph: &mut Graph, findings: &mut Findings) {
     let measured = |target: Target| graph.find(target).filter(|node| !graph.nodes[*node].operations.is_empty());
     let (mut unseen, mut unmeasured) = (BTreeSet::new(), BTreeMap::<Target, BTreeSet<Target>>::new());
     let mut calls = std::mem::take(&mut inventory.calls);

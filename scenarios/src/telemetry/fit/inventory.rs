@@ -1,11 +1,11 @@
 //! The workloads, Services and dependencies of the other input files, extracted from the scenario tables so that the
 //! fit can complete them.
 
-use crate::library::OF_THE_CLUSTER;
+use crate::library::ADD_ON_NAMESPACES;
 use crate::quantity::{parse_cpu, parse_memory};
-use crate::scenario::given;
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Entry, Item, Line, Node};
+use crate::scenario::user_input;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const DEPLOYMENTS: &str = "deployments";
@@ -130,8 +130,8 @@ impl Inventory {
     }
 
     /// Adds fitted tables, which the tables of scenario files override by name.
-    pub fn lay_under(&mut self, fitted: Table) {
-        let both = given::together(&fitted.into(), &self.rest);
+    pub fn add_as_defaults(&mut self, fitted: Table) {
+        let both = user_input::merge_files(&fitted.into(), &self.rest);
         let Node::Table(existing) = &mut self.rest.node else { return };
         let Node::Table(entries) = both.node else { return };
         for entry in entries {
@@ -166,7 +166,7 @@ impl Inventory {
     /// Whether the files describe more than the cluster's own add-ons.
     pub fn has_applications(&self) -> bool {
         let is_described = |workload: &&Workload| workload.list == DEPLOYMENTS && !workload.is_assumed;
-        self.workloads.iter().filter(is_described).any(|workload| !OF_THE_CLUSTER.contains(&&*workload.namespace))
+        self.workloads.iter().filter(is_described).any(|workload| !ADD_ON_NAMESPACES.contains(&&*workload.namespace))
     }
 
     /// Resolves `NAME` or `NAMESPACE/NAME` to a Deployment or StatefulSet.

@@ -8,7 +8,7 @@ use crate::scenario::table::Table;
 use crate::telemetry::metrics::{Series, Usage, Window};
 
 /// The measurements of one workload.
-pub(super) struct Known<'k> {
+pub(super) struct Measurements<'k> {
     pub workload: WorkloadId,
     pub usage: Option<&'k Usage>,
     /// The workload's service, and its share of that service's pods.
@@ -17,11 +17,11 @@ pub(super) struct Known<'k> {
 
 /// The periods that the telemetry covers.
 pub(super) struct Periods {
-    pub of_metrics: Option<Window>,
-    pub seconds_of_traces: Option<f64>,
+    pub metrics: Option<Window>,
+    pub trace_seconds: Option<f64>,
 }
 
-pub(super) fn table(known: &Known<'_>, periods: &Periods, inventory: &Inventory) -> Table {
+pub(super) fn table(known: &Measurements<'_>, periods: &Periods, inventory: &Inventory) -> Table {
     let (workload, line, mut table) =
         (&inventory.workloads[known.workload], inventory.editor.line, inventory.editor.table());
     table.text("name", line, &workload.name);
@@ -38,13 +38,13 @@ pub(super) fn table(known: &Known<'_>, periods: &Periods, inventory: &Inventory)
     }
     let mut series =
         known.usage.and_then(|usage| usage.cpu_cores.as_ref()).into_iter().chain(counted.map(|it| &it.rate));
-    match periods.of_metrics.filter(|_| series.any(|series| !series.values.is_empty())) {
+    match periods.metrics.filter(|_| series.any(|series| !series.values.is_empty())) {
         Some(window) => {
             table.text("window", line, seconds((window.end - window.start) as f64));
             table.text("peak_interval", line, seconds(window.resolution as f64));
         }
         None if node.is_some_and(|node| node.traced > 0.0) => {
-            periods.seconds_of_traces.into_iter().for_each(|it| _ = table.text("window", line, seconds(it.ceil())));
+            periods.trace_seconds.into_iter().for_each(|it| _ = table.text("window", line, seconds(it.ceil())));
         }
         None => {}
     }

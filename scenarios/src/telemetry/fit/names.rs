@@ -6,7 +6,7 @@ use crate::telemetry::metrics::Name;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Generic suffixes of service names, which are ignored when names are compared.
-const GENERIC_ENDINGS: [&str; 5] = ["service", "svc", "server", "deployment", "app"];
+const GENERIC_SUFFIXES: [&str; 5] = ["service", "svc", "server", "deployment", "app"];
 /// The length limit of a Kubernetes name, minus space for a numeric suffix.
 const NAME_LENGTH_MAX: usize = 56;
 /// The maximum number of unknown peers with their own dependency. The less busy ones, such as webhook hosts, share one.
@@ -198,7 +198,7 @@ fn keys(name: &str) -> Vec<String> {
     let words: Vec<&str> = lower.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
     let key = |first: usize| {
         let joined = words[first..].concat();
-        let stem = GENERIC_ENDINGS.iter().find_map(|ending| joined.strip_suffix(ending)).unwrap_or(&joined);
+        let stem = GENERIC_SUFFIXES.iter().find_map(|ending| joined.strip_suffix(ending)).unwrap_or(&joined);
         (!stem.is_empty()).then(|| stem.to_owned())
     };
     (0..words.len()).filter_map(key).collect()

@@ -140,13 +140,13 @@ fn times(classes: &[&[&Served]]) -> (Vec<Distribution>, Vec<usize>) {
     let time_of: Vec<usize> = speeds.iter().map(nearest).collect();
     let mut samples = vec![Vec::new(); kept.len().max(1)];
     for (members, time) in classes.iter().zip(&time_of) {
-        samples[*time].extend(members.iter().map(|visit| (visit.own_time, visit.weight)));
+        samples[*time].extend(members.iter().map(|visit| (visit.self_time, visit.weight)));
     }
     (samples.into_iter().filter_map(Distribution::of_samples).collect(), time_of)
 }
 
 fn median<'s>(visits: impl IntoIterator<Item = &'s Served>) -> f64 {
-    let samples = visits.into_iter().map(|visit| (visit.own_time, visit.weight));
+    let samples = visits.into_iter().map(|visit| (visit.self_time, visit.weight));
     Distribution::of_samples(samples.collect()).map_or(0.0, |distribution| distribution.at(0.5))
 }
 

@@ -6,9 +6,9 @@ use super::graph::{Call, Graph, Node, NodeId};
 use super::guesses::Ends;
 use super::inventory::{Inventory, Target, WorkloadId, is_set, remove};
 use super::names::unique;
-use crate::scenario::given;
 use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Line};
+use crate::scenario::user_input;
 use sim_eks::Parameters;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -202,7 +202,7 @@ impl<'w> Writer<'w> {
         let (mut tables, mut parameters) = (Table::new(line), Table::new(line));
         parameters.text("app_client.round_trip", line, "0s");
         tables.table("parameters", parameters);
-        self.inventory.rest = given::together(rest, &tables.into());
+        self.inventory.rest = user_input::merge_files(rest, &tables.into());
         findings
             .assume("app_client.round_trip", "0s, so that latency excludes the clients' network, as telemetry does");
     }

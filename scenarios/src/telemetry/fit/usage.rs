@@ -7,7 +7,7 @@ use super::inventory::{
     DAEMON_SETS, DEFAULT_NAMESPACE, DEPLOYMENTS, Inventory, Workload, WorkloadId, count, is_set, list_mut,
 };
 use super::names::{Matcher, unique, valid_name};
-use crate::library::OF_THE_CLUSTER;
+use crate::library::ADD_ON_NAMESPACES;
 use crate::quantity::show_memory;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Item;
@@ -34,7 +34,7 @@ pub(super) fn assume_workloads(
     findings: &mut Findings,
 ) {
     let line = inventory.editor.line;
-    let is_missing = |name: &&Name| !is_of_cluster(name) && matcher.workload(name, inventory, findings).is_none();
+    let is_missing = |name: &&Name| !is_cluster_add_on(name) && matcher.workload(name, inventory, findings).is_none();
     for name in metrics.workloads.keys().filter(is_missing).collect::<Vec<_>>() {
         let (usage, mut table) = (&metrics.workloads[name], inventory.editor.table());
         let namespace = name.namespace.as_deref().filter(|namespace| *namespace != DEFAULT_NAMESPACE);
@@ -67,8 +67,8 @@ fn is_valid(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || b"-.".contains(&it))
 }
 
-fn is_of_cluster(name: &Name) -> bool {
-    name.namespace.as_deref().is_some_and(|namespace| OF_THE_CLUSTER.contains(&namespace))
+fn is_cluster_add_on(name: &Name) -> bool {
+    name.namespace.as_deref().is_some_and(|namespace| ADD_ON_NAMESPACES.contains(&namespace))
 }
 
 /// Returns the measurements of each workload, and reports workloads without any.
@@ -82,7 +82,7 @@ pub(super) fn find<'m>(
     for (name, usage) in &metrics.workloads {
         match matcher.workload(name, inventory, findings).filter(|index| !usages.contains_key(index)) {
             Some(index) => _ = usages.insert(index, usage),
-            None => missing[usize::from(is_of_cluster(name))]
+            None => missing[usize::from(is_cluster_add_on(name))]
                 .push((usage.cpu_cores.as_ref().map_or(0.0, |it| it.mean), name)),
         }
     }

@@ -26,7 +26,7 @@ pub(super) struct Served {
     /// The part of the latency that is outside its own span.
     pub gap: f64,
     /// The part of the latency that is neither calls nor the simulated network.
-    pub own_time: f64,
+    pub self_time: f64,
     pub is_entry: bool,
     pub failed: bool,
     /// The visits that it calls, stage by stage.
@@ -140,7 +140,7 @@ impl Visits<'_> {
             latency,
             is_seen_by_caller,
             gap: (latency - visit.duration.as_secs_f64()).max(0.0),
-            own_time: less((latency - waited).max(0.0), network),
+            self_time: less((latency - waited).max(0.0), network),
             is_entry: call.is_none(),
             failed: visit.failed,
             stages: stages.iter().map(|stage| stage.iter().map(|call| call.callee).collect()).collect(),

@@ -54,10 +54,10 @@ pub(crate) fn is_top(start: &str) -> bool {
 
 /// Whether a text starts like the output of `kubectl top pods`.
 pub(crate) fn is_top_of_pods(start: &str) -> bool {
-    is_top(start) && rows(start).next().is_some_and(|(_, cells)| !is_of_nodes(&cells))
+    is_top(start) && rows(start).next().is_some_and(|(_, cells)| !lists_nodes(&cells))
 }
 
-fn is_of_nodes(cells: &[&str]) -> bool {
+fn lists_nodes(cells: &[&str]) -> bool {
     cells.iter().any(|cell| cell.ends_with('%') || cell.ends_with("(%)"))
 }
 
@@ -74,7 +74,7 @@ pub(crate) fn read_top(path: &Path, text: &str) -> Result<Vec<Reading>, InputErr
     };
     for (line, cells) in rows(text) {
         let error = |(field, problem): (&str, String)| InputError::new(path, line, field, problem);
-        if is_of_nodes(&cells) {
+        if lists_nodes(&cells) {
             return Err(error(("", NODES.to_owned())));
         }
         if is_header(&cells) {

@@ -230,14 +230,14 @@ impl SpanBuilder {
             Some(500..) => true,
             _ => self.span.failed,
         };
-        self.settle_kind();
+        self.correct_kind();
         let peer = self.take_peer();
         let is_named = self.span.proxy.is_some() && !self.mesh.service.is_empty();
         NamedSpan { span: self.span, peer, reporter: is_named.then_some(self.mesh) }
     }
 
     /// Corrects the kind of proxy spans, and of database and HTTP spans that have none.
-    fn settle_kind(&mut self) {
+    fn correct_kind(&mut self) {
         let span = &mut self.span;
         if self.is_envoy && span.proxy.is_none() {
             let is_in_mesh = self.is_inbound.is_some() || self.mesh.namespace.is_some();

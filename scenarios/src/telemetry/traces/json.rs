@@ -4,7 +4,7 @@
 //! error, and never quotes a value.
 
 use crate::problem::expected;
-use crate::source::why_unreadable;
+use crate::source::describe_io_error;
 use std::io::{ErrorKind, Read};
 
 /// Longer strings are cut to this many bytes. The values that matter are names, and the start of URLs.
@@ -194,7 +194,7 @@ impl<'a> Json<'a> {
                 Ok(0) => return Err(Box::new(Error::Truncated)),
                 Ok(count) => (self.at, self.end) = (0, count),
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => return Err(Box::new(Error::Stream(why_unreadable(&error)))),
+                Err(error) => return Err(Box::new(Error::Stream(describe_io_error(&error)))),
             }
         }
         Ok(self.buffer[self.at])

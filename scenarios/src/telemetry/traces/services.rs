@@ -10,7 +10,7 @@ pub(super) struct Services {
     list: Vec<Service>,
     reporters: Vec<Reporter>,
     peers: Vec<Peer>,
-    of_reporter: Vec<ServiceId>,
+    reporter_services: Vec<ServiceId>,
     /// The services that report spans, by their name in lower case.
     traced: BTreeMap<String, Vec<ServiceId>>,
     untraced: BTreeMap<Peer, ServiceId>,
@@ -33,12 +33,12 @@ impl Services {
             traced.entry(name.to_ascii_lowercase()).or_default().push(id);
             list.push(traced_service(name, namespace, members.iter().map(|member| &reporters[*member])));
         }
-        Services { list, reporters, peers, of_reporter: reporter_services, traced, untraced: BTreeMap::new() }
+        Services { list, reporters, peers, reporter_services, traced, untraced: BTreeMap::new() }
     }
 
     /// The service that reported a span.
     pub fn of(&self, span: &Span) -> ServiceId {
-        self.of_reporter[reporter_of(span)]
+        self.reporter_services[reporter_of(span)]
     }
 
     /// The sampling probability that a span or its resource states.

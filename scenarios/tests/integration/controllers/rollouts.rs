@@ -9,7 +9,7 @@ fn update(kind: &str, spec: &str, pod_spec: &str, seconds: u32) -> Outcome {
     run(&workload(kind, "web", spec, pod_spec), seconds, &format!("{UPDATE}{LEAST_SERVING}"))
 }
 
-fn took(outcome: &Outcome) -> f64 {
+fn rollout_seconds(outcome: &Outcome) -> f64 {
     assert!(outcome.record.unfinished.is_empty(), "{:#?}", outcome.record.timeline);
     outcome.metric("deployments.rollout")
 }
@@ -22,7 +22,7 @@ fn is_unfinished(outcome: &Outcome) -> bool {
 fn recreate_waits_for_the_old_pods_to_be_gone() {
     let outcome =
         update("Deployment", "replicas: 3, strategy: {type: Recreate},", "terminationGracePeriodSeconds: 40,", 90);
-    assert_within(took(&outcome), 40.0, 50.0);
+    assert_within(rollout_seconds(&outcome), 40.0, 50.0);
     assert_eq!(outcome.metric("workload.web.serving"), 0.0);
 }
 
@@ -31,7 +31,7 @@ fn each_step_of_a_rolling_update_waits_for_min_ready_seconds() {
     let one_by_one = "strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}},";
     for (kind, strategy) in [("Deployment", one_by_one), ("StatefulSet", "")] {
         let outcome = update(kind, &format!("replicas: 3, minReadySeconds: 20, {strategy}"), "", 120);
-        assert_within(took(&outcome), 60.0, 85.0);
+        assert_within(rollout_seconds(&outcome), 60.0, 85.0);
     }
 }
 
@@ -43,7 +43,7 @@ fn percentages_follow_the_current_replicas() {
         { kind = "deployment.scale", deployment = "web", replicas = 10, at = "1s" },
         { kind = "deployment.update", deployment = "web", at = "30s" },
     ]"#;
-    assert_within(took(&run(&workload("Deployment", "web", spec, ""), 90, changes)), 20.0, 35.0);
+    assert_within(rollout_seconds(&run(&workload("Deployment", "web", spec, ""), 90, changes)), 20.0, 35.0);
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn update_stateful_set(version: &str, policy: &str, rolling_update: &str) -> Out
 fn parallel_stateful_set_replaces_max_unavailable_pods_at_a_time() {
     for (rolling_update, batches) in [("", 6.0), ("maxUnavailable: 3", 2.0), ("maxUnavailable: 45%", 3.0)] {
         let outcome = update_stateful_set("1.37", "Parallel", rolling_update);
-        assert_within(took(&outcome), 20.0 * batches, 29.0 * batches);
+        assert_within(rollout_seconds(&outcome), 20.0 * batches, 29.0 * batches);
         assert!(!outcome.warns("maxUnavailable"), "{rolling_update}");
     }
 }
@@ -86,7 +86,7 @@ fn parallel_stateful_set_replaces_max_unavailable_pods_at_a_time() {
 fn ordered_stateful_set_deletes_a_batch_and_recreates_it_in_order() {
     let outcome = update_stateful_set("1.37", "OrderedReady", "maxUnavailable: 3, partition: 3");
     assert_eq!(outcome.metric("pods.recreated"), 3.0);
-    assert_within(took(&outcome), 60.0, 85.0);
+    assert_within(rollout_seconds(&outcome), 60.0, 85.0);
     let one_by_one = update_stateful_set("1.37", "OrderedReady", "partition: 3");
     assert!(outcome.metric("workload.web.serving") < one_by_one.metric("workload.web.serving"));
 }
@@ -94,14 +94,14 @@ fn ordered_stateful_set_deletes_a_batch_and_recreates_it_in_order() {
 #[test]
 fn stateful_set_ignores_max_unavailable_before_1_37_with_a_warning() {
     let outcome = update_stateful_set("1.36", "Parallel", "maxUnavailable: 3");
-    assert_eq!(took(&outcome), took(&update_stateful_set("1.36", "Parallel", "")));
+    assert_eq!(rollout_seconds(&outcome), rollout_seconds(&update_stateful_set("1.36", "Parallel", "")));
     assert!(outcome.warns("EKS ignores the maxUnavailable of a StatefulSet before Kubernetes 1.37"));
 }
 
 #[test]
 fn stateful_set_with_max_unavailable_of_zero_is_a_warning() {
     let outcome = update_stateful_set("1.37", "Parallel", "maxUnavailable: 0");
-    assert!(outcome.warns("Kubernetes rejects a maxUnavailable of 0") && took(&outcome) >= 120.0);
+    assert!(outcome.warns("Kubernetes rejects a maxUnavailable of 0") && rollout_seconds(&outcome) >= 120.0);
 }
 
 #[test]
@@ -126,14 +126,14 @@ fn canary_follows_its_weights_and_pauses() {
     assert!(update("Rollout", &spec, "", 35).warns("its pauses take 1m30s"));
     let outcome = update("Rollout", &spec, "", 160);
     assert!(!outcome.warns("the run ends before"));
-    assert_within(took(&outcome), 90.0, 115.0);
+    assert_within(rollout_seconds(&outcome), 90.0, 115.0);
     assert_eq!(outcome.metric("pods.recreated"), 5.0);
 }
 
 #[test]
 fn canary_ends_after_a_final_pause() {
     let spec = "replicas: 2, strategy: {canary: {steps: [{setWeight: 100}, {pause: {}}]}},";
-    assert_within(took(&update("Rollout", spec, "", 120)), 60.0, 80.0);
+    assert_within(rollout_seconds(&update("Rollout", spec, "", 120)), 60.0, 80.0);
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn blue_green_keeps_the_old_pods_until_after_promotion() {
     let spec = format!("replicas: 3, strategy: {{{strategy}}},");
     assert_eq!(update("Rollout", &spec, "", 28).metric("pods.recreated"), 1.0);
     let outcome = update("Rollout", &spec, "", 100);
-    assert_within(took(&outcome), 50.0, 65.0);
+    assert_within(rollout_seconds(&outcome), 50.0, 65.0);
     assert_eq!((outcome.metric("pods.recreated"), outcome.metric("workload.web.serving")), (3.0, 1.0));
 }
 
@@ -152,7 +152,7 @@ fn rollout_takes_its_template_from_a_workload_ref() {
     let manifests =
         object("argoproj.io/v1alpha1", "Rollout", "web", spec) + &workload("Deployment", "source", "replicas: 0,", "");
     let outcome = run(&manifests, 70, UPDATE);
-    assert_within(took(&outcome), 20.0, 40.0);
+    assert_within(rollout_seconds(&outcome), 20.0, 40.0);
     assert_eq!(outcome.metric("pods.recreated"), 4.0);
 }
 

@@ -1,17 +1,17 @@
 //! eksctl's defaults, one test per rule. Each applied default produces a note.
 
-use super::{fields, parsed, shown, with, zones};
+use super::{cluster_config, group_summary, noted_fields, parsed, zones};
 use scenarios::eksctl::ClusterFile;
 use sim_eks::plan::NoteKind;
 
-fn filled(file: &ClusterFile, field: &str) -> String {
+fn default_note(file: &ClusterFile, field: &str) -> String {
     let note = file.notes.iter().find(|note| note.kind == NoteKind::Filled && note.field == field);
-    note.unwrap_or_else(|| panic!("no note on {field}: {:?}", fields(file, NoteKind::Filled))).text.clone()
+    note.unwrap_or_else(|| panic!("no note on {field}: {:?}", noted_fields(file, NoteKind::Filled))).text.clone()
 }
 
 /// Returns the minimum, desired and maximum size of a group with these fields.
 fn sizes(kind: &str, sizes: &str) -> (u32, u32, u32) {
-    let file = parsed(&with("eu-west-1", &format!("{kind}: [{{name: a, {sizes}}}]")));
+    let file = parsed(&cluster_config("eu-west-1", &format!("{kind}: [{{name: a, {sizes}}}]")));
     let group = &file.cluster.node_groups[0];
     (group.min, group.desired, group.max)
 }
@@ -38,7 +38,7 @@ fn managed_group_max_size_is_at_least_one() {
 
 #[test]
 fn node_group_defaults_are_applied_and_noted() {
-    let file = parsed(&with("eu-west-1", "managedNodeGroups:\n- name: a\n"));
+    let file = parsed(&cluster_config("eu-west-1", "managedNodeGroups:\n- name: a\n"));
     for (field, text) in [
         ("managedNodeGroups[0].minSize", "2 (eksctl's default)"),
         ("managedNodeGroups[0].desiredCapacity", "2 (the group starts"),
@@ -49,7 +49,7 @@ fn node_group_defaults_are_applied_and_noted() {
         ("managedNodeGroups[0].volumeType", "gp3 with 3,000 IOPS and 125 MiB/s"),
         ("managedNodeGroups[0].privateNetworking", "false, so the nodes are in the public subnets"),
     ] {
-        assert!(filled(&file, field).starts_with(text), "{field}: {}", filled(&file, field));
+        assert!(default_note(&file, field).starts_with(text), "{field}: {}", default_note(&file, field));
     }
     let note = file.notes.iter().find(|note| note.field == "managedNodeGroups[0].minSize").expect("noted");
     assert_eq!(note.place, "cluster.yaml:6");
@@ -57,7 +57,7 @@ fn node_group_defaults_are_applied_and_noted() {
 
 #[test]
 fn network_defaults_are_applied_and_noted() {
-    let file = parsed(&with("eu-west-1", ""));
+    let file = parsed(&cluster_config("eu-west-1", ""));
     for (field, text) in [
         ("vpc.cidr", "192.168.0.0/16"),
         ("vpc.nat.gateway", "Single"),
@@ -66,16 +66,17 @@ fn network_defaults_are_applied_and_noted() {
         ("vpc.subnets", "one public and one private subnet in each of 3 zones, /19 each"),
         ("availabilityZones", "eu-west-1a, eu-west-1b, eu-west-1c: eksctl picks 3 zones at random"),
     ] {
-        assert!(filled(&file, field).starts_with(text), "{field}: {}", filled(&file, field));
+        assert!(default_note(&file, field).starts_with(text), "{field}: {}", default_note(&file, field));
     }
 }
 
 #[test]
 fn public_and_private_access_default_independently() {
-    let file = parsed(&with("eu-west-1", "vpc: {clusterEndpoints: {privateAccess: true}}"));
-    assert_eq!(filled(&file, "vpc.clusterEndpoints.publicAccess"), "true (eksctl's default)");
-    let file = parsed(&with("eu-west-1", "vpc: {clusterEndpoints: {publicAccess: false, privateAccess: true}}"));
-    assert!(!fields(&file, NoteKind::Filled).iter().any(|field| field.contains("clusterEndpoints")));
+    let file = parsed(&cluster_config("eu-west-1", "vpc: {clusterEndpoints: {privateAccess: true}}"));
+    assert_eq!(default_note(&file, "vpc.clusterEndpoints.publicAccess"), "true (eksctl's default)");
+    let file =
+        parsed(&cluster_config("eu-west-1", "vpc: {clusterEndpoints: {publicAccess: false, privateAccess: true}}"));
+    assert!(!noted_fields(&file, NoteKind::Filled).iter().any(|field| field.contains("clusterEndpoints")));
 }
 
 #[test]
@@ -88,27 +89,30 @@ fn default_zones_are_the_first_eligible_ones() {
         ("us-west-2", "us-west-2a us-west-2b us-west-2c"),
         ("ap-northeast-1", "ap-northeast-1a ap-northeast-1c ap-northeast-1d"),
     ] {
-        assert_eq!(zones(&parsed(&with(region, ""))), expected);
+        assert_eq!(zones(&parsed(&cluster_config(region, ""))), expected);
     }
 }
 
 #[test]
 fn zones_listed_by_node_groups_take_priority() {
-    let file = parsed(&with("us-west-2", "nodeGroups: [{name: a, availabilityZones: [us-west-2d]}, {name: b}]"));
+    let file =
+        parsed(&cluster_config("us-west-2", "nodeGroups: [{name: a, availabilityZones: [us-west-2d]}, {name: b}]"));
     assert_eq!(zones(&file), "us-west-2a us-west-2b us-west-2d");
-    let groups: Vec<String> = file.cluster.node_groups.iter().map(shown).collect();
+    let groups: Vec<String> = file.cluster.node_groups.iter().map(group_summary).collect();
     assert_eq!(groups, ["a self m5.large 2/2/2 2", "b self m5.large 2/2/2 012"]);
-    assert!(filled(&file, "availabilityZones").contains("starting with those that node groups list"));
+    assert!(default_note(&file, "availabilityZones").contains("starting with those that node groups list"));
 }
 
 #[test]
 fn control_plane_has_at_least_three_zones() {
-    let two = parsed(&with("eu-west-1", "availabilityZones: [eu-west-1c, eu-west-1b]"));
+    let two = parsed(&cluster_config("eu-west-1", "availabilityZones: [eu-west-1c, eu-west-1b]"));
     assert_eq!(zones(&two), "eu-west-1c eu-west-1b eu-west-1a*");
-    let five =
-        parsed(&with("us-east-1", "availabilityZones: [us-east-1a, us-east-1b, us-east-1c, us-east-1d, us-east-1f]"));
+    let five = parsed(&cluster_config(
+        "us-east-1",
+        "availabilityZones: [us-east-1a, us-east-1b, us-east-1c, us-east-1d, us-east-1f]",
+    ));
     assert_eq!(zones(&five), "us-east-1a us-east-1b us-east-1c us-east-1d us-east-1f");
-    assert!(filled(&five, "vpc.subnets").contains("/20 each"), "10 subnets need four more bits");
+    assert!(default_note(&five, "vpc.subnets").contains("/20 each"), "10 subnets need four more bits");
 }
 
 #[test]
@@ -127,7 +131,7 @@ fn version_is_parsed_as_text_not_as_a_float() {
 /// The AMI computes kube-reserved from the type's default `maxPods` (awslabs/amazon-eks-ami, nodeadm/doc/examples).
 #[test]
 fn custom_max_pods_does_not_change_reserved_memory() {
-    let file = parsed(&with("eu-west-1", "nodeGroups: [{name: a, maxPodsPerNode: 110}, {name: b}]"));
+    let file = parsed(&cluster_config("eu-west-1", "nodeGroups: [{name: a, maxPodsPerNode: 110}, {name: b}]"));
     let groups = &file.cluster.node_groups;
     assert_eq!((groups[0].preferred().max_pods, groups[1].preferred().max_pods), (110, 29));
     let reserved = |group: usize| 7_673 - groups[group].preferred().allocatable.memory_mib;

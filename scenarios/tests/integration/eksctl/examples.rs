@@ -1,6 +1,6 @@
 //! Sixteen examples from the eksctl repository, each with its expected result. All of them are valid.
 
-use super::{cluster, data, fields, shown, zones};
+use super::{cluster, data, group_summary, noted_fields, zones};
 use sim_eks::plan::NoteKind;
 use sim_eks::quantity::Resources;
 
@@ -203,11 +203,11 @@ fn each_example_has_its_expected_result() {
         let nodes = (sum(|group| group.min), sum(|group| group.desired), sum(|group| group.max));
         assert_eq!(nodes, expected.nodes, "{}", expected.file);
         assert_eq!(zones(&file), expected.zones, "{}", expected.file);
-        assert_eq!(groups.iter().map(shown).collect::<Vec<_>>(), expected.groups, "{}", expected.file);
-        let mut not_modelled = fields(&file, NoteKind::NotModelled);
+        assert_eq!(groups.iter().map(group_summary).collect::<Vec<_>>(), expected.groups, "{}", expected.file);
+        let mut not_modelled = noted_fields(&file, NoteKind::NotModelled);
         not_modelled.retain(|field| !field.starts_with("0 "));
         assert_eq!(not_modelled, expected.not_modelled, "{}", expected.file);
-        assert_eq!(fields(&file, NoteKind::Warning), expected.warnings, "{}", expected.file);
+        assert_eq!(noted_fields(&file, NoteKind::Warning), expected.warnings, "{}", expected.file);
     }
 }
 

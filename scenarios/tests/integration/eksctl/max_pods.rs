@@ -1,6 +1,6 @@
 //! A node's `maxPods`, as determined by EKS, its AMIs, the VPC CNI and the eksctl file.
 
-use super::{data, fields, parsed, with};
+use super::{cluster_config, data, noted_fields, parsed};
 use scenarios::{Request, load};
 use sim_eks::Plan;
 use sim_eks::plan::NoteKind;
@@ -12,7 +12,7 @@ const PREFIXES: &str =
 fn plan(rest: &str, sets: &[&str]) -> Plan {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let file = folder.path().join("cluster.yaml");
-    std::fs::write(&file, with("us-east-1", rest)).expect("written");
+    std::fs::write(&file, cluster_config("us-east-1", rest)).expect("written");
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
     load(&Request { scenario: "az-failure", cluster: Some(&file), sets: &sets, still: false })
         .unwrap_or_else(|errors| panic!("{errors}"))
@@ -48,7 +48,7 @@ fn prefix_delegation_raises_max_pods_of_managed_nitro_nodes() {
     assert_eq!(pods(&plan(&read, &[])), [vec![110], vec![44], vec![29]]);
     assert_eq!(pods(&plan(groups, &["vpc_cni.prefix_delegation=true"])), [vec![110], vec![44], vec![29]]);
     assert_eq!(pods(&plan(&read, &["vpc_cni.prefix_delegation=false"])), [vec![29], vec![44], vec![29]]);
-    let warned = fields(&parsed(&with("us-east-1", &read)), NoteKind::Warning);
+    let warned = noted_fields(&parsed(&cluster_config("us-east-1", &read)), NoteKind::Warning);
     assert_eq!(
         warned,
         ["6 managedNodeGroups[1].instanceType", "7 nodeGroups[0].maxPodsPerNode"],
@@ -62,7 +62,7 @@ fn explicit_max_pods_is_kept_up_to_the_eks_limit() {
         nodeGroups: [{name: d, kubeletExtraConfig: {maxPods: 60}}]\n";
     let read = format!("{PREFIXES}{groups}");
     assert_eq!(pods(&plan(&read, &[])), [vec![29], vec![110], vec![200], vec![60]]);
-    let warned = fields(&parsed(&with("us-east-1", &read)), NoteKind::Warning);
+    let warned = noted_fields(&parsed(&cluster_config("us-east-1", &read)), NoteKind::Warning);
     assert_eq!(warned, ["6 managedNodeGroups[1].maxPodsPerNode"], "EKS has a bound");
 }
 
@@ -70,12 +70,12 @@ fn explicit_max_pods_is_kept_up_to_the_eks_limit() {
 fn script_that_sets_max_pods_gets_a_warning() {
     let script = "nodeGroups:\n- name: a\n  preBootstrapCommands:\n  - echo hello\n  - sed -i 's/x/--max-pods=110/' /etc/eks/bootstrap.sh\n";
     assert_eq!(
-        fields(&parsed(&with("us-east-1", script)), NoteKind::Warning),
+        noted_fields(&parsed(&cluster_config("us-east-1", script)), NoteKind::Warning),
         ["9 nodeGroups[0].preBootstrapCommands"]
     );
     let quiet = super::cluster("05-advanced-nodegroups.yaml");
     assert!(
-        !fields(&quiet, NoteKind::Warning).iter().any(|field| field.contains("Commands")),
+        !noted_fields(&quiet, NoteKind::Warning).iter().any(|field| field.contains("Commands")),
         "{}",
         data("").display()
     );

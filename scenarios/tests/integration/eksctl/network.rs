@@ -1,13 +1,13 @@
 //! The VPC that eksctl creates, and the assumptions about an existing VPC.
 
-use super::{cluster, fields, parsed, with};
+use super::{cluster, cluster_config, noted_fields, parsed};
 use scenarios::eksctl::ClusterFile;
 use sim_eks::plan::{Connection, Network, NoteKind, Peer, RouteTarget, Rule};
 use std::path::Path;
 
 /// Summarizes a VPC: CIDR block, public and private subnets and their sizes, NAT gateways, endpoint access and Service
 /// CIDR.
-fn shown(file: &ClusterFile) -> String {
+fn vpc_summary(file: &ClusterFile) -> String {
     let vpc = &file.cluster.network;
     let count = |public: bool| vpc.subnets.iter().filter(|subnet| subnet.public == public).count();
     let mut sizes: Vec<String> = vpc.subnets.iter().map(|subnet| format!("/{}", subnet.cidr.prefix_len())).collect();
@@ -130,7 +130,7 @@ fn each_eksctl_example_has_its_expected_vpc() {
     ];
     for (name, vpc, groups) in expected {
         let file = cluster(&format!("{name}.yaml"));
-        assert_eq!(shown(&file), vpc, "{name}");
+        assert_eq!(vpc_summary(&file), vpc, "{name}");
         assert_eq!(nodes(&file), groups, "{name}");
         assert_eq!(file.cluster.network.control_plane_subnets.len(), file.cluster.network.subnets.len(), "{name}");
     }
@@ -144,7 +144,7 @@ fn ssh_is_allowed_only_from_configured_sources() {
     let source = vpc.group("sg-00241fbb12c607007").expect("named");
     assert_eq!(vpc.security_groups[remote].inbound, [Rule::port(22, Peer::Group(source))]);
     let ssh_rules = |rest: &str| {
-        let file = parsed(&with("eu-west-1", &format!("nodeGroups: [{{name: a, {rest}}}]")));
+        let file = parsed(&cluster_config("eu-west-1", &format!("nodeGroups: [{{name: a, {rest}}}]")));
         let group = file.cluster.network.group("nodegroup-a-SG").expect("a group of its own");
         inbound(&file, group).into_iter().filter(|rule| rule.contains("port 22 ")).collect::<Vec<_>>()
     };
@@ -157,7 +157,7 @@ fn ssh_is_allowed_only_from_configured_sources() {
 
 #[test]
 fn security_groups_of_self_managed_nodes_are_optional() {
-    let file = parsed(&with(
+    let file = parsed(&cluster_config(
         "eu-west-1",
         "nodeGroups:\n- {name: a, securityGroups: {withShared: false}}\n- {name: b, securityGroups: {withLocal: false}}\n- {name: c, securityGroups: {withShared: no, withLocal: no}}\n- {name: d, securityGroups: {withShared: no, withLocal: no, attachIDs: [sg-9]}}",
     ));
@@ -174,7 +174,7 @@ fn fully_private_cluster_has_vpc_endpoints_and_no_egress() {
     let services = |rest: &str| {
         let text =
             format!("privateCluster: {{enabled: true{rest}}}\ncloudWatch: {{clusterLogging: {{enableTypes: [api]}}}}");
-        let vpc = parsed(&with("eu-west-1", &text)).cluster.network;
+        let vpc = parsed(&cluster_config("eu-west-1", &text)).cluster.network;
         assert!(vpc.subnets.iter().all(|subnet| !subnet.public && subnet.routes.is_empty()));
         assert_eq!((vpc.access.public, vpc.access.private, vpc.nat_gateways.len()), (false, true, 0));
         vpc.vpc_endpoints.iter().map(|service| service.name()).collect::<Vec<_>>().join(" ")
@@ -186,16 +186,16 @@ fn fully_private_cluster_has_vpc_endpoints_and_no_egress() {
     );
     assert_eq!(services(", skipEndpointCreation: true"), "", "a new VPC has none of its own");
     let given = cluster("own/fully-private.yaml");
-    assert_eq!(shown(&given), "192.168.0.0/16 0+3 /19 nat 0 private, services 10.100.0.0/16");
+    assert_eq!(vpc_summary(&given), "192.168.0.0/16 0+3 /19 nat 0 private, services 10.100.0.0/16");
     assert_eq!(given.cluster.network.vpc_endpoints.len(), 5, "an existing VPC is assumed to have them");
-    assert!(fields(&given, NoteKind::Filled).contains(&"7 privateCluster.skipEndpointCreation".to_owned()));
+    assert!(noted_fields(&given, NoteKind::Filled).contains(&"7 privateCluster.skipEndpointCreation".to_owned()));
 }
 
 #[test]
 fn existing_vpc_is_read_and_missing_details_are_defaulted() {
     let file = cluster("own/cloudformation-vpc.yaml");
     let vpc = &file.cluster.network;
-    assert_eq!(shown(&file), "10.20.0.0/16 2+6 /19 nat 4 public and private, services 172.20.0.0/16");
+    assert_eq!(vpc_summary(&file), "10.20.0.0/16 2+6 /19 nat 4 public and private, services 172.20.0.0/16");
     assert_eq!(
         nodes(&file),
         ["app: app-1 app-2 app-4 | sg-3 sg-2 nodegroup-app-SG", "edge: dmz-2 | sg-2 nodegroup-edge-SG"]
@@ -223,7 +223,7 @@ fn existing_vpc_is_read_and_missing_details_are_defaulted() {
         ["security group eks-cluster-sg allows all ports from eks-cluster-sg"],
         "manageSharedNodeSecurityGroupRules is false"
     );
-    let filled = fields(&file, NoteKind::Filled);
+    let filled = noted_fields(&file, NoteKind::Filled);
     for field in ["12 vpc.securityGroup", "13 vpc.sharedNodeSecurityGroup", "15 vpc.controlPlaneSubnetIDs"] {
         assert!(filled.iter().any(|known| known == field), "{field}: {filled:?}");
     }
@@ -232,7 +232,7 @@ fn existing_vpc_is_read_and_missing_details_are_defaulted() {
 #[test]
 fn private_subnets_route_to_their_zonal_or_single_nat_gateway() {
     let nats = |mode: &str| {
-        let vpc = parsed(&with("eu-west-1", &format!("vpc: {{nat: {{gateway: {mode}}}}}"))).cluster.network;
+        let vpc = parsed(&cluster_config("eu-west-1", &format!("vpc: {{nat: {{gateway: {mode}}}}}"))).cluster.network;
         let private = vpc.subnets.iter().filter(|subnet| !subnet.public);
         let targets = private.map(|subnet| subnet.routes.first().map(|route| route.target));
         (targets.collect::<Vec<_>>(), vpc.nat_gateways.iter().map(|nat| nat.subnet).collect::<Vec<_>>())
@@ -245,7 +245,7 @@ fn private_subnets_route_to_their_zonal_or_single_nat_gateway() {
 
 #[test]
 fn extra_cidrs_and_remote_networks_can_reach_the_control_plane() {
-    let file = parsed(&with("eu-west-1", "vpc: {extraCIDRs: [10.9.0.0/16, 172.31.5.4/32]}"));
+    let file = parsed(&cluster_config("eu-west-1", "vpc: {extraCIDRs: [10.9.0.0/16, 172.31.5.4/32]}"));
     assert_eq!(
         inbound(&file, Network::CONTROL_PLANE_GROUP),
         ["10.9.0.0/16", "172.31.5.4/32"]
@@ -266,7 +266,7 @@ fn extra_cidrs_and_remote_networks_can_reach_the_control_plane() {
 
 #[test]
 fn control_plane_subnets_match_eksctl() {
-    let count = |text: &str| parsed(&with("us-west-2", text)).cluster.network.control_plane_subnets.len();
+    let count = |text: &str| parsed(&cluster_config("us-west-2", text)).cluster.network.control_plane_subnets.len();
     assert_eq!(count(""), 6);
     assert_eq!(count("vpc: {controlPlaneOnPrivateSubnets: true}"), 3);
     assert_eq!(count("autoModeConfig: {enabled: true}"), 3);
@@ -279,7 +279,7 @@ fn control_plane_subnets_match_eksctl() {
 #[test]
 fn service_cidr_is_read() {
     let text = "kubernetesNetworkConfig: {serviceIPv4CIDR: 10.12.0.0/20}";
-    let vpc = parsed(&with("eu-west-1", text)).cluster.network;
+    let vpc = parsed(&cluster_config("eu-west-1", text)).cluster.network;
     assert_eq!(vpc.kubernetes_service().to_string(), "10.12.0.1");
     let six = cluster("own/ipv6.yaml").cluster.network;
     let cidrs: Vec<String> = six.access.public_cidrs.iter().map(ToString::to_string).collect();
@@ -366,7 +366,7 @@ fn networks_that_eksctl_or_eks_reject_are_errors() {
             "group",
         ),
     ] {
-        let errors = scenarios::eksctl::parse(Path::new("f.yaml"), &with("us-west-2", rest)).expect_err(rest);
+        let errors = scenarios::eksctl::parse(Path::new("f.yaml"), &cluster_config("us-west-2", rest)).expect_err(rest);
         let text = errors.0[0].to_string();
         let text = text.split_once(": ").map_or("", |(_, rest)| rest);
         assert!(text.starts_with(start) && text.ends_with(end), "expected {start} ... {end}, got {text}");

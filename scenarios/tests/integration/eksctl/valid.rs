@@ -1,11 +1,11 @@
 //! Other typical eksctl files, all of which must be accepted.
 
-use super::{cluster, fields, parsed, shown, with, zones};
+use super::{cluster, cluster_config, group_summary, noted_fields, parsed, zones};
 use scenarios::eksctl::ClusterFile;
 use sim_eks::plan::{AmiFamily, NodeGroup, NoteKind, TaintEffect};
 
 fn groups(name: &str) -> Vec<String> {
-    cluster(name).cluster.node_groups.iter().map(shown).collect()
+    cluster(name).cluster.node_groups.iter().map(group_summary).collect()
 }
 
 #[test]
@@ -58,8 +58,8 @@ fn every_form_of_spot_configuration_is_read() {
 fn ipv6_and_add_on_values_are_read() {
     let file = cluster("own/ipv6.yaml");
     assert_eq!(file.cluster.node_groups[0].ami, AmiFamily::Bottlerocket);
-    assert_eq!(fields(&file, NoteKind::Warning), Vec::<String>::new());
-    let not_modelled = fields(&file, NoteKind::NotModelled);
+    assert_eq!(noted_fields(&file, NoteKind::Warning), Vec::<String>::new());
+    let not_modelled = noted_fields(&file, NoteKind::NotModelled);
     assert!(not_modelled.contains(&"10 addons[1].configurationValues".to_owned()), "{not_modelled:?}");
     assert!(!not_modelled.iter().any(|field| field.contains("addons[0]")), "those of the VPC CNI are");
     let set = [("vpc_cni.prefix_delegation", "true"), ("vpc_cni.warm_prefix_target", "1")];
@@ -71,7 +71,7 @@ fn clusters_without_node_groups_are_accepted() {
     for (name, warned) in [("own/hybrid.yaml", true), ("own/auto-mode.yaml", false)] {
         let file = cluster(name);
         assert!(file.cluster.node_groups.is_empty());
-        assert_eq!(fields(&file, NoteKind::Filled).contains(&"0 nodeGroups".to_owned()), warned, "{name}");
+        assert_eq!(noted_fields(&file, NoteKind::Filled).contains(&"0 nodeGroups".to_owned()), warned, "{name}");
     }
 }
 
@@ -82,7 +82,7 @@ fn multiple_documents_nulls_and_templated_scripts_are_accepted() {
         groups("own/everything-else.yaml"),
         ["windows self m5.large 1/1/3 012", "linux managed m7g.large 2/2/2 0"]
     );
-    assert!(fields(&file, NoteKind::NotModelled).contains(&"3 kind".to_owned()), "the Namespace is listed");
+    assert!(noted_fields(&file, NoteKind::NotModelled).contains(&"3 kind".to_owned()), "the Namespace is listed");
     let [windows, linux] = &file.cluster.node_groups[..] else { panic!("two groups") };
     assert!(windows.labels["kubernetes.io/os"] == "windows" && linux.preferred().arm);
     assert_eq!(file.cluster.node_groups[1].preferred().max_pods, 58);
@@ -102,7 +102,7 @@ fn local_zones_are_listed_after_control_plane_zones() {
 fn an_outpost_has_one_zone_and_a_warning() {
     let file = cluster("own/outpost.yaml");
     assert_eq!(zones(&file), "us-west-2a us-west-2b* us-west-2c*");
-    assert_eq!(fields(&file, NoteKind::Warning), ["3 metadata.version", "4 outpost"], "EKS no longer runs 1.31");
+    assert_eq!(noted_fields(&file, NoteKind::Warning), ["3 metadata.version", "4 outpost"], "EKS no longer runs 1.31");
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn json_lists_and_node_group_only_files_are_accepted() {
 
 #[test]
 fn placeholders_in_unused_fields_are_only_noted() {
-    let text = with(
+    let text = cluster_config(
         "eu-west-1",
         "nodeGroups: [{name: a, tags: {team: <your team>, $KEY: x}}]\nkarpenter: {version: $KARPENTER}\n",
     );
@@ -143,14 +143,15 @@ fn placeholders_in_unused_fields_are_only_noted() {
 #[test]
 fn groups_keep_the_order_of_the_file() {
     let text = "managedNodeGroups: [{name: z}, {name: y}]\nnodeGroups: [{name: b}, {name: a}]\n";
-    let names = parsed(&with("eu-west-1", text)).cluster.node_groups.into_iter().map(|group| group.name);
+    let names = parsed(&cluster_config("eu-west-1", text)).cluster.node_groups.into_iter().map(|group| group.name);
     assert_eq!(names.collect::<Vec<_>>(), ["z", "y", "b", "a"]);
 }
 
 #[test]
 fn every_catalogued_instance_type_is_accepted() {
     for each in scenarios::catalogue::instance_types() {
-        let file = parsed(&with("us-east-1", &format!("nodeGroups: [{{name: a, instanceType: {}}}]", each.name)));
+        let file =
+            parsed(&cluster_config("us-east-1", &format!("nodeGroups: [{{name: a, instanceType: {}}}]", each.name)));
         assert_eq!(file.cluster.node_groups[0].preferred().instance_type, each.name);
     }
 }
@@ -159,7 +160,7 @@ fn every_catalogued_instance_type_is_accepted() {
 fn every_zone_of_every_region_is_accepted() {
     for name in scenarios::catalogue::region_names() {
         let zones = scenarios::catalogue::region(name).expect("listed").zones();
-        let file = parsed(&with(name, &format!("availabilityZones: [{}]", zones.join(", "))));
+        let file = parsed(&cluster_config(name, &format!("availabilityZones: [{}]", zones.join(", "))));
         assert!(
             file.cluster.zones.len() >= 3
                 && file.cluster.zones.iter().filter(|zone| zone.in_cluster).count() == zones.len()

@@ -1,6 +1,6 @@
 //! Kubernetes versions and control plane settings.
 
-use super::{data, fields, parsed, with};
+use super::{cluster_config, data, noted_fields, parsed};
 use scenarios::eksctl::parse;
 use scenarios::{Request, load};
 use sim_eks::Plan;
@@ -8,28 +8,28 @@ use sim_eks::plan::NoteKind;
 use sim_eks::quantity::Tier;
 use std::path::Path;
 
-fn of_version(version: &str) -> String {
-    with("eu-west-1", "").replace("\"1.34\"", version)
+fn config_with_version(version: &str) -> String {
+    cluster_config("eu-west-1", "").replace("\"1.34\"", version)
 }
 
 #[test]
 fn eks_runs_1_32_to_1_37() {
     for minor in 32..=37 {
-        let file = parsed(&of_version(&format!("\"1.{minor}\"")));
+        let file = parsed(&config_with_version(&format!("\"1.{minor}\"")));
         assert_eq!(file.cluster.version.minor, minor);
-        assert!(fields(&file, NoteKind::Warning).is_empty(), "1.{minor}");
+        assert!(noted_fields(&file, NoteKind::Warning).is_empty(), "1.{minor}");
     }
     for minor in [31, 38] {
-        let file = parsed(&of_version(&format!("\"1.{minor}\"")));
-        assert_eq!(fields(&file, NoteKind::Warning), ["4 metadata.version"], "1.{minor}");
+        let file = parsed(&config_with_version(&format!("\"1.{minor}\"")));
+        assert_eq!(noted_fields(&file, NoteKind::Warning), ["4 metadata.version"], "1.{minor}");
     }
 }
 
 /// eksctl has its own default version, and queries EKS for the latest.
 #[test]
 fn latest_is_the_newest_version_and_auto_the_default_of_eksctl() {
-    assert_eq!(parsed(&of_version("latest")).cluster.version.minor, 37);
-    assert_eq!(parsed(&of_version("auto")).cluster.version.minor, 34);
+    assert_eq!(parsed(&config_with_version("latest")).cluster.version.minor, 37);
+    assert_eq!(parsed(&config_with_version("auto")).cluster.version.minor, 34);
 }
 
 fn plan(file: &str, sets: &[&str]) -> Plan {
@@ -44,9 +44,9 @@ fn the_tier_of_a_file_takes_effect() {
     let tiered = plan("own/auto-mode.yaml", &[]);
     assert_eq!(tiered.parameters.control_plane.tier, Tier::Xl);
     assert!(tiered.parameters.control_plane.usd_per_hour > 1.0, "its price follows");
-    let file = parsed(&with("eu-west-1", "controlPlaneScalingConfig: {tier: standard}"));
+    let file = parsed(&cluster_config("eu-west-1", "controlPlaneScalingConfig: {tier: standard}"));
     assert_eq!(file.wishes.parameters, [("control_plane.tier".to_owned(), "standard".to_owned())]);
-    assert!(fields(&file, NoteKind::NotModelled).is_empty());
+    assert!(noted_fields(&file, NoteKind::NotModelled).is_empty());
     let overridden = plan("own/auto-mode.yaml", &["control_plane.tier=4xl"]);
     assert_eq!(overridden.parameters.control_plane.tier, Tier::Xl4, "--set overrides the file");
 }
@@ -66,7 +66,7 @@ fn unknown_tier_and_support_type_are_rejected() {
         ("controlPlaneScalingConfig: {tier: xl}", "f.yaml:5: controlPlaneScalingConfig.tier: expected one of "),
         ("upgradePolicy: {supportType: standard}", "f.yaml:5: upgradePolicy.supportType: expected one of "),
     ] {
-        let errors = parse(Path::new("f.yaml"), &with("eu-west-1", rest)).expect_err(rest).to_string();
+        let errors = parse(Path::new("f.yaml"), &cluster_config("eu-west-1", rest)).expect_err(rest).to_string();
         assert!(errors.starts_with(start), "{errors}");
     }
 }

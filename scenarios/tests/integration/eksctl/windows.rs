@@ -1,6 +1,6 @@
 //! Windows nodes are reported as not modelled, and do not run Linux pods.
 
-use super::{fields, parsed, with};
+use super::{cluster_config, noted_fields, parsed};
 use scenarios::{Request, load};
 use sim_eks::Run;
 use sim_eks::plan::NoteKind;
@@ -12,15 +12,15 @@ const WINDOWS: &str =
 
 #[test]
 fn windows_is_reported_as_not_modelled() {
-    let file = parsed(&with("us-east-1", WINDOWS));
-    assert_eq!(fields(&file, NoteKind::NotModelled), ["7 managedNodeGroups[0].amiFamily"]);
+    let file = parsed(&cluster_config("us-east-1", WINDOWS));
+    assert_eq!(noted_fields(&file, NoteKind::NotModelled), ["7 managedNodeGroups[0].amiFamily"]);
 }
 
 #[test]
 fn no_linux_pod_runs_on_windows_nodes() {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let cluster = folder.path().join("cluster.yaml");
-    std::fs::write(&cluster, with("us-east-1", WINDOWS)).expect("written");
+    std::fs::write(&cluster, cluster_config("us-east-1", WINDOWS)).expect("written");
     let scenario = folder.path().join("question.toml");
     let text = "duration = '10m'\n[[deployments]]\nname = 'web'\nreplicas = 4\n\
         [[deployments]]\nname = 'iis'\nreplicas = 2\nnode_selector = { 'kubernetes.io/os' = 'windows' }\n";

@@ -29,7 +29,7 @@ fn busy(steps: &str) -> Model {
 }
 
 /// A run with a step that begins after a minute.
-fn with(kind: &StepKind, lasts: &str, more: &str) -> Record {
+fn run_with_step(kind: &StepKind, lasts: &str, more: &str) -> Record {
     run(busy(&(kind.typical(&format!("at = '61s'\nlasts = '{lasts}'")) + more)))
 }
 
@@ -81,13 +81,13 @@ fn every_fault_outlasts_a_shorter_overlapping_one() {
         let idle =
             "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '60.999999s'\n";
         let idle = if twice.objects.faults.is_empty() { idle } else { "" };
-        let once = with(kind, "2m", idle);
+        let once = run_with_step(kind, "2m", idle);
         // A second etcd-filling client has its own random stream, and AWS rejects a second zonal shift.
         let is_comparable = !["etcd.fill", "cluster.zonal_shift"].contains(&kind.name.as_str());
         if let Some(difference) = is_comparable.then(|| difference(&once, &run(twice))).flatten() {
             failures.push(format!("{} is changed by a short one: {difference}", kind.name));
         }
-        if difference(&once, &with(kind, "1h", idle)).is_none() {
+        if difference(&once, &run_with_step(kind, "1h", idle)).is_none() {
             failures.push(format!("{} does not end", kind.name));
         }
     }
@@ -98,7 +98,7 @@ fn every_fault_outlasts_a_shorter_overlapping_one() {
 fn every_fault_ends_quietly_after_its_targets_are_gone() {
     let terminate = fault("node.terminate at = '65s'");
     for kind in lasting_kinds() {
-        let record = with(kind, "2m", &terminate);
+        let record = run_with_step(kind, "2m", &terminate);
         assert!(times(&record, "fault/no-target").iter().all(|at| *at <= 65.0), "{}", kind.name);
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 const STEPS: Purpose = Purpose::new("fuzz/steps");
 
 /// Each scenario takes this many kinds in schema order, and as many again at random.
-const KINDS_IN_TURN: usize = 4;
+const KINDS_PER_SCENARIO: usize = 4;
 const ROUNDS: usize = 4;
 
 const KARPENTER: &str = "\n[autoscaler]\nkind = 'karpenter'\n\n[[node_pools]]\nname = 'default'\n";
@@ -21,7 +21,7 @@ const RULE: &str = "\n[[changes]]\nkind = 'security_group.allow'\ngroup = 'Contr
 #[test]
 fn random_steps_of_every_kind_complete_and_pass_conservation_checks() {
     let mut unseen: BTreeSet<&str> = KINDS.iter().map(|kind| kind.name.as_str()).collect();
-    let batches = (0..ROUNDS).flat_map(|round| KINDS.chunks(KINDS_IN_TURN).map(move |kinds| (round, kinds)));
+    let batches = (0..ROUNDS).flat_map(|round| KINDS.chunks(KINDS_PER_SCENARIO).map(move |kinds| (round, kinds)));
     for (number, (round, kinds)) in (0..).zip(batches) {
         let mut draw = RunKey::new(1, 0).draw(STEPS, number, 0);
         let autoscaler = [KARPENTER, "", KARPENTER, CLUSTER_AUTOSCALER][round % 4];

@@ -32,14 +32,14 @@ fn compare(before: &[&str], after: &[&str], shared: &[&str]) -> Result<Compariso
     compared.map_err(|errors| errors.to_string())
 }
 
-fn of_json(plan: &Value, shared: &[&str]) -> Comparison {
+fn compare_json(plan: &Value, shared: &[&str]) -> Comparison {
     compare(&[], &[&plan.to_string()], shared).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 /// Compares a plan's two sides, and asserts that each change is valid alone and that all together give the `after`
 /// model.
-fn of_plan(plan: &Plan, shared: &[&str]) -> Comparison {
-    checked(of_json(&plan.json(), shared))
+fn compare_plan(plan: &Plan, shared: &[&str]) -> Comparison {
+    checked(compare_json(&plan.json(), shared))
 }
 
 fn checked(comparison: Comparison) -> Comparison {
@@ -85,7 +85,7 @@ fn assert_is_harmless(comparison: &Comparison) {
 /// Runs a check without shared files, with a dump of kubectl, and with a snapshot.
 fn with_any_shared(plan: &Plan, check: impl Fn(&Comparison)) {
     for shared in [&[][..], &[stream(dump()).as_str()], &[snapshot().as_str()]] {
-        check(&of_plan(plan, shared));
+        check(&compare_plan(plan, shared));
     }
 }
 
@@ -101,7 +101,7 @@ fn switch_to_a_single_nat_gateway_is_one_change_with_any_shared_files() {
     with_any_shared(&Plan::new().single_nat(), check);
     let [old_state, new_state] = Plan::new().single_nat().states();
     for shared in [EKS, &snapshot(), &old_state] {
-        check(&of_plan(&Plan::of_vpc().single_nat(), &[shared]));
+        check(&compare_plan(&Plan::of_vpc().single_nat(), &[shared]));
     }
     check(&checked(compare(&[&old_state], &[&new_state], &[&snapshot()]).expect("two states")));
 }
@@ -116,7 +116,7 @@ fn route_through_a_deleted_or_unrouted_gateway_has_no_egress() {
         (Plan::default().having(route, Plan::new().values(route)).delete(route), ["a", "none", "c"]),
         (cut_off, ["none"; 3]),
     ] {
-        assert_eq!(nat_zones(&model(of_plan(&plan, &[&snapshot()]).after())), zones);
+        assert_eq!(nat_zones(&model(compare_plan(&plan, &[&snapshot()]).after())), zones);
     }
 }
 
@@ -157,7 +157,7 @@ fn observed_nodes_do_not_hide_the_change_of_their_group() {
 #[test]
 fn the_running_size_of_a_group_stays_if_the_plan_changes_something_else() {
     let grown = snapshot().replace("\"desiredSize\":6", "\"desiredSize\":8");
-    let comparison = of_plan(&Plan::new().set(GROUP, "/scaling_config/0/max_size", json!(12)), &[&grown]);
+    let comparison = compare_plan(&Plan::new().set(GROUP, "/scaling_config/0/max_size", json!(12)), &[&grown]);
     assert_eq!(summaries(&comparison), [format!("{GROUP}: max 9 to 12")]);
     assert_eq!((model(comparison.after()).cluster.nodes(), model(comparison.after()).objects.nodes.len()), (8, 6));
 }
@@ -210,7 +210,7 @@ fn tags_moves_imports_drift_and_forgotten_or_untargeted_resources_are_no_change(
         plan["resource_changes"].as_array_mut().expect("a list").retain(|change| change["address"] != address);
     }
     drifted["resource_drift"] = Plan::new().single_nat().json()["resource_changes"].clone();
-    [move_plan, targeted, drifted].iter().for_each(|plan| assert_is_harmless(&of_json(plan, &[])));
+    [move_plan, targeted, drifted].iter().for_each(|plan| assert_is_harmless(&compare_json(plan, &[])));
 }
 
 #[test]
@@ -218,20 +218,20 @@ fn a_plan_needs_only_one_of_prior_state_and_resource_changes() {
     for key in ["prior_state", "resource_changes"] {
         let mut plan = Plan::new().single_nat().json();
         plan.as_object_mut().expect("a plan").remove(key);
-        assert_eq!(summaries(&checked(of_json(&plan, &[]))), [FEWER_GATEWAYS], "{key}");
+        assert_eq!(summaries(&checked(compare_json(&plan, &[]))), [FEWER_GATEWAYS], "{key}");
     }
 }
 
 #[test]
 fn initial_plan_has_no_before_and_destroy_plan_has_no_after() {
     for shared in [&[][..], &[snapshot().as_str()]] {
-        let destroyed = of_json(&Plan::new().delete("").json(), shared);
+        let destroyed = compare_json(&Plan::new().delete("").json(), shared);
         assert!(destroyed.before().is_some() && destroyed.after().is_none());
         assert_eq!(summaries(&destroyed), [format!("{CLUSTER} is deleted")]);
-        let created = of_json(&Plan::new().delete("").reversed().json(), shared);
+        let created = compare_json(&Plan::new().delete("").reversed().json(), shared);
         assert!(created.before().is_none() && created.after().is_some());
     }
-    let unrelated = of_json(&Plan::default().create("aws_s3_bucket.logs", json!({})).json(), &[]);
+    let unrelated = compare_json(&Plan::default().create("aws_s3_bucket.logs", json!({})).json(), &[]);
     assert!(unrelated.before().is_none() && unrelated.after().is_none());
     assert!(compare(&[], &[EKS], &[]).expect_err("a state").contains("expected a Terraform plan, found a state"));
 }
@@ -260,17 +260,17 @@ fn relevant_unsimulated_changes_are_listed_by_address() {
         (subnet, base.clone().set(subnet, "/tags", json!({ "kubernetes.io/role/internal-elb": "" }))),
         (GROUP, base.clone().set(GROUP, "/labels", Value::Null).with_change(GROUP, unknown)),
     ] {
-        let comparison = of_plan(&plan, &[]);
+        let comparison = compare_plan(&plan, &[]);
         assert_eq!((summaries(&comparison), unsimulated(&comparison)), (vec![], vec![address]));
     }
-    let fewer = of_plan(&base.create("helm_release.karpenter", release("replicas: 1\ntoken: planted 1")), &[]);
+    let fewer = compare_plan(&base.create("helm_release.karpenter", release("replicas: 1\ntoken: planted 1")), &[]);
     assert_eq!((summaries(&fewer), unsimulated(&fewer)), (vec!["helm_release.karpenter: replicas 2 to 1"], vec![]));
     let mut deposed = Plan::new().json();
     let mut old = Plan::new().delete(GROUP).json()["resource_changes"].as_array().expect("a list").clone();
     old.retain(|change| change["address"] == GROUP);
     old[0]["deposed"] = json!("1a2b");
     deposed["resource_changes"].as_array_mut().expect("a list").extend(old);
-    assert_eq!(unsimulated(&of_json(&deposed, &[])), [format!("{GROUP} (deposed)")]);
+    assert_eq!(unsimulated(&compare_json(&deposed, &[])), [format!("{GROUP} (deposed)")]);
 }
 
 #[test]
@@ -287,7 +287,7 @@ fn a_change_that_is_simulated_only_in_part_is_listed_too() {
         (base.clone().delete(rule), rule, "is deleted, and security groups are simulated only"),
         (base.delete(route), route, "is deleted, and such resources are not simulated"),
     ] {
-        let comparison = of_plan(&plan, &[]);
+        let comparison = compare_plan(&plan, &[]);
         assert_eq!(unsimulated(&comparison), [address]);
         assert!(comparison.unsimulated()[0].reason.starts_with(reason), "{:?}", comparison.unsimulated());
     }
@@ -304,7 +304,7 @@ fn a_running_add_on_or_controller_does_not_hide_its_new_configuration() {
         .having("helm_release.k", json!({ "id": "k", "chart": "karpenter" }));
     let plan = plan.set("aws_eks_addon.dns", "/configuration_values", json!("{\"replicaCount\": 1}"));
     let plan = plan.set("helm_release.k", "/set", json!([{ "name": "replicas", "value": "1" }]));
-    let comparison = of_plan(&plan, &[&snapshot(), &stream(running)]);
+    let comparison = compare_plan(&plan, &[&snapshot(), &stream(running)]);
     for (side, replicas) in [(comparison.before(), 2), (comparison.after(), 1)] {
         let model = model(side);
         let own = model.deployments.iter().filter(|it| ["coredns", "karpenter"].contains(&it.name.as_str()));
@@ -316,7 +316,7 @@ fn a_running_add_on_or_controller_does_not_hide_its_new_configuration() {
 fn a_group_whose_replacement_has_another_name_is_not_called_deleted() {
     let plan =
         Plan::new().set(GROUP, "/node_group_name", json!("next")).set(GROUP, "/node_group_name_prefix", Value::Null);
-    let comparison = of_plan(&plan.replace(GROUP, ["create", "delete"]), &[]);
+    let comparison = compare_plan(&plan.replace(GROUP, ["create", "delete"]), &[]);
     assert_eq!(summaries(&comparison), [format!("{GROUP} is replaced")]);
 }
 
@@ -325,12 +325,12 @@ fn a_replacement_whose_disk_size_is_unknown_gets_the_default_of_eks() {
     let change = json!({ "actions": ["delete", "create"], "after_unknown": { "id": true, "disk_size": true } });
     let plan = Plan::new().set(GROUP, "/launch_template", json!([])).set(GROUP, "/disk_size", Value::Null);
     let plan = plan.set(GROUP, "/id", Value::Null).with_change(GROUP, change);
-    assert_eq!(model(of_json(&plan.json(), &[]).after()).cluster.node_groups[0].volume_gib, Some(20));
+    assert_eq!(model(compare_json(&plan.json(), &[]).after()).cluster.node_groups[0].volume_gib, Some(20));
 }
 
 #[test]
 fn an_upgrade_of_the_control_plane_is_listed() {
-    let comparison = of_plan(&Plan::new().set(CLUSTER, "/version", json!("1.35")), &[]);
+    let comparison = compare_plan(&Plan::new().set(CLUSTER, "/version", json!("1.35")), &[]);
     assert_eq!(unsimulated(&comparison), ["the Kubernetes version"]);
 }
 
@@ -339,7 +339,7 @@ fn tag_resource_is_listed_only_if_controllers_read_it() {
     let address = "module.eks.aws_ec2_tag.security_group";
     for (key, listed) in [("team", vec![]), ("karpenter.sh/discovery", vec![address])] {
         let tag = json!({ "resource_id": "sg-cluster", "key": key, "value": "planted" });
-        assert_eq!(unsimulated(&of_plan(&Plan::new().create(address, tag), &[])), listed);
+        assert_eq!(unsimulated(&compare_plan(&Plan::new().create(address, tag), &[])), listed);
     }
 }
 
@@ -365,7 +365,7 @@ proptest! {
     fn any_plan_is_the_sum_of_changes_that_are_valid_alone(edits in prop::collection::btree_set(0..8_usize, 1..6), is_observed: bool) {
         let plan = edits.into_iter().fold(Plan::new(), edited);
         let snapshot = snapshot();
-        let comparison = of_plan(&plan, &Vec::from_iter(is_observed.then_some(snapshot.as_str())));
+        let comparison = compare_plan(&plan, &Vec::from_iter(is_observed.then_some(snapshot.as_str())));
         prop_assert!(!comparison.changes().is_empty());
     }
 

@@ -17,9 +17,9 @@ const LEVELS: usize = u64::BITS.div_ceil(DIGIT_BITS) as usize;
 /// Events per chunk.
 const CHUNK: usize = SORTED_MAX;
 /// The low bits of a sort key, which hold the event's index.
-const NUMBER_BITS: u32 = SORTED_MAX.ilog2();
+const INDEX_BITS: u32 = SORTED_MAX.ilog2();
 /// Slots from this level up are never sorted, so that an event's time offset and index fit in one 64-bit key.
-const SORTED_LEVELS: usize = ((u64::BITS - NUMBER_BITS) / DIGIT_BITS) as usize;
+const SORTED_LEVELS: usize = ((u64::BITS - INDEX_BITS) / DIGIT_BITS) as usize;
 const NO_CHUNK: u32 = u32::MAX;
 
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ pub(super) struct Far<E> {
     free: u32,
     keys: [u64; SORTED_MAX],
     /// The index in `store` of each key's event.
-    places: [u32; SORTED_MAX],
+    store_indices: [u32; SORTED_MAX],
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +68,7 @@ impl<E: Copy> Far<E> {
             next: Vec::new(),
             free: NO_CHUNK,
             keys: [0; SORTED_MAX],
-            places: [0; SORTED_MAX],
+            store_indices: [0; SORTED_MAX],
         }
     }
 
@@ -164,7 +164,7 @@ impl<E: Copy> Far<E> {
     }
 
     #[inline]
-    pub(super) fn count_of_small(&self, slot: usize) -> usize {
+    pub(super) fn small_slot_len(&self, slot: usize) -> usize {
         self.slots[slot].end as usize - start_of_chunk(self.slots[slot].head)
     }
 
@@ -173,15 +173,15 @@ impl<E: Copy> Far<E> {
     /// The events stay in the freed chunk, so nothing may be pushed before [`Far::sort_gathered`] is called.
     #[inline]
     pub(super) fn gather(&mut self, slot: usize, gathered: usize) -> usize {
-        let count = self.count_of_small(slot);
+        let count = self.small_slot_len(slot);
         let head = self.vacate(slot).head;
         let start = start_of_chunk(head);
         let entries = &self.store[start..start + count];
         let keys = &mut self.keys[gathered..gathered + count];
-        let store_indices = &mut self.places[gathered..gathered + count];
+        let store_indices = &mut self.store_indices[gathered..gathered + count];
         for (offset, ((entry, key), store_index)) in entries.iter().zip(keys).zip(store_indices).enumerate() {
             // The index in the low bits keeps equal times in scheduling order.
-            *key = ((entry.time - self.base) << NUMBER_BITS) | (gathered + offset) as u64;
+            *key = ((entry.time - self.base) << INDEX_BITS) | (gathered + offset) as u64;
             *store_index = (start + offset) as u32;
         }
         self.release(head);
@@ -193,8 +193,8 @@ impl<E: Copy> Far<E> {
     pub(super) fn sort_gathered(&mut self, gathered: usize, near: &mut Near<E>) {
         sort(&mut self.keys, gathered);
         let keys = self.keys[..gathered].iter().rev();
-        let time = |key: &u64| self.base + (key >> NUMBER_BITS);
-        let event = |key: &u64| self.store[self.places[*key as usize % SORTED_MAX] as usize].event;
+        let time = |key: &u64| self.base + (key >> INDEX_BITS);
+        let event = |key: &u64| self.store[self.store_indices[*key as usize % SORTED_MAX] as usize].event;
         near.append(keys.clone().map(time), keys.map(event));
     }
 
@@ -211,7 +211,7 @@ impl<E: Copy> Far<E> {
     }
 
     /// Redistributes the lowest occupied slot over lower slots, using its earliest time `base` as the new base.
-    pub(super) fn spread(&mut self, slot: usize, base: u64) {
+    pub(super) fn redistribute(&mut self, slot: usize, base: u64) {
         let slot = self.vacate(slot);
         self.base = base;
         let mut chunk = slot.head;

@@ -30,7 +30,7 @@ impl<E> Heap<E> {
     #[cold]
     #[inline(never)]
     pub(super) fn push(&mut self, at: SimTime, event: E) {
-        let tiebreaker = self.shuffle.map_or(0, |key| scrambled(key, self.pushed));
+        let tiebreaker = self.shuffle.map_or(0, |key| tiebreaker_for(key, self.pushed));
         self.entries.push(Entry { key: (at, tiebreaker, self.pushed), event });
         self.pushed += 1;
     }
@@ -48,7 +48,7 @@ impl<E> Heap<E> {
 }
 
 /// Hashes the seed and a sequence number by applying the SplitMix64 finalizer twice.
-fn scrambled(key: u64, sequence: u64) -> u64 {
+fn tiebreaker_for(key: u64, sequence: u64) -> u64 {
     split_mix(split_mix(key).wrapping_add(sequence))
 }
 

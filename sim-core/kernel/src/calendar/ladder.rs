@@ -22,7 +22,7 @@ use crate::time::SimTime;
 /// The event limit for sorting several slots into `near` together.
 const GATHERED_MAX: usize = 32;
 /// If `far` is empty and `near` is refilled with at most this many events, all new events go to `near`.
-const ALONE_MAX: usize = 16;
+const NEAR_ONLY_MAX: usize = 16;
 
 #[derive(Clone, Debug)]
 pub(super) struct Ladder<E> {
@@ -39,7 +39,13 @@ pub(super) struct Ladder<E> {
 
 impl<E: Copy> Ladder<E> {
     pub(super) fn new() -> Ladder<E> {
-        Ladder { near: Near::new(), near_end: u64::MAX, near_max: 2 * ALONE_MAX, far: Far::new(), is_refilled: false }
+        Ladder {
+            near: Near::new(),
+            near_end: u64::MAX,
+            near_max: 2 * NEAR_ONLY_MAX,
+            far: Far::new(),
+            is_refilled: false,
+        }
     }
 
     /// Adds an event at time `at`. Requires that `at >= now` and that no event after `now` has been popped.
@@ -68,7 +74,7 @@ impl<E: Copy> Ladder<E> {
 
     /// Returns the events in `near` if it was refilled since the last call, and an empty slice otherwise.
     #[inline]
-    pub(super) fn come_near(&mut self) -> &[E] {
+    pub(super) fn take_upcoming(&mut self) -> &[E] {
         let events = self.near.events();
         if std::mem::take(&mut self.is_refilled) { events } else { &[] }
     }
@@ -84,7 +90,8 @@ impl<E: Copy> Ladder<E> {
             let Some(slot) = self.far.lowest() else { return };
             // If this is the only slot, most new events would also go to `near`. Redistributing keeps it short.
             let is_small = self.far.is_small(slot);
-            let is_large_sole_slot = is_small && self.far.is_only(slot) && self.far.count_of_small(slot) > ALONE_MAX;
+            let is_large_sole_slot =
+                is_small && self.far.is_only(slot) && self.far.small_slot_len(slot) > NEAR_ONLY_MAX;
             if is_small && !is_large_sole_slot {
                 return self.gather();
             }
@@ -96,7 +103,7 @@ impl<E: Copy> Ladder<E> {
             if self.far.is_instant(slot) {
                 return self.far.take(slot, &mut self.near);
             }
-            self.far.spread(slot, self.near_end);
+            self.far.redistribute(slot, self.near_end);
         }
     }
 
@@ -105,16 +112,16 @@ impl<E: Copy> Ladder<E> {
         self.is_refilled = true;
         let mut gathered = 0;
         while let Some(slot) = self.far.lowest().filter(|&slot| self.far.is_small(slot)) {
-            if gathered > 0 && gathered + self.far.count_of_small(slot) > GATHERED_MAX {
+            if gathered > 0 && gathered + self.far.small_slot_len(slot) > GATHERED_MAX {
                 break;
             }
             self.near_end = self.far.end_of(slot);
             gathered = self.far.gather(slot, gathered);
         }
-        if gathered <= ALONE_MAX && self.far.is_empty() {
+        if gathered <= NEAR_ONLY_MAX && self.far.is_empty() {
             self.near_end = u64::MAX;
         }
-        self.near_max = 2 * gathered.max(ALONE_MAX);
+        self.near_max = 2 * gathered.max(NEAR_ONLY_MAX);
         self.far.sort_gathered(gathered, &mut self.near);
     }
 
@@ -125,7 +132,7 @@ impl<E: Copy> Ladder<E> {
         self.far.raise_base(now);
         let slot = self.far.slot_of(self.near.middle_time());
         self.near_end = self.far.start_of(slot);
-        self.near.give_back(self.near_end, |time, event| self.far.push(time, event));
+        self.near.drain_from(self.near_end, |time, event| self.far.push(time, event));
     }
 }
 
@@ -135,7 +142,7 @@ mod tests {
     use crate::calendar::heap::Heap;
 
     /// Checks that the ladder and the heap pop the same events. `delays` gives the events to schedule after each pop.
-    fn agrees_with_the_heap(pending: u64, pops: u64, delays: impl Fn(u64) -> Vec<u64>) {
+    fn assert_matches_heap(pending: u64, pops: u64, delays: impl Fn(u64) -> Vec<u64>) {
         let (mut ladder, mut heap) = (Ladder::new(), Heap::new(None));
         let mut scheduled = 0;
         let mut schedule = |ladder: &mut Ladder<u64>, heap: &mut Heap<u64>, now: SimTime, time: u64| {
@@ -178,17 +185,17 @@ mod tests {
 
     #[test]
     fn large_queues_stay_ordered_for_any_delay_distribution() {
-        agrees_with_the_heap(100_000, 300_000, |number| vec![split_mix(number) % 1_000_000]);
-        agrees_with_the_heap(3_000, 100_000, |_| vec![1_000]);
-        agrees_with_the_heap(3_000, 100_000, |number| vec![1_000_000 >> (split_mix(number) % 21)]);
-        agrees_with_the_heap(3_000, 100_000, |number| vec![1 << (split_mix(number) % 40)]);
+        assert_matches_heap(100_000, 300_000, |number| vec![split_mix(number) % 1_000_000]);
+        assert_matches_heap(3_000, 100_000, |_| vec![1_000]);
+        assert_matches_heap(3_000, 100_000, |number| vec![1_000_000 >> (split_mix(number) % 21)]);
+        assert_matches_heap(3_000, 100_000, |number| vec![1 << (split_mix(number) % 40)]);
     }
 
     #[test]
     fn bursts_keep_scheduling_order() {
         for delay in [0, 1, 50_000, 1 << 40] {
             let burst = move |number: u64| if number % 5_000 == 10 { vec![delay; 5_000] } else { vec![] };
-            agrees_with_the_heap(100, 40_000, burst);
+            assert_matches_heap(100, 40_000, burst);
         }
     }
 
@@ -205,7 +212,7 @@ mod tests {
             }
         };
         for pending in [4, 16, 32, 64, 128, 200] {
-            agrees_with_the_heap(pending, 100_000, oscillating);
+            assert_matches_heap(pending, 100_000, oscillating);
         }
     }
 
@@ -216,7 +223,7 @@ mod tests {
             1 => vec![70, 7],
             draw => vec![draw * 40],
         };
-        agrees_with_the_heap(70, 200_000, one_or_two);
-        agrees_with_the_heap(2, 100_000, one_or_two);
+        assert_matches_heap(70, 200_000, one_or_two);
+        assert_matches_heap(2, 100_000, one_or_two);
     }
 }

@@ -106,7 +106,7 @@ impl<E: Copy> Near<E> {
     }
 
     /// Removes the events due at or after `end` and passes them to `take` in firing order.
-    pub(super) fn give_back(&mut self, end: u64, mut take: impl FnMut(u64, E)) {
+    pub(super) fn drain_from(&mut self, end: u64, mut take: impl FnMut(u64, E)) {
         let later = self.times.partition_point(|&time| time >= end);
         for index in (0..later).rev() {
             take(self.times[index], self.events[index]);

@@ -26,40 +26,40 @@ pub(super) fn sort(keys: &mut [u64; SORTED_MAX], len: usize) {
 }
 
 fn sort_16(keys: &mut [u64; 16]) {
-    halves::<2, 16>(keys);
-    halves::<4, 16>(keys);
-    neighbours::<4, 1, 16>(keys);
-    halves::<8, 16>(keys);
-    neighbours::<8, 2, 16>(keys);
-    neighbours::<8, 1, 16>(keys);
-    halves::<16, 16>(keys);
-    neighbours::<16, 4, 16>(keys);
-    neighbours::<16, 2, 16>(keys);
-    neighbours::<16, 1, 16>(keys);
+    exchange_halves::<2, 16>(keys);
+    exchange_halves::<4, 16>(keys);
+    exchange_adjacent_runs::<4, 1, 16>(keys);
+    exchange_halves::<8, 16>(keys);
+    exchange_adjacent_runs::<8, 2, 16>(keys);
+    exchange_adjacent_runs::<8, 1, 16>(keys);
+    exchange_halves::<16, 16>(keys);
+    exchange_adjacent_runs::<16, 4, 16>(keys);
+    exchange_adjacent_runs::<16, 2, 16>(keys);
+    exchange_adjacent_runs::<16, 1, 16>(keys);
 }
 
 #[inline(never)]
 fn merge_32(keys: &mut [u64; 32]) {
-    halves::<32, 32>(keys);
-    neighbours::<32, 8, 32>(keys);
-    neighbours::<32, 4, 32>(keys);
-    neighbours::<32, 2, 32>(keys);
-    neighbours::<32, 1, 32>(keys);
+    exchange_halves::<32, 32>(keys);
+    exchange_adjacent_runs::<32, 8, 32>(keys);
+    exchange_adjacent_runs::<32, 4, 32>(keys);
+    exchange_adjacent_runs::<32, 2, 32>(keys);
+    exchange_adjacent_runs::<32, 1, 32>(keys);
 }
 
 #[inline(never)]
 fn merge_64(keys: &mut [u64; 64]) {
-    halves::<64, 64>(keys);
-    neighbours::<64, 16, 64>(keys);
-    neighbours::<64, 8, 64>(keys);
-    neighbours::<64, 4, 64>(keys);
-    neighbours::<64, 2, 64>(keys);
-    neighbours::<64, 1, 64>(keys);
+    exchange_halves::<64, 64>(keys);
+    exchange_adjacent_runs::<64, 16, 64>(keys);
+    exchange_adjacent_runs::<64, 8, 64>(keys);
+    exchange_adjacent_runs::<64, 4, 64>(keys);
+    exchange_adjacent_runs::<64, 2, 64>(keys);
+    exchange_adjacent_runs::<64, 1, 64>(keys);
 }
 
 /// Compare-exchanges each key in the lower half of a block with its counterpart in the upper half.
 #[inline(always)]
-fn halves<const BLOCK: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
+fn exchange_halves<const BLOCK: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
     for pair in 0..ALL / 2 {
         let low = pair / (BLOCK / 2) * BLOCK + pair % (BLOCK / 2);
         exchange(keys, low, low + BLOCK / 2);
@@ -69,7 +69,7 @@ fn halves<const BLOCK: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
 /// Splits each block into runs of `RUN` keys and compare-exchanges the second run with the third, the fourth with the
 /// fifth, and so on.
 #[inline(always)]
-fn neighbours<const BLOCK: usize, const RUN: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
+fn exchange_adjacent_runs<const BLOCK: usize, const RUN: usize, const ALL: usize>(keys: &mut [u64; ALL]) {
     for block in 0..ALL / BLOCK {
         for pair in 0..BLOCK / RUN / 2 - 1 {
             for offset in 0..RUN {

@@ -3,41 +3,43 @@
 use super::{Form, Law, LawError};
 
 /// The maximum magnitude of a parameter: 31.7 years for a time in seconds.
-pub(super) const LARGEST: f64 = 1e9;
+pub(super) const MAX_MAGNITUDE: f64 = 1e9;
 
 /// The tolerance for probabilities that must sum to 1. It allows for rounding to six digits.
 const SUM_TOLERANCE: f64 = 1e-6;
 
 pub(super) fn check(form: &Form) -> Result<(), LawError> {
     match form {
-        Form::Constant(value) => number("constant", "value", *value),
+        Form::Constant(value) => check_magnitude("constant", "value", *value),
         Form::Uniform { low, high } => {
-            number("uniform", "low", *low)?;
-            number("uniform", "high", *high)?;
-            at_least("uniform", "high", *high, ("low", *low))
+            check_magnitude("uniform", "low", *low)?;
+            check_magnitude("uniform", "high", *high)?;
+            check_at_least("uniform", "high", *high, ("low", *low))
         }
-        Form::Exponential { mean } => positive("exponential", "mean", *mean),
+        Form::Exponential { mean } => check_positive("exponential", "mean", *mean),
         Form::Normal { mean, sd } => {
-            number("normal", "mean", *mean)?;
-            number("normal", "sd", *sd)?;
-            at_least("normal", "sd", *sd, ("", 0.0))
+            check_magnitude("normal", "mean", *mean)?;
+            check_magnitude("normal", "sd", *sd)?;
+            check_at_least("normal", "sd", *sd, ("", 0.0))
         }
         Form::LogNormal { median, p95, floor, .. } => {
-            positive("lognormal", "median", *median)?;
-            positive("lognormal", "p95", *p95)?;
-            number("lognormal", "floor", *floor)?;
-            at_least("lognormal", "floor", *floor, ("", 0.0))?;
-            at_least("lognormal", "median", *median, ("floor", *floor))?;
-            at_least("lognormal", "p95", *p95, ("median", *median))
+            check_positive("lognormal", "median", *median)?;
+            check_positive("lognormal", "p95", *p95)?;
+            check_magnitude("lognormal", "floor", *floor)?;
+            check_at_least("lognormal", "floor", *floor, ("", 0.0))?;
+            check_at_least("lognormal", "median", *median, ("floor", *floor))?;
+            check_at_least("lognormal", "p95", *p95, ("median", *median))
         }
-        Form::Weibull { scale, shape } => positive("weibull", "scale", *scale).and(shape_of("weibull", *shape)),
-        Form::Gamma { shape, scale } => positive("gamma", "scale", *scale).and(shape_of("gamma", *shape)),
+        Form::Weibull { scale, shape } => {
+            check_positive("weibull", "scale", *scale).and(check_shape("weibull", *shape))
+        }
+        Form::Gamma { shape, scale } => check_positive("gamma", "scale", *scale).and(check_shape("gamma", *shape)),
         Form::Triangular { low, mode, high } => {
-            number("triangular", "low", *low)?;
-            number("triangular", "mode", *mode)?;
-            number("triangular", "high", *high)?;
-            at_least("triangular", "mode", *mode, ("low", *low))?;
-            at_least("triangular", "high", *high, ("mode", *mode))
+            check_magnitude("triangular", "low", *low)?;
+            check_magnitude("triangular", "mode", *mode)?;
+            check_magnitude("triangular", "high", *high)?;
+            check_at_least("triangular", "mode", *mode, ("low", *low))?;
+            check_at_least("triangular", "high", *high, ("mode", *mode))
         }
         Form::Empirical(points) => check_points(points),
         Form::Mixture(parts) => check_parts(parts),
@@ -49,8 +51,8 @@ fn check_points(points: &[(f64, f64)]) -> Result<(), LawError> {
     let starts_at_zero = points.first().is_some_and(|&(_, cumulative)| cumulative != 0.0);
     let mut previous = if starts_at_zero { Some((0.0, 0.0)) } else { None };
     for &(upper, cumulative) in points {
-        number(KIND, "bucket bound", upper)?;
-        number(KIND, "cumulative probability", cumulative)?;
+        check_magnitude(KIND, "bucket bound", upper)?;
+        check_magnitude(KIND, "cumulative probability", cumulative)?;
         let out_of_range = |allowed: &str, argument, found| {
             Err(LawError::OutOfRange { law: KIND, argument, found, allowed: allowed.to_owned() })
         };
@@ -67,40 +69,40 @@ fn check_points(points: &[(f64, f64)]) -> Result<(), LawError> {
             _ => previous = Some((upper, cumulative)),
         }
     }
-    sums_to_one(KIND, points.last().map_or(0.0, |&(_, cumulative)| cumulative))
+    check_sum_is_one(KIND, points.last().map_or(0.0, |&(_, cumulative)| cumulative))
 }
 
 fn check_parts(parts: &[(f64, Law)]) -> Result<(), LawError> {
     for (weight, component) in parts {
-        positive("mixture", "weight", *weight)?;
+        check_positive("mixture", "weight", *weight)?;
         if matches!(component.0, Form::Mixture(_)) {
             return Err(LawError::NestedMixture);
         }
     }
-    sums_to_one("mixture", parts.iter().map(|(weight, _)| weight).sum())
+    check_sum_is_one("mixture", parts.iter().map(|(weight, _)| weight).sum())
 }
 
-fn sums_to_one(kind: &'static str, sum: f64) -> Result<(), LawError> {
+fn check_sum_is_one(kind: &'static str, sum: f64) -> Result<(), LawError> {
     if (sum - 1.0).abs() <= SUM_TOLERANCE { Ok(()) } else { Err(LawError::NotAllOfIt { law: kind, sum }) }
 }
 
-fn number(kind: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
+fn check_magnitude(kind: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
     // NaN also fails this comparison.
-    if found.abs() <= LARGEST {
+    if found.abs() <= MAX_MAGNITUDE {
         return Ok(());
     }
     Err(LawError::OutOfRange { law: kind, argument, found, allowed: "-10^9 to 10^9".to_owned() })
 }
 
-fn positive(kind: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
-    number(kind, argument, found)?;
+fn check_positive(kind: &'static str, argument: &'static str, found: f64) -> Result<(), LawError> {
+    check_magnitude(kind, argument, found)?;
     if found > 0.0 {
         return Ok(());
     }
     Err(LawError::OutOfRange { law: kind, argument, found, allowed: "more than 0".to_owned() })
 }
 
-fn shape_of(kind: &'static str, found: f64) -> Result<(), LawError> {
+fn check_shape(kind: &'static str, found: f64) -> Result<(), LawError> {
     if (0.01..=1e6).contains(&found) {
         return Ok(());
     }
@@ -108,7 +110,7 @@ fn shape_of(kind: &'static str, found: f64) -> Result<(), LawError> {
 }
 
 /// Checks that `found` is at least `minimum`. `name` is the name of the bound in the message, or empty if it has none.
-fn at_least(
+fn check_at_least(
     kind: &'static str,
     argument: &'static str,
     found: f64,

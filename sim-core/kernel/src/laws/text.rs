@@ -21,7 +21,7 @@ use super::{Form, Law, LawError, lognormal_form};
 /// The name, syntax and arguments of a kind of distribution.
 struct Signature {
     name: &'static str,
-    form: &'static str,
+    syntax: &'static str,
     arguments: &'static [Argument],
 }
 
@@ -36,7 +36,7 @@ struct Argument {
 enum Unit {
     Time,
     None,
-    Share,
+    Probability,
 }
 
 const fn time(name: &'static str) -> Argument {
@@ -48,24 +48,24 @@ const fn factor(name: &'static str) -> Argument {
 }
 
 const SIGNATURES: [Signature; 10] = [
-    Signature { name: "constant", form: "constant(5s), or just 5s", arguments: &[time("value")] },
-    Signature { name: "uniform", form: "uniform(low, high)", arguments: &[time("low"), time("high")] },
-    Signature { name: "exponential", form: "exponential(mean)", arguments: &[time("mean")] },
-    Signature { name: "normal", form: "normal(mean, sd)", arguments: &[time("mean"), time("sd")] },
+    Signature { name: "constant", syntax: "constant(5s), or just 5s", arguments: &[time("value")] },
+    Signature { name: "uniform", syntax: "uniform(low, high)", arguments: &[time("low"), time("high")] },
+    Signature { name: "exponential", syntax: "exponential(mean)", arguments: &[time("mean")] },
+    Signature { name: "normal", syntax: "normal(mean, sd)", arguments: &[time("mean"), time("sd")] },
     Signature {
         name: "lognormal",
-        form: "lognormal(median, p95) or lognormal(median, p95, floor)",
+        syntax: "lognormal(median, p95) or lognormal(median, p95, floor)",
         arguments: &[time("median"), time("p95"), Argument { name: "floor", unit: Unit::Time, default: Some(0.0) }],
     },
-    Signature { name: "weibull", form: "weibull(scale, shape)", arguments: &[time("scale"), factor("shape")] },
-    Signature { name: "gamma", form: "gamma(shape, scale)", arguments: &[factor("shape"), time("scale")] },
+    Signature { name: "weibull", syntax: "weibull(scale, shape)", arguments: &[time("scale"), factor("shape")] },
+    Signature { name: "gamma", syntax: "gamma(shape, scale)", arguments: &[factor("shape"), time("scale")] },
     Signature {
         name: "triangular",
-        form: "triangular(low, mode, high)",
+        syntax: "triangular(low, mode, high)",
         arguments: &[time("low"), time("mode"), time("high")],
     },
-    Signature { name: "empirical", form: "empirical(1ms: 92.6%, 2ms: 100%)", arguments: &[] },
-    Signature { name: "mixture", form: "mixture(0.9: 1ms, 0.1: 5s)", arguments: &[] },
+    Signature { name: "empirical", syntax: "empirical(1ms: 92.6%, 2ms: 100%)", arguments: &[] },
+    Signature { name: "mixture", syntax: "mixture(0.9: 1ms, 0.1: 5s)", arguments: &[] },
 ];
 
 /// Returns the names of all distributions, for error messages.
@@ -78,11 +78,11 @@ impl FromStr for Law {
 
     /// Parses a distribution such as `0.3ms` or `lognormal(median 38s, p95 75s)`.
     fn from_str(text: &str) -> Result<Self, LawError> {
-        parse_law(text, true)
+        parse_distribution(text, true)
     }
 }
 
-fn parse_law(text: &str, may_be_mixture: bool) -> Result<Law, LawError> {
+fn parse_distribution(text: &str, may_be_mixture: bool) -> Result<Law, LawError> {
     let text = text.trim();
     let Some((name, rest)) = text.split_once('(') else {
         if is_word(text) {
@@ -91,19 +91,19 @@ fn parse_law(text: &str, may_be_mixture: bool) -> Result<Law, LawError> {
         return Law::checked(Form::Constant(parse_number(text, Unit::Time)?));
     };
     let name = name.trim();
-    let signature = SIGNATURES.iter().find(|known| known.name == name).ok_or_else(|| unknown_law(name))?;
+    let signature = SIGNATURES.iter().find(|known| known.name == name).ok_or_else(|| unknown_distribution(name))?;
     let inner = rest.strip_suffix(')').ok_or_else(|| LawError::Unclosed { found: excerpt(text) })?;
     let form = match signature.name {
         "empirical" => Form::Empirical(parse_points(signature, inner)?),
         "mixture" if may_be_mixture => Form::Mixture(parse_parts(signature, inner)?),
         // Rejected before validation, so that input cannot cause unbounded recursion.
         "mixture" => return Err(LawError::NestedMixture),
-        _ => plain_form(signature, inner)?,
+        _ => parse_parametric(signature, inner)?,
     };
     Law::checked(form)
 }
 
-fn plain_form(signature: &'static Signature, inner: &str) -> Result<Form, LawError> {
+fn parse_parametric(signature: &'static Signature, inner: &str) -> Result<Form, LawError> {
     let [a, b, c] = parse_arguments(signature, inner)?;
     Ok(match signature.name {
         "constant" => Form::Constant(a),
@@ -131,7 +131,7 @@ fn parse_arguments(signature: &'static Signature, inner: &str) -> Result<[f64; 3
             None => values[i].is_none(),
         });
         let unexpected =
-            || LawError::UnexpectedArgument { law: signature.name, found: excerpt(item), form: signature.form };
+            || LawError::UnexpectedArgument { law: signature.name, found: excerpt(item), form: signature.syntax };
         let index = index.filter(|&i| values[i].is_none()).ok_or_else(unexpected)?;
         values[index] = Some(parse_number(number, signature.arguments[index].unit)?);
     }
@@ -140,7 +140,7 @@ fn parse_arguments(signature: &'static Signature, inner: &str) -> Result<[f64; 3
         filled[i] = values[i].or(argument.default).ok_or(LawError::MissingArgument {
             law: signature.name,
             argument: argument.name,
-            form: signature.form,
+            form: signature.syntax,
         })?;
     }
     Ok(filled)
@@ -150,7 +150,7 @@ fn parse_points(signature: &'static Signature, inner: &str) -> Result<Vec<(f64, 
     pairs(signature, inner)
         .map(|pair| {
             let (upper, cumulative) = pair?;
-            Ok((parse_number(upper, Unit::Time)?, parse_number(cumulative, Unit::Share)?))
+            Ok((parse_number(upper, Unit::Time)?, parse_number(cumulative, Unit::Probability)?))
         })
         .collect()
 }
@@ -159,7 +159,7 @@ fn parse_parts(signature: &'static Signature, inner: &str) -> Result<Vec<(f64, L
     pairs(signature, inner)
         .map(|pair| {
             let (weight, distribution) = pair?;
-            Ok((parse_number(weight, Unit::Share)?, parse_law(distribution, false)?))
+            Ok((parse_number(weight, Unit::Probability)?, parse_distribution(distribution, false)?))
         })
         .collect()
 }
@@ -173,7 +173,7 @@ fn pairs<'a>(
         let (left, right) = item.split_once(':').ok_or_else(|| LawError::UnexpectedArgument {
             law: signature.name,
             found: excerpt(item),
-            form: signature.form,
+            form: signature.syntax,
         })?;
         Ok((left.trim(), right.trim()))
     })
@@ -203,13 +203,13 @@ fn unknown_or_incomplete(name: &str) -> LawError {
         Some(known) => LawError::MissingArgument {
             law: known.name,
             argument: known.arguments.first().map_or("list", |argument| argument.name),
-            form: known.form,
+            form: known.syntax,
         },
-        None => unknown_law(name),
+        None => unknown_distribution(name),
     }
 }
 
-fn unknown_law(name: &str) -> LawError {
+fn unknown_distribution(name: &str) -> LawError {
     let found = excerpt(name);
     let lower = found.to_lowercase();
     let distances = SIGNATURES.map(|known| (strsim::levenshtein(&lower, known.name), known.name));
@@ -236,7 +236,7 @@ fn parse_number(text: &str, unit: Unit) -> Result<f64, LawError> {
     }
     let (shift, factor) = match (unit, suffix) {
         (_, "") => (0, 1.0),
-        (Unit::Share, "%") => (-2, 1.0),
+        (Unit::Probability, "%") => (-2, 1.0),
         (Unit::Time, "ns") => (-9, 1.0),
         (Unit::Time, "us" | "\u{b5}s" | "\u{3bc}s") => (-6, 1.0),
         (Unit::Time, "ms") => (-3, 1.0),
@@ -246,7 +246,7 @@ fn parse_number(text: &str, unit: Unit) -> Result<f64, LawError> {
         (Unit::Time, "d") => (0, 86_400.0),
         _ => return Err(LawError::UnknownUnit { found: excerpt(text), allowed: units(unit) }),
     };
-    let value = shifted(digits, shift).ok_or_else(not_a_number)?;
+    let value = parse_shifted(digits, shift).ok_or_else(not_a_number)?;
     if unit == Unit::Time && suffix.is_empty() && value != 0.0 {
         return Err(LawError::LacksUnit { found: excerpt(text) });
     }
@@ -257,12 +257,12 @@ fn units(unit: Unit) -> &'static str {
     match unit {
         Unit::Time => "ns, us, ms, s, m, h or d",
         Unit::None => "a number without a unit",
-        Unit::Share => "% or no unit",
+        Unit::Probability => "% or no unit",
     }
 }
 
 /// Parses `digits` times 10^`shift` with a single rounding, so that `0.3ms` is the float nearest to 0.0003.
-fn shifted(digits: &str, shift: i64) -> Option<f64> {
+fn parse_shifted(digits: &str, shift: i64) -> Option<f64> {
     let (mantissa, exponent) = match digits.split_once(['e', 'E']) {
         Some((mantissa, exponent)) => (mantissa, exponent.parse::<i64>().ok()?),
         None => (digits, 0),
@@ -272,7 +272,7 @@ fn shifted(digits: &str, shift: i64) -> Option<f64> {
 
 impl fmt::Display for Law {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let t = |seconds: &f64| spelled_time(*seconds);
+        let t = |seconds: &f64| format_time(*seconds);
         match &self.0 {
             Form::Constant(value) => f.write_str(&t(value)),
             Form::Uniform { low, high } => write!(f, "uniform({}, {})", t(low), t(high)),
@@ -289,8 +289,9 @@ impl fmt::Display for Law {
             Form::Gamma { shape, scale } => write!(f, "gamma(shape {shape}, scale {})", t(scale)),
             Form::Triangular { low, mode, high } => write!(f, "triangular({}, {}, {})", t(low), t(mode), t(high)),
             Form::Empirical(points) => {
-                let entries =
-                    points.iter().map(|(upper, cumulative)| format!("{}: {}%", t(upper), scaled(*cumulative, 2)));
+                let entries = points
+                    .iter()
+                    .map(|(upper, cumulative)| format!("{}: {}%", t(upper), format_shifted(*cumulative, 2)));
                 write!(f, "empirical({})", entries.collect::<Vec<_>>().join(", "))
             }
             Form::Mixture(parts) => {
@@ -302,7 +303,7 @@ impl fmt::Display for Law {
 }
 
 /// Formats seconds in the most readable unit that round-trips to the same float.
-fn spelled_time(seconds: f64) -> String {
+fn format_time(seconds: f64) -> String {
     let size = seconds.abs();
     for (unit, factor) in [("h", 3600.0), ("m", 60.0)] {
         let count = seconds / factor;
@@ -317,11 +318,11 @@ fn spelled_time(seconds: f64) -> String {
         1e-7.. => (6, "us"),
         _ => (9, "ns"),
     };
-    scaled(seconds, shift) + unit
+    format_shifted(seconds, shift) + unit
 }
 
 /// Formats `value` with the shortest digits, with the decimal point moved `shift` places to the right.
-fn scaled(value: f64, shift: i32) -> String {
+fn format_shifted(value: f64, shift: i32) -> String {
     if value == 0.0 {
         return "0".to_owned();
     }

@@ -8,7 +8,7 @@ use super::Flow;
 #[derive(Clone, Debug, PartialEq)]
 pub struct BoundedQueue<T> {
     waiting: VecDeque<T>,
-    room: usize,
+    capacity: usize,
     flow: Flow,
 }
 
@@ -16,7 +16,7 @@ impl<T> BoundedQueue<T> {
     /// Creates an empty queue for up to `capacity` customers. `usize::MAX` makes it unbounded.
     #[must_use]
     pub fn new(capacity: usize) -> Self {
-        Self { waiting: VecDeque::new(), room: capacity, flow: Flow::default() }
+        Self { waiting: VecDeque::new(), capacity, flow: Flow::default() }
     }
 
     /// Appends `customer` to the queue.
@@ -26,7 +26,7 @@ impl<T> BoundedQueue<T> {
     #[inline]
     pub fn push(&mut self, customer: T) -> Result<(), T> {
         self.flow.arrived += 1;
-        if self.waiting.len() < self.room {
+        if self.waiting.len() < self.capacity {
             self.waiting.push_back(customer);
             Ok(())
         } else {

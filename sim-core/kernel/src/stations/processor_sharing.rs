@@ -32,7 +32,7 @@ pub struct ProcessorSharing<T> {
     inside: BinaryHeap<Reverse<Job<T>>>,
     /// The cumulative service per customer since the station was last empty, in units of 2^-32 ns.
     virtual_time: u128,
-    changed: SimTime,
+    updated_at: SimTime,
     generation: u32,
     flow: Flow,
 }
@@ -57,7 +57,7 @@ impl<T: Copy> ProcessorSharing<T> {
             servers: u64::from(servers),
             inside: BinaryHeap::new(),
             virtual_time: 0,
-            changed: SimTime::ZERO,
+            updated_at: SimTime::ZERO,
             generation: 0,
             flow: Flow::default(),
         }
@@ -81,10 +81,10 @@ impl<T: Copy> ProcessorSharing<T> {
     pub fn next_departure(&self) -> Option<Departure> {
         let Reverse(first) = self.inside.peek()?;
         let remaining = first.due.saturating_sub(self.virtual_time);
-        let (customers, speed) = self.pace();
+        let (customers, speed) = self.speed_ratio();
         let nanos = (remaining * u128::from(customers)).div_ceil(u128::from(speed) << FRACTION_BITS);
         let wait = SimDuration::from_nanos(nanos.try_into().expect("a service ends within 584 years"));
-        Some(Departure { at: self.changed + wait, generation: self.generation })
+        Some(Departure { at: self.updated_at + wait, generation: self.generation })
     }
 
     /// Removes and returns the departing customer, or returns `None` if `generation` is stale.
@@ -120,17 +120,17 @@ impl<T: Copy> ProcessorSharing<T> {
     }
 
     fn advance(&mut self, now: SimTime) {
-        let elapsed = u128::from((now - self.changed).as_nanos()) << FRACTION_BITS;
-        self.changed = now;
+        let elapsed = u128::from((now - self.updated_at).as_nanos()) << FRACTION_BITS;
+        self.updated_at = now;
         if self.inside.is_empty() {
             return;
         }
-        let (customers, speed) = self.pace();
+        let (customers, speed) = self.speed_ratio();
         self.virtual_time += quotient(elapsed * u128::from(speed), customers);
     }
 
     /// Returns the service speed as (denominator, numerator).
-    fn pace(&self) -> (u64, u64) {
+    fn speed_ratio(&self) -> (u64, u64) {
         let customers = self.inside.len() as u64;
         if customers <= self.servers { (1, 1) } else { (customers, self.servers) }
     }
@@ -173,7 +173,7 @@ mod tests {
     }
 
     /// Serves all customers and returns each with its departure time in seconds.
-    fn run_empty(station: &mut ProcessorSharing<char>) -> Vec<(char, f64)> {
+    fn drain(station: &mut ProcessorSharing<char>) -> Vec<(char, f64)> {
         let mut departed = Vec::new();
         while let Some(next) = station.next_departure() {
             let customer = station.depart(next.at, next.generation).expect("it is the next one");
@@ -188,7 +188,7 @@ mod tests {
         station.arrive(at(0), 'a', SimDuration::from_secs(3));
         station.arrive(at(1), 'b', SimDuration::from_secs(1));
         // From 1 s to 3 s both run at half speed. Then b is done and a has 1 s left.
-        assert_eq!(run_empty(&mut station), [('b', 3.0), ('a', 4.0)]);
+        assert_eq!(drain(&mut station), [('b', 3.0), ('a', 4.0)]);
         assert_eq!(station.flow(), Flow { arrived: 2, left: 2, ..Flow::default() });
     }
 
@@ -197,7 +197,7 @@ mod tests {
         let mut station = ProcessorSharing::new(2);
         station.arrive(at(0), 'a', SimDuration::from_secs(2));
         station.arrive(at(0), 'b', SimDuration::from_secs(2));
-        assert_eq!(run_empty(&mut station), [('a', 2.0), ('b', 2.0)]);
+        assert_eq!(drain(&mut station), [('a', 2.0), ('b', 2.0)]);
     }
 
     #[test]
@@ -206,7 +206,7 @@ mod tests {
         for customer in ['a', 'b', 'c'] {
             station.arrive(at(0), customer, SimDuration::from_secs(2));
         }
-        assert_eq!(run_empty(&mut station), [('a', 3.0), ('b', 3.0), ('c', 3.0)]);
+        assert_eq!(drain(&mut station), [('a', 3.0), ('b', 3.0), ('c', 3.0)]);
     }
 
     #[test]
@@ -216,6 +216,6 @@ mod tests {
         let before = station.next_departure().expect("a is inside");
         station.arrive(at(0), 'b', SimDuration::ZERO);
         assert_eq!(station.depart(before.at, before.generation), None);
-        assert_eq!(run_empty(&mut station), [('b', 0.0), ('a', 1.0)]);
+        assert_eq!(drain(&mut station), [('b', 0.0), ('a', 1.0)]);
     }
 }

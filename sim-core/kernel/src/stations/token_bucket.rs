@@ -11,9 +11,9 @@ pub struct TokenBucket {
     /// Units added per nanosecond.
     rate: u64,
     /// Units per token, which equals the period in nanoseconds.
-    token: u64,
+    units_per_token: u64,
     /// The capacity, in units.
-    full: i128,
+    capacity: i128,
     /// The current level, in units. Negative if future tokens have been reserved.
     level: i128,
     updated: SimTime,
@@ -31,15 +31,7 @@ impl TokenBucket {
         assert!(tokens > 0 && period > SimDuration::ZERO && burst > 0, "a bucket has a rate and holds a token");
         let units_per_token = period.as_nanos();
         let capacity = i128::from(burst) * i128::from(units_per_token);
-        Self {
-            rate: tokens,
-            token: units_per_token,
-            full: capacity,
-            level: capacity,
-            updated: SimTime::ZERO,
-            taken: 0,
-            refused: 0,
-        }
+        Self { rate: tokens, units_per_token, capacity, level: capacity, updated: SimTime::ZERO, taken: 0, refused: 0 }
     }
 
     /// Creates a full bucket that refills at `rate` tokens per second, rounded to 10^-6, and holds at most `burst`
@@ -73,15 +65,15 @@ impl TokenBucket {
     /// # Panics
     /// If `now` is earlier than in the previous call.
     pub fn take_many(&mut self, now: SimTime, tokens: u64) -> Result<(), SimTime> {
-        self.fill(now);
-        let units = self.price(tokens);
+        self.refill(now);
+        let units = self.in_units(tokens);
         if units <= self.level {
             self.level -= units;
             self.taken += tokens;
             return Ok(());
         }
         self.refused += 1;
-        Err(if units > self.full { SimTime::MAX } else { self.time_of(units) })
+        Err(if units > self.capacity { SimTime::MAX } else { self.available_at(units) })
     }
 
     /// Reserves one token, even a future one, and returns the time at which it is available.
@@ -89,9 +81,9 @@ impl TokenBucket {
     /// # Panics
     /// If `now` is earlier than in the previous call.
     pub fn reserve(&mut self, now: SimTime) -> SimTime {
-        self.fill(now);
-        let units = self.price(1);
-        let available_at = if units <= self.level { now } else { self.time_of(units) };
+        self.refill(now);
+        let units = self.in_units(1);
+        let available_at = if units <= self.level { now } else { self.available_at(units) };
         self.level -= units;
         self.taken += 1;
         available_at
@@ -104,8 +96,8 @@ impl TokenBucket {
     #[must_use]
     pub fn tokens(&self, now: SimTime) -> u64 {
         let mut bucket = *self;
-        bucket.fill(now);
-        (bucket.level.max(0) / i128::from(self.token)) as u64
+        bucket.refill(now);
+        (bucket.level.max(0) / i128::from(self.units_per_token)) as u64
     }
 
     /// Returns the number of tokens taken or reserved.
@@ -121,18 +113,18 @@ impl TokenBucket {
     }
 
     #[inline]
-    fn fill(&mut self, now: SimTime) {
+    fn refill(&mut self, now: SimTime) {
         let gained = i128::from((now - self.updated).as_nanos()) * i128::from(self.rate);
-        self.level = (self.level + gained).min(self.full);
+        self.level = (self.level + gained).min(self.capacity);
         self.updated = now;
     }
 
-    fn price(&self, tokens: u64) -> i128 {
-        i128::from(tokens) * i128::from(self.token)
+    fn in_units(&self, tokens: u64) -> i128 {
+        i128::from(tokens) * i128::from(self.units_per_token)
     }
 
     /// Returns the time at which the level reaches `units`, rounded up to a nanosecond.
-    fn time_of(&self, units: i128) -> SimTime {
+    fn available_at(&self, units: i128) -> SimTime {
         let deficit = (units - self.level).unsigned_abs();
         let nanos = deficit.div_ceil(u128::from(self.rate));
         let wait = SimDuration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));

@@ -14,13 +14,13 @@ use crate::time::SimDuration;
 const UNIT_BITS: u32 = 3;
 
 /// Each doubling is split into 2^7 buckets.
-const CUT_BITS: u32 = 7;
+const SUB_BUCKET_BITS: u32 = 7;
 
 /// Doublings above the linear part: the last bucket ends at 2^46 ns, 19.5 h.
 const DOUBLINGS: usize = 35;
 
 /// The total number of buckets. The linear range takes as many as two doublings.
-const BUCKETS: usize = (DOUBLINGS + 2) << CUT_BITS;
+const BUCKETS: usize = (DOUBLINGS + 2) << SUB_BUCKET_BITS;
 
 /// A histogram of durations, with two significant digits between 1 us and 19 h.
 ///
@@ -74,7 +74,7 @@ impl Histogram {
 
     #[cold]
     fn grow(&mut self, index: usize) {
-        let doubling_end = ((index >> CUT_BITS) + 1) << CUT_BITS;
+        let doubling_end = ((index >> SUB_BUCKET_BITS) + 1) << SUB_BUCKET_BITS;
         self.counts.resize(doubling_end, 0);
     }
 
@@ -182,8 +182,8 @@ impl Histogram {
 fn index_of(nanos: u64) -> usize {
     let units = nanos >> UNIT_BITS;
     // Zero for the linear part, then one more for each doubling.
-    let doubling = (63 - (units | 1).leading_zeros()).saturating_sub(CUT_BITS);
-    let index = ((doubling as usize) << CUT_BITS) + (units >> doubling) as usize;
+    let doubling = (63 - (units | 1).leading_zeros()).saturating_sub(SUB_BUCKET_BITS);
+    let index = ((doubling as usize) << SUB_BUCKET_BITS) + (units >> doubling) as usize;
     index.min(BUCKETS - 1)
 }
 
@@ -193,8 +193,8 @@ fn middle_of(index: usize) -> SimDuration {
 
 /// Returns the lower bound of a bucket, in nanoseconds.
 fn low_of(index: usize) -> u64 {
-    let doubling = (index >> CUT_BITS).saturating_sub(1);
-    ((index - (doubling << CUT_BITS)) as u64) << doubling << UNIT_BITS
+    let doubling = (index >> SUB_BUCKET_BITS).saturating_sub(1);
+    ((index - (doubling << SUB_BUCKET_BITS)) as u64) << doubling << UNIT_BITS
 }
 
 /// The serialized form of a histogram, which lists the non-empty buckets as (lower bound, count).
@@ -285,7 +285,7 @@ mod tests {
         }
     }
 
-    fn of(values: impl IntoIterator<Item = u64>) -> Histogram {
+    fn histogram_of(values: impl IntoIterator<Item = u64>) -> Histogram {
         let mut histogram = Histogram::default();
         for value in values {
             histogram.record(SimDuration::from_nanos(value));
@@ -294,13 +294,13 @@ mod tests {
     }
 
     /// Returns the powers of three and nearby values, up to 10 h.
-    fn scale() -> impl Iterator<Item = u64> {
+    fn sample_values() -> impl Iterator<Item = u64> {
         (0..28).map(|n| 3_u64.pow(n)).flat_map(|x| [x - 1, x, x + 1, x * 2]).filter(|&x| x < 36_000_000_000_000)
     }
 
     #[test]
     fn bucket_bounds_contain_each_value() {
-        for value in scale() {
+        for value in sample_values() {
             let index = index_of(value);
             assert!(low_of(index) <= value && value < low_of(index + 1), "{value}");
         }
@@ -309,7 +309,7 @@ mod tests {
 
     #[test]
     fn buckets_are_narrower_than_one_percent() {
-        for value in scale().filter(|&value| value >= 1_000) {
+        for value in sample_values().filter(|&value| value >= 1_000) {
             let index = index_of(value);
             assert!((low_of(index + 1) - low_of(index)) * 100 < value, "{value}");
         }
@@ -317,7 +317,7 @@ mod tests {
 
     #[test]
     fn quantiles_are_accurate_to_two_digits() {
-        let histogram = of((1..=1_000).map(|ms| ms * 1_000_000));
+        let histogram = histogram_of((1..=1_000).map(|ms| ms * 1_000_000));
         for (q, ms) in [(0.5, 500.0), (0.95, 950.0), (0.99, 990.0), (0.001, 1.0)] {
             let found = histogram.quantile(q).expect("values").as_secs_f64() * 1e3;
             assert!((found / ms - 1.0).abs() < 0.005, "{q}: {found}");
@@ -336,19 +336,19 @@ mod tests {
 
     #[test]
     fn merging_is_exact_in_any_order() {
-        let (low, high) = (of(0..500), of(scale()));
+        let (low, high) = (histogram_of(0..500), histogram_of(sample_values()));
         let mut merged = low.clone();
         merged.merge(&high);
         let mut reversed = high.clone();
         reversed.merge(&low);
         reversed.merge(&Histogram::default());
         assert_eq!(merged, reversed);
-        assert_eq!(merged, of((0..500).chain(scale())));
+        assert_eq!(merged, histogram_of((0..500).chain(sample_values())));
     }
 
     #[test]
     fn out_of_range_value_goes_to_last_bucket() {
-        let histogram = of([u64::MAX, 1_000]);
+        let histogram = histogram_of([u64::MAX, 1_000]);
         assert_eq!(histogram.max(), Some(SimDuration::MAX));
         assert_eq!(histogram.counts.len(), BUCKETS);
         assert_eq!(histogram.buckets().map(|bucket| bucket.count).sum::<u64>(), 2);
@@ -356,7 +356,7 @@ mod tests {
 
     #[test]
     fn sparse_form_round_trips_and_rejects_invalid_buckets() {
-        let histogram = of(scale());
+        let histogram = histogram_of(sample_values());
         assert_eq!(Histogram::try_from(Sparse::from(histogram.clone())), Ok(histogram));
         let stored = |buckets| Sparse {
             min_ns: SimDuration::ZERO,

@@ -11,7 +11,7 @@ fn after(nanos: u64) -> SimDuration {
     SimDuration::from_nanos(nanos)
 }
 
-fn all<E: Copy>(calendar: &mut Calendar<E>) -> Vec<(u64, E)> {
+fn drain<E: Copy>(calendar: &mut Calendar<E>) -> Vec<(u64, E)> {
     std::iter::from_fn(|| calendar.pop()).map(|(time, event)| (time.as_nanos(), event)).collect()
 }
 
@@ -23,7 +23,7 @@ fn events_are_ordered_by_time_then_scheduling_order() {
     }
     assert_eq!(calendar.next_time(), Some(SimTime::ZERO));
     assert_eq!(calendar.len(), 5);
-    assert_eq!(all(&mut calendar), [(0, "now"), (10, "a1"), (10, "a2"), (20, "b"), (30, "c")]);
+    assert_eq!(drain(&mut calendar), [(0, "now"), (10, "a1"), (10, "a2"), (20, "b"), (30, "c")]);
     assert_eq!(calendar.now(), at(30));
     assert_eq!((calendar.scheduled(), calendar.peak(), calendar.is_empty()), (5, 5, true));
 }
@@ -35,7 +35,7 @@ fn zero_delay_event_fires_after_pending_ties() {
     calendar.schedule(at(5), 'b');
     assert_eq!(calendar.pop(), Some((at(5), 'a')));
     calendar.schedule_after(SimDuration::ZERO, 'c');
-    assert_eq!(all(&mut calendar), [(5, 'b'), (5, 'c')]);
+    assert_eq!(drain(&mut calendar), [(5, 'b'), (5, 'c')]);
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn lanes_fire_after_regular_events_in_declaration_order() {
     assert_eq!(calendar.pop(), Some((at(10), "late answer")));
     assert_eq!(calendar.pop(), Some((at(10), "first lane")));
     calendar.schedule(at(10), "later still");
-    assert_eq!(all(&mut calendar), [(10, "later still"), (10, "second lane")]);
+    assert_eq!(drain(&mut calendar), [(10, "later still"), (10, "second lane")]);
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn events_scheduled_after_unsuccessful_pop_stay_ordered() {
     calendar.advance_to(at(0x1400));
     (0..40).for_each(|event| calendar.schedule(at(0x1400 + 16 * event), 100 + event));
     calendar.schedule(at(0x1900), 140);
-    let times = all(&mut calendar).into_iter().map(|(time, _)| time).collect::<Vec<_>>();
+    let times = drain(&mut calendar).into_iter().map(|(time, _)| time).collect::<Vec<_>>();
     assert_eq!(times.len(), 141);
     assert!(times.is_sorted(), "{times:x?}");
 }
@@ -93,7 +93,7 @@ fn events_at_maximum_time_fire_in_order() {
     calendar.schedule(SimTime::MAX, 2);
     calendar.schedule(at(7), 3);
     let _ = empty;
-    assert_eq!(all(&mut calendar), [(7, 3), (u64::MAX, 1), (u64::MAX, 2), (u64::MAX, 0)]);
+    assert_eq!(drain(&mut calendar), [(7, 3), (u64::MAX, 1), (u64::MAX, 2), (u64::MAX, 0)]);
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn shuffling_depends_on_key_and_reorders_only_ties() {
         (0..100).for_each(|event| calendar.schedule(at(event % 2), event));
         key.into_iter().for_each(|key| calendar.shuffle_ties(key));
         (100..200).for_each(|event| calendar.schedule(at(event % 2), event));
-        all(&mut calendar)
+        drain(&mut calendar)
     };
     let (plain, one, other) = (shuffled(None), shuffled(Some(1)), shuffled(Some(2)));
     assert_eq!(one, shuffled(Some(1)));
@@ -283,6 +283,6 @@ proptest! {
             original.apply(operation)?;
             clone.apply(operation)?;
         }
-        prop_assert_eq!(all(&mut original.calendar), all(&mut clone.calendar));
+        prop_assert_eq!(drain(&mut original.calendar), drain(&mut clone.calendar));
     }
 }

@@ -12,29 +12,29 @@ pub(super) struct Batch<'a, R> {
     /// The number of replications aggregated so far.
     done: &'a mut u32,
     /// The replications that no thread has taken yet.
-    left: Range<u32>,
+    unclaimed: Range<u32>,
     /// The records that completed before an earlier replication.
-    waiting: BTreeMap<u32, R>,
+    out_of_order: BTreeMap<u32, R>,
     errors: BTreeMap<u32, StudyError>,
 }
 
 impl<'a, R: Outcome> Batch<'a, R> {
     /// Creates a batch of the replications from `done` up to `end`.
     pub fn new(fold: &'a mut Fold<R>, done: &'a mut u32, end: u32) -> Self {
-        Batch { fold, left: *done..end, done, waiting: BTreeMap::new(), errors: BTreeMap::new() }
+        Batch { fold, unclaimed: *done..end, done, out_of_order: BTreeMap::new(), errors: BTreeMap::new() }
     }
 
     /// Returns the next replication to run, or `None` after an error.
     pub fn take(&mut self) -> Option<u32> {
-        if self.errors.is_empty() { self.left.next() } else { None }
+        if self.errors.is_empty() { self.unclaimed.next() } else { None }
     }
 
     pub fn finish(&mut self, replication: u32, record: Result<R, StudyError>) {
         match record {
-            Ok(record) => _ = self.waiting.insert(replication, record),
+            Ok(record) => _ = self.out_of_order.insert(replication, record),
             Err(error) => _ = self.errors.insert(replication, error),
         }
-        while let Some(record) = self.waiting.remove(self.done) {
+        while let Some(record) = self.out_of_order.remove(self.done) {
             self.fold.add(record);
             *self.done += 1;
         }

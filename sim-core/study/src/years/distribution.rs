@@ -7,7 +7,7 @@ use super::{Cause, Rate};
 pub struct Years {
     /// The step size in minutes. It is a power of two, so that a fine grid contains every whole minute.
     step: f64,
-    chances: Vec<f64>,
+    probabilities: Vec<f64>,
 }
 
 /// The maximum number of grid steps.
@@ -26,20 +26,21 @@ impl Years {
         }
         let mut no_downtime = vec![0.0; (minutes / step) as usize + 1];
         no_downtime[0] = 1.0;
-        let add =
-            |year: Vec<f64>, cause: &Cause| sum(&year, &compound(cause.rate, 1.0, &severity(cause, step, year.len())));
-        Years { step, chances: causes.iter().filter(|cause| cause.minutes() > 0.0).fold(no_downtime, add) }
+        let add = |year: Vec<f64>, cause: &Cause| {
+            convolve(&year, &compound(cause.rate, 1.0, &severity(cause, step, year.len())))
+        };
+        Years { step, probabilities: causes.iter().filter(|cause| cause.minutes() > 0.0).fold(no_downtime, add) }
     }
 
     /// Returns the probability that yearly downtime is at most `minutes`, which must be within the grid.
     pub fn at_most(&self, minutes: f64) -> f64 {
-        self.chances.iter().take((minutes / self.step) as usize + 1).sum::<f64>().min(1.0)
+        self.probabilities.iter().take((minutes / self.step) as usize + 1).sum::<f64>().min(1.0)
     }
 
     /// Returns the `q`-quantile of yearly downtime in minutes, or `None` if it is beyond the grid.
     pub fn quantile(&self, q: f64) -> Option<f64> {
         let mut sum = 0.0;
-        let reached = self.chances.iter().position(|probability| {
+        let reached = self.probabilities.iter().position(|probability| {
             sum += probability;
             sum >= q
         });
@@ -55,7 +56,7 @@ fn severity(cause: &Cause, step: f64, steps: usize) -> Vec<f64> {
         let position = cost.minutes.max(0.0) / step;
         for (at, weight) in [(position, 1.0 - position.fract()), (position + 1.0, position.fract())] {
             if let Some(probability) = probabilities.get_mut(at as usize) {
-                *probability += cost.chance * weight;
+                *probability += cost.probability * weight;
             }
         }
     }
@@ -74,7 +75,7 @@ fn compound(rate: Rate, part: f64, f: &[f64]) -> Vec<f64> {
     };
     if log_p_zero < LOG_MIN {
         let half = compound(rate, part / 2.0, f);
-        return sum(&half, &half);
+        return convolve(&half, &half);
     }
     let costs: Vec<usize> = (1..f.len()).filter(|j| f[*j] > 0.0).collect();
     let mut g = vec![libm::exp(log_p_zero)];
@@ -86,6 +87,6 @@ fn compound(rate: Rate, part: f64, f: &[f64]) -> Vec<f64> {
 }
 
 /// Returns the distribution of the sum of two independent downtimes.
-fn sum(a: &[f64], b: &[f64]) -> Vec<f64> {
+fn convolve(a: &[f64], b: &[f64]) -> Vec<f64> {
     (0..a.len()).map(|total| a.iter().zip(b[..=total].iter().rev()).map(|(a, b)| a * b).sum()).collect()
 }

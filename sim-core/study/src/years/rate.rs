@@ -55,12 +55,12 @@ fn poisson_limits(events: u32) -> [f64; 2] {
         low
     };
     let n = i64::from(events);
-    let low = if n == 0 { 0.0 } else { bisect(&|mean| 1.0 - at_most(n - 1, mean) < 0.025) };
-    [low, bisect(&|mean| at_most(n, mean) > 0.025)]
+    let low = if n == 0 { 0.0 } else { bisect(&|mean| 1.0 - poisson_cdf(n - 1, mean) < 0.025) };
+    [low, bisect(&|mean| poisson_cdf(n, mean) > 0.025)]
 }
 
 /// Returns the probability of at most `x` events for a Poisson distribution with the given mean.
-fn at_most(x: i64, mean: f64) -> f64 {
+fn poisson_cdf(x: i64, mean: f64) -> f64 {
     let mode = mean as i64;
     let (mut lower_tail, mut upper_tail) = (0.0, 0.0);
     let mut add = |k: i64, term: f64| if k <= x { lower_tail += term } else { upper_tail += term };

@@ -51,13 +51,13 @@ fn screening_rejects_wide_miss_and_rarely_a_mean_at_threshold() {
 }
 
 /// Returns a final analysis and an interim one.
-fn looks(runs: u32, analyses: u32) -> [Look; 2] {
+fn analyses_at(runs: u32, analyses: u32) -> [Look; 2] {
     [true, false].map(|is_last| Look { runs, of: analyses, is_last })
 }
 
 /// Returns the verdicts at a final and an interim analysis, out of `analyses` in total.
 fn judged(objective: &Objective, findings: &Findings, analyses: u32) -> [Judged; 2] {
-    looks(findings.replications, analyses).map(|look| Decision::at(look, objective, findings).outcome)
+    analyses_at(findings.replications, analyses).map(|look| Decision::at(look, objective, findings).outcome)
 }
 
 /// Returns values that alternate above and below `mean`.
@@ -88,7 +88,7 @@ fn verdict_requires_interval_to_exclude_threshold() {
     ] {
         assert_eq!(judged(&objective(bound, threshold, None), &findings, 4), [outcome; 2], "{bound:?} {threshold}");
     }
-    let close = Decision::at(looks(18, 1)[0], &objective(Bound::AtMost, 102.0, None), &findings);
+    let close = Decision::at(analyses_at(18, 1)[0], &objective(Bound::AtMost, 102.0, None), &findings);
     assert!(close.runs_needed.is_some_and(|runs| (80..150).contains(&runs)), "{close:?}");
 }
 

@@ -17,20 +17,20 @@ const CUSTOMERS: u64 = 400;
 const FAILURES: f64 = 10.0;
 
 #[derive(Clone, Copy)]
-enum Known {
+enum KnownModel {
     /// An M/M/1 queue with a mean service time of 1 s and a mean interarrival time of 2 s. The mean wait is 1 s.
     Queue,
     /// A component with a mean uptime of 99 hours and a mean repair time of 1 hour.
     Component,
 }
 
-impl Known {
+impl KnownModel {
     fn truth(self) -> f64 {
-        if let Known::Queue = self { 1.0 } else { 0.99 }
+        if let KnownModel::Queue = self { 1.0 } else { 0.99 }
     }
 
     fn run(self, key: RunKey) -> f64 {
-        if let Known::Queue = self { wait(key) } else { availability(key) }
+        if let KnownModel::Queue = self { wait(key) } else { availability(key) }
     }
 }
 
@@ -65,7 +65,7 @@ fn availability(key: RunKey) -> f64 {
 }
 
 #[derive(Clone)]
-struct Run(Known, RunKey);
+struct Run(KnownModel, RunKey);
 
 struct Record([Measure; 1], Case);
 
@@ -82,11 +82,11 @@ impl Outcome for Record {
 }
 
 impl Subject for Run {
-    type Plan = Known;
+    type Plan = KnownModel;
     type Change = ();
     type Record = Record;
 
-    fn start(model: &Known, seed: u64, replication: u32) -> Self {
+    fn start(model: &KnownModel, seed: u64, replication: u32) -> Self {
         Run(*model, RunKey::new(seed, replication))
     }
     fn run_until(&mut self, _: SimTime) -> Result<(), Stuck> {
@@ -97,13 +97,13 @@ impl Subject for Run {
     fn level(&self) -> f64 {
         0.0
     }
-    fn end(_: &Known) -> SimTime {
+    fn end(_: &KnownModel) -> SimTime {
         SimTime::ZERO
     }
     fn finish(self) -> Record {
         let (unit, better) = match self.0 {
-            Known::Queue => (Unit::Seconds, Better::Down),
-            Known::Component => (Unit::Share, Better::Up),
+            KnownModel::Queue => (Unit::Seconds, Better::Down),
+            KnownModel::Component => (Unit::Share, Better::Up),
         };
         let (name, definition, value) = ("known".to_owned(), String::new(), Some(self.0.run(self.1)));
         let case = Case { label: "every run".to_owned(), probability: 1.0 };
@@ -112,7 +112,7 @@ impl Subject for Run {
 }
 
 /// Returns the decision at each interim analysis of one study.
-fn study(model: Known, seed: u64, threshold: f64, analyses: &Looks) -> Vec<Decision> {
+fn study(model: KnownModel, seed: u64, threshold: f64, analyses: &Looks) -> Vec<Decision> {
     let (measure, text) = ("known".to_owned(), String::new());
     let objective = Objective { measure, bound: Bound::AtMost, threshold, text, share_of_runs: None, variant: None };
     let mut runs = Replicated::<Run>::new(&model, seed);
@@ -128,7 +128,7 @@ fn study(model: Known, seed: u64, threshold: f64, analyses: &Looks) -> Vec<Decis
 ///
 /// The threshold equals the true value, which is the worst case: every conclusive verdict is wrong, and occurs exactly
 /// when the interval misses the true value.
-fn coverage(model: Known, analyses: &Looks) -> [f64; 2] {
+fn coverage(model: KnownModel, analyses: &Looks) -> [f64; 2] {
     let truth = model.truth();
     let mut covered = [0, 0];
     for seed in 0..500 {
@@ -146,7 +146,7 @@ fn coverage(model: Known, analyses: &Looks) -> [f64; 2] {
     covered.map(|covered| f64::from(covered) / 500.0)
 }
 
-fn check(model: Known, analyses: &Looks) {
+fn assert_coverage(model: KnownModel, analyses: &Looks) {
     let [actual, narrower] = coverage(model, analyses);
     let is_right = |coverage| (0.93..=0.97).contains(&coverage);
     assert!(is_right(actual) && !is_right(narrower), "{actual} {narrower}");
@@ -154,16 +154,16 @@ fn check(model: Known, analyses: &Looks) {
 
 #[test]
 fn single_analysis_has_95_percent_coverage() {
-    check(Known::Queue, &Looks::once(36));
-    check(Known::Component, &Looks::once(36));
+    assert_coverage(KnownModel::Queue, &Looks::once(36));
+    assert_coverage(KnownModel::Component, &Looks::once(36));
 }
 
 #[test]
 fn sequential_intervals_cover_queue_wait() {
-    check(Known::Queue, &Looks::up_to(144, 18));
+    assert_coverage(KnownModel::Queue, &Looks::up_to(144, 18));
 }
 
 #[test]
 fn sequential_intervals_cover_component_availability() {
-    check(Known::Component, &Looks::up_to(144, 18));
+    assert_coverage(KnownModel::Component, &Looks::up_to(144, 18));
 }

@@ -8,15 +8,15 @@ use sim_study::years::{
 const INCIDENT: Purpose = Purpose::new("quorum/incident");
 
 /// A member fails every 600 minutes on average, and is repaired in 60.
-const FAILS: f64 = 1.0 / 600.0;
-const IS_REPAIRED: f64 = 1.0 / 60.0;
+const FAILURE_RATE: f64 = 1.0 / 600.0;
+const REPAIR_RATE: f64 = 1.0 / 60.0;
 const INCIDENTS: u32 = 400;
 
 /// Returns the minutes without a quorum from the first failure until all members are healthy again.
-fn cost(draw: &mut Draw) -> f64 {
+fn incident_downtime(draw: &mut Draw) -> f64 {
     let (mut failed, mut downtime) = (1, 0.0);
     while failed > 0 {
-        let [failure, repair] = [f64::from(3 - failed) * FAILS, f64::from(failed) * IS_REPAIRED];
+        let [failure, repair] = [f64::from(3 - failed) * FAILURE_RATE, f64::from(failed) * REPAIR_RATE];
         let duration = -libm::log(1.0 - draw.uniform()) / (failure + repair);
         downtime += if failed >= 2 { duration } else { 0.0 };
         failed = if draw.uniform() * (failure + repair) < failure { failed + 1 } else { failed - 1 };
@@ -25,17 +25,17 @@ fn cost(draw: &mut Draw) -> f64 {
 }
 
 /// Returns the fraction of studies whose interval, scaled by `width`, covers the true yearly downtime.
-fn held(studies: u64, width: f64) -> f64 {
-    let availability = IS_REPAIRED / (FAILS + IS_REPAIRED);
+fn coverage(studies: u64, width: f64) -> f64 {
+    let availability = REPAIR_RATE / (FAILURE_RATE + REPAIR_RATE);
     let unavailability = 1.0 - availability;
     let truth = (3.0 * availability * unavailability * unavailability
         + unavailability * unavailability * unavailability)
         * MINUTES_OF_A_YEAR;
-    let rate = Rate::known(3.0 * FAILS * availability * availability * availability * MINUTES_OF_A_YEAR);
+    let rate = Rate::known(3.0 * FAILURE_RATE * availability * availability * availability * MINUTES_OF_A_YEAR);
     let covers = |study: &u64| {
         let key = RunKey::new(*study, 0);
         let minutes: Vec<f64> =
-            (0..INCIDENTS).map(|incident| cost(&mut key.draw(INCIDENT, u64::from(incident), 0))).collect();
+            (0..INCIDENTS).map(|incident| incident_downtime(&mut key.draw(INCIDENT, u64::from(incident), 0))).collect();
         let found = minutes_within(&[cause(rate, &minutes)]);
         let [low, high] = found.interval.map(|end| found.value + (end - found.value) * width);
         low <= truth && truth <= high
@@ -46,7 +46,7 @@ fn held(studies: u64, width: f64) -> f64 {
 #[test]
 fn quorum_downtime_interval_covers_closed_form() {
     for studies in [10_000, 200] {
-        let [actual, narrower] = [1.0, 0.8].map(|width| held(studies, width));
+        let [actual, narrower] = [1.0, 0.8].map(|width| coverage(studies, width));
         println!("held in {actual} of {studies} studies; a fifth narrower in {narrower}");
         assert!((0.93..=0.97).contains(&actual) && narrower < 0.93);
     }
@@ -57,7 +57,7 @@ fn cause(rate: Rate, minutes: &[f64]) -> Cause {
 }
 
 #[track_caller]
-fn is_near(found: f64, expected: f64, tolerance: f64) {
+fn assert_near(found: f64, expected: f64, tolerance: f64) {
     assert!((found - expected).abs() < tolerance, "{found} instead of {expected}");
 }
 
@@ -67,8 +67,8 @@ fn poisson_limits_match_published_tables() {
         [(0, 0.0, 3.68888), (1, 0.02532, 5.57164), (4, 1.08987, 10.24159), (8, 3.45383, 15.76319)]
     {
         let found = Rate::Counted { events, years: 1.0 }.ends();
-        is_near(found[0], low, 1e-5);
-        is_near(found[1], high, 1e-5);
+        assert_near(found[0], low, 1e-5);
+        assert_near(found[1], high, 1e-5);
     }
 }
 
@@ -79,21 +79,21 @@ fn yearly_downtime_is_sum_of_incidents() {
     for (rate, p_zero, p_within_budget) in
         [(Rate::known(0.12), 0.886_920, 0.999_737), (FOUR_IN_36, 0.884_003, 0.999_507)]
     {
-        is_near(chance_to_keep(&[cause(rate, &[100.0])], 0.0), p_zero, 1e-6);
-        is_near(chance_to_keep(&[cause(rate, &[100.0])], 263.0), p_within_budget, 1e-6);
+        assert_near(chance_to_keep(&[cause(rate, &[100.0])], 0.0), p_zero, 1e-6);
+        assert_near(chance_to_keep(&[cause(rate, &[100.0])], 263.0), p_within_budget, 1e-6);
     }
     let both = [cause(FOUR_IN_36, &[10.0, 60.0]), cause(Rate::known(2.0), &[10.0, 60.0])];
-    is_near(chance_to_keep(&both, 60.0), 0.472_609, 1e-6);
+    assert_near(chance_to_keep(&both, 60.0), 0.472_609, 1e-6);
     assert_eq!((lost_in(&both, 0.95), lost_in(&both, 0.4)), (190.0, 60.0));
 }
 
 #[test]
 fn grid_fits_seconds_as_well_as_months() {
     for minutes in [0.01, 100.0, 50_000.0] {
-        is_near(chance_to_keep(&[cause(Rate::known(0.12), &[minutes])], 2.63 * minutes), 0.999_737, 1e-6);
+        assert_near(chance_to_keep(&[cause(Rate::known(0.12), &[minutes])], 2.63 * minutes), 0.999_737, 1e-6);
     }
     for high_rate in [Rate::known(2_000.0), Rate::Counted { events: 10_000, years: 5.0 }] {
-        is_near(lost_in(&[cause(high_rate, &[1.0])], 0.5), 2_000.0, 5.0);
+        assert_near(lost_in(&[cause(high_rate, &[1.0])], 0.5), 2_000.0, 5.0);
     }
     assert_eq!(chance_to_keep(&[cause(Rate::known(50.0), &[0.0])], 0.0), 1.0);
     assert_eq!(lost_in(&[], 0.95), 0.0);
@@ -109,25 +109,25 @@ fn overlapping_failures_agree_with_closed_forms() {
     // A k-of-n system whose members have unavailability u. The first-order error is less than n times u.
     for (k, n, u, exact) in [(1, 2, 0.01, 1e-4), (2, 3, 0.01, 2.98e-4), (4, 6, 0.005, 2.472e-6)] {
         let down = at_once(n - k + 1, n, u * MINUTES_OF_A_YEAR / 60.0, 60.0).minutes() / MINUTES_OF_A_YEAR;
-        is_near(down / exact, 1.0, f64::from(n) * u);
+        assert_near(down / exact, 1.0, f64::from(n) * u);
     }
     // A quorum whose members fail every 1,000 hours and are repaired in one.
     let quorum = at_once(2, 3, 8_766.0 / 1_001.0, 60.0);
-    is_near(quorum.minutes(), 1.5737, 0.002);
-    is_near(quorum.rate.a_year(), 0.05244, 1e-4);
+    assert_near(quorum.minutes(), 1.5737, 0.002);
+    assert_near(quorum.rate.a_year(), 0.05244, 1e-4);
     // Parallel zones of which one suffices, with a common cause.
     for (zones, exact) in [(2, 0.336_22), (3, 0.336_00)] {
         let causes = [at_once(zones, zones, 0.04, 270.0), cause(Rate::known(0.004), &[84.0])];
-        is_near(minutes_within(&causes).value, exact, 1e-5);
+        assert_near(minutes_within(&causes).value, exact, 1e-5);
     }
 }
 
 #[test]
 fn intervals_reflect_uncertainty_of_rates_and_costs() {
     let within = minutes_within(&[cause(FOUR_IN_36, &[100.0])]);
-    is_near(within.value, 12.5, 1e-9);
-    is_near(within.interval[0], 100.0 * 1.08987 / 36.0, 1e-3);
-    is_near(within.interval[1], 100.0 * 10.24159 / 36.0, 1e-3);
+    assert_near(within.value, 12.5, 1e-9);
+    assert_near(within.interval[0], 100.0 * 1.08987 / 36.0, 1e-3);
+    assert_near(within.interval[1], 100.0 * 10.24159 / 36.0, 1e-3);
     let by_rate = chance_within(&[cause(FOUR_IN_36, &[300.0])], 263.0);
     assert!(by_rate.interval[0] < 0.80 && by_rate.interval[1] > 0.96, "{by_rate:?}");
     let by_cost = chance_within(&[cause(Rate::known(1.0), &[100.0, 200.0, 300.0])], 263.0);

@@ -13,26 +13,26 @@ const AGE: Purpose = Purpose::new("traffic/aggregate/connection-age");
 /// A time shift by the length of a pause. Times before `from` are not shifted, so that state from before the last
 /// change, such as an idle or dead connection, keeps ageing.
 #[derive(Clone, Copy, Debug)]
-pub struct Shift {
+pub struct TimeShift {
     pub from: SimTime,
     pub by: SimDuration,
 }
 
-impl Shift {
+impl TimeShift {
     /// Returns the shifted time. [`SimTime::MAX`] is unchanged.
-    pub fn of(self, time: SimTime) -> SimTime {
+    pub fn shifted(self, time: SimTime) -> SimTime {
         if time < self.from { time } else { SimTime::from_nanos(time.as_nanos().saturating_add(self.by.as_nanos())) }
     }
 
     pub fn apply<'a>(self, times: impl IntoIterator<Item = &'a mut SimTime>) {
-        times.into_iter().for_each(|time| *time = self.of(*time));
+        times.into_iter().for_each(|time| *time = self.shifted(*time));
     }
 }
 
 impl Traffic {
     pub(super) fn resume(&mut self, now: SimTime, mut skip: Skip) {
         skip.count_requests(self, now);
-        let shift = Shift { from: self.aggregator.changed, by: now - skip.since };
+        let shift = TimeShift { from: self.aggregator.changed, by: now - skip.since };
         let open: Vec<AttemptId> =
             self.attempts.iter().filter(|(_, attempt)| attempt.is_open()).map(|(id, _)| id).collect();
         open.into_iter().for_each(|id| self.move_to_window(id, skip.since, shift));
@@ -51,7 +51,7 @@ impl Traffic {
 
     /// Randomizes the connection ages of a source's clients if the connections would have been replaced during the
     /// pause. All clients connect at the start of a run, and only replacements spread that wave out.
-    fn age_connections(&mut self, now: SimTime, source: usize, shift: Shift) {
+    fn age_connections(&mut self, now: SimTime, source: usize, shift: TimeShift) {
         let (sender, clients) = (&self.senders[source], self.layout.sources[source].clients);
         let limit = sender.age_limit;
         if shift.by < limit || limit == SimDuration::ZERO {
@@ -69,9 +69,9 @@ impl Traffic {
 
     /// Moves an open request to the window of its shifted send time. A stalled request swaps windows with one that was
     /// counted as failed, because many seconds of stalled requests would otherwise inflate the failures of one window.
-    fn move_to_window(&mut self, id: AttemptId, paused_at: SimTime, shift: Shift) {
+    fn move_to_window(&mut self, id: AttemptId, paused_at: SimTime, shift: TimeShift) {
         let request = &mut self.attempts[id].request;
-        let (sent, later) = (request.sent, shift.of(request.sent));
+        let (sent, later) = (request.sent, shift.shifted(request.sent));
         let window = (later.as_nanos() / self.layout.window.as_nanos()) as u32;
         let earlier = std::mem::replace(&mut request.window, window);
         if earlier == window {

@@ -17,7 +17,7 @@ use crate::traffic::Traffic;
 const MANY_CONNECTIONS: f64 = 30.0;
 
 /// A search of all routes. Its methods return `None` at the first route that could fail a request.
-struct Search<'a> {
+struct RouteSearch<'a> {
     traffic: &'a Traffic,
     now: SimTime,
     /// By server: whether a route leads to it.
@@ -32,7 +32,9 @@ fn require(condition: bool) -> Option<()> {
 
 impl Traffic {
     pub(super) fn has_only_healthy_routes(&self, now: SimTime) -> bool {
-        Search { traffic: self, now, is_reached: vec![false; self.servers.len()], callers: Vec::new() }.run().is_some()
+        RouteSearch { traffic: self, now, is_reached: vec![false; self.servers.len()], callers: Vec::new() }
+            .run()
+            .is_some()
     }
 
     /// Returns whether a node has a pod or can be a target itself.
@@ -100,7 +102,7 @@ impl Traffic {
     }
 }
 
-impl Search<'_> {
+impl RouteSearch<'_> {
     fn run(&mut self) -> Option<()> {
         let traffic = self.traffic;
         let is_dns_healthy = traffic.dns_loss <= 0.0 && traffic.dns_errors <= 0.0;
@@ -109,17 +111,17 @@ impl Search<'_> {
         }
         for (flow, sender) in traffic.senders.iter().enumerate().take(traffic.arrivals.len()) {
             match sender.frontend {
-                Some(frontend) => self.through_balancer(flow, frontend)?,
-                None => self.inside_cluster(flow)?,
+                Some(frontend) => self.visit_balancer(flow, frontend)?,
+                None => self.visit_cluster_ip(flow)?,
             }
         }
         while let Some(caller) = self.callers.pop() {
-            self.calls_of(caller)?;
+            self.visit_calls(caller)?;
         }
         Some(())
     }
 
-    fn reach(&mut self, route: Route) -> Option<()> {
+    fn visit_pod(&mut self, route: Route) -> Option<()> {
         let (traffic, server) = (self.traffic, &self.traffic.servers[route.server.index()]);
         let errors = server.impairment.errors + traffic.services[server.service.index()].impairment.errors;
         require(server.process == Process::Serving && errors <= 0.0 && traffic.path_of(route).ok()?.loss <= 0.0)?;
@@ -130,41 +132,41 @@ impl Search<'_> {
     }
 
     /// Visits the pod of an open connection, unless the connection is closed or has been idle for too long.
-    fn reuse(&mut self, conn: &Connection, route: Route, idle_limit: SimDuration) -> Option<()> {
-        let is_closed = conn.opened < self.traffic.servers[route.server.index()].closed;
+    fn visit_connection(&mut self, conn: &Connection, route: Route, idle_limit: SimDuration) -> Option<()> {
+        let is_closed = conn.opened < self.traffic.servers[route.server.index()].closed_at;
         if is_closed || self.now.saturating_since(conn.idle_since) >= idle_limit {
             return Some(());
         }
-        require(self.traffic.targets.get(route.target.index()).is_none_or(|target| conn.opened >= target.cut))?;
-        self.reach(route)
+        require(self.traffic.targets.get(route.target.index()).is_none_or(|target| conn.opened >= target.reset_at))?;
+        self.visit_pod(route)
     }
 
-    fn client_connections(&mut self, sender: &Sender, pool: &Pool) -> Option<()> {
+    fn visit_client_connections(&mut self, sender: &Sender, pool: &Pool) -> Option<()> {
         let (now, idle_limit) = (self.now, idle_limit_of(sender));
         let mut unexpired = pool.iter().filter(|conn| now.saturating_since(conn.opened) < sender.age_limit);
-        unexpired.try_for_each(|conn| self.reuse(conn, conn.route(), idle_limit))
+        unexpired.try_for_each(|conn| self.visit_connection(conn, conn.route(), idle_limit))
     }
 
     /// Visits all endpoints that a node's kube-proxy can choose for a new connection.
-    fn through_kube_proxy(&mut self, service: ServiceId, (zone, node): (ZoneId, NodeId), route: Route) -> Option<()> {
+    fn visit_endpoints(&mut self, service: ServiceId, (zone, node): (ZoneId, NodeId), route: Route) -> Option<()> {
         let traffic = self.traffic;
         let distribution = traffic.layout.services[service.index()].distribution;
         let endpoints = traffic.view(self.now, service, node).cluster(distribution, zone, node);
         require(!endpoints.is_empty())?;
-        endpoints.iter().try_for_each(|entry| self.reach(Route { server: entry.server, ..route }))
+        endpoints.iter().try_for_each(|entry| self.visit_pod(Route { server: entry.server, ..route }))
     }
 
-    fn inside_cluster(&mut self, flow: usize) -> Option<()> {
+    fn visit_cluster_ip(&mut self, flow: usize) -> Option<()> {
         let (traffic, sender) = (self.traffic, &self.traffic.senders[flow]);
         // Client locations repeat after this many clients.
         let distinct = u32::from(traffic.layout.zones).pow(2).min(traffic.layout.sources[flow].clients);
         for location in (0..distinct).map(|client| traffic.client_location(FlowId(flow as u16), client)) {
-            self.through_kube_proxy(sender.service, location, Route::entering(location.0))?;
+            self.visit_endpoints(sender.service, location, Route::entering(location.0))?;
         }
-        traffic.pools_of(flow).into_iter().try_for_each(|pool| self.client_connections(sender, pool))
+        traffic.pools_of(flow).into_iter().try_for_each(|pool| self.visit_client_connections(sender, pool))
     }
 
-    fn through_balancer(&mut self, flow: usize, frontend: Frontend) -> Option<()> {
+    fn visit_balancer(&mut self, flow: usize, frontend: Frontend) -> Option<()> {
         let (traffic, sender, now) = (self.traffic, &self.traffic.senders[flow], self.now);
         let mut addresses = traffic.balancers[frontend.balancer.index()].addresses_at(SimTime::MAX);
         for pool in traffic.pools_of(flow) {
@@ -174,7 +176,7 @@ impl Search<'_> {
             };
             pool.iter().filter(is_open).for_each(|conn| addresses.set(conn.route().from, true));
             if !sender.is_proxied() {
-                self.client_connections(sender, pool)?;
+                self.visit_client_connections(sender, pool)?;
             }
         }
         for from in addresses.iter() {
@@ -189,34 +191,36 @@ impl Search<'_> {
         let (traffic, target) = (self.traffic, &self.traffic.targets[id.index()]);
         let route = Route { target: id, ..Route::entering(from) };
         let node = match target.backend {
-            Backend::Pod(server) => return self.reach(Route { server, ..route }),
+            Backend::Pod(server) => return self.visit_pod(Route { server, ..route }),
             Backend::Node(node) => node,
         };
         for conn in target.pool.iter() {
-            self.reuse(conn, Route { server: conn.route().server, ..route }, frontend.idle_timeout)?;
+            self.visit_connection(conn, Route { server: conn.route().server, ..route }, frontend.idle_timeout)?;
         }
         let group = &traffic.layout.groups[frontend.group.index()];
         let view = traffic.view(self.now, group.service, node);
         if group.target_type != TargetType::InstanceLocal
             || view.cluster(Distribution::Any, target.zone, node).is_empty()
         {
-            return self.through_kube_proxy(group.service, (target.zone, node), route);
+            return self.visit_endpoints(group.service, (target.zone, node), route);
         }
         require(!view.local(target.zone, node).is_empty())?;
-        view.local(target.zone, node).iter().try_for_each(|entry| self.reach(Route { server: entry.server, ..route }))
+        view.local(target.zone, node)
+            .iter()
+            .try_for_each(|entry| self.visit_pod(Route { server: entry.server, ..route }))
     }
 
-    fn calls_of(&mut self, caller: ServerId) -> Option<()> {
+    fn visit_calls(&mut self, caller: ServerId) -> Option<()> {
         let (traffic, server) = (self.traffic, &self.traffic.servers[caller.index()]);
         let (handler, route) = (&traffic.handlers[server.service.index()], Route::entering(server.zone));
         for call in 0..usize::from(handler.calls) {
             let sender = &traffic.senders[handler.first_flow.index() + call];
             if let Some(upstream) = sender.upstream.as_deref().filter(|upstream| upstream.balancing.is_some()) {
                 let list = upstream.lists.get(caller.index())?.as_deref()?;
-                list.steady_servers(self.now)?.try_for_each(|server| self.reach(Route { server, ..route }))?;
+                list.steady_servers(self.now)?.try_for_each(|server| self.visit_pod(Route { server, ..route }))?;
             } else {
-                self.through_kube_proxy(sender.service, (server.zone, server.node), route)?;
-                self.client_connections(sender, &traffic.pools[server.first_pool as usize + call])?;
+                self.visit_endpoints(sender.service, (server.zone, server.node), route)?;
+                self.visit_client_connections(sender, &traffic.pools[server.first_pool as usize + call])?;
             }
         }
         Some(())

@@ -6,7 +6,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::operations::OperationRef;
 use super::pool::Route;
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 use crate::ids::{AttemptId, FlowId, ServiceId, SourceId, ZoneId};
 use crate::outcomes::{Cause, Failure, Symptom};
 
@@ -157,7 +157,7 @@ impl Attempts {
         self[id].key == key && self[id].phase == Phase::Waiting
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         for Attempt { request, deadline, opened, backend_opened, calls_end, .. } in &mut self.slots {
             shift.apply([&mut request.sent, deadline, opened, backend_opened, calls_end]);
         }

@@ -6,21 +6,21 @@
 
 use std::ops::Range;
 
-use super::operations::{PlacedStep, placed_steps};
+use super::operations::{FlatStep, flatten_steps};
 use crate::ids::SourceId;
 use crate::topology::ServiceOptions;
 
 #[derive(Clone, Debug)]
 pub struct CallPlan {
     calls: Vec<PlannedCall>,
-    steps: Vec<PlacedStep>,
+    steps: Vec<FlatStep>,
 }
 
 /// One call.
 #[derive(Clone, Debug)]
 struct PlannedCall {
     /// By source: whether its requests make the call. Empty if all sources do.
-    is_for: Vec<bool>,
+    applies_to: Vec<bool>,
     weight: f64,
     /// The indices of the first calls after this call's choice and after its stage.
     choice_end: u16,
@@ -30,7 +30,7 @@ struct PlannedCall {
 impl PlannedCall {
     #[inline(always)]
     fn weight_for(&self, source: SourceId) -> f64 {
-        if self.is_for.get(source.index()) == Some(&false) { 0.0 } else { self.weight }
+        if self.applies_to.get(source.index()) == Some(&false) { 0.0 } else { self.weight }
     }
 }
 
@@ -40,10 +40,11 @@ impl CallPlan {
         let (mut calls, mut choice_end, mut stage_end) = (Vec::new(), count, count);
         for (index, call) in options.calls.iter().enumerate().rev() {
             let all = (0..sources as u16).map(SourceId);
-            let is_for = call.sources.as_ref().map(|only| all.map(|source| only.contains(&source)).collect());
-            let is_for = is_for.filter(|is_for: &Vec<bool>| is_for.contains(&false)).unwrap_or_default();
+            let applies_to = call.sources.as_ref().map(|only| all.map(|source| only.contains(&source)).collect());
+            let applies_to =
+                applies_to.filter(|applies_to: &Vec<bool>| applies_to.contains(&false)).unwrap_or_default();
             let weight = call.alternative.map_or(1.0, |alternative| alternative.weight);
-            calls.push(PlannedCall { is_for, weight, choice_end, stage_end });
+            calls.push(PlannedCall { applies_to, weight, choice_end, stage_end });
             if !options.joins_choice(index) {
                 choice_end = index as u16;
             }
@@ -52,7 +53,7 @@ impl CallPlan {
             }
         }
         calls.reverse();
-        let steps = placed_steps(options);
+        let steps = flatten_steps(options);
         // A call that appears in an operation step is made only through that step.
         steps.iter().for_each(|placed| calls[usize::from(placed.step.call)].weight = 0.0);
         Self { calls, steps }
@@ -63,7 +64,7 @@ impl CallPlan {
         self.calls
             .iter()
             .zip(1..)
-            .all(|(planned, next)| planned.is_for.is_empty() && planned.weight > 0.0 && planned.stage_end == next)
+            .all(|(planned, next)| planned.applies_to.is_empty() && planned.weight > 0.0 && planned.stage_end == next)
     }
 
     /// Returns the first call at or after `start` that a request from `source` may make, or the number of calls if
@@ -76,13 +77,13 @@ impl CallPlan {
 
     /// Returns the operation step at `position`, if the position is beyond the calls.
     #[inline(always)]
-    pub fn step(&self, position: u16) -> Option<PlacedStep> {
+    pub fn step(&self, position: u16) -> Option<FlatStep> {
         self.steps.get(usize::from(position).checked_sub(self.calls.len() + 1)?).copied()
     }
 
     /// Returns whether requests from `source` ever make `call`.
-    pub fn is_for(&self, call: u16, source: SourceId) -> bool {
-        self.calls[usize::from(call)].is_for.get(source.index()) != Some(&false)
+    pub fn applies_to(&self, call: u16, source: SourceId) -> bool {
+        self.calls[usize::from(call)].applies_to.get(source.index()) != Some(&false)
     }
 
     /// Returns the remainder of the stage that contains `call`, starting with that call.

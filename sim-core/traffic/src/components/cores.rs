@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 
 /// Shorter waits are assumed to be below the granularity of the Linux scheduler, and are ignored.
 const GRANULARITY: SimDuration = SimDuration::from_millis(1);
@@ -77,7 +77,7 @@ impl Cores {
         self.milli as f64 / 1000.0
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         shift.apply(&mut self.free_at);
     }
 
@@ -117,7 +117,7 @@ impl Allowance {
         self.left_ns = self.left_ns.min(self.per_period_ns);
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         shift.apply([&mut self.renewed_at]);
     }
 
@@ -158,7 +158,7 @@ pub struct Slot {
 
 /// A pod's share of its node's cores.
 #[derive(Clone, Debug, Default)]
-pub struct Share {
+pub struct CpuShare {
     /// The elapsed time per unit of CPU time within the share.
     stretch: f64,
     /// Whether the pod may also use idle cores.
@@ -173,7 +173,7 @@ pub struct Share {
     running: VecDeque<(Span, SimDuration)>,
 }
 
-impl Share {
+impl CpuShare {
     pub fn resize(&mut self, milli: u64, borrows: bool) {
         (self.stretch, self.borrows) = (1000.0 / milli.max(1) as f64, borrows);
     }
@@ -187,7 +187,7 @@ impl Share {
         (!self.borrows).then_some(1.0 / self.stretch)
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         shift.apply([&mut self.free_at, &mut self.last_start]);
         shift.apply(self.running.iter_mut().flat_map(|(span, _)| [&mut span.from, &mut span.until]));
     }

@@ -24,11 +24,11 @@ pub struct EndpointRef {
 pub struct Endpoints {
     pub written: BTreeMap<EndpointRef, Endpoint>,
     /// The version that every watching node has.
-    settled: Arc<View>,
+    settled: Arc<EndpointsView>,
     /// Later versions, with their write times.
-    recent: VecDeque<(SimTime, Arc<View>)>,
+    recent: VecDeque<(SimTime, Arc<EndpointsView>)>,
     /// The last version seen by each node that no longer receives updates.
-    pub stale: BTreeMap<NodeId, Arc<View>>,
+    pub stale: BTreeMap<NodeId, Arc<EndpointsView>>,
     /// Whether the servers are outside the cluster, in which case all callers see the latest version.
     is_outside: bool,
 }
@@ -38,7 +38,7 @@ impl Endpoints {
     pub fn publish(&mut self, now: SimTime, delay_max: SimDuration) {
         let in_state =
             |expected| self.written.iter().filter(|&(_, &state)| state == expected).map(|(&entry, _)| entry).collect();
-        let view = View { ready: in_state(Endpoint::Ready), terminating: in_state(Endpoint::Terminating) };
+        let view = EndpointsView { ready: in_state(Endpoint::Ready), terminating: in_state(Endpoint::Terminating) };
         self.is_outside |= self.written.keys().next().is_some_and(|entry| entry.node.outside_zone().is_some());
         if self.is_outside {
             self.settled = Arc::new(view);
@@ -52,12 +52,12 @@ impl Endpoints {
     }
 
     /// Returns the latest published version.
-    pub fn newest(&self) -> &Arc<View> {
+    pub fn newest(&self) -> &Arc<EndpointsView> {
         self.recent.back().map_or(&self.settled, |(_, view)| view)
     }
 
     /// Returns the version that `node` sees. `has_arrived` tests whether a write at a given time has reached the node.
-    pub fn view(&self, node: NodeId, has_arrived: impl Fn(SimTime) -> bool) -> &Arc<View> {
+    pub fn view(&self, node: NodeId, has_arrived: impl Fn(SimTime) -> bool) -> &Arc<EndpointsView> {
         let newest = || self.recent.iter().rev().find(|(written, _)| has_arrived(*written)).map(|(_, view)| view);
         self.stale.get(&node).filter(|_| !self.is_outside).or_else(newest).unwrap_or(&self.settled)
     }
@@ -65,26 +65,29 @@ impl Endpoints {
 
 /// One version of the endpoints.
 #[derive(Debug, Default)]
-pub struct View {
+pub struct EndpointsView {
     ready: Vec<EndpointRef>,
     terminating: Vec<EndpointRef>,
 }
 
-impl View {
+impl EndpointsView {
     /// Returns the candidates under traffic policy Cluster, as in kube-proxy's `CategorizeEndpoints`.
     pub fn cluster(&self, distribution: Distribution, zone: ZoneId, node: NodeId) -> &[EndpointRef] {
         let in_zone = || range(&self.ready, zone, |entry| entry.zone);
         let preferred = match distribution {
             Distribution::Any => &[],
             Distribution::SameZone => in_zone(),
-            Distribution::SameNode => or(self.ready_on(zone, node), in_zone()),
+            Distribution::SameNode => non_empty_or(self.ready_on(zone, node), in_zone()),
         };
-        or(preferred, or(&self.ready, &self.terminating))
+        non_empty_or(preferred, non_empty_or(&self.ready, &self.terminating))
     }
 
     /// Returns the candidates under traffic policy Local.
     pub fn local(&self, zone: ZoneId, node: NodeId) -> &[EndpointRef] {
-        or(self.ready_on(zone, node), range(&self.terminating, (zone, node), |entry| (entry.zone, entry.node)))
+        non_empty_or(
+            self.ready_on(zone, node),
+            range(&self.terminating, (zone, node), |entry| (entry.zone, entry.node)),
+        )
     }
 
     pub fn ready(&self) -> &[EndpointRef] {
@@ -96,7 +99,7 @@ impl View {
     }
 }
 
-fn or<'a>(first: &'a [EndpointRef], second: &'a [EndpointRef]) -> &'a [EndpointRef] {
+fn non_empty_or<'a>(first: &'a [EndpointRef], second: &'a [EndpointRef]) -> &'a [EndpointRef] {
     if first.is_empty() { second } else { first }
 }
 

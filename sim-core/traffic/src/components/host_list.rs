@@ -9,7 +9,7 @@ use std::sync::Arc;
 use sim_kernel::{SimDuration, SimTime};
 
 use super::attempts::derive_key;
-use super::endpoints::View;
+use super::endpoints::EndpointsView;
 use super::peer::Peers;
 use super::pool::Pool;
 use super::rotation::{Host, Rotation};
@@ -33,11 +33,11 @@ pub struct HostList {
     /// A random number that determines the host order and the phase of outlier detection sweeps.
     pub salt: u64,
     /// The latest endpoints that have reached the caller or DNS.
-    known: Arc<View>,
+    known: Arc<EndpointsView>,
     /// Whether `hosts` has yet to be updated from `known`.
     is_out_of_sync: bool,
     /// Pending versions, in order of arrival time.
-    updates: VecDeque<(SimTime, Arc<View>)>,
+    updates: VecDeque<(SimTime, Arc<EndpointsView>)>,
     /// Whether the list receives no updates.
     pub is_frozen: bool,
     /// Whether a DNS-based list needs to be resolved again, which happens no earlier than `next_resolution`.
@@ -49,7 +49,7 @@ pub struct HostList {
 }
 
 impl HostList {
-    pub fn new(zone: ZoneId, salt: u64, known: Arc<View>) -> Self {
+    pub fn new(zone: ZoneId, salt: u64, known: Arc<EndpointsView>) -> Self {
         Self {
             valid_until: SimTime::ZERO,
             rotation: Rotation::default(),
@@ -68,7 +68,7 @@ impl HostList {
     }
 
     /// Schedules a version to arrive at `due`. It supersedes any pending versions that would arrive later.
-    pub fn schedule_update(&mut self, now: SimTime, due: SimTime, view: Arc<View>) {
+    pub fn schedule_update(&mut self, now: SimTime, due: SimTime, view: Arc<EndpointsView>) {
         self.receive(now);
         self.updates.truncate(self.updates.partition_point(|&(other, _)| other < due));
         self.updates.push_back((due, view));

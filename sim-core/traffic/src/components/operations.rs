@@ -49,7 +49,7 @@ impl OperationMix {
 
     /// Returns the operation index for the attempt with this key. Repeated calls give the same result.
     #[inline(always)]
-    pub fn of(&self, requested: OperationRef, run: &RunKey, key: u64) -> Option<usize> {
+    pub fn index_for(&self, requested: OperationRef, run: &RunKey, key: u64) -> Option<usize> {
         if self.0.is_empty() { None } else { self.pick(requested, run, key) }
     }
 
@@ -69,7 +69,7 @@ impl OperationMix {
 
 /// A step in the list of a Service.
 #[derive(Clone, Copy, Debug)]
-pub struct PlacedStep {
+pub struct FlatStep {
     pub step: OperationStep,
     /// The maximum number of times that earlier steps of the operation make the same call. It keeps call keys distinct.
     pub earlier: u16,
@@ -79,7 +79,7 @@ pub struct PlacedStep {
     pub has_parallel_next: bool,
 }
 
-pub fn placed_steps(options: &ServiceOptions) -> Vec<PlacedStep> {
+pub fn flatten_steps(options: &ServiceOptions) -> Vec<FlatStep> {
     let done = options.calls.len() as u16;
     let mut placed = Vec::new();
     for operation in &options.operations {
@@ -89,7 +89,7 @@ pub fn placed_steps(options: &ServiceOptions) -> Vec<PlacedStep> {
             made[usize::from(step.call)] += step.fan_out.ceil() as u16;
             let next = if following.is_some() { done + 2 + placed.len() as u16 } else { done };
             let has_parallel_next = following.is_some_and(|step| step.with_previous);
-            placed.push(PlacedStep { step, earlier, next, has_parallel_next });
+            placed.push(FlatStep { step, earlier, next, has_parallel_next });
         }
     }
     placed

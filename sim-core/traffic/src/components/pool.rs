@@ -2,7 +2,7 @@
 
 use sim_kernel::SimTime;
 
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 use crate::ids::{ServerId, TargetId, ZoneId};
 
 /// An insertion that moves past this many connections costs more than scheduling an event.
@@ -54,7 +54,7 @@ impl Connection {
         Route { from: ZoneId((self.route >> 60) as u8), target: TargetId(target), server: ServerId(server) }
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         shift.apply([&mut self.idle_since, &mut self.opened]);
     }
 }
@@ -95,7 +95,7 @@ impl Pool {
 
     /// Replaces the contents of the pool with one multiplexed connection.
     #[inline(always)]
-    pub fn share(&mut self, connection: Connection) {
+    pub fn set_multiplexed(&mut self, connection: Connection) {
         self.0.clear();
         self.0.push(connection);
     }
@@ -117,7 +117,7 @@ impl Pool {
         length - rest.len() < CHEAP_INSERT_MAX
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         self.iter_mut().for_each(|connection| connection.shift(shift));
     }
 

@@ -5,7 +5,7 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 
 /// The kubelet's `cpuCFSQuotaPeriod`.
 const PERIOD_NS: u64 = 100_000_000;
@@ -116,10 +116,10 @@ impl Quota {
     }
 
     /// Shifts the reservations by whole periods, which preserves their phase.
-    pub(crate) fn shift(&mut self, shift: Shift) {
+    pub(crate) fn shift(&mut self, shift: TimeShift) {
         let periods = shift.by.as_nanos() / PERIOD_NS;
         self.period = (self.period + periods).min(PERIOD_MAX);
-        self.resumes = Shift { by: SimDuration::from_nanos(periods * PERIOD_NS), ..shift }.of(self.resumes);
+        self.resumes = TimeShift { by: SimDuration::from_nanos(periods * PERIOD_NS), ..shift }.shifted(self.resumes);
     }
 
     pub(crate) fn clear(&mut self) {

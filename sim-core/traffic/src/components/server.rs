@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
-use super::cores::{Allowance, Cores, Share};
+use super::cores::{Allowance, Cores, CpuShare};
 use super::fabric::Path;
 use super::quota::{Quota, RunWindow};
 use super::service::{Handler, Work};
 use super::workers::Workers;
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 use crate::change::{Impairment, Process};
 use crate::ids::{AttemptId, NodeId, PodId, ServiceId, ZoneId};
 
@@ -28,21 +28,21 @@ pub struct Server {
     pub service: ServiceId,
     pub process: Process,
     /// Peers have been notified that connections opened before this time are closed.
-    pub closed: SimTime,
+    pub closed_at: SimTime,
     pub accepted: u64,
     pub cpu_reserved_ns: u64,
     pub allowance: Allowance,
     pub workers: Workers,
     pub quota: Option<Quota>,
     /// The pod's CPU share, if its node has [`Cores`].
-    pub share: Option<Share>,
+    pub share: Option<CpuShare>,
     /// The attempts that wait for a worker, with their arrival times.
     pub queue: VecDeque<(SimTime, AttemptId)>,
     /// The arrival and start times of attempts ahead of `queue` that already have a worker reserved. Some may have
     /// started.
     pub reserved: VecDeque<(SimTime, SimTime)>,
     /// The time at which the queue is next served; [`SimTime::MAX`] if no wake-up is scheduled.
-    pub wake: SimTime,
+    pub wake_at: SimTime,
     pub pod: PodId,
     pub node: NodeId,
     pub impairment: Impairment,
@@ -63,7 +63,7 @@ pub struct Server {
 pub struct Job {
     pub start: SimTime,
     pub end: SimTime,
-    /// The estimate from [`Server::waiting`]; zero if the attempt does not wait.
+    /// The estimate from [`Server::queue_status`]; zero if the attempt does not wait.
     pub expected_wait: SimDuration,
 }
 
@@ -86,7 +86,7 @@ impl Server {
         let (start, mut expected_wait) = (self.workers.next_free(now), SimDuration::ZERO);
         if start > now {
             let length;
-            (length, expected_wait) = self.waiting(now);
+            (length, expected_wait) = self.queue_status(now);
             if handler.holds_worker || start >= until || start - now >= delay_max || length >= handler.queue as usize {
                 return None;
             }
@@ -192,7 +192,7 @@ impl Server {
     /// Returns the queue length and the expected wait of a new arrival, which is just above the wait of the queue's
     /// head so far.
     #[inline]
-    pub fn waiting(&mut self, now: SimTime) -> (usize, SimDuration) {
+    pub fn queue_status(&mut self, now: SimTime) -> (usize, SimDuration) {
         while self.reserved.front().is_some_and(|&(_, start)| start <= now) {
             self.reserved.pop_front();
         }
@@ -220,8 +220,8 @@ impl Server {
         self.quota = milli.map(|milli| before.map_or(Quota::new(milli), |before| before.resized(now, milli)));
     }
 
-    pub fn shift(&mut self, shift: Shift) {
-        shift.apply(self.queue.iter_mut().map(|(since, _)| since).chain([&mut self.wake]));
+    pub fn shift(&mut self, shift: TimeShift) {
+        shift.apply(self.queue.iter_mut().map(|(since, _)| since).chain([&mut self.wake_at]));
         shift.apply(self.reserved.iter_mut().flat_map(|(since, start)| [since, start]));
         self.workers.shift(shift);
         self.allowance.shift(shift);
@@ -235,9 +235,9 @@ impl Server {
         self.fails_checks_from = SimTime::MAX;
         self.cpu_reserved_ns = self.cpu_used(now).as_nanos();
         self.quota.iter_mut().for_each(Quota::clear);
-        self.share.iter_mut().for_each(Share::clear);
+        self.share.iter_mut().for_each(CpuShare::clear);
         self.workers = Workers::new(self.workers.count);
-        (self.wake, self.in_flight) = (SimTime::MAX, 0);
+        (self.wake_at, self.in_flight) = (SimTime::MAX, 0);
         std::mem::take(&mut self.queue)
     }
 }

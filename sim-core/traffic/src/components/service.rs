@@ -143,7 +143,7 @@ impl Handler {
         [pod, shared]: [Impairment; 2],
         draw: &mut Draw,
     ) -> Work {
-        let operation = self.operations.of(request.operation, run, key);
+        let operation = self.operations.index_for(request.operation, run, key);
         let operation_cost = operation.and_then(|operation| self.cost_by_operation[operation].as_ref());
         let cost = operation_cost.or(self.cost_by_source.get(request.source.index())).unwrap_or(&self.cost);
         let seconds = match cost.exponential_mean {

@@ -38,7 +38,7 @@ pub struct TargetState {
     /// The end of the target's slow start period.
     pub slow_start_end: SimTime,
     /// The load balancer has reset the connections opened before this time.
-    pub cut: SimTime,
+    pub reset_at: SimTime,
     /// The idle connections of a layer 7 load balancer to the target.
     pub pool: Pool,
     pub outstanding: u32,
@@ -57,7 +57,7 @@ impl TargetState {
             in_rotation: false,
             unreachable_from: Zones::default(),
             slow_start_end: SimTime::ZERO,
-            cut: SimTime::ZERO,
+            reset_at: SimTime::ZERO,
             pool: Pool::default(),
             outstanding: 0,
             streak: 0,
@@ -66,7 +66,7 @@ impl TargetState {
     }
 
     /// Records the result of a health check. Returns whether the target's health changed.
-    pub fn checked(&mut self, check: &HealthCheck, passed: bool) -> bool {
+    pub fn record_check(&mut self, check: &HealthCheck, passed: bool) -> bool {
         let (threshold, next) = match (self.health, passed) {
             (Health::Initial, true) => (1, Health::Healthy),
             (Health::Unhealthy, true) => (check.healthy_threshold, Health::Healthy),
@@ -101,7 +101,7 @@ pub struct GroupState {
     /// The targets according to the ELB API.
     pub registered: BTreeMap<Backend, TargetId>,
     /// The targets that have propagated to the load balancer nodes, whether healthy or not.
-    pub known: Vec<TargetId>,
+    pub propagated: Vec<TargetId>,
     pub health: GroupHealth,
     /// The zones whose balancer nodes have a healthy target.
     pub served: Zones,
@@ -111,13 +111,19 @@ pub struct GroupState {
 
 impl GroupState {
     pub fn new(zones: u8) -> Self {
-        let (registered, known, served) = Default::default();
-        Self { registered, known, health: GroupHealth::Empty, served, rotations: vec![(Vec::new(), 0); zones.into()] }
+        let (registered, propagated, served) = Default::default();
+        Self {
+            registered,
+            propagated,
+            health: GroupHealth::Empty,
+            served,
+            rotations: vec![(Vec::new(), 0); zones.into()],
+        }
     }
 
     /// Recomputes the candidates of each load balancer node. A zonal shift does not apply while failing open.
     pub fn rebuild(&mut self, targets: &[TargetState], cross_zone: bool, fails_open: bool, shift: Option<ZoneId>) {
-        let known = self.known.iter().map(|&id| (id, &targets[id.index()]));
+        let known = self.propagated.iter().map(|&id| (id, &targets[id.index()]));
         for (zone, (candidates, _)) in (0..).map(ZoneId).zip(&mut self.rotations) {
             let in_reach = known.clone().filter(|(_, target)| cross_zone || target.zone == zone);
             let healthy = in_reach.clone().filter(|(_, target)| {

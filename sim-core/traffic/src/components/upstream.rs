@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sim_kernel::{SimDuration, SimTime};
 
 use super::host_list::HostList;
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 use crate::balancing::{Balancing, Discovery, Proxy, ProxyRole};
 use crate::ids::ServerId;
 use crate::layout::{Algorithm, Client, Connections};
@@ -109,7 +109,7 @@ impl Upstream {
         self.balancing.as_ref().is_some_and(|balancing| balancing.outlier_detection.is_some())
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         for History { round_began, failure, .. } in self.histories.values_mut() {
             shift.apply(failure.iter_mut().map(|(_, at)| at).chain([round_began]));
         }

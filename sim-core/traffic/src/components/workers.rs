@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 
 use sim_kernel::SimTime;
 
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 
 /// The number of earliest end times that are kept in a sorted array, which is updated without branches.
 const NEAR: usize = 4;
@@ -81,9 +81,9 @@ impl Workers {
         u64::from(self.count - self.idle) - ends.filter(|end| **end < now).count() as u64
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         shift.apply(&mut self.near);
-        self.far = self.far.drain().map(|Reverse(end)| Reverse(shift.of(end))).collect();
+        self.far = self.far.drain().map(|Reverse(end)| Reverse(shift.shifted(end))).collect();
     }
 
     #[inline(always)]

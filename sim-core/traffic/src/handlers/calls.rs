@@ -16,7 +16,7 @@ const FAN_OUT: Purpose = Purpose::new("traffic/fan-out");
 impl Traffic {
     /// Makes the calls of an attempt's next stage, or replies if no stage is left.
     #[inline(never)]
-    pub(super) fn call(&mut self, now: SimTime, id: AttemptId) {
+    pub(super) fn make_next_calls(&mut self, now: SimTime, id: AttemptId) {
         if self.halt_cause(&self.attempts[id]).is_some() {
             if !self.suspend_calls(id) {
                 self.finish_calls(now, id);
@@ -46,8 +46,9 @@ impl Traffic {
         }
         if next == done {
             let operations = &self.handlers[service].operations;
-            next =
-                operations.of(request.operation, &self.run, key).map_or(done, |operation| operations.start(operation));
+            next = operations
+                .index_for(request.operation, &self.run, key)
+                .map_or(done, |operation| operations.start(operation));
         }
         if made == 0 && next > done {
             next = self.take_steps(now, id, service, next);
@@ -61,7 +62,7 @@ impl Traffic {
     fn take_steps(&mut self, now: SimTime, id: AttemptId, service: usize, mut position: u16) -> u16 {
         let (source, mut made) = (self.attempts[id].request.source, 0);
         while let Some(placed) = self.call_plans[service].step(position) {
-            if self.call_plans[service].is_for(placed.step.call, source) {
+            if self.call_plans[service].applies_to(placed.step.call, source) {
                 made += self.fan_out(now, id, service, placed.step, placed.earlier);
             }
             position = placed.next;

@@ -56,8 +56,8 @@ impl Traffic {
                 traffic.fabric.set_link(&traffic.layout.network, ends, delay.min(DELAY_MAX), loss);
             }),
             Change::ZonalShift(zone) => {
-                self.shift = zone;
-                (0..self.groups.len() as u16).for_each(|group| self.rebuild(now, GroupId(group)));
+                self.zonal_shift = zone;
+                (0..self.groups.len() as u16).for_each(|group| self.rebuild_group(now, GroupId(group)));
             }
             Change::Dns { loss, time } => (self.dns_loss, self.dns_time) = (loss, time.min(DELAY_MAX)),
             Change::DnsErrors(fraction) => self.dns_errors = fraction,
@@ -118,14 +118,14 @@ impl Traffic {
             zone: self.fabric.node(node).expect("a node is announced before its pods").zone,
             process: Process::Down,
             generation: 0,
-            closed: SimTime::ZERO,
+            closed_at: SimTime::ZERO,
             impairment: Impairment::NONE,
             link: Path::default(),
             delay: SimDuration::ZERO,
             workers: Workers::new(settings.workers),
             queue: VecDeque::new(),
             reserved: VecDeque::new(),
-            wake: SimTime::MAX,
+            wake_at: SimTime::MAX,
             fails_checks_from: SimTime::MAX,
             quota: cpu_limit_milli.map(Quota::new),
             first_pool: self.pools.len() as u32,
@@ -152,11 +152,11 @@ impl Traffic {
         // The peers of a pod on a dead node get neither FIN nor RST.
         let unreachable_cause = self.fabric.path_to_node(zone, node).err();
         if unreachable_cause.is_none() && !matches!(process, Process::Serving | Process::Frozen) {
-            self.servers[id.index()].closed = now;
+            self.servers[id.index()].closed_at = now;
         }
         if matches!(process, Process::Down | Process::Gone) && before != Process::Down {
             if unreachable_cause.is_none() {
-                self.reset(now, Cause::PodKilled, |traffic, attempt| {
+                self.reset_attempts(now, Cause::PodKilled, |traffic, attempt| {
                     attempt.route.server == id && traffic.path_of(attempt.route).is_ok()
                 });
             }

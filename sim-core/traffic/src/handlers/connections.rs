@@ -89,14 +89,14 @@ impl Traffic {
     fn is_open_at_pod(&self, now: SimTime, conn: &Connection) -> bool {
         let server = &self.servers[conn.route().server.index()];
         let handler = &self.handlers[server.service.index()];
-        conn.opened >= server.closed
+        conn.opened >= server.closed_at
             && now - conn.idle_since < handler.keep_alive
             && now - conn.opened < handler.connection_age_max
     }
 
     #[inline(always)]
     fn was_reset_by_balancer(&self, conn: &Connection) -> bool {
-        self.targets.get(conn.route().target.index()).is_some_and(|target| conn.opened < target.cut)
+        self.targets.get(conn.route().target.index()).is_some_and(|target| conn.opened < target.reset_at)
     }
 
     /// Takes an idle connection from a layer 7 load balancer to the attempt's target. All load balancer nodes share one
@@ -139,7 +139,7 @@ impl Traffic {
         let expires = SimTime::from_nanos(conn.idle_since.as_nanos().saturating_add(keep_alive.as_nanos()));
         let segment = Segment::RequestToPod { generation: server.generation, expires };
         let path = self.path_of(conn.route()).map_err(|cause| RouteError::Lost(segment, cause))?;
-        if matches!(server.process, Process::Down | Process::Closing) || conn.opened < server.closed {
+        if matches!(server.process, Process::Down | Process::Closing) || conn.opened < server.closed_at {
             return reset(path.round_trip, Cause::PortClosed);
         }
         // The request and the server's FIN cross on the wire.

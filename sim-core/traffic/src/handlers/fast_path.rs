@@ -85,7 +85,7 @@ impl Traffic {
         };
         counts.add_bytes(sender.handler.bytes, [fast_route.route.from, fast_route.via, server.zone]);
         if job.start > now {
-            counts.wait(job.start - now);
+            counts.add_wait(job.start - now);
         }
 
         let (due, makes_calls) = (job.end + fast_route.network_time, sender.handler.calls > 0);
@@ -147,8 +147,9 @@ impl Traffic {
         let sender = &self.senders[attempt.request.flow.index()];
         let handler = &sender.handler;
         let is_throttled = self.servers[attempt.route.server.index()].run_window.is_some();
-        if !sender.uses_fast_path || !handler.calls_each_once || is_throttled || attempt.request.sent < self.changed {
-            return self.call(now, id);
+        if !sender.uses_fast_path || !handler.calls_each_once || is_throttled || attempt.request.sent < self.changed_at
+        {
+            return self.make_next_calls(now, id);
         }
         let (flow, client) = (FlowId(handler.first_flow.0 + attempt.next_call), attempt.route.server);
         let pool = attempt.first_pool + u32::from(attempt.next_call);
@@ -184,7 +185,7 @@ impl Traffic {
                 || is_throttled
                 || !sender.uses_fast_path
                 || attempt.error.is_some()
-                || attempt.request.sent < self.changed
+                || attempt.request.sent < self.changed_at
             {
                 break;
             }

@@ -32,7 +32,7 @@ impl Traffic {
         }
     }
 
-    pub(super) fn check(&mut self, now: SimTime, id: TargetId) {
+    pub(super) fn start_health_check(&mut self, now: SimTime, id: TargetId) {
         if self.targets[id.index()].health == Health::Draining {
             return self.check_draining(now, id);
         }
@@ -42,8 +42,8 @@ impl Traffic {
             Err(ConnectError::Refused(_)) => (SimDuration::ZERO, false),
             _ => (check.timeout, false),
         };
-        self.controls.schedule(now + after, Control::Checked(id, passed));
-        self.controls.schedule(now + check.interval, Control::Check(id));
+        self.controls.schedule(now + after, Control::HealthCheckResult(id, passed));
+        self.controls.schedule(now + check.interval, Control::HealthCheck(id));
     }
 
     /// Checks a deregistered target, for which only deliberate failures count. A pod that fails its checks on purpose
@@ -59,7 +59,7 @@ impl Traffic {
         if now >= from + check.interval * u64::from(check.unhealthy_threshold.saturating_sub(1)) {
             return self.mark_unhealthy(now, id);
         }
-        self.controls.schedule(now + check.interval, Control::Check(id));
+        self.controls.schedule(now + check.interval, Control::HealthCheck(id));
     }
 
     fn mark_unhealthy(&mut self, now: SimTime, id: TargetId) {
@@ -93,28 +93,28 @@ impl Traffic {
         Ok(path.round_trip * 2 + wait)
     }
 
-    pub(super) fn checked(&mut self, now: SimTime, id: TargetId, passed: bool) {
+    pub(super) fn on_health_check_result(&mut self, now: SimTime, id: TargetId, passed: bool) {
         let (check, zones) = (self.group_of(id).check, self.balancers[self.group_of(id).balancer.index()].zones);
         let target = &mut self.targets[id.index()];
         let (group, was_new) = (target.group, target.health == Health::Initial);
         let partitioned =
             zones.iter().filter(|&from| matches!(self.fabric.path(from, target.zone), Err(Cause::Network)));
         let reach_changed = target.record_unreachable_zones(&check, partitioned.collect());
-        let health_changed = target.checked(&check, passed);
+        let health_changed = target.record_check(&check, passed);
         if health_changed && passed {
             self.admit_to_rotation(now, id);
         } else if health_changed {
             self.mark_unhealthy(now, id);
         }
         if was_new || reach_changed || health_changed {
-            self.rebuild(now, group);
+            self.rebuild_group(now, group);
         }
     }
 
     /// Puts a healthy target into rotation. Slow start applies only if another healthy target has finished its own.
     fn admit_to_rotation(&mut self, now: SimTime, id: TargetId) {
         self.record_target_event(now, id, TargetEvent::Healthy);
-        let known = self.groups[self.targets[id.index()].group.index()].known.iter();
+        let known = self.groups[self.targets[id.index()].group.index()].propagated.iter();
         let has_warm_target = known
             .map(|other| &self.targets[other.index()])
             .any(|other| other.in_rotation && other.slow_start_end <= now);
@@ -123,14 +123,14 @@ impl Traffic {
         (target.in_rotation, target.slow_start_end) = (true, slow_start_end);
     }
 
-    pub(super) fn ejected(&mut self, now: SimTime, id: TargetId) {
+    pub(super) fn on_target_ejected(&mut self, now: SimTime, id: TargetId) {
         let target = &mut self.targets[id.index()];
         let (group, is_draining) = (target.group, target.health == Health::Draining);
         if target.health == Health::Healthy || !std::mem::take(&mut target.in_rotation) {
             return;
         }
         self.record_target_event(now, id, TargetEvent::OutOfRotation);
-        self.rebuild(now, group);
+        self.rebuild_group(now, group);
         // The connections of a deregistered target are closed by its deregistration delay instead.
         if self.balancer_of(id).kind == BalancerKind::Network
             && !is_draining
@@ -147,16 +147,21 @@ impl Traffic {
         (target.health, target.in_rotation) = (if passed { Health::Healthy } else { Health::Unhealthy }, passed);
         if !is_being_checked {
             let phase = self.run.draw(PHASE, id.0.into(), 0).part_of(self.group_of(id).check.interval);
-            self.controls.schedule(now + phase, Control::Check(id));
+            self.controls.schedule(now + phase, Control::HealthCheck(id));
         }
     }
 
     /// Applies the current state of a group's targets to routing and DNS.
-    pub(super) fn rebuild(&mut self, now: SimTime, id: GroupId) {
+    pub(super) fn rebuild_group(&mut self, now: SimTime, id: GroupId) {
         self.restart_settling(now);
         let (group, state) = (&self.layout.groups[id.index()], &mut self.groups[id.index()]);
         let (before, kind) = (state.health, self.layout.balancers[group.balancer.index()].kind);
-        state.rebuild(&self.targets, group.cross_zone, kind.fails_open(), self.shift.filter(|_| kind.can_shift()));
+        state.rebuild(
+            &self.targets,
+            group.cross_zone,
+            kind.fails_open(),
+            self.zonal_shift.filter(|_| kind.can_shift()),
+        );
         if state.health != before {
             self.moments.push((now, Moment::Group(id, state.health)));
         }

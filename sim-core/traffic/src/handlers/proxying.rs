@@ -68,7 +68,7 @@ impl Traffic {
         let is_caller_running = self.halt_cause(&self.attempts[request.parent]).is_none();
         if is_caller_running && !has_disconnected && self.should_proxy_retry(now, id, &history) {
             let client = self.senders[request.flow.index()].client;
-            let backoff = client.pause(history.earlier_attempts, self.run.draw(BACKOFF, key, 0).uniform());
+            let backoff = client.retry_backoff(history.earlier_attempts, self.run.draw(BACKOFF, key, 0).uniform());
             let timeout = self.upstream(request.flow).round_timeout();
             let round_deadline = timeout.map_or(SimTime::MAX, |timeout| history.round_began + timeout);
             history.tried.extend(self.picked_pod(id));
@@ -80,11 +80,11 @@ impl Traffic {
             && u32::from(history.earlier_rounds) < application.retries
             && self.acquire_retry_token(id)
         {
-            let backoff = application.pause(history.earlier_rounds, self.run.draw(BACKOFF, key, 0).uniform());
+            let backoff = application.retry_backoff(history.earlier_rounds, self.run.draw(BACKOFF, key, 0).uniform());
             let at = now + backoff.max(TICK);
             return self.retry(at, id, History::of_round(at, history.earlier_rounds + 1));
         }
-        let symptom = if has_disconnected { Symptom::Timeout } else { self.status(id) };
+        let symptom = if has_disconnected { Symptom::Timeout } else { self.visible_symptom(id) };
         self.fail_call(now, id, Failure { symptom, ..failure });
     }
 
@@ -181,7 +181,7 @@ impl Traffic {
     }
 
     /// Returns the symptom that the caller, or the proxy's client, sees for an attempt's failure.
-    fn status(&self, id: AttemptId) -> Symptom {
+    fn visible_symptom(&self, id: AttemptId) -> Symptom {
         let Attempt { request, failure, .. } = self.attempts[id];
         let upstream = self.upstream(request.flow);
         let Some(Proxy { codes, .. }) = &upstream.proxy else { return failure.symptom };

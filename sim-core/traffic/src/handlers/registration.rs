@@ -63,8 +63,10 @@ impl Traffic {
                 self.reconciler.started += 1;
                 let mut draw = self.run.draw(RECONCILE, group.0.into(), self.reconciler.started);
                 self.reconciler.running.insert(group, desired);
-                self.controls
-                    .schedule(now + self.layout.controller.reconcile.duration(&mut draw), Control::Compared(group));
+                self.controls.schedule(
+                    now + self.layout.controller.reconcile.duration(&mut draw),
+                    Control::TargetsCompared(group),
+                );
             }
         }
     }
@@ -126,9 +128,9 @@ impl Traffic {
         self.add_desired(group, desired);
         let state = &mut self.groups[group.index()];
         let registered: Vec<TargetId> = state.registered.values().copied().collect();
-        let known = std::mem::replace(&mut state.known, registered.clone());
+        let known = std::mem::replace(&mut state.propagated, registered.clone());
         registered.into_iter().for_each(|id| self.settle_health(now, id, known.contains(&id)));
-        self.rebuild(now, group);
+        self.rebuild_group(now, group);
     }
 
     fn remove_undesired(&mut self, group: GroupId, desired: &DesiredTargets) -> Vec<TargetId> {
@@ -151,12 +153,12 @@ impl Traffic {
         (first..self.targets.len() as u32).map(TargetId).collect()
     }
 
-    pub(super) fn known(&mut self, now: SimTime, id: TargetId) {
+    pub(super) fn on_registration_propagated(&mut self, now: SimTime, id: TargetId) {
         let TargetState { group, health, .. } = self.targets[id.index()];
         if health == Health::Initial {
             // The group is rebuilt with the result of this check.
-            self.groups[group.index()].known.push(id);
-            self.check(now, id);
+            self.groups[group.index()].propagated.push(id);
+            self.start_health_check(now, id);
         }
     }
 
@@ -176,8 +178,8 @@ impl Traffic {
         if std::mem::take(&mut target.in_rotation) {
             self.record_target_event(now, id, TargetEvent::OutOfRotation);
         }
-        self.groups[group.index()].known.retain(|&known| known != id);
-        self.rebuild(now, group);
+        self.groups[group.index()].propagated.retain(|&known| known != id);
+        self.rebuild_group(now, group);
     }
 
     /// Schedules a reset of a target's connections. `at` must be at least [`RESET_LEAD_TIME`] in the future.
@@ -186,15 +188,15 @@ impl Traffic {
         self.controls.schedule(at, Control::ResetConnections(id));
     }
 
-    pub(super) fn cut(&mut self, now: SimTime, id: TargetId) {
+    pub(super) fn reset_target_connections(&mut self, now: SimTime, id: TargetId) {
         self.pending_resets.remove(&now);
         // A layer 7 balancer has closed its idle connections to the target by now.
         let is_in_use = self.attempts.iter().any(|(_, attempt)| attempt.route.target == id && attempt.is_open());
         if is_in_use || !self.balancer_of(id).kind.routes_requests() {
             self.restart_settling(now);
         }
-        self.targets[id.index()].cut = now;
-        self.reset(now, Cause::ConnectionCut, |traffic, attempt| {
+        self.targets[id.index()].reset_at = now;
+        self.reset_attempts(now, Cause::ConnectionCut, |traffic, attempt| {
             attempt.route.target == id && traffic.fabric.path_to_balancer(attempt.route.from).is_ok()
         });
     }

@@ -65,7 +65,7 @@ impl Traffic {
     pub(super) fn reply(&mut self, at: SimTime, id: AttemptId) {
         let attempt = &self.attempts[id];
         let due = at + attempt.network_time;
-        let is_certain = due < self.horizon && self.lost(attempt).is_none();
+        let is_certain = due < self.horizon && self.response_loss_cause(attempt).is_none();
         if is_certain && self.senders[attempt.request.flow.index()].uses_fast_path {
             self.on_response(due, id);
         } else {
@@ -74,7 +74,7 @@ impl Traffic {
     }
 
     pub(super) fn on_response_due(&mut self, now: SimTime, id: AttemptId) {
-        match self.lost(&self.attempts[id]) {
+        match self.response_loss_cause(&self.attempts[id]) {
             None => self.on_response(now, id),
             Some(cause) => self.delay_response(now, id, cause),
         }
@@ -116,7 +116,7 @@ impl Traffic {
     }
 
     /// Resets the connections of the waiting attempts that match `is_affected`.
-    pub(super) fn reset(&mut self, now: SimTime, cause: Cause, is_affected: impl Fn(&Self, &Attempt) -> bool) {
+    pub(super) fn reset_attempts(&mut self, now: SimTime, cause: Cause, is_affected: impl Fn(&Self, &Attempt) -> bool) {
         let affected =
             self.attempts.iter().filter(|(_, attempt)| attempt.phase == Phase::Waiting && is_affected(self, attempt));
         for id in affected.map(|(id, _)| id).collect::<Vec<_>>() {
@@ -165,7 +165,7 @@ impl Traffic {
         }
     }
 
-    pub(super) fn deadline(&mut self, now: SimTime, flow: FlowId) {
+    pub(super) fn on_deadline(&mut self, now: SimTime, flow: FlowId) {
         while let Some(&(id, key)) = self.senders[flow.index()].deadlines.front() {
             if self.attempts.is_waiting(id, key) {
                 if self.attempts[id].deadline > now {
@@ -200,7 +200,7 @@ impl Traffic {
         let failure = self.attempts[id].failure;
         if self.may_retry(id) {
             let uniform = self.run.draw(BACKOFF, key, 0).uniform();
-            let backoff = self.senders[request.flow.index()].client.pause(request.attempt, uniform);
+            let backoff = self.senders[request.flow.index()].client.retry_backoff(request.attempt, uniform);
             self.end_attempt(id);
             let retry = self.attempts.add(derive_key(key, 1), Request { attempt: request.attempt + 1, ..request });
             return self.steps.schedule(now + backoff.max(TICK), Step::Send(retry));

@@ -13,7 +13,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::routing::RouteError;
 use super::{Step, TICK};
-use crate::aggregation::Shift;
+use crate::aggregation::TimeShift;
 use crate::change::Process;
 use crate::components::attempts::Phase;
 use crate::components::pool::Connection;
@@ -83,7 +83,7 @@ impl Timers {
         Timers(TimerQueue::new())
     }
 
-    pub fn shift(&mut self, shift: Shift) {
+    pub fn shift(&mut self, shift: TimeShift) {
         self.0.shift(shift, |(_, timer)| {
             let Timer::Retransmit(Stall { segment, since, .. }) = timer else { return };
             shift.apply([since]);

@@ -14,7 +14,7 @@ use super::TICK;
 use super::retransmission::Segment;
 use crate::change::Process;
 use crate::components::attempts::{Attempt, derive_key};
-use crate::components::endpoints::{EndpointRef, View};
+use crate::components::endpoints::{EndpointRef, EndpointsView};
 use crate::components::fabric::Path;
 use crate::components::pool::{Connection, Route};
 use crate::components::sender::Frontend;
@@ -234,7 +234,7 @@ impl Traffic {
     }
 
     /// Returns a Service's endpoints as a node's kube-proxy sees them.
-    pub(crate) fn view(&self, now: SimTime, service: ServiceId, node: NodeId) -> &Arc<View> {
+    pub(crate) fn view(&self, now: SimTime, service: ServiceId, node: NodeId) -> &Arc<EndpointsView> {
         self.services[service.index()].endpoints.view(node, |written| {
             // Writes in the same second share one delay, or a burst would arrive with the minimum of many draws.
             let mut draw = self.run.draw(PROXY, node.0.into(), written.as_nanos() / 1_000_000_000);

@@ -30,9 +30,9 @@ impl Traffic {
         server.in_flight += 1;
         if server.queue.is_empty() && server.workers.take(now) {
             self.count_accepted(id);
-            return self.work(now, id);
+            return self.start_work(now, id);
         }
-        let (length, expected_wait) = server.waiting(now);
+        let (length, expected_wait) = server.queue_status(now);
         if length < self.layout.services[server.service.index()].queue as usize {
             server.queue.push_back((now, id));
             if server.queue.len() == 1 {
@@ -57,7 +57,7 @@ impl Traffic {
     }
 
     /// Starts the work of an attempt that has acquired a worker.
-    fn work(&mut self, now: SimTime, id: AttemptId) {
+    fn start_work(&mut self, now: SimTime, id: AttemptId) {
         let end = now + self.draw_work(now, id);
         let attempt = &self.attempts[id];
         let service = &self.layout.services[self.servers[attempt.route.server.index()].service.index()];
@@ -125,19 +125,19 @@ impl Traffic {
 
     pub(super) fn wake_at(&mut self, at: SimTime, id: ServerId) {
         let server = &mut self.servers[id.index()];
-        if at < server.wake {
-            server.wake = at;
+        if at < server.wake_at {
+            server.wake_at = at;
             self.steps.schedule(at, Step::Wake(id));
         }
     }
 
     pub(super) fn wake(&mut self, now: SimTime, id: ServerId) {
         // Ignores a superseded wake-up, which would otherwise schedule yet another one.
-        if self.servers[id.index()].wake != now {
+        if self.servers[id.index()].wake_at != now {
             return;
         }
         self.serve_queue(now, id);
-        self.servers[id.index()].wake = SimTime::MAX;
+        self.servers[id.index()].wake_at = SimTime::MAX;
         let server = &self.servers[id.index()];
         if !server.queue.is_empty() && server.process != Process::Frozen {
             self.wake_at_first_end(id);
@@ -165,18 +165,18 @@ impl Traffic {
                 self.leave_pod(id);
                 continue;
             }
-            self.counts(id).wait(now - since);
+            self.counts(id).add_wait(now - since);
             if now - since >= self.significant_delay {
                 self.record_delay(id, Cause::Queueing, now - since);
             }
-            self.work(now, id);
+            self.start_work(now, id);
         }
     }
 
     /// Returns the reason why the pod that holds an attempt can no longer work on it, if any.
     #[inline(always)]
     pub(super) fn halt_cause(&self, attempt: &Attempt) -> Option<Cause> {
-        if attempt.request.sent >= self.changed {
+        if attempt.request.sent >= self.changed_at {
             return None;
         }
         let server = &self.servers[attempt.route.server.index()];
@@ -187,8 +187,8 @@ impl Traffic {
 
     /// Returns the reason why the response to an attempt cannot reach the client, if any.
     #[inline(always)]
-    pub(super) fn lost(&self, attempt: &Attempt) -> Option<Cause> {
-        if attempt.request.sent >= self.changed {
+    pub(super) fn response_loss_cause(&self, attempt: &Attempt) -> Option<Cause> {
+        if attempt.request.sent >= self.changed_at {
             return None;
         }
         self.response_loss_after_change(attempt)

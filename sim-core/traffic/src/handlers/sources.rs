@@ -40,7 +40,7 @@ impl Traffic {
     }
 
     #[inline(never)]
-    pub(crate) fn arrive(&mut self, now: SimTime, id: SourceId) {
+    pub(crate) fn on_arrival(&mut self, now: SimTime, id: SourceId) {
         let (source, arrivals) = (&self.layout.sources[id.index()], &mut self.arrivals[id.index()]);
         let client = arrivals.take(now, &self.run, id, source);
         let key = key_of(id, arrivals.count);

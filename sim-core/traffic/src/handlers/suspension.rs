@@ -37,7 +37,7 @@ impl Traffic {
 
     pub(super) fn is_queue_full(&mut self, now: SimTime, id: ServerId) -> bool {
         let server = &mut self.servers[id.index()];
-        server.waiting(now).0 >= self.layout.services[server.service.index()].queue as usize
+        server.queue_status(now).0 >= self.layout.services[server.service.index()].queue as usize
     }
 
     /// Handles the freezing or resumption of a pod's process.

@@ -45,7 +45,7 @@ impl Traffic {
     /// Publishes a load balancer's usable addresses. DNS fails open, so no rule removes the last address.
     pub(super) fn publish_addresses(&mut self, now: SimTime, id: BalancerId) {
         let balancer = &mut self.balancers[id.index()];
-        let shift = self.shift.filter(|_| self.layout.balancers[id.index()].kind.can_shift());
+        let shift = self.zonal_shift.filter(|_| self.layout.balancers[id.index()].kind.can_shift());
         let groups = self.layout.groups.iter().zip(&self.groups).filter(|(group, _)| group.balancer == id);
         let addresses = (balancer.zones.filter_or_all(|zone| !balancer.failed.contains(zone)))
             .filter_or_all(|zone| shift != Some(zone))

@@ -14,7 +14,7 @@ fn break_pods(traffic: &mut Traffic, second: u64, pods: impl IntoIterator<Item =
 
 /// Returns a topology in which five consecutive errors eject a pod for 30 s times its ejection count. The sweep
 /// interval is negligible.
-fn detecting(rate: f64, change: impl FnOnce(&mut OutlierDetection)) -> Topology {
+fn with_outlier_detection(rate: f64, change: impl FnOnce(&mut OutlierDetection)) -> Topology {
     let mut topology = nginx();
     topology.layout.sources[0].load = steady(rate, false);
     let mut detection = OutlierDetection::new(5, ms(1), secs(30));
@@ -51,7 +51,7 @@ fn least_request_does_not_avoid_a_pod_that_it_cannot_connect_to() {
 fn each_ejection_lasts_longer_up_to_the_maximum() {
     let detection =
         |settings: &mut OutlierDetection| (settings.interval, settings.max_ejection_time) = (secs(10), secs(90));
-    let mut traffic = start_hop(detecting(100.0, detection), 2);
+    let mut traffic = start_hop(with_outlier_detection(100.0, detection), 2);
     break_pods(&mut traffic, 0, [1]);
     let mut seconds = Vec::new();
     for second in 1..400 {
@@ -67,7 +67,7 @@ fn each_ejection_lasts_longer_up_to_the_maximum() {
 
 #[test]
 fn success_between_errors_prevents_an_ejection() {
-    let mut traffic = start_hop(detecting(10.0, |settings| settings.consecutive_5xx = 11), 1);
+    let mut traffic = start_hop(with_outlier_detection(10.0, |settings| settings.consecutive_5xx = 11), 1);
     for second in 0..20 {
         let impairment = if second % 2 == 0 { FAULTY } else { Impairment::NONE };
         traffic.change(at(second), Change::PodImpaired(PodId(1), impairment));
@@ -78,7 +78,8 @@ fn success_between_errors_prevents_an_ejection() {
 #[test]
 fn limit_of_ten_percent_ejects_none_of_nine_pods_and_one_of_ten() {
     for (pods, ejections) in [(9, 0), (10, 1)] {
-        let mut traffic = start_hop(detecting(100.0, |settings| settings.max_ejection_percent = 10.0), pods);
+        let mut traffic =
+            start_hop(with_outlier_detection(100.0, |settings| settings.max_ejection_percent = 10.0), pods);
         break_pods(&mut traffic, 0, [1, 2]);
         assert_eq!(traffic.at(at(20)).ejections(ROUTE), ejections);
     }
@@ -88,7 +89,7 @@ fn limit_of_ten_percent_ejects_none_of_nine_pods_and_one_of_ten() {
 fn status_500_is_not_a_gateway_error() {
     let gateway_only =
         |settings: &mut OutlierDetection| (settings.consecutive_5xx, settings.consecutive_gateway_errors) = (0, 5);
-    let mut traffic = start_hop(detecting(100.0, gateway_only), 3);
+    let mut traffic = start_hop(with_outlier_detection(100.0, gateway_only), 3);
     break_pods(&mut traffic, 0, [1]);
     assert_eq!(traffic.at(at(10)).ejections(ROUTE), 0);
     set_all(&mut traffic, 10, [2], Process::Down);
@@ -98,7 +99,7 @@ fn status_500_is_not_a_gateway_error() {
 #[test]
 fn frozen_pod_is_ejected_only_if_the_proxy_times_out_before_its_client() {
     for (timeout, ejections) in [(1, 1), (3, 0)] {
-        let mut topology = detecting(10.0, |_| ());
+        let mut topology = with_outlier_detection(10.0, |_| ());
         (client(&mut topology).timeout, topology.layout.sources[0].client.timeout) = (secs(timeout), secs(2));
         let mut traffic = start_hop(topology, 2);
         set_all(&mut traffic, 0, [1], Process::Frozen);
@@ -109,7 +110,8 @@ fn frozen_pod_is_ejected_only_if_the_proxy_times_out_before_its_client() {
 #[test]
 fn ejecting_all_pods_leaves_no_endpoint_except_in_panic_mode() {
     for (threshold, reached) in [(0.0, 5), (50.0, 100)] {
-        let mut traffic = start_hop(detecting(10.0, |settings| settings.panic_threshold_percent = threshold), 1);
+        let mut traffic =
+            start_hop(with_outlier_detection(10.0, |settings| settings.panic_threshold_percent = threshold), 1);
         break_pods(&mut traffic, 0, [1]);
         let source = finish(&mut traffic, 10).0;
         assert_eq!(accepted(&mut traffic, 3000, 1), reached);
@@ -121,7 +123,7 @@ fn ejecting_all_pods_leaves_no_endpoint_except_in_panic_mode() {
 fn local_zone_receives_healthy_fraction_times_overprovisioning_factor() {
     const LOCAL: [u32; 4] = [3, 6, 9, 12];
     for (broken, fraction) in [(0, 1.0), (1, 1.0), (2, 0.7), (3, 0.35), (4, 0.0)] {
-        let mut topology = detecting(1000.0, |_| ());
+        let mut topology = with_outlier_detection(1000.0, |_| ());
         balancing(&mut topology).locality = Some(1.4);
         let mut traffic = start_hop(topology, 12);
         set_all(&mut traffic, 0, LOCAL.into_iter().take(broken), Process::Down);

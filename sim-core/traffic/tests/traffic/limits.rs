@@ -5,7 +5,7 @@ use sim_traffic::*;
 
 use crate::fixtures::*;
 
-fn refusal(invalidate: impl Fn(&mut Layout)) -> String {
+fn validation_error(invalidate: impl Fn(&mut Layout)) -> String {
     let mut layout = alb();
     add_tier(&mut layout, CLIENT);
     invalidate(&mut layout);
@@ -15,15 +15,15 @@ fn refusal(invalidate: impl Fn(&mut Layout)) -> String {
 #[test]
 fn validation_error_names_the_field() {
     assert_eq!(
-        refusal(|layout| layout.services[0].calls[0].fan_out = f64::NAN),
+        validation_error(|layout| layout.services[0].calls[0].fan_out = f64::NAN),
         "services[0].calls[0].fan_out: expected 0 to 1000, found NaN"
     );
     assert_eq!(
-        refusal(|layout| layout.groups[0].service = ServiceId(2)),
+        validation_error(|layout| layout.groups[0].service = ServiceId(2)),
         "groups[0].service: expected an index below 2, found 2"
     );
     assert_eq!(
-        refusal(|layout| layout.services[0].calls[0].to = ServiceId(0)),
+        validation_error(|layout| layout.services[0].calls[0].to = ServiceId(0)),
         "services[0].calls: the calls form a cycle or pass through more than 64 services"
     );
 }

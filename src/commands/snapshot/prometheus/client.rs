@@ -36,7 +36,7 @@ pub enum Problem {
 enum Attempt {
     Done(Result<Vec<Series>, Problem>),
     /// A retryable failure: the message for the last attempt, and the server's `Retry-After` in seconds.
-    Again(String, Option<u64>),
+    Retry(String, Option<u64>),
 }
 
 pub struct Client {
@@ -73,7 +73,7 @@ impl Client {
         let form = [("query", "vector(1)".to_owned())];
         let response = self.send("query", &form);
         self.uses_get = response.as_ref().is_ok_and(|response| matches!(response.status().as_u16(), 403 | 405 | 501));
-        let result = match self.judge(response) {
+        let result = match self.classify_response(response) {
             Attempt::Done(result) if !self.uses_get => result,
             _ => self.query("query", &form),
         };
@@ -97,12 +97,12 @@ impl Client {
         loop {
             attempts += 1;
             let response = self.send(method, form);
-            match self.judge(response) {
+            match self.classify_response(response) {
                 Attempt::Done(result) => return result,
-                Attempt::Again(reason, _) if attempts == ATTEMPTS => {
+                Attempt::Retry(reason, _) if attempts == ATTEMPTS => {
                     return Err(Problem::Fatal(format!("{reason}, in {ATTEMPTS} attempts")));
                 }
-                Attempt::Again(_, seconds) => {
+                Attempt::Retry(_, seconds) => {
                     let seconds = seconds.unwrap_or(1 << (attempts - 1));
                     std::thread::sleep(Duration::from_secs(seconds.min(RETRY_AFTER_MAX)));
                 }
@@ -123,19 +123,19 @@ impl Client {
         self.endpoint.headers.iter().fold(request, |request, (name, value)| request.header(name, value))
     }
 
-    fn judge(&mut self, response: Result<Response<Body>, ureq::Error>) -> Attempt {
+    fn classify_response(&mut self, response: Result<Response<Body>, ureq::Error>) -> Attempt {
         let mut response = match response {
             Ok(response) => response,
-            Err(error) => return self.of_network(&error),
+            Err(error) => return self.classify_network_error(&error),
         };
         let bytes = match response.body_mut().with_config().limit(REPLY_BYTES_MAX).read_to_vec() {
             Ok(bytes) => bytes,
-            Err(error) => return self.of_network(&error),
+            Err(error) => return self.classify_network_error(&error),
         };
         let status = response.status().as_u16();
         let reply = serde_json::from_slice::<Reply>(&bytes).ok();
         let text = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
-        let retry = |reason: String| Attempt::Again(reason, text(header::RETRY_AFTER).and_then(|it| it.parse().ok()));
+        let retry = |reason: String| Attempt::Retry(reason, text(header::RETRY_AFTER).and_then(|it| it.parse().ok()));
         let problem = match (status, reply) {
             (200, Some(Reply { status, data: Some(data), warnings, .. })) if status == "success" => {
                 self.note(warnings.unwrap_or_default());
@@ -194,7 +194,7 @@ impl Client {
         format!("access was denied (HTTP {status}). {hint}")
     }
 
-    fn of_network(&self, error: &ureq::Error) -> Attempt {
+    fn classify_network_error(&self, error: &ureq::Error) -> Attempt {
         use ureq::Error::{BodyExceedsLimit, HostNotFound, Io, Timeout};
         let text = self.endpoint.without_secrets(&error.to_string());
         let problem = match error {
@@ -205,7 +205,7 @@ impl Client {
                 "the connection was refused. Check the port, and that kubectl port-forward is still running".to_owned(),
             ),
             Io(error) if CLOSED.contains(&error.kind()) => {
-                return Attempt::Again("the connection was closed before the reply was complete".to_owned(), None);
+                return Attempt::Retry("the connection was closed before the reply was complete".to_owned(), None);
             }
             _ if text.contains("UnknownIssuer") || text.contains("CA certificates") => Problem::Fatal(
                 "its certificate is not signed by a trusted authority. For a private one, pass --ca-file".to_owned(),

@@ -159,8 +159,8 @@ impl<'a> Collection<'a> {
 
     /// Fetches and stores a series. Returns whether it has data.
     fn keep_series(&mut self, query: Query) -> Result<bool, Failure> {
-        if terminal::stderr_is_watched() {
-            terminal::tell(&format!("Querying {}", query.title));
+        if terminal::stderr_is_terminal() {
+            terminal::print_stderr(&format!("Querying {}", query.title));
         }
         let Some(table) = self.series(&query, self.grid)? else { return Ok(false) };
         self.tables.push((query, table));

@@ -51,7 +51,8 @@ pub fn series_rows(table: &Table, span: &Span, range: i64) -> Vec<Row> {
         let mut means: Vec<_> =
             ends.map(|end| mean_of(end.saturating_sub(span.interval()).max(span.points.start)..end)).collect();
         means.reverse();
-        let words: Vec<String> = means.iter().map(|mean| mean.map_or("_".to_owned(), |mean| shown(mean, 4))).collect();
+        let words: Vec<String> =
+            means.iter().map(|mean| mean.map_or("_".to_owned(), |mean| format_number(mean, 4))).collect();
         let coverage = span.points.clone().filter_map(value).count() as f64 / span.points.len() as f64;
         Some(Row {
             key: key.clone(),
@@ -100,7 +101,7 @@ fn buckets(summary: &Summary) -> String {
         rate_at(index) != rate_at(index + 1) || rate_at(index) != rate_at(index.wrapping_sub(1)).or(Some(0.0))
     };
     let word = |(bound, rate): (f64, f64)| match bound.is_finite() {
-        true => format!("{}:{rate}", shown(bound, 6)),
+        true => format!("{}:{rate}", format_number(bound, 6)),
         false => format!("+Inf:{rate}"),
     };
     (0..all.len()).filter(|index| is_needed(*index)).map(|index| word(all[index])).collect::<Vec<_>>().join(" ")
@@ -111,7 +112,7 @@ fn quantiles(samples: &mut [f64]) -> String {
     samples.sort_by(f64::total_cmp);
     let count = samples.len().min(SAMPLES_MAX);
     let kept = (0..count).map(|index| samples[index * (samples.len() - 1) / (count - 1).max(1)]);
-    kept.map(|sample| shown(sample, 4)).collect::<Vec<_>>().join(" ")
+    kept.map(|sample| format_number(sample, 4)).collect::<Vec<_>>().join(" ")
 }
 
 fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
@@ -125,7 +126,7 @@ fn rounded(number: f64) -> f64 {
 }
 
 /// Formats a number with `digits` significant digits, in plain or scientific notation, whichever is shorter.
-fn shown(number: f64, digits: usize) -> String {
+fn format_number(number: f64, digits: usize) -> String {
     let number: f64 = format!("{number:.*e}", digits - 1).parse().unwrap_or(number);
     std::cmp::min_by_key(number.to_string(), format!("{number:e}"), String::len)
 }

@@ -181,7 +181,7 @@ pub struct Requests<'s> {
 impl Requests<'_> {
     pub fn rate(&self) -> Query {
         let series = self.selector.series(&self.stream.counter, &self.stream.filter);
-        self.query("requests", "requests", Shape::Series, self.counted_once(&rate(&series)), series)
+        self.query("requests", "requests", Shape::Series, self.deduplicated(&rate(&series)), series)
     }
 
     pub fn errors(&self) -> Option<Query> {
@@ -191,7 +191,7 @@ impl Requests<'_> {
         });
         let series: Vec<String> = series.collect();
         let rates: Vec<String> = series.iter().map(|series| rate(series)).collect();
-        let text = self.counted_once(&rates.join(" or "));
+        let text = self.deduplicated(&rates.join(" or "));
         Some(self.query("errors", "failed requests", Shape::Mean, text, series.into_iter().next()?))
     }
 
@@ -232,7 +232,7 @@ impl Requests<'_> {
 
     /// Deduplicates rates: sums the series of each scrape of a host, takes the highest scrape, and sums the hosts. This
     /// tolerates any labels that a user has added, and works with a sharded Prometheus.
-    fn counted_once(&self, rates: &str) -> String {
+    fn deduplicated(&self, rates: &str) -> String {
         let (labels, hosts) =
             (self.labels(), relabeled(&self.with_copies(rates), "scraped", "instance", "(.*?)(:[0-9]+)?"));
         format!("sum by ({labels}) (max by ({labels}, scraped) (sum by ({labels}, scraped, {SCRAPERS}) ({hosts})))")

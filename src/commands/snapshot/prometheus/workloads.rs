@@ -35,16 +35,18 @@ pub struct Workloads<'s> {
 impl Workloads<'_> {
     /// Returns the queries for cAdvisor metrics.
     pub fn resources(&self) -> Vec<Query> {
-        let cores = |by: &str| format!("sum by (namespace, workload{by}) ({})", self.owned(&self.rate(CPU)));
+        let cores =
+            |by: &str| format!("sum by (namespace, workload{by}) ({})", self.with_workload_label(&self.rate(CPU)));
         let seen = format!("count_over_time({}[{}s])", self.selector.series(CPU, CONTAINERS), 2 * self.interval);
-        let pods = self.owned(&per_pod("max", "", &seen));
+        let pods = self.with_workload_label(&per_pod("max", "", &seen));
         let memory = "container_memory_working_set_bytes";
         let highest = format!("max_over_time({}[{RANGE}])", self.selector.series(memory, CONTAINERS));
-        let bytes = self.owned(&format!("sum by (namespace, pod) ({})", per_pod("max", ", container", &highest)));
+        let bytes =
+            self.with_workload_label(&format!("sum by (namespace, pod) ({})", per_pod("max", ", container", &highest)));
         let throttled = "container_cpu_cfs_throttled_periods_total";
         // An idle container has no periods, and the comparison drops its NaN.
         let fraction = format!("{} / {} >= 0", self.rate(throttled), self.rate("container_cpu_cfs_periods_total"));
-        let fraction = self.owned(&format!("max by (namespace, pod) ({fraction})"));
+        let fraction = self.with_workload_label(&format!("max by (namespace, pod) ({fraction})"));
         let series = |measure, title, metric, text| self.query("cadvisor", measure, title, (metric, CONTAINERS), text);
         vec![
             series("cpu", "CPU use", CPU, cores("")),
@@ -66,7 +68,7 @@ impl Workloads<'_> {
         let first =
             |metric| per_pod("min", ", uid", &format!("min_over_time({}[{RANGE}])", self.selector.series(metric, "")));
         let scheduled = format!("({} > time() - {SECONDS})", first("kube_pod_status_scheduled_time"));
-        let startup = self.owned(&format!("({} - {scheduled} >= 0)", first(ready)));
+        let startup = self.with_workload_label(&format!("({} - {scheduled} >= 0)", first(ready)));
         let kinds = format!("count by (namespace, workload, kind) ({})", self.owners());
         let query = |measure, title, metric, text| self.query("kube-state-metrics", measure, title, (metric, ""), text);
         let owners = Query { shape: Shape::Mean, fields: KIND, ..query("owners", "the owners of pods", OWNER, kinds) };
@@ -95,7 +97,7 @@ impl Workloads<'_> {
     }
 
     /// Adds the label `workload` to series of pods: from their owner if it is known, and otherwise from their name.
-    fn owned(&self, pods: &str) -> String {
+    fn with_workload_label(&self, pods: &str) -> String {
         let by_name =
             POD_NAMES.iter().fold(pods.to_owned(), |inner, pattern| relabeled(&inner, "workload", "pod", pattern));
         if !self.has_owners {

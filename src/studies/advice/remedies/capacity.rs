@@ -11,12 +11,12 @@ use std::collections::BTreeSet;
 /// The fraction of a node that pods can be expected to fill. Assumed.
 const PACKING: f64 = 0.9;
 /// The smallest growth factor of a node group that is worth testing.
-const LEAST_GROWTH: f64 = 1.1;
+const MIN_GROWTH: f64 = 1.1;
 /// Instance sizes, each twice as large as the previous one.
 const SIZES: [&str; 8] = ["small", "medium", "large", "xlarge", "2xlarge", "4xlarge", "8xlarge", "16xlarge"];
 
 /// The causes that spare nodes remove, because no node has to be launched.
-const LACK_OF_ROOM: &[Cause] = &[
+const CAPACITY_CAUSES: &[Cause] = &[
     Cause::NoSpareCapacity,
     Cause::InstanceCapacity,
     Cause::AutoscalerUnavailable,
@@ -30,7 +30,7 @@ const LACK_OF_ROOM: &[Cause] = &[
 
 pub(super) const MORE_NODES: Kind = Kind {
     title: "run more nodes in",
-    causes: LACK_OF_ROOM,
+    causes: CAPACITY_CAUSES,
     effort: Effort::Capacity,
     drawback: "You pay for the spare nodes even when they are idle",
     edits: |target| more_nodes(target, 1.0),
@@ -85,7 +85,7 @@ pub(super) fn edit_group<K: AsRef<str>>(group: &NodeGroup, keys: impl IntoIterat
 }
 
 /// Returns the target's Auto Scaling groups. Empty groups are skipped unless all are empty.
-fn scalable<'m>(target: &Target<'m>) -> Vec<&'m NodeGroup> {
+fn auto_scaling_groups<'m>(target: &Target<'m>) -> Vec<&'m NodeGroup> {
     let groups: Vec<&NodeGroup> = target.node_groups().into_iter().filter(|group| group.pool.is_none()).collect();
     let any_has_nodes = groups.iter().any(|group| group.desired > 0);
     groups.into_iter().filter(|group| group.desired > 0 || !any_has_nodes).collect()
@@ -107,17 +107,19 @@ fn needed_growth(target: &Target<'_>, groups: &[&NodeGroup]) -> f64 {
         let replicas = f64::from(workload.peak_replicas());
         (0..3).for_each(|at| needed[at] += pod[at] * replicas);
         // Large pods fragment a node, so count whole pods too.
-        let per_node = |group: &NodeGroup| (0..3).map(|at| room(model, group)[at] / pod[at]).fold(f64::MAX, f64::min);
+        let per_node =
+            |group: &NodeGroup| (0..3).map(|at| free_capacity(model, group)[at] / pod[at]).fold(f64::MAX, f64::min);
         let slots: f64 = groups.iter().map(|group| per_node(group).floor() * nodes(group)).sum();
         largest_share = largest_share.max(replicas / slots.max(1.0));
     }
-    let capacity = |at: usize| groups.iter().map(|group| room(model, group)[at] * nodes(group)).sum::<f64>().max(1.0);
+    let capacity =
+        |at: usize| groups.iter().map(|group| free_capacity(model, group)[at] * nodes(group)).sum::<f64>().max(1.0);
     let used = (0..3).map(|at| needed[at] / capacity(at) / PACKING).fold(largest_share, f64::max);
     used / surviving_share(model)
 }
 
 /// Returns a node's allocatable millicores, MiB and pod slots, minus the DaemonSet overhead.
-fn room(model: &Model, group: &NodeGroup) -> [f64; 3] {
+fn free_capacity(model: &Model, group: &NodeGroup) -> [f64; 3] {
     let (node, daemons) = (group.preferred(), &model.cluster.daemon_sets);
     let cpu = node.allocatable.milli_cpu.saturating_sub(daemons.iter().map(|set| set.requests.milli_cpu).sum());
     let memory = node.allocatable.memory_mib.saturating_sub(daemons.iter().map(|set| set.requests.memory_mib).sum());
@@ -134,8 +136,8 @@ fn grown(model: &Model, group: &NodeGroup, growth: f64) -> u32 {
 
 /// Raises the desired size, and also the minimum if an autoscaler would remove the spare nodes.
 fn more_nodes(target: &Target<'_>, margin: f64) -> Vec<Edit> {
-    let (model, groups) = (target.model, scalable(target));
-    let growth = needed_growth(target, &groups).max(LEAST_GROWTH) * margin;
+    let (model, groups) = (target.model, auto_scaling_groups(target));
+    let growth = needed_growth(target, &groups).max(MIN_GROWTH) * margin;
     let edit = |group: &&NodeGroup| {
         let nodes = grown(model, group, growth);
         let keys = [("desired", true), ("min", model.autoscaler.is_some()), ("max", group.max < nodes)];
@@ -151,7 +153,7 @@ fn larger_nodes(target: &Target<'_>) -> Option<Edit> {
     let unschedulable =
         target.all_workloads().filter(|it| target.demand.fitting_groups[it.index].is_empty() && it.replicas > 0);
     let group = model.cluster.node_groups.iter().find(|group| group.pool.is_none() && group.taints.is_empty())?;
-    let [cpu, memory, _] = room(model, group);
+    let [cpu, memory, _] = free_capacity(model, group);
     let excess = |it: Workload<'_>| (it.requests.milli_cpu as f64 / cpu).max(it.requests.memory_mib as f64 / memory);
     let excess = unschedulable.map(excess).fold(0.0, f64::max);
     let (family, size) = group.preferred().instance_type.split_once('.').filter(|_| excess > 1.0)?;
@@ -182,7 +184,7 @@ fn higher_maximum(target: &Target<'_>) -> Vec<Edit> {
 
 /// Returns a higher maximum size. The nodes of a failed zone count toward the maximum until they are terminated.
 fn maximum(model: &Model, group: &NodeGroup, growth: f64) -> u32 {
-    grown(model, group, growth * LEAST_GROWTH).max(group.max + group.max.div_ceil(2)).min(100_000)
+    grown(model, group, growth * MIN_GROWTH).max(group.max + group.max.div_ceil(2)).min(100_000)
 }
 
 /// Doubles each NodePool limit, to at least 1.5 times the pods' peak requests.
@@ -213,13 +215,13 @@ fn higher_pool_limits(target: &Target<'_>, group: &NodeGroup) -> Edit {
 }
 
 fn cluster_autoscaler(target: &Target<'_>) -> Vec<Edit> {
-    let (model, groups) = (target.model, scalable(target));
+    let (model, groups) = (target.model, auto_scaling_groups(target));
     if model.autoscaler.is_some() || groups.is_empty() {
         return Vec::new();
     }
     let growth = needed_growth(target, &groups);
     let edit = |group: &&NodeGroup| {
-        let max_size = grown(model, group, growth * LEAST_GROWTH).max(group.max);
+        let max_size = grown(model, group, growth * MIN_GROWTH).max(group.max);
         edit_group(group, [format!("max={max_size}")]).showing(format!("up to {max_size} nodes"))
     };
     std::iter::once(Edit::of_cluster(["autoscaler.kind=cluster-autoscaler"])).chain(groups.iter().map(edit)).collect()

@@ -16,8 +16,8 @@ const MEMORY_HEADROOM: f64 = 1.25;
 const STARTUP_PERIOD_S: f64 = 10.0;
 const STARTUP_MIN_S: f64 = 300.0;
 /// The timeout in seconds and the failure threshold of a probe that tolerates load.
-const PATIENT_TIMEOUT_S: f64 = 5.0;
-const PATIENT_FAILURES: u32 = 6;
+const TOLERANT_TIMEOUT_S: f64 = 5.0;
+const TOLERANT_FAILURES: u32 = 6;
 /// An image above this size in MiB is worth shrinking.
 const LARGE_IMAGE_MIB: u64 = 1024;
 
@@ -45,12 +45,12 @@ pub(super) const CPU_REQUEST: Kind = Kind {
     edits: cpu_requests,
 };
 
-pub(super) const NEIGHBOUR_LIMIT: Kind = Kind {
+pub(super) const NOISY_NEIGHBOR_LIMIT: Kind = Kind {
     title: "set a CPU limit for",
     causes: &[Cause::NodeCpu],
     effort: Effort::Rework,
     drawback: "These pods are throttled even when their node has CPU to spare",
-    edits: |target| target.each_workload(neighbour_limit),
+    edits: |target| target.each_workload(noisy_neighbor_limit),
 };
 
 pub(super) const READINESS_PROBE: Kind = Kind {
@@ -96,20 +96,20 @@ pub(super) const STARTUP_PROBE: Kind = Kind {
     edits: |target| target.each_workload(startup_probe),
 };
 
-pub(super) const PATIENT_LIVENESS_PROBE: Kind = Kind {
+pub(super) const TOLERANT_LIVENESS_PROBE: Kind = Kind {
     title: "use a more tolerant liveness probe for",
     causes: &[Cause::LivenessProbe],
     effort: Effort::Setting,
     drawback: "It takes longer to restart a container that hangs",
-    edits: |target| target.each_workload(|it| patient(it, "liveness_probe", probes_under_load(it)[0]?)),
+    edits: |target| target.each_workload(|it| relax_probe(it, "liveness_probe", probes_under_load(it)[0]?)),
 };
 
-pub(super) const PATIENT_READINESS_PROBE: Kind = Kind {
+pub(super) const TOLERANT_READINESS_PROBE: Kind = Kind {
     title: "use a more tolerant readiness probe for",
     causes: &[Cause::ReadinessProbe],
     effort: Effort::Setting,
     drawback: "An unresponsive pod keeps receiving requests for longer",
-    edits: |target| target.each_workload(|it| patient(it, "readiness_probe", probes_under_load(it)[1]?)),
+    edits: |target| target.each_workload(|it| relax_probe(it, "readiness_probe", probes_under_load(it)[1]?)),
 };
 
 pub(super) const EARLIER_READINESS_PROBE: Kind = Kind {
@@ -153,7 +153,7 @@ pub(super) const SMALLER_IMAGE: Kind = Kind {
 /// Raises the CPU limit to at least one core. Below that, even a single thread is throttled during a request.
 fn higher_cpu_limit(workload: Workload<'_>) -> Option<Edit> {
     let doubled = 2.0 * workload.cpu_limit()? as f64;
-    let limit = round_up(doubled.max(2.0 * workload.cpu_use()).max(1000.0), CPU_STEP);
+    let limit = round_up(doubled.max(2.0 * workload.cpu_usage()).max(1000.0), CPU_STEP);
     Some(workload.edit([format!("cpu_limit={limit}m")]).showing(format!("{limit}m")))
 }
 
@@ -163,7 +163,7 @@ fn cpu_requests(target: &Target<'_>) -> Vec<Edit> {
     let has_traffic = target.model.has_traffic();
     let workloads = target.all_workloads().filter(|workload| !has_traffic || workload.server().is_some());
     let request = |workload: Workload<'_>| {
-        let needed = round_up(workload.cpu_use() / UTILIZATION, CPU_STEP);
+        let needed = round_up(workload.cpu_usage() / UTILIZATION, CPU_STEP);
         let request = needed.min(workload.cpu_limit().unwrap_or(u64::MAX));
         let is_short = needed > CPU_STEP && request > workload.requests.milli_cpu;
         is_short.then(|| workload.edit([format!("cpu={request}m")]).showing(format!("{request}m")))
@@ -172,22 +172,23 @@ fn cpu_requests(target: &Target<'_>) -> Vec<Edit> {
 }
 
 /// Limits a workload to its CPU request if it serves no traffic and uses more than it requests.
-fn neighbour_limit(workload: Workload<'_>) -> Option<Edit> {
+fn noisy_neighbor_limit(workload: Workload<'_>) -> Option<Edit> {
     let limit = workload.requests.milli_cpu.max(2 * CPU_STEP);
-    let is_unbounded = workload.cpu_limit().is_none_or(|current| current > limit) && workload.cpu_use() > limit as f64;
+    let is_unbounded =
+        workload.cpu_limit().is_none_or(|current| current > limit) && workload.cpu_usage() > limit as f64;
     (is_unbounded && workload.server().is_none() && workload.model.has_traffic())
         .then(|| workload.edit([format!("cpu_limit={limit}m")]).showing(format!("{limit}m")))
 }
 
 fn memory_request(workload: Workload<'_>) -> Option<Edit> {
     let limit = workload.control.memory.limit_mib.unwrap_or(u64::MAX);
-    let request = round_up(workload.memory_use() as f64, MEMORY_STEP).min(limit);
-    (workload.memory_use().min(limit) > workload.requests.memory_mib)
+    let request = round_up(workload.memory_usage() as f64, MEMORY_STEP).min(limit);
+    (workload.memory_usage().min(limit) > workload.requests.memory_mib)
         .then(|| workload.edit([format!("memory={request}Mi")]).showing(format!("{request}Mi")))
 }
 
 fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
-    let (limit, peak) = (workload.control.memory.limit_mib?, workload.memory_use());
+    let (limit, peak) = (workload.control.memory.limit_mib?, workload.memory_usage());
     let needed = if peak > limit { peak as f64 * MEMORY_HEADROOM } else { 2.0 * limit as f64 };
     let limit = round_up(needed, MEMORY_STEP);
     Some(workload.edit([format!("memory_limit={limit}Mi")]).showing(format!("{limit}Mi")))
@@ -221,10 +222,10 @@ fn probes_under_load(workload: Workload<'_>) -> [Option<Probe>; 2] {
         .unwrap_or_default()
 }
 
-fn patient(workload: Workload<'_>, key: &str, probe: Probe) -> Option<Edit> {
+fn relax_probe(workload: Workload<'_>, key: &str, probe: Probe) -> Option<Edit> {
     let timeout =
-        (probe.timeout.as_secs_f64() < PATIENT_TIMEOUT_S).then(|| format!("{key}.timeout={PATIENT_TIMEOUT_S}s"));
-    let failures = (probe.failures < PATIENT_FAILURES).then(|| format!("{key}.failures={PATIENT_FAILURES}"));
+        (probe.timeout.as_secs_f64() < TOLERANT_TIMEOUT_S).then(|| format!("{key}.timeout={TOLERANT_TIMEOUT_S}s"));
+    let failures = (probe.failures < TOLERANT_FAILURES).then(|| format!("{key}.failures={TOLERANT_FAILURES}"));
     Some(workload.edit(timeout.into_iter().chain(failures)))
 }
 

@@ -53,13 +53,13 @@ fn peak_load(model: &Model, index: usize) -> u64 {
 
 impl Workload<'_> {
     /// Returns the peak CPU usage of one pod, in millicores.
-    pub fn cpu_use(self) -> f64 {
+    pub fn cpu_usage(self) -> f64 {
         let constant = self.model.objects.cpu.workloads.get(&self.full_name()).map_or(0, |usage| usage.main_milli);
         self.demand.milli_cpu[self.index] / f64::from(self.peak_replicas().max(1)) + constant as f64
     }
 
     /// Returns the known peak memory usage of one pod, in MiB. An unbounded leak does not count.
-    pub fn memory_use(self) -> u64 {
+    pub fn memory_usage(self) -> u64 {
         let usual = self.control.memory.used_mib.unwrap_or(self.requests.memory_mib);
         memory_peaks(self.model, self.index, usual).fold(usual, u64::max)
     }

@@ -1,6 +1,6 @@
 //! Remedies for the VPC, cluster DNS and external dependencies.
 
-use super::placement::keys_to_keep_apart;
+use super::placement::failure_domain_spread_keys;
 use super::replicas::replica_keys;
 use super::scenario::zone_count;
 use super::scenario::{access_changes, impairs_zone_network};
@@ -304,7 +304,9 @@ fn may_lack_addresses(model: &Model) -> bool {
 fn coredns_replicas(target: &Target<'_>) -> Option<Edit> {
     let coredns = target.all_workloads().find(|workload| workload.full_name() == "kube-system/coredns")?;
     let replicas = (2 * coredns.replicas).max(zone_count(target.model) as u32);
-    Some(coredns.edit([replica_keys(coredns, replicas), keys_to_keep_apart(coredns)].concat()).showing(replicas))
+    Some(
+        coredns.edit([replica_keys(coredns, replicas), failure_domain_spread_keys(coredns)].concat()).showing(replicas),
+    )
 }
 
 fn each_dependency(target: &Target<'_>, keys: impl Fn(&Dependency) -> Vec<&'static str>) -> Vec<Edit> {

@@ -88,7 +88,7 @@ fn spread(target: &Target<'_>, key: &str) -> Vec<Edit> {
 }
 
 /// Returns the settings that put two replicas into different failure domains of the scenario.
-pub(super) fn keys_to_keep_apart(workload: Workload<'_>) -> Vec<String> {
+pub(super) fn failure_domain_spread_keys(workload: Workload<'_>) -> Vec<String> {
     spread_keys(workload, failure_domain(workload.model))
 }
 

@@ -26,7 +26,7 @@ pub(in crate::studies::advice) struct Edit {
     value: Option<String>,
     sets: Vec<String>,
     /// The fallback for input that rejects `sets`, such as an eksctl file.
-    other_form: Vec<String>,
+    fallback_sets: Vec<String>,
 }
 
 /// A change to test.
@@ -69,7 +69,7 @@ impl Edit {
 
     /// Falls back to the settings of `other` if the input rejects this edit's settings.
     pub(super) fn or(self, other: Edit) -> Edit {
-        Edit { other_form: other.sets, ..self }
+        Edit { fallback_sets: other.sets, ..self }
     }
 
     fn label(&self) -> String {
@@ -116,14 +116,14 @@ impl Proposal {
     /// Returns the proposal with only the edits that the input accepts, or `None` if it accepts none.
     pub fn accepted_by(&self, accepts: impl Fn(&[String]) -> bool) -> Option<Proposal> {
         let accepted = |edit: &Edit| {
-            let sets = [&edit.sets, &edit.other_form].into_iter().find(|sets| !sets.is_empty() && accepts(sets))?;
-            Some(Edit { sets: sets.clone(), other_form: Vec::new(), ..edit.clone() })
+            let sets = [&edit.sets, &edit.fallback_sets].into_iter().find(|sets| !sets.is_empty() && accepts(sets))?;
+            Some(Edit { sets: sets.clone(), fallback_sets: Vec::new(), ..edit.clone() })
         };
         Proposal::new(self.kind, self.cause, self.edits.iter().filter_map(accepted).collect())
     }
 
     /// Merges an earlier proposal of the same kind into this one, so that they are reported together.
-    pub fn absorb(&mut self, earlier: &Proposal) {
+    pub fn merge(&mut self, earlier: &Proposal) {
         let mut edits = earlier.edits.clone();
         for edit in std::mem::take(&mut self.edits) {
             match edits.iter_mut().find(|known| known.object == edit.object) {

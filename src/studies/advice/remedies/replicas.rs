@@ -1,6 +1,6 @@
 //! Remedies for the number of pods: replicas, HorizontalPodAutoscalers and quotas.
 
-use super::placement::keys_to_keep_apart;
+use super::placement::failure_domain_spread_keys;
 use super::scenario::updates;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
@@ -137,7 +137,7 @@ fn second_replica(workload: Workload<'_>) -> Option<Edit> {
     let is_stateless = !keeps_data(model, &name) && !looks_like_singleton(model, &name);
     let min_replicas = workload.autoscaler().map_or(workload.replicas, |hpa| hpa.min_replicas.min(workload.replicas));
     (is_stateless && min_replicas == 1)
-        .then(|| workload.edit([replica_keys(workload, 2), keys_to_keep_apart(workload)].concat()))
+        .then(|| workload.edit([replica_keys(workload, 2), failure_domain_spread_keys(workload)].concat()))
 }
 
 /// Adds replicas. If maxReplicas limited the autoscaler, uses its uncapped target, so that it need not scale up.
@@ -150,7 +150,7 @@ fn more_replicas(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
 
 /// Returns whether new pods would get load: there is some, and not all of it uses connections pinned to the old pods.
 fn can_use_more(target: &Target<'_>, workload: Workload<'_>) -> bool {
-    let Some((index, _)) = workload.server() else { return workload.cpu_use() > 0.0 };
+    let Some((index, _)) = workload.server() else { return workload.cpu_usage() > 0.0 };
     let (model, traffic) = (target.model, &target.model.traffic);
     let calls = traffic.servers.iter().flat_map(|caller| caller.calls.iter().map(move |call| (caller, call)));
     let is_pinned: Vec<bool> = calls

@@ -5,13 +5,13 @@ use sim_eks::plan::{Change, Disturbance, EndpointAccess};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Model, Plan};
 
-fn happens(model: &Model, predicate: impl Fn(&Change) -> bool) -> bool {
+fn has_step(model: &Model, predicate: impl Fn(&Change) -> bool) -> bool {
     Spec::of(model).schedule().filter_map(StepSpec::change).any(predicate)
 }
 
 /// Returns whether a fault affects a zone or its nodes, or the cluster is shifted away from a zone.
 pub(super) fn affects_a_zone(model: &Model) -> bool {
-    happens(model, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
+    has_step(model, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
 }
 
 /// Returns the number of zones that have cluster subnets.
@@ -42,12 +42,12 @@ pub(super) fn updates(model: &Model, workload: usize) -> bool {
 
 /// Returns whether a fault degrades or partitions the network of a zone.
 pub(super) fn impairs_zone_network(model: &Model) -> bool {
-    happens(model, |change| matches!(change, Change::ZoneImpairment { .. } | Change::ZoneCut { .. }))
+    has_step(model, |change| matches!(change, Change::ZoneImpairment { .. } | Change::ZoneCut { .. }))
 }
 
 /// Returns whether EC2 runs out of one specific instance type.
 pub(super) fn lacks_capacity(model: &Model, instance_type: &str) -> bool {
-    happens(
+    has_step(
         model,
         |change| matches!(change, Change::CapacityShortage { instance_type: Some(short), .. } if short == instance_type),
     )
@@ -55,7 +55,7 @@ pub(super) fn lacks_capacity(model: &Model, instance_type: &str) -> bool {
 
 /// Returns whether the pods of a workload leak memory.
 pub(super) fn leaks_memory(model: &Model, workload: usize) -> bool {
-    happens(model, |change| matches!(change, Change::LeakMemory { deployment, .. } if *deployment == workload))
+    has_step(model, |change| matches!(change, Change::LeakMemory { deployment, .. } if *deployment == workload))
 }
 
 /// Returns the memory usage in MiB that each fault causes in one pod, which otherwise uses `usual_mib`.
@@ -101,11 +101,11 @@ pub(in crate::studies::advice) fn possible_causes(model: &Model) -> Vec<Cause> {
     let updates = Spec::of(model).schedule().any(|step| step.updated_workload().is_some());
     let (has_traffic, replaces_pods) = (model.has_traffic(), updates || drains(model));
     let scales = Spec::of(model).workloads().any(|workload| workload.has_autoscaler());
-    let grows = scales || model.pod_trace.is_some() || happens(model, Change::resizes);
+    let grows = scales || model.pod_trace.is_some() || has_step(model, Change::resizes);
     // Without any step in the cluster itself, a miss can come from pods that never fit.
     let is_steady = Spec::of(model).schedule().all(StepSpec::is_dependency_fault);
     let schedules = is_steady || grows || replaces_pods || loses_nodes(model) || affects_a_zone(model);
-    let is_short = happens(model, |change| matches!(change, Change::CapacityShortage { .. }));
+    let is_short = has_step(model, |change| matches!(change, Change::CapacityShortage { .. }));
     let causes: [(bool, &[Cause]); 15] = [
         (true, &[SingleNatGateway, EndpointAccess, SecurityGroup, MissingVpcEndpoint, AdmissionWebhook]),
         (true, &[ApiClientLoad, LivenessProbe, MemoryLimit, MemoryRequest, ImageRegistry, CrossZoneTraffic]),
@@ -120,8 +120,8 @@ pub(in crate::studies::advice) fn possible_causes(model: &Model) -> Vec<Cause> {
         (drains(model), &[SingleReplica, NoDisruptionBudget, DisruptionBudget]),
         (updates, &[RolloutStrategy]),
         (is_short, &[InstanceCapacity]),
-        (happens(model, |change| matches!(change, Change::SpotReclaim { .. })), &[SpotInterruption]),
-        (happens(model, |change| matches!(change, Change::UpdateNodeGroup { .. })), &[NodeGroupUpdateConfig]),
+        (has_step(model, |change| matches!(change, Change::SpotReclaim { .. })), &[SpotInterruption]),
+        (has_step(model, |change| matches!(change, Change::UpdateNodeGroup { .. })), &[NodeGroupUpdateConfig]),
     ];
     causes.into_iter().filter(|(is_possible, _)| *is_possible).flat_map(|(_, causes)| causes).copied().collect()
 }

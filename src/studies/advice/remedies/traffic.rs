@@ -9,7 +9,7 @@ use sim_eks::Model;
 use sim_eks::plan::traffic::{ClientPolicy, LoadBalancer, LoadBalancerKind, OnSigterm, Reuse, TargetType};
 
 /// The quantile of each delay that a preStop hook has to outlast.
-const NEARLY_ALL: f64 = 0.999;
+const DELAY_QUANTILE: f64 = 0.999;
 /// The shortest interval of health checks that AWS allows, in seconds.
 const CHECK_INTERVAL_S: f64 = 5.0;
 /// The seconds by which a server's keep-alive timeout exceeds that of its clients.
@@ -219,13 +219,13 @@ fn seconds_until_traffic_ends(model: &Model, server: usize) -> f64 {
     let may_select = |service: usize| service == server || model.traffic.is_shared_service(service);
     let direct =
         layout.groups.iter().filter(|group| may_select(group.service.index()) && group.target_type == TargetType::Ip);
-    let reconcile = layout.controller.reconcile.quantile(NEARLY_ALL);
-    let times =
-        direct.map(|group| reconcile + layout.balancers[group.balancer.index()].deregistration.quantile(NEARLY_ALL));
+    let reconcile = layout.controller.reconcile.quantile(DELAY_QUANTILE);
+    let times = direct
+        .map(|group| reconcile + layout.balancers[group.balancer.index()].deregistration.quantile(DELAY_QUANTILE));
     let callers = model.traffic.servers.iter().enumerate();
     let callers = callers.filter(|(_, caller)| caller.calls.iter().any(|call| may_select(call.to)));
-    let lags = callers.filter_map(|(index, _)| Some(model.proxy_of(index)?.endpoint_lag.quantile(NEARLY_ALL)));
-    ((times.chain(lags).fold(layout.network.proxy_delay.quantile(NEARLY_ALL), f64::max) + 1.0) / 5.0).ceil() * 5.0
+    let lags = callers.filter_map(|(index, _)| Some(model.proxy_of(index)?.endpoint_lag.quantile(DELAY_QUANTILE)));
+    ((times.chain(lags).fold(layout.network.proxy_delay.quantile(DELAY_QUANTILE), f64::max) + 1.0) / 5.0).ceil() * 5.0
 }
 
 fn readiness_gate(target: &Target<'_>) -> Vec<Edit> {

@@ -13,7 +13,7 @@ const MISSED_WEIGHT: f64 = 0.4;
 /// A cause counts as removed if less than this fraction of its loss remains.
 const REMOVED: f64 = 0.5;
 /// Changes with at least this fraction of the best gain count as equally good, and the cheapest of them is chosen.
-const AS_GOOD: f64 = 0.8;
+const EQUIVALENT_GAIN: f64 = 0.8;
 /// The monthly cost in US dollars that is charged for rework when comparing it with more capacity. Assumed.
 const REWORK_USD: f64 = 100.0;
 /// Prices that differ by less than this many US dollars are equal.
@@ -47,12 +47,12 @@ impl Progress {
         self.gain >= NOTICEABLE || (self.closes_one && self.gain > 0.0)
     }
 
-    fn does_its_job(&self) -> bool {
+    fn is_effective(&self) -> bool {
         self.improves_objectives() || self.outages_saved > 0.0 || self.removes_cause
     }
 
-    pub fn is_step_forward(&self) -> bool {
-        self.does_its_job() && !self.is_harmful()
+    pub fn is_improvement(&self) -> bool {
+        self.is_effective() && !self.is_harmful()
     }
 
     /// Returns whether the change unblocks a stalled update without taking a service down. A stalled update disrupts
@@ -63,7 +63,7 @@ impl Progress {
 
     /// Returns whether the change solves one problem but causes another.
     pub fn trades_problems(&self) -> bool {
-        self.does_its_job() && self.is_harmful()
+        self.is_effective() && self.is_harmful()
     }
 }
 
@@ -98,7 +98,7 @@ impl Search<'_> {
 
 /// Returns the index of the best improvement: the cheapest of those that are about as effective as the best.
 pub(super) fn best(steps: &[Step]) -> Option<usize> {
-    let mut chosen: Vec<usize> = (0..steps.len()).filter(|at| steps[*at].progress.is_step_forward()).collect();
+    let mut chosen: Vec<usize> = (0..steps.len()).filter(|at| steps[*at].progress.is_improvement()).collect();
     let criteria: [fn(&Progress) -> f64; 3] = [
         |progress| f64::from(progress.closes_all),
         |progress| if progress.improves_objectives() { progress.gain } else { 0.0 },
@@ -106,7 +106,7 @@ pub(super) fn best(steps: &[Step]) -> Option<usize> {
     ];
     for criterion in criteria {
         let highest = chosen.iter().map(|at| criterion(&steps[*at].progress)).fold(0.0, f64::max);
-        chosen.retain(|at| criterion(&steps[*at].progress) >= AS_GOOD * highest);
+        chosen.retain(|at| criterion(&steps[*at].progress) >= EQUIVALENT_GAIN * highest);
     }
     chosen.into_iter().min_by_key(|at| {
         let Step { version, progress, .. } = &steps[*at];

@@ -56,7 +56,7 @@ impl Search<'_> {
 
     fn is_needed(&self, change: &Proposal, with_it: &Sample, without_it: &Sample, price: f64) -> bool {
         let sets = change.sets();
-        self.goals.iter().filter(|goal| goal.depends_on(&sets) && !goal.is_unmoved).any(|goal| {
+        self.goals.iter().filter(|goal| goal.depends_on(&sets) && !goal.is_unimproved).any(|goal| {
             let rise = without_it.gap(goal, MARGIN) - with_it.gap(goal, MARGIN);
             match with_it.gap(goal, 1.0) == 0.0 {
                 true => rise >= NOTICEABLE || (goal.is_failing && without_it.gap(goal, 1.0) > 0.0),
@@ -76,8 +76,8 @@ impl Search<'_> {
         let mut is_any_unmoved = false;
         for goal in self.goals.iter_mut().filter(|goal| goal.depends_on(&sets)) {
             let (gap_before, gap_after) = (goal.gap(model, before, 1.0), goal.gap(model, after, 1.0));
-            goal.is_unmoved = gap_before > WORTHWHILE && gap_before - gap_after < WORTHWHILE;
-            is_any_unmoved |= goal.is_unmoved;
+            goal.is_unimproved = gap_before > WORTHWHILE && gap_before - gap_after < WORTHWHILE;
+            is_any_unmoved |= goal.is_unimproved;
         }
         if is_any_unmoved {
             let serves_objectives =

@@ -14,13 +14,13 @@ fn autoscaled(replicas: u32, metrics: &str, rest: &str) -> String {
 }
 
 /// Returns a scenario in which the CPU load changes after ten seconds.
-fn load_becomes(cpu: &str, duration: &str) -> String {
+fn load_change_scenario(cpu: &str, duration: &str) -> String {
     let change = format!(r#"{{ kind = "workload.load", deployment = "web", cpu = "{cpu}", at = "10s" }}"#);
     format!("duration = \"{duration}\"\nwarm_up = \"0s\"\nchanges = [{change}]")
 }
 
 fn replicas_after(cpu: &str, duration: &str, manifests: &str) -> f64 {
-    serving_at_end(&run(&load(&load_becomes(cpu, duration), manifests, &[])))
+    serving_at_end(&run(&load(&load_change_scenario(cpu, duration), manifests, &[])))
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn scale_up_policy_limits_growth_and_can_be_overridden_with_set() {
     let slow = autoscaled(2, CPU, "  behavior: {scaleUp: {policies: [{type: Pods, value: 3, periodSeconds: 600}]}}");
     assert_eq!(replicas_after("1200m", "3m", &slow), 5.0);
     let sets = ["deployments.web.hpa_scale_up.policies.0.value=30", "deployments.web.hpa_max=9"];
-    assert_eq!(serving_at_end(&run(&load(&load_becomes("1200m", "3m"), &slow, &sets))), 9.0);
+    assert_eq!(serving_at_end(&run(&load(&load_change_scenario("1200m", "3m"), &slow, &sets))), 9.0);
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn scaled_object_gives_bounds_and_resource_triggers() {
         "spec: {{scaleTargetRef: {{name: web}}, minReplicaCount: 3, maxReplicaCount: 7, triggers: {triggers}}}"
     );
     let manifests = deployment("web", 0, "", "") + &object("keda.sh/v1alpha1", "ScaledObject", "web", &spec);
-    let model = load(&load_becomes("2", "3m"), &manifests, &[]);
+    let model = load(&load_change_scenario("2", "3m"), &manifests, &[]);
     assert_eq!(model.deployments[0].replicas, 3);
     assert!(warns(&model, "kafka"));
     assert_eq!(serving_at_end(&run(&model)), 7.0);
@@ -139,7 +139,7 @@ fn with_sidecar(fields: &str, metrics: &str) -> String {
 
 #[test]
 fn container_without_a_request_stops_a_utilization_target() {
-    let model = load(&load_becomes("600m", "3m"), &with_sidecar("", CPU), &[]);
+    let model = load(&load_change_scenario("600m", "3m"), &with_sidecar("", CPU), &[]);
     assert!(warns(&model, "logs has no cpu request"), "{:?}", model.notes);
     assert_eq!(serving_at_end(&run(&model)), 2.0);
 }
@@ -169,7 +169,7 @@ fn utilization_refers_to_pod_level_requests() {
 fn two_autoscalers_of_one_workload_do_not_scale() {
     let spec = "spec: {scaleTargetRef: {kind: Deployment, name: web}, maxReplicas: 9}";
     let manifests = autoscaled(2, CPU, "") + &object("autoscaling/v2", "HorizontalPodAutoscaler", "zz", spec);
-    let model = load(&load_becomes("1200m", "3m"), &manifests, &[]);
+    let model = load(&load_change_scenario("1200m", "3m"), &manifests, &[]);
     assert!(warns(&model, "several autoscalers"), "{:?}", model.notes);
     assert_eq!(serving_at_end(&run(&model)), 2.0);
 }

@@ -2,8 +2,8 @@
 
 use super::Candidate;
 use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::import_notes::UNTIL_LISTED;
 use crate::scenario::table::Table;
-use crate::scenario::told::UNTIL_LISTED;
 use crate::scenario::tree::{Item, Line};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::DependencyKind;
@@ -18,7 +18,7 @@ const SERVICES: [(&str, &str); 2] = [
     ),
 ];
 /// The maximum number of names in a message.
-const NAMED: usize = 3;
+const NAMES_MAX: usize = 3;
 /// The maximum number of standbys in a scenario.
 const STANDBYS_MAX: usize = 15;
 
@@ -189,7 +189,7 @@ fn warn_of_unknown_hosts<'h>(
             list_names(hosts.into_iter())
         );
         let needed = (described[service] + unknown[service].len()) as u64;
-        diagnostics.lapses.insert(text.clone(), (UNTIL_LISTED[service], needed));
+        diagnostics.dependency_warnings.insert(text.clone(), (UNTIL_LISTED[service], needed));
         diagnostics.warnings.push(Remark { line, about: "dependencies".to_owned(), text });
     }
 }
@@ -217,5 +217,5 @@ fn unique(name: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
 
 /// Lists the first names and counts the rest: `a, b, c and 2 more`.
 fn list_names<'n>(names: impl Iterator<Item = &'n str>) -> String {
-    short_list(names, NAMED, ListStyle::Commas)
+    short_list(names, NAMES_MAX, ListStyle::Commas)
 }

@@ -16,7 +16,7 @@ pub(super) struct Rds {
 #[derive(Debug)]
 struct Instance {
     /// The instance as a standalone database.
-    own: Candidate,
+    candidate: Candidate,
     /// The identifier and kind of the instance's cluster.
     cluster: Option<(String, DependencyKind)>,
 }
@@ -24,7 +24,7 @@ struct Instance {
 #[derive(Debug)]
 struct Cluster {
     /// The cluster without its instances.
-    own: Candidate,
+    candidate: Candidate,
     /// The writer, if it is known, then the readers in the order of promotion.
     members: Vec<String>,
     has_writer: bool,
@@ -48,7 +48,7 @@ impl Rds {
         candidate.vpc = text(item, &["DBSubnetGroup", "VpcId"]);
         candidate.needs_caller = is_retired(item.text(&["DBInstanceStatus"]));
         let cluster = text(item, &["DBClusterIdentifier"]).map(|cluster| (cluster, kind_of_cluster(item)));
-        self.instances.insert(name, Instance { own: candidate, cluster });
+        self.instances.insert(name, Instance { candidate, cluster });
         Some(())
     }
 
@@ -67,18 +67,20 @@ impl Rds {
         candidate.needs_caller = is_retired(item.text(&["Status"])) || members.is_empty();
         let has_writer = members.first().is_some_and(|(is_reader, ..)| !is_reader);
         let (members, is_multi_az) = (members.into_iter().map(|(.., name)| name).collect(), item.flag(&["MultiAZ"]));
-        self.clusters
-            .insert(name, Cluster { own: candidate, members, has_writer, is_multi_az: is_multi_az == Some(true) });
+        self.clusters.insert(name, Cluster { candidate, members, has_writer, is_multi_az: is_multi_az == Some(true) });
         Some(())
     }
 
     pub fn candidates(mut self) -> Vec<Candidate> {
         self.infer_clusters();
         let standalone = self.instances.values().filter(|instance| instance.cluster.is_none());
-        let mut all: Vec<Candidate> = standalone.map(|instance| instance.own.clone()).collect();
+        let mut all: Vec<Candidate> = standalone.map(|instance| instance.candidate.clone()).collect();
         for cluster in self.clusters.values() {
-            let members: Vec<Option<&Candidate>> =
-                cluster.members.iter().map(|name| self.instances.get(name).map(|instance| &instance.own)).collect();
+            let members: Vec<Option<&Candidate>> = cluster
+                .members
+                .iter()
+                .map(|name| self.instances.get(name).map(|instance| &instance.candidate))
+                .collect();
             let combined = cluster.with_members(&members);
             let nodes =
                 members.iter().flatten().map(|it| combined.of_node(&it.name, it.zone.clone(), it.hosts.clone()));
@@ -90,13 +92,13 @@ impl Rds {
 
     /// Adds the clusters that only their instances refer to. Their writer is unknown.
     fn infer_clusters(&mut self) {
-        for (name, Instance { own: candidate, cluster }) in &self.instances {
+        for (name, Instance { candidate, cluster }) in &self.instances {
             let Some((id, kind)) = cluster else { continue };
             let cluster = self.clusters.entry(id.clone()).or_insert_with(|| {
                 let mut combined = Candidate::new(candidate.line, id, *kind);
                 combined.hosts = candidate.hosts.iter().flat_map(|host| endpoints_of_cluster(id, host)).collect();
                 combined.needs_caller = candidate.needs_caller;
-                Cluster { own: combined, members: Vec::new(), has_writer: false, is_multi_az: false }
+                Cluster { candidate: combined, members: Vec::new(), has_writer: false, is_multi_az: false }
             });
             if !cluster.members.contains(name) {
                 cluster.members.push(name.clone());
@@ -108,7 +110,7 @@ impl Rds {
 impl Cluster {
     /// Returns the cluster's candidate with the zones of its members. Undescribed members are `None`.
     fn with_members(&self, members: &[Option<&Candidate>]) -> Candidate {
-        let mut combined = self.own.clone();
+        let mut combined = self.candidate.clone();
         let zones: Vec<Option<String>> = members.iter().map(|member| member.and_then(|it| it.zone.clone())).collect();
         let are_known = !zones.is_empty() && zones.iter().all(Option::is_some);
         combined.vpc = members.iter().flatten().find_map(|member| member.vpc.clone());

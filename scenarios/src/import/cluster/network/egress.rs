@@ -16,7 +16,7 @@ pub(super) enum Egress {
     /// To a NAT gateway, a transit gateway or an appliance, by its id.
     Through(String),
     /// No route, or its target was deleted or has no default route itself.
-    Nowhere,
+    Blackhole,
     /// The subnet is private, and no file has its route table.
     Unknown,
 }
@@ -35,10 +35,10 @@ pub(super) fn of_subnets(resources: &Resources) -> BTreeMap<String, Egress> {
             return if is_public { Egress::Internet } else { Egress::Unknown };
         };
         match &table.default_target {
-            None => Egress::Nowhere,
+            None => Egress::Blackhole,
             Some(target) if target.starts_with("igw-") => Egress::Internet,
             Some(target) if resources.nat_gateways.get(target).is_some_and(|nat| !works(target, nat)) => {
-                Egress::Nowhere
+                Egress::Blackhole
             }
             Some(target) => Egress::Through(target.clone()),
         }
@@ -83,7 +83,7 @@ impl Gateways {
         for id in subnets {
             let name = match &network.egress[*id] {
                 Egress::Internet | Egress::Unknown => continue,
-                Egress::Nowhere => NO_GATEWAY.to_owned(),
+                Egress::Blackhole => NO_GATEWAY.to_owned(),
                 Egress::Through(target) => {
                     let (name, gateway, guess) = gateway(network, target, id);
                     guesses.extend(guess.filter(|_| used.contains(id)));
@@ -96,7 +96,7 @@ impl Gateways {
         if !guesses.is_empty() {
             warn(diagnostics, line, "default routes", guesses.into_iter().collect::<Vec<_>>().join(". "));
         }
-        warn_of_closed_subnets(network, used, diagnostics);
+        warn_of_isolated_subnets(network, used, diagnostics);
         let is_unknown = |id: &&String| network.egress[*id] == Egress::Unknown;
         gateways.is_routed = !subnets.is_empty() && !resources.route_tables.is_empty() && !used.iter().any(is_unknown);
         if !gateways.is_routed {
@@ -176,12 +176,12 @@ impl Gateways {
 }
 
 /// Warns of node subnets that have neither a default route nor an endpoint of ECR, as after the deletion of a gateway.
-fn warn_of_closed_subnets(network: &Network, used: &BTreeSet<&String>, diagnostics: &mut Diagnostics) {
+fn warn_of_isolated_subnets(network: &Network, used: &BTreeSet<&String>, diagnostics: &mut Diagnostics) {
     let mut endpoints = network.resources.endpoints.iter().flat_map(BTreeMap::values);
     if endpoints.any(|endpoint| endpoint.is_usable && endpoint.service == "ecr.dkr") {
         return;
     }
-    let isolated: Vec<&String> = used.iter().copied().filter(|id| network.egress[*id] == Egress::Nowhere).collect();
+    let isolated: Vec<&String> = used.iter().copied().filter(|id| network.egress[*id] == Egress::Blackhole).collect();
     if let Some(first) = isolated.first() {
         let line = network.resources.subnets[*first].line;
         let text =

@@ -1,7 +1,7 @@
 //! The users of subnets: nodes with their pods, node groups, NodePools and Fargate profiles.
 
 use super::super::Object;
-use super::super::answers::Answers;
+use super::super::eks::EksResponses;
 use super::resources::{Resources, Subnet, owned};
 use crate::catalogue::{self, InstanceType};
 use crate::scenario::tree::Line;
@@ -103,7 +103,7 @@ impl Hosts {
         self.nodes.values().any(|node| !node.is_public)
     }
 
-    pub fn users(&self, eks: &Answers) -> BTreeSet<User> {
+    pub fn users(&self, eks: &EksResponses) -> BTreeSet<User> {
         (self.nodes.values().filter_map(|node| node.user.clone()))
             .chain(eks.groups.keys().cloned().map(User::NodeGroup))
             .chain(self.classes_of_pools.keys().cloned().map(User::NodePool))
@@ -112,7 +112,12 @@ impl Hosts {
     }
 
     /// The ids of the subnets that a user is configured with.
-    pub fn declared_subnets<'r>(&self, user: &User, eks: &Answers, resources: &'r Resources) -> BTreeSet<&'r String> {
+    pub fn declared_subnets<'r>(
+        &self,
+        user: &User,
+        eks: &EksResponses,
+        resources: &'r Resources,
+    ) -> BTreeSet<&'r String> {
         let is_declared = |id: &String, subnet: &Subnet| match user {
             User::NodeGroup(name) => eks.groups.get(name).is_some_and(|group| group.subnets.contains(id)),
             User::NodePool(name) => self.class_of(name).is_some_and(|class| class.selects(id, subnet)),
@@ -122,7 +127,7 @@ impl Hosts {
     }
 
     /// The ids of the subnets that a user is configured with, or that its nodes are in.
-    pub fn subnets_of<'r>(&self, user: &User, eks: &Answers, resources: &'r Resources) -> BTreeSet<&'r String> {
+    pub fn subnets_of<'r>(&self, user: &User, eks: &EksResponses, resources: &'r Resources) -> BTreeSet<&'r String> {
         let nodes: Vec<&Host> = self.nodes.values().filter(|node| node.user.as_ref() == Some(user)).collect();
         let observed = resources.subnets.iter().filter(|(_, subnet)| nodes.iter().any(|node| node.is_in(subnet)));
         observed.map(|(id, _)| id).chain(self.declared_subnets(user, eks, resources)).collect()

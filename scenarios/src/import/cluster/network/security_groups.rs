@@ -1,7 +1,7 @@
 //! The security groups of the control plane and the nodes, and those that their rules name.
 
 use super::super::Object;
-use super::super::answers::Answers;
+use super::super::eks::EksResponses;
 use super::hosts::User;
 use super::resources::owned;
 use super::{Network, assume, joined};
@@ -96,7 +96,7 @@ impl Rule {
 }
 
 /// The tables of `network.security_groups`.
-pub(super) fn tables(network: &Network, eks: &Answers, diagnostics: &mut Diagnostics) -> Vec<Table> {
+pub(super) fn tables(network: &Network, eks: &EksResponses, diagnostics: &mut Diagnostics) -> Vec<Table> {
     let groups = &network.resources.security_groups;
     let Some(line) = groups.values().map(|group| group.line).min() else { return Vec::new() };
     let cluster = eks.cluster.as_ref();
@@ -162,7 +162,7 @@ fn write_rules(group: &SecurityGroup, table: &mut Table, diagnostics: &mut Diagn
 /// admits.
 fn attachments<'n>(
     network: &'n Network,
-    eks: &'n Answers,
+    eks: &'n EksResponses,
     primary: &'n String,
     additional: &[&'n String],
     diagnostics: &mut Diagnostics,

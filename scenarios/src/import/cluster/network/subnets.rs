@@ -3,7 +3,7 @@
 //! The simulation has one subnet per zone for each node group. Among several, the one with the most free addresses is
 //! chosen, as in Karpenter.
 
-use super::super::answers::Answers;
+use super::super::eks::EksResponses;
 use super::egress::{Egress, Gateways};
 use super::hosts::{self, User};
 use super::{Network, assume, joined, warn};
@@ -21,14 +21,14 @@ pub(super) struct Layout<'n> {
     /// The subnets that nodes use or probably use.
     pub used: BTreeSet<&'n String>,
     /// The subnet of each user in each zone.
-    places: BTreeMap<(User, &'n String), &'n String>,
+    assignments: BTreeMap<(User, &'n String), &'n String>,
 }
 
 impl<'n> Layout<'n> {
     /// Chooses among the subnets in `zones`, or in all zones.
     pub fn of(
         network: &'n Network,
-        eks: &Answers,
+        eks: &EksResponses,
         zones: Option<&BTreeSet<String>>,
         diagnostics: &mut Diagnostics,
     ) -> Layout<'n> {
@@ -41,7 +41,7 @@ impl<'n> Layout<'n> {
         let mut with_multiple = BTreeSet::new();
         for user in network.hosts.users(eks) {
             for id in network.hosts.subnets_of(&user, eks, resources).into_iter().filter(is_relevant) {
-                let chosen = layout.places.entry((user.clone(), &resources.subnets[id].zone)).or_insert(id);
+                let chosen = layout.assignments.entry((user.clone(), &resources.subnets[id].zone)).or_insert(id);
                 if *chosen != id {
                     with_multiple.insert((network.egress[*chosen] != network.egress[id], user.listing().1.to_owned()));
                 }
@@ -50,8 +50,8 @@ impl<'n> Layout<'n> {
                 }
             }
         }
-        report_crowded(&with_multiple, network, diagnostics);
-        layout.used = layout.places.values().copied().collect();
+        report_multiple_subnets(&with_multiple, network, diagnostics);
+        layout.used = layout.assignments.values().copied().collect();
         let mut defaults: BTreeMap<(bool, &String), &String> = BTreeMap::new();
         let relevant = || resources.subnets.keys().filter(is_relevant);
         let ranks: BTreeMap<&String, _> = relevant().map(|id| (id, layout.rank(network, id))).collect();
@@ -82,7 +82,7 @@ impl<'n> Layout<'n> {
             network.hosts.has_node_in(subnet),
             self.used.contains(id),
             network.eksctl.as_ref().is_some_and(|texts| texts.contains(id)),
-            network.egress[id] != Egress::Nowhere,
+            network.egress[id] != Egress::Blackhole,
             subnet.cluster_names().next().is_some()
                 || subnet.tags.keys().any(|key| key.starts_with("kubernetes.io/role/")),
         ];
@@ -93,16 +93,16 @@ impl<'n> Layout<'n> {
     fn complete_pools(
         &mut self,
         network: &Network,
-        eks: &Answers,
+        eks: &EksResponses,
         defaults: &BTreeMap<(bool, &'n String), &'n String>,
     ) {
-        let pools = self.places.iter().filter(|((user, _), _)| matches!(user, User::NodePool(_)));
+        let pools = self.assignments.iter().filter(|((user, _), _)| matches!(user, User::NodePool(_)));
         let pools: BTreeMap<User, bool> =
             pools.map(|((user, _), id)| (user.clone(), network.egress[*id] != Egress::Internet)).collect();
         for (pool, is_private) in pools {
             if network.hosts.declared_subnets(&pool, eks, &network.resources).is_empty() {
                 for ((_, zone), id) in defaults.iter().filter(|((private, _), _)| *private == is_private) {
-                    let id = *self.places.entry((pool.clone(), *zone)).or_insert(*id);
+                    let id = *self.assignments.entry((pool.clone(), *zone)).or_insert(*id);
                     self.used.insert(id);
                 }
             }
@@ -113,12 +113,12 @@ impl<'n> Layout<'n> {
     pub fn tables(
         &self,
         network: &Network,
-        eks: &Answers,
+        eks: &EksResponses,
         gateways: &Gateways,
         parameters: &Parameters,
         diagnostics: &mut Diagnostics,
     ) -> Vec<Table> {
-        self.report_left_out(network, parameters, diagnostics);
+        self.report_not_modelled(network, parameters, diagnostics);
         let node_addresses = self.node_addresses(network, eks, parameters);
         let mut taken: BTreeMap<String, u32> = BTreeMap::new();
         let mut tables = Vec::new();
@@ -145,7 +145,7 @@ impl<'n> Layout<'n> {
             if eks.cluster.as_ref().is_some_and(|cluster| cluster.subnets.contains(id)) {
                 table.flag("control_plane", line, true);
             }
-            for ((user, _), _) in self.places.iter().filter(|(_, assigned)| *assigned == id) {
+            for ((user, _), _) in self.assignments.iter().filter(|(_, assigned)| *assigned == id) {
                 let (key, name) = user.listing();
                 table.add_text(key, line, name);
             }
@@ -159,13 +159,13 @@ impl<'n> Layout<'n> {
     fn node_addresses(
         &self,
         network: &'n Network,
-        eks: &Answers,
+        eks: &EksResponses,
         parameters: &Parameters,
     ) -> BTreeMap<&'n String, u64> {
         let mut addresses: BTreeMap<&String, u64> = BTreeMap::new();
         for (name, node) in &network.hosts.nodes {
             let assigned =
-                node.user.clone().zip(node.zone.as_ref()).and_then(|assigned| self.places.get(&assigned).copied());
+                node.user.clone().zip(node.zone.as_ref()).and_then(|assigned| self.assignments.get(&assigned).copied());
             let subnets = || self.ids.iter().copied().find(|id| node.is_in(&network.resources.subnets[*id]));
             if let Some(id) = assigned.or_else(subnets) {
                 *addresses.entry(id).or_default() += network.hosts.addresses_of(name, parameters);
@@ -177,7 +177,7 @@ impl<'n> Layout<'n> {
             let instance_type = group.instance_types.iter().find_map(|name| catalogue::instance_type(name));
             let Some(instance_type) = instance_type.filter(|_| !has_nodes) else { continue };
             let subnets: Vec<&String> =
-                self.places.iter().filter(|((other, _), _)| *other == user).map(|(_, id)| *id).collect();
+                self.assignments.iter().filter(|((other, _), _)| *other == user).map(|(_, id)| *id).collect();
             for id in &subnets {
                 let nodes = group.sizes[1].min(100_000) / subnets.len() as u64;
                 *addresses.entry(id).or_default() += nodes * hosts::addresses(instance_type, 0, parameters);
@@ -186,7 +186,7 @@ impl<'n> Layout<'n> {
         addresses
     }
 
-    fn report_left_out(&self, network: &Network, parameters: &Parameters, diagnostics: &mut Diagnostics) {
+    fn report_not_modelled(&self, network: &Network, parameters: &Parameters, diagnostics: &mut Diagnostics) {
         let resources = &network.resources;
         let mut route_tables = self.ids.iter().filter_map(|id| resources.route_table_of(id));
         if let Some((_, table)) = route_tables.find(|(_, table)| table.has_private_routes) {
@@ -201,7 +201,7 @@ impl<'n> Layout<'n> {
 }
 
 /// Reports the users that have several subnets in one zone, each with whether the routes of those differ.
-fn report_crowded(with_multiple: &BTreeSet<(bool, String)>, network: &Network, diagnostics: &mut Diagnostics) {
+fn report_multiple_subnets(with_multiple: &BTreeSet<(bool, String)>, network: &Network, diagnostics: &mut Diagnostics) {
     if with_multiple.is_empty() {
         return;
     }

@@ -13,12 +13,14 @@ use std::ops::Bound;
 const BOUNDED: [&str; 2] = ["replicas", "memory_used"];
 
 /// Returns the differences within the workloads that exist on both sides.
-pub(super) fn of_workloads(before: &Imported, after: &Imported) -> Vec<Edit> {
+pub(super) fn workload_edits(before: &Imported, after: &Imported) -> Vec<Edit> {
     let mut edits = edits::between(&before.tables, &after.tables);
     // Operations and classes refer to calls, which one side may lack.
     let has_other_calls = edits.iter().any(|edit| edit.parts()[0] == "calls" && edit.added_or_removed().is_some());
     let is_per_side = |key: &str| BOUNDED.contains(&key) || has_other_calls && ["operations", "classes"].contains(&key);
-    edits.retain(|edit| matches!(edit.parts()[..], [list, _, key, ..] if WORKLOADS.contains(&list) && !is_per_side(key)));
+    edits.retain(
+        |edit| matches!(edit.parts()[..], [list, _, key, ..] if WORKLOADS.contains(&list) && !is_per_side(key)),
+    );
     edits
 }
 

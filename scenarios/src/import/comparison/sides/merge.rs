@@ -106,7 +106,8 @@ pub(super) fn add_emptied_route_tables(sides: &mut [BTreeMap<Identity, Declared>
         let is_from_route = |(identity, declared): &(&Identity, &Declared)| {
             identity.0 == "RouteTables" && declared.address.split('.').any(|part| part == "aws_route")
         };
-        let partial: Vec<_> = sides[side].iter().filter(is_from_route).map(|(id, it)| (id.clone(), it.clone())).collect();
+        let partial: Vec<_> =
+            sides[side].iter().filter(is_from_route).map(|(id, it)| (id.clone(), it.clone())).collect();
         for (identity, mut declared) in partial {
             if let Some(Value::List(tables)) = child(&mut declared.object, "RouteTables").map(|it| &mut it.value) {
                 let routes = tables.iter_mut().filter_map(|table| child(table, "Routes"));

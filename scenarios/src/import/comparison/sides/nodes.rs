@@ -15,7 +15,7 @@ use sim_eks::objects::ZONE_LABEL;
 use std::collections::BTreeMap;
 
 /// The node group fields that cannot change on running instances.
-const OF_INSTANCES: [&str; 6] =
+const LAUNCH_FIELDS: [&str; 6] =
     ["instanceTypes", "capacityType", "instancesDistribution", "subnets", "availabilityZones", "maxPods"];
 
 /// Maps the name of each observed node to its node group. No label ties a node to an Auto Scaling group.
@@ -42,12 +42,12 @@ pub(super) fn group_of<'a>(object: &'a Node, members: &'a Members) -> Option<&'a
 }
 
 /// Updates or removes the observed nodes of a group to match its new definition.
-pub(super) fn follow(objects: &mut Objects, group: &str, declared: [&Declared; 2], members: &Members) {
+pub(super) fn apply_group_change(objects: &mut Objects, group: &str, declared: [&Declared; 2], members: &Members) {
     let [old, new] = declared.map(|declared| declared.object.peek("nodegroup").unwrap_or(&declared.object));
-    if OF_INSTANCES.iter().any(|key| !are_same(old.peek(key), new.peek(key))) {
+    if LAUNCH_FIELDS.iter().any(|key| !are_same(old.peek(key), new.peek(key))) {
         return drop_group_nodes(objects, group, members);
     }
-    let [old_part, new_part] = [old, new].map(as_part_of_node);
+    let [old_part, new_part] = [old, new].map(as_partial_node);
     for (_, node) in objects.iter_mut().filter(|(_, object)| group_of(object, members) == Some(group)) {
         merge::merge_map(node, Some(&new_part), Some(&old_part));
     }
@@ -59,7 +59,7 @@ pub(super) fn follow(objects: &mut Objects, group: &str, declared: [&Declared; 2
 }
 
 /// Converts the labels and taints of a node group to a partial Node object.
-fn as_part_of_node(group: &Node) -> Node {
+fn as_partial_node(group: &Node) -> Node {
     let labels = group.peek("labels").map_or(&[][..], Node::peek_entries);
     let labels: BTreeMap<&String, Option<&str>> = labels.iter().map(|it| (&it.key, it.node.text())).collect();
     let taint = |taint: &Node| {

@@ -21,7 +21,7 @@ pub(super) fn has_workloads(objects: &Objects) -> bool {
 }
 
 /// Whether an object describes the cluster itself or its nodes.
-pub(super) fn is_of_cluster(object: &Node) -> bool {
+pub(super) fn is_cluster_object(object: &Node) -> bool {
     ["cluster", "nodegroup", "fargateProfile", "addon", "Node"].iter().any(|kind| is_kind(object, kind))
 }
 
@@ -44,7 +44,7 @@ pub(super) fn configured_by((kind, name): &Identity) -> Option<Identity> {
 }
 
 /// Removes the chosen objects and returns them. An item of a response is returned as a single-item response.
-pub(super) fn take_out(objects: &mut Objects, chosen: &BTreeSet<Identity>) -> BTreeMap<Identity, Node> {
+pub(super) fn extract(objects: &mut Objects, chosen: &BTreeSet<Identity>) -> BTreeMap<Identity, Node> {
     let mut taken = BTreeMap::new();
     let mut take = |object: &Node| {
         let identity = identities(object).pop().filter(|identity| chosen.contains(identity));
@@ -73,7 +73,7 @@ pub(super) fn take_out(objects: &mut Objects, chosen: &BTreeSet<Identity>) -> BT
 /// them again.
 pub(super) fn remove(objects: &mut Objects, removed: &BTreeSet<Identity>) {
     if !removed.is_empty() {
-        take_out(objects, removed);
+        extract(objects, removed);
         objects.retain(|(_, object)| !owners(object).iter().any(|owner| removed.contains(owner)));
     }
 }

@@ -33,7 +33,7 @@ struct Swap<'a> {
     address: Option<&'a str>,
 }
 
-fn named<'c>(cluster: &'c Cluster, name: Option<&str>) -> Option<&'c NodeGroup> {
+fn find_group<'c>(cluster: &'c Cluster, name: Option<&str>) -> Option<&'c NodeGroup> {
     cluster.node_groups.iter().find(|group| Some(group.name.as_str()) == name && group.pool.is_none())
 }
 
@@ -42,7 +42,7 @@ fn swaps<'a>(context: &'a Context<'_>) -> Vec<Swap<'a>> {
     if context.sides.compares_terraform() {
         let swap = |change: &'a crate::import::terraform::ResourceChange| {
             let [old, new] = [(BEFORE, before), (AFTER, after)]
-                .map(|(side, cluster)| named(cluster, context.sides.name_of(side, "nodegroup", &change.address)));
+                .map(|(side, cluster)| find_group(cluster, context.sides.name_of(side, "nodegroup", &change.address)));
             Swap { old, new, action: change.action, is_planned: change.is_planned, address: Some(&change.address) }
         };
         let all = context.resources.iter().filter(|change| change.is_simulated && change.action != Action::Update);
@@ -51,7 +51,7 @@ fn swaps<'a>(context: &'a Context<'_>) -> Vec<Swap<'a>> {
     let swap = |old, new, action| Swap { old, new, action, is_planned: false, address: None };
     let is_eksctl = context.trees.before.get(EKSCTL).is_some();
     let removed = before.node_groups.iter().filter(|old| old.pool.is_none()).filter_map(|old| {
-        match named(after, Some(&old.name)) {
+        match find_group(after, Some(&old.name)) {
             None => Some(swap(Some(old), None, Action::Delete)),
             // eksctl cannot update these fields, and two groups cannot have the same name.
             Some(new) if is_eksctl && (&old.offerings, &old.zones) != (&new.offerings, &new.zones) => {
@@ -60,7 +60,8 @@ fn swaps<'a>(context: &'a Context<'_>) -> Vec<Swap<'a>> {
             Some(_) => None,
         }
     });
-    let created = after.node_groups.iter().filter(|new| new.pool.is_none() && named(before, Some(&new.name)).is_none());
+    let created =
+        after.node_groups.iter().filter(|new| new.pool.is_none() && find_group(before, Some(&new.name)).is_none());
     removed.chain(created.map(|new| swap(None, Some(new), Action::Create))).collect()
 }
 
@@ -71,7 +72,7 @@ pub(super) fn replacement(context: &Context<'_>) -> Option<Transition> {
     let first = swaps.iter().find(|swap| swap.old.is_some_and(|old| old.desired > 0))?;
     let has_new = swaps.iter().any(|swap| swap.action == Action::Create);
     let name = &first.old?.name;
-    let (title, advice) = wording(first, has_new);
+    let (title, advice) = title_and_advice(first, has_new);
     let is_swapped = |name: &String| swaps.iter().flat_map(|it| [it.old, it.new]).flatten().any(|it| it.name == *name);
     let (causes, others) = context.split(|topic| matches!(topic, Topic::Nodes(name) if is_swapped(name)));
     let mut tree = context.trees.with(others);
@@ -97,7 +98,7 @@ pub(super) fn replacement(context: &Context<'_>) -> Option<Transition> {
 }
 
 /// Returns the title of a swap, and advice if there is a safer procedure.
-fn wording(swap: &Swap<'_>, has_new: bool) -> (&'static str, Option<&'static str>) {
+fn title_and_advice(swap: &Swap<'_>, has_new: bool) -> (&'static str, Option<&'static str>) {
     match (swap.action, swap.is_planned) {
         (Action::Replace, true) => (
             "is deleted before its replacement exists",
@@ -184,7 +185,7 @@ fn join_users(context: &Context<'_>, tree: &mut Item, list: &str, [declared, in_
 /// Returns the transition in which EKS replaces the nodes of managed node groups one by one.
 pub(super) fn update(context: &Context<'_>) -> Option<Transition> {
     let updated = context.resources.iter().filter(|change| change.new_nodes == NewNodes::Yes).filter_map(|change| {
-        let group = named(&context.before.cluster, context.sides.name_of(BEFORE, "nodegroup", &change.address))?;
+        let group = find_group(&context.before.cluster, context.sides.name_of(BEFORE, "nodegroup", &change.address))?;
         (group.desired > 0).then_some((change.address.clone(), group.name.as_str()))
     });
     let (resources, names): (Vec<String>, Vec<&str>) = updated.unzip();

@@ -1,7 +1,7 @@
 //! The values of a Helm release: its `values` documents merged in order, then its `set` blocks.
 
 use super::super::resources::{Resource, text_at, value_at};
-use crate::yaml::{self, Node, documents_of_part};
+use crate::yaml::{self, Node, parse_fragment};
 use serde_json::{Map, Value};
 use std::path::Path;
 
@@ -33,7 +33,7 @@ impl Values {
     pub fn of(release: &Resource) -> Values {
         let mut values = Values { root: Value::Null, is_complete: !release.is_unknown("values") };
         for document in release.items("values") {
-            match document.as_str().and_then(|text| documents_of_part(Path::new(""), text, 0).ok()) {
+            match document.as_str().and_then(|text| parse_fragment(Path::new(""), text, 0).ok()) {
                 Some(read) => read.roots.iter().for_each(|root| merge(&mut values.root, json_of(root))),
                 None => values.is_complete = false,
             }
@@ -41,7 +41,7 @@ impl Values {
         for set in release.items("set") {
             // A value that is unknown until apply is typically a name or an ARN, of which only the presence matters.
             let value = text_at(set, "value").unwrap_or("unknown");
-            if let Some(place) = text_at(set, "name").and_then(|name| place_of(&mut values.root, name)) {
+            if let Some(place) = text_at(set, "name").and_then(|name| value_at_mut(&mut values.root, name)) {
                 *place = scalar(value);
             }
         }
@@ -95,7 +95,7 @@ fn scalar(text: &str) -> Value {
 }
 
 /// The value that a name such as `tolerations[0].key` or `nodeSelector.karpenter\.sh/controller` refers to.
-fn place_of<'v>(root: &'v mut Value, name: &str) -> Option<&'v mut Value> {
+fn value_at_mut<'v>(root: &'v mut Value, name: &str) -> Option<&'v mut Value> {
     let name = name.replace("\\.", "\0");
     name.split('.').take(PATH_MAX).try_fold(root, |parent, step| {
         let (key, index) = step.strip_suffix(']').and_then(|step| step.split_once('[')).unwrap_or((step, ""));

@@ -6,7 +6,7 @@ use super::super::user_data::UserData;
 use serde_json::Value;
 
 const TEMPLATES: &str = "aws_launch_template aws_launch_configuration";
-const OF_POLICY: &str = "mixed_instances_policy.launch_template.launch_template_specification";
+const MIXED_POLICY_TEMPLATE: &str = "mixed_instances_policy.launch_template.launch_template_specification";
 
 pub(super) struct Template<'i> {
     entry: Option<&'i Entry>,
@@ -19,10 +19,10 @@ impl<'i> Template<'i> {
     pub fn of(inventory: &'i Inventory, group: &Entry) -> Template<'i> {
         let paths = [
             "launch_template.id".to_owned(),
-            format!("{OF_POLICY}.launch_template_id"),
+            format!("{MIXED_POLICY_TEMPLATE}.launch_template_id"),
             "launch_configuration".to_owned(),
             "launch_template.name".to_owned(),
-            format!("{OF_POLICY}.launch_template_name"),
+            format!("{MIXED_POLICY_TEMPLATE}.launch_template_name"),
         ];
         let given: Vec<&str> = paths.iter().filter_map(|path| group.text(path)).collect();
         let is_expected = group.type_name == "aws_autoscaling_group"
@@ -47,7 +47,7 @@ impl<'i> Template<'i> {
     }
 
     /// Whether a group names an earlier version than the latest one, which is the one that Terraform describes.
-    pub fn is_newer_than_that_of(&self, group: &Entry) -> bool {
+    pub fn is_newer_than_used_by(&self, group: &Entry) -> bool {
         let number = |value: &Value| value.as_u64().or_else(|| value.as_str()?.parse().ok());
         let Some((template, used)) = self.entry.zip(group.get("launch_template.version").and_then(number)) else {
             return false;

@@ -2,21 +2,21 @@
 
 use super::super::resources::Resource;
 use super::attributes::{Kind, Link, Place, Shape};
-use super::candidates::{Candidate, Candidates, Doubt};
+use super::candidates::{Candidate, Candidates, Uncertainty};
 use super::choice::is_for_nodes;
 use super::listed;
 use super::search::Search;
 use std::collections::BTreeSet;
 
 /// Whether an uncertainty could change the result of a simulation.
-pub(super) fn matters(resource: &Resource, link: &Link, place: &Place, doubt: Doubt) -> bool {
+pub(super) fn matters(resource: &Resource, link: &Link, place: &Place, doubt: Uncertainty) -> bool {
     let destination =
         ["destination_cidr_block", "cidr_block"].iter().find_map(|it| place.sibling(resource, it).as_str());
     let is_route = resource.type_name == "aws_route" || link.path.starts_with("route.");
     match doubt {
         _ if is_route && destination.is_some_and(|it| it != "0.0.0.0/0") => false,
         // Control planes and databases need two zones in any case.
-        Doubt::WholeList => {
+        Uncertainty::WholeList => {
             is_for_nodes(resource, link) || (resource.type_name == "aws_vpc_endpoint" && link.kind == Kind::Subnet)
         }
         _ => true,
@@ -34,7 +34,7 @@ pub(super) fn text(
         let Some(resource) = candidate.resource.map(|it| &search.resources[it]) else {
             return candidate.id.to_string();
         };
-        let is_block = found.doubt == Doubt::Paired || (link.shape != Shape::One && found.list.len() > 1);
+        let is_block = found.uncertainty == Uncertainty::Paired || (link.shape != Shape::One && found.list.len() > 1);
         let end = resource.address.rfind(&format!("{}.{}", resource.type_name, resource.name));
         match end.filter(|_| is_block || link.shape == Shape::Distinct) {
             Some(end) => format!("{}{}.{}", &resource.address[..end], resource.type_name, resource.name),
@@ -50,24 +50,24 @@ pub(super) fn text(
         (Shape::Distinct, ..) => (format!("{} is", link.path), format!("an instance of {names} was")),
         _ => (format!("{} is", link.path), format!("{names} was")),
     };
-    let reason = match found.doubt {
-        Doubt::None => return None,
-        Doubt::PrimaryGroup => {
+    let reason = match found.uncertainty {
+        Uncertainty::None => return None,
+        Uncertainty::PrimaryGroup => {
             let text = "the plan does not show attach_cluster_primary_security_group, so the nodes were assumed not to have \
                 the cluster security group";
             return Some(text.to_owned());
         }
-        Doubt::Paired => {
+        Uncertainty::Paired => {
             return Some(format!(
                 "{subject} unknown until apply, so each instance was paired with the matching instance of {names}. A plan \
                  does not show how an index is computed"
             ));
         }
-        Doubt::WholeList => "A plan does not show whether an expression selects only part of a list",
-        Doubt::SharedMap => {
+        Uncertainty::WholeList => "A plan does not show whether an expression selects only part of a list",
+        Uncertainty::SharedMap => {
             &format!("Some {} have their own value, and a plan does not show which", siblings(resource))
         }
-        Doubt::Guessed => "A plan does not show locals, dynamic blocks, functions or conditions",
+        Uncertainty::Guessed => "A plan does not show locals, dynamic blocks, functions or conditions",
     };
     Some(format!("{subject} unknown until apply, so {assumed} assumed. {reason}"))
 }

@@ -18,7 +18,7 @@ pub(super) struct Candidate {
 
 /// The reason why candidates may differ from the real value, from least to most serious.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Doubt {
+pub(super) enum Uncertainty {
     #[default]
     None,
     /// The candidates are a whole list, of which a function may select a part.
@@ -41,7 +41,7 @@ pub(super) struct Candidates<'c> {
     pub has_new: bool,
     /// Whether they come from several references with different results.
     pub is_merged: bool,
-    pub doubt: Doubt,
+    pub uncertainty: Uncertainty,
     /// The name of a local or of a data source whose value the plan omits.
     pub hidden: Option<&'c str>,
 }
@@ -56,8 +56,8 @@ impl<'c> Candidates<'c> {
     }
 
     /// Adds an uncertainty, unless there are no candidates.
-    pub fn doubting(self, doubt: Doubt) -> Candidates<'c> {
-        if self.list.is_empty() { self } else { Candidates { doubt: self.doubt.max(doubt), ..self } }
+    pub fn with_uncertainty(self, doubt: Uncertainty) -> Candidates<'c> {
+        if self.list.is_empty() { self } else { Candidates { uncertainty: self.uncertainty.max(doubt), ..self } }
     }
 
     /// All candidates of several parts in their order, each id once.
@@ -72,15 +72,15 @@ impl<'c> Candidates<'c> {
             let is_merged = filled.iter().any(|part| part.is_merged || part.list.len() < merged.list.len());
             Candidates { is_merged, ..merged }
         };
-        let doubt = parts.iter().map(|part| part.doubt).max().unwrap_or_default();
-        Candidates { doubt, hidden: parts.iter().find_map(|part| part.hidden), ..union }
+        let uncertainty = parts.iter().map(|part| part.uncertainty).max().unwrap_or_default();
+        Candidates { uncertainty, hidden: parts.iter().find_map(|part| part.hidden), ..union }
     }
 
     /// The candidate at a position, which wraps around as in Terraform's `element`.
     pub fn at(&self, position: u64) -> Candidates<'c> {
         let Some(position) = position.checked_rem(self.list.len() as u64) else { return self.clone() };
-        let doubt = if self.doubt == Doubt::WholeList { Doubt::None } else { self.doubt };
-        Candidates { doubt, hidden: self.hidden, ..Candidates::of(vec![self.list[position as usize].clone()]) }
+        let uncertainty = if self.uncertainty == Uncertainty::WholeList { Uncertainty::None } else { self.uncertainty };
+        Candidates { uncertainty, hidden: self.hidden, ..Candidates::of(vec![self.list[position as usize].clone()]) }
     }
 
     /// The candidate from the instance with a `for_each` key, or at that position if the key is a number.

@@ -2,7 +2,7 @@
 
 use super::super::resources::{Index, Resource};
 use super::attributes::{Kind, Link, Place, Shape, Source};
-use super::candidates::{Candidate, Candidates, Doubt};
+use super::candidates::{Candidate, Candidates, Uncertainty};
 use super::search::{Scope, Search, strings};
 use super::{assumptions, syntax};
 use serde_json::Value;
@@ -33,7 +33,7 @@ pub(super) fn choose(search: &mut Search<'_, '_>, position: usize, link: &Link, 
     if is_excluded(resource, link) {
         return Outcome::Unset;
     }
-    let module = search.modules.of_resources[position];
+    let module = search.modules.resource_modules[position];
     let Some(block) = search.modules.block(position, resource) else {
         return Outcome::Unknown { reason: (!resource.unknown.is_null()).then_some(NO_CONFIGURATION) };
     };
@@ -54,7 +54,7 @@ pub(super) fn choose(search: &mut Search<'_, '_>, position: usize, link: &Link, 
     // Inline rules have one list of references for all of them.
     let has_siblings =
         matches!(place.blocks[..], [(name @ ("ingress" | "egress"), _)] if resource.items(name).len() > 1);
-    let found = if has_siblings && found.is_merged { found.doubting(Doubt::SharedMap) } else { found };
+    let found = if has_siblings && found.is_merged { found.with_uncertainty(Uncertainty::SharedMap) } else { found };
     let found = complete(search, scope, link, found, references.contains(&"count.index"));
     search
         .spend(references.len() + if link.shape == Shape::List || found.list.len() > 1 { found.list.len() } else { 0 });
@@ -77,16 +77,16 @@ fn resolved<'c>(
 ) -> Outcome {
     let may_lack_literals = link.shape == Shape::List
         && !place.sibling(resource, place.name).is_array()
-        && assumptions::matters(resource, link, place, Doubt::None)
+        && assumptions::matters(resource, link, place, Uncertainty::None)
         && found.list.iter().any(|candidate| is_in_existing_vpc(search, candidate));
     let (value, found) = match link.shape {
         Shape::List => list(search, place.sibling(resource, place.name), found, is_for_nodes(resource, link)),
         Shape::Distinct if found.list.len() > 1 && found.list.len() == instances => {
-            one(found.at(ordinal as u64).doubting(Doubt::Paired))
+            one(found.at(ordinal as u64).with_uncertainty(Uncertainty::Paired))
         }
         Shape::One | Shape::Distinct => one(found),
     };
-    let assumption = assumptions::matters(resource, link, place, found.doubt)
+    let assumption = assumptions::matters(resource, link, place, found.uncertainty)
         .then(|| assumptions::text(search, resource, link, &found))
         .flatten();
     let literal_warning = may_lack_literals.then(|| {
@@ -131,7 +131,7 @@ fn complete<'c>(
     let Some(name) = found.hidden else { return found };
     if found.has_new {
         // If there is a single candidate, the local is usually a condition.
-        return if link.shape == Shape::List { found.doubting(Doubt::Guessed) } else { found };
+        return if link.shape == Shape::List { found.with_uncertainty(Uncertainty::Guessed) } else { found };
     }
     let Some((module, all)) = search.nearest_created(scope.module) else { return found };
     let is_only_one = all.len() == 1;
@@ -150,7 +150,11 @@ fn complete<'c>(
         _ => guess,
     };
     let is_certain = is_only_one && link.shape != Shape::List;
-    Candidates::union(&[found, guess]).doubting(if is_certain { Doubt::None } else { Doubt::Guessed })
+    Candidates::union(&[found, guess]).with_uncertainty(if is_certain {
+        Uncertainty::None
+    } else {
+        Uncertainty::Guessed
+    })
 }
 
 /// The candidates whose address has the word, or all of them if none has.
@@ -165,7 +169,8 @@ fn with_role(search: &Search<'_, '_>, all: &[Candidate], role: &str) -> Vec<Cand
 fn one(found: Candidates<'_>) -> (Value, Candidates<'_>) {
     let position = found.list.iter().position(|it| it.is_new).unwrap_or_default();
     let is_ambiguous = found.list.iter().any(|it| it.is_new && it.id != found.list[position].id);
-    let chosen = found.at(position as u64).doubting(if is_ambiguous { Doubt::Guessed } else { Doubt::None });
+    let chosen =
+        found.at(position as u64).with_uncertainty(if is_ambiguous { Uncertainty::Guessed } else { Uncertainty::None });
     (chosen.list.first().map_or(Value::Null, |it| Value::from(&*it.id)), chosen)
 }
 
@@ -176,8 +181,8 @@ fn list<'c>(
     mut found: Candidates<'c>,
     is_for_nodes: bool,
 ) -> (Value, Candidates<'c>) {
-    if is_for_nodes && found.doubt == Doubt::Guessed {
-        found = Candidates::of(with_role(search, &found.list, "private")).doubting(Doubt::Guessed);
+    if is_for_nodes && found.uncertainty == Uncertainty::Guessed {
+        found = Candidates::of(with_role(search, &found.list, "private")).with_uncertainty(Uncertainty::Guessed);
     }
     // A list that is partly known shows all the existing resources that it has.
     let added = found.list.iter().filter(|it| it.is_new || !known.is_array()).map(|it| &*it.id);

@@ -37,7 +37,7 @@ pub(super) struct Module<'c> {
 pub(super) struct Modules<'c> {
     pub list: Vec<Module<'c>>,
     /// The module instance of each resource.
-    pub of_resources: Vec<ModuleId>,
+    pub resource_modules: Vec<ModuleId>,
     pub configuration: &'c Value,
     /// The values of the root module's variables.
     pub variables: &'c Value,
@@ -65,13 +65,12 @@ impl<'c> Modules<'c> {
     pub fn new(resources: &[Resource], configuration: &'c Value, variables: &'c Value) -> Modules<'c> {
         let root = Module::new(None, "", None, Definition::new(&Value::Null, &configuration["root_module"]));
         let (resource_modules, definitions) = Default::default();
-        let mut modules =
-            Modules { list: vec![root], of_resources: resource_modules, configuration, variables, definitions };
+        let mut modules = Modules { list: vec![root], resource_modules, configuration, variables, definitions };
         for (position, resource) in resources.iter().enumerate() {
             let module = resource.module.iter().fold(0, |parent, step| modules.child(parent, &step.name, &step.index));
             let block = (resource.mode, resource.type_name.clone(), resource.name.clone());
             modules.list[module].instances.entry(block).or_default().push(position);
-            modules.of_resources.push(module);
+            modules.resource_modules.push(module);
         }
         for instances in modules.list.iter_mut().flat_map(|module| module.instances.values_mut()) {
             instances.sort_by_key(|position| &resources[*position].index);
@@ -106,7 +105,7 @@ impl<'c> Modules<'c> {
 
     /// The `resource` block of the resource at a position.
     pub fn block(&self, position: usize, resource: &Resource) -> Option<&'c Value> {
-        let blocks = &self.list[self.of_resources[position]].definition.blocks;
+        let blocks = &self.list[self.resource_modules[position]].definition.blocks;
         blocks.get(&(resource.type_name.as_str(), resource.name.as_str())).copied()
     }
 }

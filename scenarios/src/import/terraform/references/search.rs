@@ -4,7 +4,7 @@ mod sources;
 
 use super::super::resources::{Index, Mode, Resource};
 use super::attributes::Kind;
-use super::candidates::{Candidate, Candidates, Doubt};
+use super::candidates::{Candidate, Candidates, Uncertainty};
 use super::conventions::{self, Family, PRIMARY_GROUP};
 use super::modules::{ModuleId, Modules};
 use super::placeholders::Ids;
@@ -101,7 +101,9 @@ impl<'a, 'c> Search<'a, 'c> {
             };
             parts.push((reference, self.pair(scope, references, reference, found)));
         }
-        parts.retain(|(_, found)| !found.list.is_empty() || found.hidden.is_some() || found.doubt > Doubt::None);
+        parts.retain(|(_, found)| {
+            !found.list.is_empty() || found.hidden.is_some() || found.uncertainty > Uncertainty::None
+        });
         if self.family(scope.module).takes_first(self.kind) {
             return first_set(parts, scope.instances);
         }
@@ -117,7 +119,7 @@ impl<'a, 'c> Search<'a, 'c> {
         let is_mixed =
             (field.is_some() || has_condition) && parts.iter().filter(|(_, found)| !found.list.is_empty()).count() > 1;
         let union = self.union(parts.into_iter().map(|(_, found)| found).collect());
-        if is_mixed { union.doubting(Doubt::Guessed) } else { union }
+        if is_mixed { union.with_uncertainty(Uncertainty::Guessed) } else { union }
     }
 
     fn union(&mut self, parts: Vec<Candidates<'c>>) -> Candidates<'c> {
@@ -137,11 +139,13 @@ impl<'a, 'c> Search<'a, 'c> {
             Some(Index::Count(position)) if all.contains(&"count.index") => {
                 let is_certain = self.family(scope.module).wraps_indexes()
                     || (found.list.len() == scope.instances && is_plain("count.index"));
-                found.at(*position).doubting(if is_certain { Doubt::None } else { Doubt::Paired })
+                found.at(*position).with_uncertainty(if is_certain { Uncertainty::None } else { Uncertainty::Paired })
             }
             Some(Index::Key(key)) if all.contains(&"each.key") => match found.with_key(key) {
-                Some(own) => own.doubting(if is_plain("each.key") { Doubt::None } else { Doubt::Paired }),
-                None => found.doubting(Doubt::Guessed),
+                Some(own) => {
+                    own.with_uncertainty(if is_plain("each.key") { Uncertainty::None } else { Uncertainty::Paired })
+                }
+                None => found.with_uncertainty(Uncertainty::Guessed),
             },
             _ => found,
         }
@@ -164,7 +168,11 @@ impl<'a, 'c> Search<'a, 'c> {
         let is_shared = scope.instances > 1 && (found.is_merged || family == Family::Eks);
         // The maps of the known modules are full of locals for names and tags.
         let hidden = found.hidden.filter(|_| family == Family::Other || self.kind == Kind::Subnet);
-        Candidates { hidden, ..found }.doubting(if is_shared { Doubt::SharedMap } else { Doubt::None })
+        Candidates { hidden, ..found }.with_uncertainty(if is_shared {
+            Uncertainty::SharedMap
+        } else {
+            Uncertainty::None
+        })
     }
 
     fn reference(&mut self, module: ModuleId, reference: &'c str, field: Option<&'c str>) -> Candidates<'c> {
@@ -218,7 +226,7 @@ impl<'a, 'c> Search<'a, 'c> {
             match conventions::attaches_primary_group(&outer.definition.call["expressions"], &instance.name, key) {
                 Some(true) => return self.reference(parent, conventions::PRIMARY_GROUP_SOURCE, None),
                 Some(false) => return Candidates::default(),
-                None => return Candidates { doubt: Doubt::PrimaryGroup, ..Candidates::default() },
+                None => return Candidates { uncertainty: Uncertainty::PrimaryGroup, ..Candidates::default() },
             }
         }
         let instances = outer.children.get(&instance.name).map_or(1, BTreeMap::len);
@@ -247,7 +255,7 @@ impl<'a, 'c> Search<'a, 'c> {
                     let outputs = outputs.as_object().into_iter().flat_map(|outputs| outputs.values());
                     let all = outputs.map(|output| self.expression(scope, &output["expression"], None)).collect();
                     let all = self.union(all);
-                    if all.list.len() > 1 { all.doubting(Doubt::Guessed) } else { all }
+                    if all.list.len() > 1 { all.with_uncertainty(Uncertainty::Guessed) } else { all }
                 }
             };
             // A module per zone is paired by its own index, like a resource.
@@ -273,7 +281,7 @@ fn first_set<'c>(parts: Vec<(&str, Candidates<'c>)>, instances: usize) -> Candid
     let common = parts.iter().filter(|(reference, _)| !is_item(reference)).find(is_cause);
     match (per_item, common) {
         (Some((_, per_item)), Some((_, common))) if instances > 1 && per_item.has_new => {
-            common.clone().doubting(Doubt::SharedMap)
+            common.clone().with_uncertainty(Uncertainty::SharedMap)
         }
         (Some((_, per_item)), _) if per_item.has_new => per_item.clone(),
         (_, Some((_, common))) => common.clone(),
@@ -285,7 +293,9 @@ fn first_set<'c>(parts: Vec<(&str, Candidates<'c>)>, instances: usize) -> Candid
 fn select<'c>(found: Candidates<'c>, rest: &[Step<'c>]) -> Candidates<'c> {
     match rest.last() {
         Some(Step::Index(Index::Count(position))) => found.at(*position),
-        Some(Step::Index(Index::Key(key))) => found.with_key(key).unwrap_or_else(|| found.doubting(Doubt::Guessed)),
+        Some(Step::Index(Index::Key(key))) => {
+            found.with_key(key).unwrap_or_else(|| found.with_uncertainty(Uncertainty::Guessed))
+        }
         _ => found,
     }
 }

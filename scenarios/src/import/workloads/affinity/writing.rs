@@ -4,7 +4,7 @@ use super::super::namespaces::Namespaces;
 use super::super::owners::{Key, Kind, Owners};
 use super::super::pod::Pod;
 use super::super::selectors::{Labels, Selector};
-use super::super::summaries::Summaries;
+use super::super::summaries::AggregatedNotes;
 use super::{Scope, Selected, Spread, Term};
 use crate::diagnostics::Diagnostics;
 use crate::scenario::table::Table;
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Writes the constraints of all workloads to their tables.
 pub(in super::super) fn write(owners: &mut Owners, namespaces: &Namespaces, diagnostics: &mut Diagnostics) {
-    let mut summaries = Summaries::default();
+    let mut summaries = AggregatedNotes::default();
     let index = Index::of(owners);
     for (key, workload) in &mut owners.workloads {
         let constraints = std::mem::take(&mut workload.pod.constraints);
@@ -85,7 +85,7 @@ struct Writer<'a> {
     key: &'a Key,
     pod: &'a mut Pod,
     index: &'a Index,
-    summaries: &'a mut Summaries,
+    summaries: &'a mut AggregatedNotes,
 }
 
 impl Writer<'_> {

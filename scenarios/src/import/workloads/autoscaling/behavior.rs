@@ -36,17 +36,17 @@ fn policy(policy: Part<'_>) -> Option<Table> {
     }
     let (line, mut table) = (policy.line(), Table::new(policy.line()));
     table.text("type", line, policy.one_of("type", &["Pods", "Percent"])?);
-    table.count("value", line, within(policy, "value", 1, i32::MAX as u64)?);
+    table.count("value", line, integer_in_range(policy, "value", 1, i32::MAX as u64)?);
     table.text("period", line, seconds(policy, "periodSeconds", 1, 1800)?);
     Some(table)
 }
 
 fn seconds(part: Part<'_>, field: &str, min: u64, max: u64) -> Option<String> {
-    within(part, field, min, max).map(|seconds| show_duration(SimDuration::from_secs(seconds)))
+    integer_in_range(part, field, min, max).map(|seconds| show_duration(SimDuration::from_secs(seconds)))
 }
 
 /// Reads an integer, and marks it as invalid if it is outside `min..=max`.
-pub(in crate::import::workloads) fn within(part: Part<'_>, path: &str, min: u64, max: u64) -> Option<u64> {
+pub(in crate::import::workloads) fn integer_in_range(part: Part<'_>, path: &str, min: u64, max: u64) -> Option<u64> {
     let count = part.count(path)?;
     if !(min..=max).contains(&count) {
         part.at(path)?.refuse(&format!("an integer from {min} to {max}"));

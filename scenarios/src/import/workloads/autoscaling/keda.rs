@@ -3,7 +3,7 @@
 //! Source: kedacore/keda-docs, reference/scaledobject-spec.md, scalers/cpu.md and scalers/memory.md.
 
 use super::metrics::{Amount, Metric, ResourceMetric, resource_named};
-use super::{REPLICAS_MAX, Scaler, behavior, within};
+use super::{REPLICAS_MAX, Scaler, behavior, integer_in_range};
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::Remarks;
 
@@ -12,16 +12,16 @@ const DEFAULT_MAX_REPLICAS: u64 = 100;
 
 pub(super) fn read(namespace: &str, object: Part<'_>, remarks: Remarks) -> Scaler {
     let annotation = |key: &str| object.at("metadata.annotations")?.get(key);
-    let paused_at =
-        annotation("autoscaling.keda.sh/paused-replicas").and_then(|count| within(count, "", 0, REPLICAS_MAX));
+    let paused_at = annotation("autoscaling.keda.sh/paused-replicas")
+        .and_then(|count| integer_in_range(count, "", 0, REPLICAS_MAX));
     let is_paused = annotation("autoscaling.keda.sh/paused").is_some_and(|flag| flag.node.text() == Some("true"));
     let mut metrics: Vec<Metric> = object.items("spec.triggers").filter_map(trigger).collect();
     if metrics.is_empty() {
         metrics.push(Metric::Other("External", "no trigger".to_owned()));
     }
     Scaler {
-        min: within(object, "spec.minReplicaCount", 0, REPLICAS_MAX).unwrap_or(0),
-        max: Some(within(object, "spec.maxReplicaCount", 1, REPLICAS_MAX).unwrap_or(DEFAULT_MAX_REPLICAS)),
+        min: integer_in_range(object, "spec.minReplicaCount", 0, REPLICAS_MAX).unwrap_or(0),
+        max: Some(integer_in_range(object, "spec.maxReplicaCount", 1, REPLICAS_MAX).unwrap_or(DEFAULT_MAX_REPLICAS)),
         metrics,
         behavior: behavior::keys(object.at("spec.advanced.horizontalPodAutoscalerConfig.behavior")),
         is_scaled_object: true,

@@ -1,9 +1,9 @@
 //! Writes the containers of a pod as keys of a scenario.
 
+use super::super::lifecycle::{seconds, write_start};
 use super::super::owners::Kind;
 use super::super::remarks::Remarks;
 use super::super::resources::{GPU, in_units, show};
-use super::super::start::{seconds, write_start};
 use super::{Container, Containers, PROBE_FAILURES, PROBE_PERIOD_S, PROBE_TIMEOUT_S, Probe};
 use crate::scenario::table::Table;
 use std::collections::BTreeSet;
@@ -63,7 +63,7 @@ impl Containers {
 
     /// Returns a container's limit. The pod-level limit applies to a main container without one.
     fn limit(&self, container: &Container, resource: &str) -> Option<u128> {
-        let pod_limit = self.of_pod.limits.get(resource).filter(|_| container.name == self.main);
+        let pod_limit = self.pod_level.limits.get(resource).filter(|_| container.name == self.main);
         let limit = container.resources.limits.get(resource).or(pod_limit).copied();
         limit.filter(|limit| *limit > 0 && *limit >= container.request(resource))
     }
@@ -124,7 +124,7 @@ impl Containers {
 
     fn note_missing_requests(&self, remarks: &mut Remarks) {
         let lacks = |resource: &str| {
-            !self.of_pod.requests.contains_key(resource)
+            !self.pod_level.requests.contains_key(resource)
                 && self.running().any(|container| !container.resources.requests.contains_key(resource))
         };
         let missing = match (lacks("cpu"), lacks("memory")) {

@@ -109,7 +109,7 @@ impl Setting {
         self.value.as_deref().unwrap_or_default()
     }
 
-    fn truth(&self) -> Option<bool> {
+    fn boolean(&self) -> Option<bool> {
         match self.text().to_ascii_lowercase().as_str() {
             "true" | "t" | "1" => Some(true),
             "false" | "f" | "0" => Some(false),
@@ -119,7 +119,12 @@ impl Setting {
 }
 
 /// Applies the flags of the Cluster Autoscaler to its table and to the scenario's parameters.
-pub(super) fn of_cluster_autoscaler(flags: &[Setting], table: &mut Table, scenario: &mut Table, remarks: &mut Remarks) {
+pub(super) fn apply_cluster_autoscaler_flags(
+    flags: &[Setting],
+    table: &mut Table,
+    scenario: &mut Table,
+    remarks: &mut Remarks,
+) {
     let mut ignored: Vec<&Setting> = Vec::new();
     for (index, flag) in flags.iter().enumerate() {
         let (name, value, line) = (flag.name.as_str(), flag.text(), flag.line);
@@ -132,7 +137,7 @@ pub(super) fn of_cluster_autoscaler(flags: &[Setting], table: &mut Table, scenar
             (_, Some(parameter), _) => {
                 set_parameter(scenario, &format!("cluster_autoscaler.{parameter}"), &parameter_value(name, value), line)
             }
-            (_, _, Some(key)) => flag.truth().map(|enabled| table.flag(key, line, enabled)).is_some(),
+            (_, _, Some(key)) => flag.boolean().map(|enabled| table.flag(key, line, enabled)).is_some(),
             ("max-nodes-total", ..) => value.parse().map(|max| table.count("max_nodes_total", line, max)).is_ok(),
             ("expendable-pods-priority-cutoff", ..) => {
                 value.parse::<i32>().map(|_| table.text("expendable_pods_priority_cutoff", line, value)).is_ok()
@@ -168,7 +173,12 @@ fn expander(flag: &Setting, table: &mut Table, remarks: &mut Remarks) -> bool {
 }
 
 /// Applies the settings of Karpenter. Source: aws/karpenter-provider-aws, reference/settings.md.
-pub(super) fn of_karpenter(settings: &[Setting], table: &mut Table, scenario: &mut Table, remarks: &mut Remarks) {
+pub(super) fn apply_karpenter_settings(
+    settings: &[Setting],
+    table: &mut Table,
+    scenario: &mut Table,
+    remarks: &mut Remarks,
+) {
     let mut ignored: Vec<&Setting> = Vec::new();
     let mut has_queue = false;
     for setting in settings {

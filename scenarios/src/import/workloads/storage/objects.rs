@@ -4,7 +4,7 @@ use super::super::part::Part;
 use super::super::pod::{Origin, annotation};
 use super::super::resources::in_units;
 use super::super::selectors::{Labels, Selector};
-use super::super::summaries::Summaries;
+use super::super::summaries::AggregatedNotes;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Parts of the names of drivers and classes whose volumes every zone can reach.
@@ -166,7 +166,7 @@ impl Storage {
         name: &str,
         claim: &Claim,
         about: &str,
-        notes: &mut Summaries,
+        notes: &mut AggregatedNotes,
     ) -> bool {
         let (line, class_name) = (claim.origin.0, self.class_name(claim));
         let bound = self.bound_volume(namespace, name, claim);

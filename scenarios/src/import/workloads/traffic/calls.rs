@@ -3,8 +3,8 @@
 //! The calls that a request makes depend on its entry point, and are selected in `scenario/traffic/calls/guesses.rs`.
 
 use super::super::addresses::Address;
-use super::super::writing::Neighbourhood;
-use super::{Class, Diagnostics, Key, Name, Remarks, Served, TABLES_MAX, Table, Traffic, Workload, reference, unique};
+use super::super::writing::WorkloadIndex;
+use super::{Diagnostics, Impact, Key, Name, Remarks, Served, TABLES_MAX, Table, Traffic, Workload, reference, unique};
 use std::collections::BTreeSet;
 
 /// A workload with more HTTP backends than this is assumed to be a router, which sends each request to one of them.
@@ -27,12 +27,12 @@ impl Backend<'_> {
 pub(super) fn tables(
     traffic: &Traffic,
     served: &Served<'_>,
-    (workloads, all): (&[(Key, Workload)], &Neighbourhood),
+    (workloads, all): (&[(Key, Workload)], &WorkloadIndex),
     proxies: &BTreeSet<usize>,
     diagnostics: &mut Diagnostics,
 ) -> Vec<Table> {
     let callers = workloads.iter().enumerate().filter_map(|(index, (_, workload))| {
-        let selectable = all.home(index).filter(|_| !proxies.contains(&index))?;
+        let selectable = all.get(index).filter(|_| !proxies.contains(&index))?;
         Some((selectable.name.as_str(), backends(index, workload, traffic, served)))
     });
     let mut callers: Vec<(&str, Vec<Backend<'_>>)> = callers.filter(|(_, backends)| !backends.is_empty()).collect();
@@ -45,7 +45,7 @@ pub(super) fn tables(
     for (from, backends) in callers {
         if let Some(first) = backends.get(limit) {
             diagnostics.leave_out_as(
-                Class::Traffic,
+                Impact::Traffic,
                 format!("inferred calls beyond the first {limit} of a workload"),
                 first.address.line,
             );
@@ -62,7 +62,7 @@ pub(super) fn tables(
              one of them"
         );
         remarks.assume(first.line(), text);
-        remarks.tell(diagnostics);
+        remarks.report(diagnostics);
     }
     tables
 }

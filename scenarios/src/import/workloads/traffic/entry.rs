@@ -14,11 +14,11 @@ mod paths;
 mod program;
 mod settings;
 
-use super::super::is_of;
+use super::super::is_listed_kind;
 use super::super::owners::{Key, Owners, Workload};
-use super::super::writing::{Home, Neighbourhood};
+use super::super::writing::{SelectableWorkload, WorkloadIndex};
 use super::{Diagnostics, Name, Part, Served, Table, Tables, Traffic};
-use crate::yaml::{Node, documents_of_part};
+use crate::yaml::{Node, parse_fragment};
 pub use istio::trim_istio_config;
 use paths::Paths;
 pub(in crate::import::workloads) use program::EntryProgram;
@@ -60,7 +60,7 @@ pub(in crate::import::workloads) struct Entries {
 impl Entries {
     /// Imports an object that describes an entry point. Returns true if no other importer needs it.
     pub(super) fn take(&mut self, kind: &str, name: &Name, object: Part<'_>) -> bool {
-        if !is_of(&KINDS, kind, object) {
+        if !is_listed_kind(&KINDS, kind, object) {
             return false;
         }
         let name = name.clone();
@@ -86,8 +86,8 @@ impl Entries {
 
     /// Records whether an eksctl file enables EKS Auto Mode. The eksctl reader reports any errors in the file.
     pub fn take_eksctl(&mut self, text: &str) {
-        let roots = documents_of_part(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default();
-        let enables = |root: &Node| root.peek("autoModeConfig").and_then(|config| config.peek("enabled")?.truth());
+        let roots = parse_fragment(Path::new(""), text, 0).map(|read| read.roots).unwrap_or_default();
+        let enables = |root: &Node| root.peek("autoModeConfig").and_then(|config| config.peek("enabled")?.boolean());
         self.aws.is_auto_mode |= roots.iter().any(|root| enables(root) == Some(true));
     }
 
@@ -131,7 +131,7 @@ pub(super) struct Cluster<'a> {
     pub traffic: &'a Traffic,
     pub served: &'a Served<'a>,
     pub workloads: &'a [(Key, Workload)],
-    pub homes: &'a Neighbourhood,
+    pub index: &'a WorkloadIndex,
 }
 
 /// A workload that may run a proxy or a controller.
@@ -141,13 +141,13 @@ struct Host<'a> {
     key: &'a Key,
     workload: &'a Workload,
     /// `None` for a DaemonSet, whose pods get no requests in a run.
-    home: Option<&'a Home>,
+    selectable: Option<&'a SelectableWorkload>,
 }
 
 impl<'a> Cluster<'a> {
     fn host(&self, index: usize) -> Host<'a> {
         let (key, workload) = &self.workloads[index];
-        Host { index, key, workload, home: self.homes.home(index) }
+        Host { index, key, workload, selectable: self.index.get(index) }
     }
 
     /// Returns all workloads except Jobs.
@@ -161,7 +161,7 @@ impl<'a> Cluster<'a> {
     }
 
     /// The workloads behind a Service.
-    fn behind(&self, service: &Name) -> &'a [&'a Home] {
+    fn workloads_behind(&self, service: &Name) -> &'a [&'a SelectableWorkload] {
         self.served.get(service).map_or(&[], Vec::as_slice)
     }
 
@@ -185,12 +185,14 @@ impl<'a> Host<'a> {
 
     /// Returns the workload's namespace and its name in the scenario.
     fn name(self) -> Name {
-        let name = self.home.and_then(|selectable| selectable.name.rsplit('/').next()).unwrap_or(&self.key.name);
+        let name = self.selectable.and_then(|selectable| selectable.name.rsplit('/').next()).unwrap_or(&self.key.name);
         (self.key.namespace.clone(), name.to_owned())
     }
 
     /// Selects the workload with the most replicas. A DaemonSet is chosen only if there is no other.
     fn largest(hosts: impl Iterator<Item = Host<'a>>) -> Option<Host<'a>> {
-        hosts.min_by_key(|host| (host.home.is_none(), std::cmp::Reverse(host.workload.replicas.unwrap_or(1)), host.key))
+        hosts.min_by_key(|host| {
+            (host.selectable.is_none(), std::cmp::Reverse(host.workload.replicas.unwrap_or(1)), host.key)
+        })
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Rules match as in upstream's staging/src/k8s.io/apiserver/pkg/admission/plugin/webhook/predicates/rules.
 
-use super::super::autoscaling::within;
+use super::super::autoscaling::integer_in_range;
 use super::super::namespaces::Namespaces;
 use super::super::owners::{Key, Owners};
 use super::super::selectors::{Labels, Selector};
@@ -65,7 +65,7 @@ pub(super) fn read(kind: &str, name: &str, object: Part<'_>) -> Vec<Webhook> {
             about: format!("{kind} {name}"),
             name: webhook.text("name").filter(|name| is_name(name)).unwrap_or("webhook").to_owned(),
             service: webhook.at("clientConfig.service").and_then(service),
-            timeout_seconds: within(webhook, "timeoutSeconds", 1, 30).unwrap_or(default_timeout),
+            timeout_seconds: integer_in_range(webhook, "timeoutSeconds", 1, 30).unwrap_or(default_timeout),
             fails_closed: webhook.one_of("failurePolicy", &["Fail", "Ignore"]).unwrap_or(default_policy) == "Fail",
             intercepts_pod_creation: intercepts(&POD_CREATION),
             other_writes: OTHER_WRITES.into_iter().filter(intercepts).map(|(_, _, resource, _)| resource).collect(),
@@ -83,7 +83,7 @@ pub(super) fn read(kind: &str, name: &str, object: Part<'_>) -> Vec<Webhook> {
 
 fn service(service: Part<'_>) -> Option<(Name, u64)> {
     let name = (service.text("namespace")?.to_owned(), service.text("name")?.to_owned());
-    Some((name, within(service, "port", 1, 65_535).unwrap_or(443)))
+    Some((name, integer_in_range(service, "port", 1, 65_535).unwrap_or(443)))
 }
 
 fn rule_matches(rule: Part<'_>, (operation, group, resource, is_namespaced): Write) -> bool {
@@ -114,7 +114,7 @@ impl Traffic {
                     remarks.warn(webhook.line, format!("only the first {WEBHOOKS_MAX} webhooks are simulated"));
                 }
             }
-            remarks.tell(diagnostics);
+            remarks.report(diagnostics);
         }
         self.note_unknown_namespaces(owners, diagnostics);
         if let Some(line) = tables.first().map(Table::line) {
@@ -222,7 +222,7 @@ impl Traffic {
                 webhook.line,
                 format!("no labels are assumed for the Namespace {names}, which the input does not include"),
             );
-            remarks.tell(diagnostics);
+            remarks.report(diagnostics);
         }
     }
 }

@@ -1,16 +1,16 @@
 //! The keys of each kind of change.
 
 use super::{AT, LASTS, WORKLOAD, ZONE};
-use crate::scenario::format::Absent::{Default, Refused, Then};
+use crate::scenario::format::Absent::{Default, Derived, Required};
 use crate::scenario::format::Kind::*;
-use crate::scenario::format::{Key, MANY, Shape, key};
+use crate::scenario::format::{COUNT_MAX, Key, Shape, key};
 use sim_eks::plan::Change;
 
-const GROUP: Key = key("group", Text, Refused, "The name of the security group.");
+const GROUP: Key = key("group", Text, Required, "The name of the security group.");
 const RULE: Key = key(
     "rule",
     Text,
-    Refused,
+    Required,
     "The rule, such as \"443 from 192.168.5.5/32\", \"1025-65535 from ControlPlaneSecurityGroup\" or \"all from eks-cluster-sg\". The source can also be a client's name.",
 );
 
@@ -21,11 +21,16 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         &Shape {
             about: "Updates the API server endpoint access or its public access CIDRs. The update takes several minutes.",
             keys: &[
-                key("access", OneOf(&["public", "public-and-private", "private"]), Refused, "The new endpoint access."),
+                key(
+                    "access",
+                    OneOf(&["public", "public-and-private", "private"]),
+                    Required,
+                    "The new endpoint access.",
+                ),
                 key(
                     "public_access_cidrs",
                     Texts,
-                    Then("unchanged"),
+                    Derived("unchanged"),
                     "The 1 to 40 CIDR blocks that may reach the public endpoint.",
                 ),
                 AT,
@@ -41,7 +46,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         "cluster.delete",
         &Shape {
             about: "An administrator deletes the cluster with a tool that needs the Kubernetes API (eksctl delete cluster). The run continues and shows whether the tool can reach the API.",
-            keys: &[key("client", Text, Refused, "The administrator or CI client that deletes the cluster."), AT],
+            keys: &[key("client", Text, Required, "The administrator or CI client that deletes the cluster."), AT],
         },
     ),
     (
@@ -59,10 +64,10 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "deployment",
                     Text,
-                    Refused,
+                    Required,
                     "The Deployment, with its namespace if the name is ambiguous: \"default/web\".",
                 ),
-                key("replicas", Count(0, MANY), Refused, "The new number of desired replicas."),
+                key("replicas", Count(0, COUNT_MAX), Required, "The new number of desired replicas."),
                 AT,
             ],
         },
@@ -75,7 +80,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "deployment",
                     Text,
-                    Refused,
+                    Required,
                     "The Deployment, with its namespace if the name is ambiguous: \"default/web\".",
                 ),
                 AT,
@@ -90,10 +95,10 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "deployment",
                     Text,
-                    Refused,
+                    Required,
                     "The Deployment, with its namespace if the name is ambiguous: \"default/web\".",
                 ),
-                key("cpu", Cpu, Refused, "The new total CPU usage of its pods."),
+                key("cpu", Cpu, Required, "The new total CPU usage of its pods."),
                 AT,
             ],
         },
@@ -109,7 +114,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         "control_plane.change_tier",
         &Shape {
             about: "Moves the control plane to another tier with a rolling replacement of the API servers.",
-            keys: &[key("tier", OneOf(&["standard", "xl", "2xl", "4xl", "8xl"]), Refused, "The new tier."), AT],
+            keys: &[key("tier", OneOf(&["standard", "xl", "2xl", "4xl", "8xl"]), Required, "The new tier."), AT],
         },
     ),
     (
@@ -117,8 +122,8 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         &Shape {
             about: "Cordons nodes, then drains them one at a time. Evictions respect PodDisruptionBudgets.",
             keys: &[
-                key("node_group", Text, Refused, "The node group."),
-                key("nodes", Count(1, MANY), Default("1"), "The number of nodes to drain."),
+                key("node_group", Text, Required, "The node group."),
+                key("nodes", Count(1, COUNT_MAX), Default("1"), "The number of nodes to drain."),
                 AT,
             ],
         },
@@ -131,13 +136,13 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "node_group",
                     Text,
-                    Refused,
+                    Required,
                     "The node group's name, or \"first\" or \"last\" for the cluster's first or last group.",
                 ),
                 key(
                     "max_unavailable",
                     Count(1, 100),
-                    Then("the group's updateConfig, otherwise 1"),
+                    Derived("the group's updateConfig, otherwise 1"),
                     "The maximum number of old nodes that are drained at a time.",
                 ),
                 key(
@@ -158,7 +163,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "zone",
                     Text,
-                    Refused,
+                    Required,
                     "The Availability Zone: a letter, a name, or \"first\" for the cluster's first zone.",
                 ),
                 AT,
@@ -170,7 +175,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         "daemonset.update",
         &Shape {
             about: "Updates a DaemonSet's image, which starts a rolling update, node by node.",
-            keys: &[key("daemon_set", Text, Refused, "The DaemonSet. aws-node and kube-proxy always exist."), AT],
+            keys: &[key("daemon_set", Text, Required, "The DaemonSet. aws-node and kube-proxy always exist."), AT],
         },
     ),
     (
@@ -181,7 +186,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "deployment",
                     Text,
-                    Refused,
+                    Required,
                     "The Deployment, with its namespace if the name is ambiguous: \"default/web\".",
                 ),
                 AT,
@@ -192,7 +197,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         "node_pool.new_ami",
         &Shape {
             about: "Karpenter discovers a new AMI, at most a day after its release, for NodePools that track the latest AMI. It replaces the drifted nodes within disruption_percent. Changing a NodePool's labels or taints has the same effect.",
-            keys: &[key("node_pool", Text, Then("all NodePools"), "The NodePool."), AT],
+            keys: &[key("node_pool", Text, Derived("all NodePools"), "The NodePool."), AT],
         },
     ),
     (
@@ -214,7 +219,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "zone",
                     Text,
-                    Refused,
+                    Required,
                     "The Availability Zone: a letter, a name, or \"first\" for the cluster's first zone.",
                 ),
                 AT,
@@ -233,14 +238,14 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         "clients.start",
         &Shape {
             about: "Starts agents or an operator. They do not run before this change.",
-            keys: &[key("client", Text, Refused, "The name of the agents or operator."), AT],
+            keys: &[key("client", Text, Required, "The name of the agents or operator."), AT],
         },
     ),
     (
         "clients.restart",
         &Shape {
             about: "Restarts all instances of the named agents or operator simultaneously, like a rollout without a limit.",
-            keys: &[key("client", Text, Refused, "The name of the agents or operator."), AT],
+            keys: &[key("client", Text, Required, "The name of the agents or operator."), AT],
         },
     ),
     (
@@ -248,15 +253,15 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         &Shape {
             about: "Changes a node group's desired, minimum or maximum size.",
             keys: &[
-                key("node_group", Text, Refused, "The node group."),
+                key("node_group", Text, Required, "The node group."),
                 key(
                     "desired",
-                    Count(0, MANY),
-                    Then("unchanged, within the new min and max"),
+                    Count(0, COUNT_MAX),
+                    Derived("unchanged, within the new min and max"),
                     "The new desired size, between the group's min and max.",
                 ),
-                key("min", Count(0, MANY), Then("unchanged"), "The new minimum size."),
-                key("max", Count(0, MANY), Then("unchanged"), "The new maximum size."),
+                key("min", Count(0, COUNT_MAX), Derived("unchanged"), "The new minimum size."),
+                key("max", Count(0, COUNT_MAX), Derived("unchanged"), "The new maximum size."),
                 AT,
             ],
         },
@@ -270,7 +275,7 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 key(
                     "priority",
                     Text,
-                    Refused,
+                    Required,
                     "The PriorityClass value, system-cluster-critical or system-node-critical.",
                 ),
                 AT,
@@ -282,8 +287,8 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
         &Shape {
             about: "Changes a model parameter during the run.",
             keys: &[
-                key("parameter", OneOf(Change::PARAMETERS), Refused, "The parameter's path."),
-                key("value", Text, Refused, "The new value, written as for --set."),
+                key("parameter", OneOf(Change::PARAMETERS), Required, "The parameter's path."),
+                key("value", Text, Required, "The new value, written as for --set."),
                 AT,
             ],
         },

@@ -1,7 +1,7 @@
 //! The keys of the faults that chaos tools inject into single pods, nodes and services.
 
 use super::{ANY_GROUP, ANY_ZONE, AT, BY, COUNT, LASTS, SHARE, WORKLOAD, ZONE};
-use crate::scenario::format::Absent::{Default, Refused, Then};
+use crate::scenario::format::Absent::{Default, Derived, Required};
 use crate::scenario::format::Kind::*;
 use crate::scenario::format::{Key, Shape, key};
 
@@ -9,8 +9,8 @@ use crate::scenario::format::{Key, Shape, key};
 pub(super) const AWS_SERVICES: &[&str] = &["ec2", "ecr.api", "ecr.dkr", "s3", "autoscaling"];
 
 const ANY_WORKLOAD: Key =
-    key("deployment", Text, Then("the fault targets nodes"), "The workload whose pods are affected.");
-const LATENCY: Key = key("latency", Duration, Refused, "The latency added to each round trip, up to 1h.");
+    key("deployment", Text, Derived("the fault targets nodes"), "The workload whose pods are affected.");
+const LATENCY: Key = key("latency", Duration, Required, "The latency added to each round trip, up to 1h.");
 
 pub(super) static NETWORK_LATENCY: Shape = Shape {
     about: "Adds network latency to the selected pods, or to all pods on the selected nodes. It affects requests, calls, health checks, CoreDNS and webhooks.",
@@ -25,7 +25,7 @@ pub(super) static NETWORK_LOSS: Shape = Shape {
         ANY_GROUP,
         SHARE,
         COUNT,
-        key("loss", Text, Refused, "The percentage of round trips that lose a packet, such as \"15%\"."),
+        key("loss", Text, Required, "The percentage of round trips that lose a packet, such as \"15%\"."),
         AT,
         LASTS,
     ],
@@ -53,8 +53,8 @@ pub(super) static POD_STRESS: Shape = Shape {
         ANY_ZONE,
         SHARE,
         COUNT,
-        key("cpu", Cpu, Then("none"), "The CPU demand (workers times load), capped by the container's limit."),
-        key("memory", Memory, Then("none"), "The memory consumed in addition to the container's own usage."),
+        key("cpu", Cpu, Derived("none"), "The CPU demand (workers times load), capped by the container's limit."),
+        key("memory", Memory, Derived("none"), "The memory consumed in addition to the container's own usage."),
         AT,
         LASTS,
     ],
@@ -67,8 +67,8 @@ pub(super) static NODE_STRESS: Shape = Shape {
         ANY_GROUP,
         SHARE,
         COUNT,
-        key("cpu", Text, Then("none"), "The CPU demand as a percentage of allocatable CPU, such as \"90%\"."),
-        key("memory", Text, Then("none"), "The memory consumed as a percentage of allocatable memory."),
+        key("cpu", Text, Derived("none"), "The CPU demand as a percentage of allocatable CPU, such as \"90%\"."),
+        key("memory", Text, Derived("none"), "The memory consumed as a percentage of allocatable memory."),
         AT,
         LASTS,
     ],
@@ -81,7 +81,7 @@ pub(super) static POD_OOM: Shape = Shape {
         key(
             "in_flight",
             Count(1, 1_000_000),
-            Refused,
+            Required,
             "The maximum number of active and queued requests that a container survives, checked every server.sync_period.",
         ),
         AT,
@@ -96,8 +96,8 @@ pub(super) static HTTP_FAULT: Shape = Shape {
         ANY_ZONE,
         SHARE,
         COUNT,
-        key("abort", Text, Then("none"), "The percentage of requests that fail with HTTP 500."),
-        key("delay", Duration, Then("none"), "The delay added to each response, up to 1h."),
+        key("abort", Text, Derived("none"), "The percentage of requests that fail with HTTP 500."),
+        key("delay", Duration, Derived("none"), "The delay added to each response, up to 1h."),
         AT,
         LASTS,
     ],
@@ -135,7 +135,7 @@ pub(super) static NODE_TAINT: Shape = Shape {
         ANY_GROUP,
         SHARE,
         COUNT,
-        key("taint", Text, Refused, "The taint, in kubectl syntax: \"chaos=true:NoSchedule\" or \"chaos:NoExecute\"."),
+        key("taint", Text, Required, "The taint, in kubectl syntax: \"chaos=true:NoSchedule\" or \"chaos:NoExecute\"."),
         AT,
         LASTS,
     ],
@@ -167,8 +167,8 @@ pub(super) static VOLUME_DETACH: Shape = Shape {
 pub(super) static CLOUD_API_ERROR: Shape = Shape {
     about: "The regional API of an AWS service fails or throttles some calls. Each caller retries on its own schedule.",
     keys: &[
-        key("service", OneOf(AWS_SERVICES), Refused, "The service, as in aws_api.outage."),
-        key("share", Text, Refused, "The percentage of calls that still fail after SDK retries."),
+        key("service", OneOf(AWS_SERVICES), Required, "The service, as in aws_api.outage."),
+        key("share", Text, Required, "The percentage of calls that still fail after SDK retries."),
         AT,
         LASTS,
     ],

@@ -1,11 +1,11 @@
 //! The keys of the faults of dependencies.
 
 use super::{AT, LASTS};
-use crate::scenario::format::Absent::Refused;
+use crate::scenario::format::Absent::Required;
 use crate::scenario::format::Kind::Text;
 use crate::scenario::format::{Key, Shape, key};
 
-const DEPENDENCY: Key = key("dependency", Text, Refused, "The name of the dependency.");
+const DEPENDENCY: Key = key("dependency", Text, Required, "The name of the dependency.");
 
 pub(super) static FAILOVER: Shape = Shape {
     about: "The primary of a dependency closes its connections and a standby takes over. Without a standby, the primary restarts.",

@@ -1,7 +1,7 @@
 //! The keys of each kind of fault.
 
 use super::{ANY_GROUP, ANY_ZONE, AT, BY, COUNT, LASTS, SHARE, WORKLOAD, ZONE, chaos, dependencies};
-use crate::scenario::format::Absent::{Default, Refused, Then};
+use crate::scenario::format::Absent::{Default, Derived, Required};
 use crate::scenario::format::Kind::*;
 use crate::scenario::format::aliases::{DURATION, key_with_alias};
 use crate::scenario::format::{Key, Shape, key};
@@ -100,7 +100,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         &Shape {
             about: "An admission webhook stops responding.",
             keys: &[
-                key("webhook", Text, Refused, "The name of the webhook."),
+                key("webhook", Text, Required, "The name of the webhook."),
                 key(
                     "answer",
                     OneOf(&["silent", "refuses"]),
@@ -124,7 +124,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         &Shape {
             about: "With traffic: the health checks of all load balancers fail at random.",
             keys: &[
-                key("share", Text, Refused, "The percentage of health checks that fail, such as \"50%\"."),
+                key("share", Text, Required, "The percentage of health checks that fail, such as \"50%\"."),
                 AT,
                 LASTS,
             ],
@@ -135,7 +135,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         &Shape {
             about: "With traffic: a Deployment's pods respond slowly or return errors.",
             keys: &[
-                key("deployment", Text, Refused, "The Deployment, as NAMESPACE/NAME if the name is ambiguous."),
+                key("deployment", Text, Required, "The Deployment, as NAMESPACE/NAME if the name is ambiguous."),
                 key("slowdown", Text, Default("1x"), "The multiplier for its service times, 1x to 1000x."),
                 key("errors", Text, Default("0%"), "The percentage of requests that fail with HTTP 500."),
                 AT,
@@ -147,7 +147,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         "sts.slow",
         &Shape {
             about: "The regional AWS Security Token Service (STS) responds slowly.",
-            keys: &[key("by", Duration, Refused, "The delay added to each call."), AT, LASTS],
+            keys: &[key("by", Duration, Required, "The delay added to each call."), AT, LASTS],
         },
     ),
     (
@@ -175,13 +175,13 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
                 key(
                     "fsync",
                     Text,
-                    Then("parameter etcd.slow_fsync"),
+                    Derived("parameter etcd.slow_fsync"),
                     "The distribution of fsync latency, such as \"lognormal(median 20ms, p95 60ms)\" or the histogram \"empirical(16ms: 50%, 64ms: 100%)\".",
                 ),
                 key(
                     "times",
                     Count(2, 1_000_000),
-                    Then("set by fsync"),
+                    Derived("set by fsync"),
                     "A multiplier for the normal fsync latency, instead of fsync.",
                 ),
                 AT,
@@ -193,7 +193,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         "etcd.stalled_disk",
         &Shape {
             about: "One etcd member's disk stalls and completes no fsync.",
-            keys: &[ETCD_MEMBER, AT, key_with_alias(DURATION, Duration, Refused, "How long the disk stalls.")],
+            keys: &[ETCD_MEMBER, AT, key_with_alias(DURATION, Duration, Required, "How long the disk stalls.")],
         },
     ),
     (
@@ -201,7 +201,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         &Shape {
             about: "A client keeps creating large objects through the API, even if requests fail.",
             keys: &[
-                key("per_second", Count(1, 100_000), Refused, "The number of objects created per second."),
+                key("per_second", Count(1, 100_000), Required, "The number of objects created per second."),
                 key(
                     "object_bytes",
                     Count(1, 10_000_000),
@@ -221,11 +221,11 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
                 key(
                     "deployment",
                     Text,
-                    Refused,
+                    Required,
                     "The Deployment, with its namespace if the name is ambiguous: \"default/web\".",
                 ),
-                key("per_minute", Memory, Refused, "The memory that each pod leaks per minute, such as \"20Mi\"."),
-                key("up_to", Memory, Then("no limit"), "The memory usage at which the leak stops growing."),
+                key("per_minute", Memory, Required, "The memory that each pod leaks per minute, such as \"20Mi\"."),
+                key("up_to", Memory, Derived("no limit"), "The memory usage at which the leak stops growing."),
                 AT,
             ],
         },
@@ -235,9 +235,9 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         &Shape {
             about: "EC2 launches fail with InsufficientInstanceCapacity, and the node groups retry. Running instances are not affected.",
             keys: &[
-                key("zone", Text, Then("all zones"), "The Availability Zone."),
-                key("node_group", Text, Then("all node groups"), "The affected node group."),
-                key("instance_type", Text, Then("all instance types"), "The affected instance type."),
+                key("zone", Text, Derived("all zones"), "The Availability Zone."),
+                key("node_group", Text, Derived("all node groups"), "The affected node group."),
+                key("instance_type", Text, Derived("all instance types"), "The affected instance type."),
                 key("spot", Flag, Default("false"), "Whether only Spot Instances are affected."),
                 AT,
                 LASTS,
@@ -250,12 +250,12 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
             about: "EC2 interrupts Spot Instances, two minutes after the interruption notice.",
             keys: &[
                 key("share", Text, Default("100%"), "The percentage of Spot Instances to interrupt, chosen at random."),
-                key("zone", Text, Then("all zones"), "The Availability Zone."),
-                key("node_group", Text, Then("all node groups"), "The affected node group or NodePool."),
+                key("zone", Text, Derived("all zones"), "The Availability Zone."),
+                key("node_group", Text, Derived("all node groups"), "The affected node group or NodePool."),
                 key(
                     "recommended",
                     Duration,
-                    Then("no recommendation"),
+                    Derived("no recommendation"),
                     "How long before the interruption notice EC2 sends a rebalance recommendation. If set, `at` is the time of the recommendation.",
                 ),
                 AT,
@@ -267,7 +267,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         &Shape {
             about: "NAT gateways silently drop all traffic. The rest of their zone is not affected.",
             keys: &[
-                key("zone", Text, Then("all NAT gateways"), "The Availability Zone of the NAT gateway."),
+                key("zone", Text, Derived("all NAT gateways"), "The Availability Zone of the NAT gateway."),
                 AT,
                 LASTS,
             ],
@@ -284,7 +284,11 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         "vpc_endpoint.loss",
         &Shape {
             about: "The VPC endpoint of an AWS service stops responding.",
-            keys: &[key("service", Text, Refused, "The service, such as ec2, ecr.api, ecr.dkr, s3 or sts."), AT, LASTS],
+            keys: &[
+                key("service", Text, Required, "The service, such as ec2, ecr.api, ecr.dkr, s3 or sts."),
+                AT,
+                LASTS,
+            ],
         },
     ),
     (
@@ -339,7 +343,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
                 key(
                     "service",
                     OneOf(chaos::AWS_SERVICES),
-                    Refused,
+                    Required,
                     "The service. An ec2 outage blocks instance launches, IP address allocation and attachments. An ECR or S3 outage blocks image pulls. An autoscaling outage blocks the Cluster Autoscaler.",
                 ),
                 AT,
@@ -412,7 +416,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         "role.revoke",
         &Shape {
             about: "The API servers reject the IAM role of an administrator or CI client.",
-            keys: &[key("client", Text, Refused, "The name of a client that authenticates with IAM."), AT, LASTS],
+            keys: &[key("client", Text, Required, "The name of a client that authenticates with IAM."), AT, LASTS],
         },
     ),
     (
@@ -438,7 +442,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
                 key(
                     "grace",
                     Duration,
-                    Then("the workload's termination_grace"),
+                    Derived("the workload's termination_grace"),
                     "The grace period of the deletion. Chaos Mesh uses \"0s\". The kubelet allows at least 2s.",
                 ),
                 AT,
@@ -463,7 +467,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         "webhook.slow",
         &Shape {
             about: "An admission webhook responds slowly. A call that exceeds the webhook's timeout fails.",
-            keys: &[key("webhook", Text, Refused, "The name of the webhook."), BY, AT, LASTS],
+            keys: &[key("webhook", Text, Required, "The name of the webhook."), BY, AT, LASTS],
         },
     ),
     ("network.latency", &chaos::NETWORK_LATENCY),

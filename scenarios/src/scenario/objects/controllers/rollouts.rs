@@ -23,7 +23,7 @@ pub(super) fn read(table: &WorkloadTable<'_>, errors: &mut Errors) -> Rollout {
         rollout.max_unavailable = amount(fields, "max_unavailable", errors);
         return rollout;
     }
-    refuse_misplaced_keys(fields, errors);
+    reject_misplaced_keys(fields, errors);
     // The plan stores absolute pod counts, and has already validated them. Percentages are kept here, because they
     // scale with the replicas.
     let percentage = |key| parse_amount(fields.text(key)?).filter(|amount| matches!(amount, Amount::Share(_)));
@@ -36,7 +36,7 @@ pub(super) fn read(table: &WorkloadTable<'_>, errors: &mut Errors) -> Rollout {
 }
 
 /// Rejects the keys that do not apply to the workload's kind or strategy.
-fn refuse_misplaced_keys(fields: &Fields, errors: &mut Errors) {
+fn reject_misplaced_keys(fields: &Fields, errors: &mut Errors) {
     let (Some(kind), Some(strategy)) = (fields.text("kind"), fields.text("strategy")) else { return };
     let is_stateful = kind == "StatefulSet";
     let suits_kind = strategy == "RollingUpdate" || (strategy == "OnDelete") == is_stateful;

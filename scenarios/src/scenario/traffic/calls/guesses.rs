@@ -4,7 +4,7 @@
 //! is not reachable with fewer guesses, and the same request has no other path to it. Guesses therefore reach each
 //! workload at most once per request, and form no cycle. Ties are broken by name, never by file order.
 
-use super::Listed;
+use super::ListedCall;
 use crate::scenario::fields::Errors;
 use crate::scenario::traffic::assume;
 use crate::scenario::traffic::names::Directory;
@@ -20,8 +20,8 @@ const DEPTH_MAX: usize = 32;
 const NAMED_MAX: usize = 3;
 
 /// Removes the guessed calls that no request makes, restricts the others to their sources, and adds notes about both.
-pub(in crate::scenario::traffic) fn settle(
-    calls: &mut Vec<Listed<'_>>,
+pub(in crate::scenario::traffic) fn resolve(
+    calls: &mut Vec<ListedCall<'_>>,
     directory: &Directory,
     model: &mut Model,
     errors: &Errors,
@@ -53,12 +53,12 @@ pub(in crate::scenario::traffic) fn settle(
     keep(calls, made_by, source_count);
 }
 
-fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[Listed<'_>]) -> String {
+fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[ListedCall<'_>]) -> String {
     let names: Vec<&str> = indices.map(|index| calls[*index].call.name.as_str()).collect();
     short_list(&names, NAMED_MAX, ListStyle::Commas)
 }
 
-fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
+fn keep(calls: &mut Vec<ListedCall<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
     // The callers whose current stage has lost its first call.
     let mut without_first_call = BTreeSet::new();
     for (index, mut listed) in std::mem::take(calls).into_iter().enumerate() {
@@ -81,7 +81,7 @@ fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, 
 type Callers = BTreeMap<usize, Vec<usize>>;
 
 struct Search<'a, 'f> {
-    calls: &'a [Listed<'f>],
+    calls: &'a [ListedCall<'f>],
     directory: &'a Directory,
     /// The outbound calls of each workload.
     calls_of: BTreeMap<usize, Vec<usize>>,
@@ -93,7 +93,7 @@ struct Search<'a, 'f> {
 }
 
 impl<'a, 'f> Search<'a, 'f> {
-    fn new(calls: &'a [Listed<'f>], directory: &'a Directory) -> Self {
+    fn new(calls: &'a [ListedCall<'f>], directory: &'a Directory) -> Self {
         let (calls_of, all_callers, made_by, skipped) = Default::default();
         let mut search = Search { calls, directory, calls_of, all_callers, made_by, skipped };
         for (index, listed) in calls.iter().enumerate() {
@@ -166,17 +166,17 @@ impl<'a, 'f> Search<'a, 'f> {
         let (from, called) = (self.calls[call].from, self.called_by(call));
         let is_listed = |other: &usize| self.calls[*other].from == from && !self.calls[*other].settings.guessed;
         let repeats = called.iter().filter_map(|workload| self.all_callers.get(workload)).flatten().any(is_listed);
-        let above = self.calls_above(vec![from], &self.all_callers);
+        let above = self.upstream_calls(vec![from], &self.all_callers);
         if repeats || above.iter().any(|other| called.contains(&self.calls[*other].from)) {
             return false;
         }
-        let known_paths = self.calls_above(called, callers);
-        let mut new_path = self.calls_above(vec![from], callers).into_iter().chain([call]);
+        let known_paths = self.upstream_calls(called, callers);
+        let mut new_path = self.upstream_calls(vec![from], callers).into_iter().chain([call]);
         !new_path.any(|new| known_paths.iter().any(|known| self.are_both_made(new, *known)))
     }
 
     /// Returns the calls on all paths to these workloads.
-    fn calls_above(&self, mut open: Vec<usize>, callers: &Callers) -> BTreeSet<usize> {
+    fn upstream_calls(&self, mut open: Vec<usize>, callers: &Callers) -> BTreeSet<usize> {
         let mut above = BTreeSet::new();
         while let Some(workload) = open.pop() {
             let new = callers.get(&workload).into_iter().flatten().filter(|call| above.insert(**call));

@@ -1,14 +1,14 @@
 //! Sorts calls into execution order: by stage, with alternatives adjacent.
 
-use super::Listed;
+use super::ListedCall;
 use crate::scenario::fields::Errors;
-use crate::scenario::traffic::values::{count, refuse};
+use crate::scenario::traffic::values::{count, reject};
 use std::collections::BTreeMap;
 
 /// A stage, and the position after it: 0 for the stage's own calls, or the list position of a call without a stage.
 type Slot = (u32, usize);
 
-pub(super) fn arrange<'f>(calls: Vec<Listed<'f>>, errors: &mut Errors) -> Vec<Listed<'f>> {
+pub(super) fn arrange<'f>(calls: Vec<ListedCall<'f>>, errors: &mut Errors) -> Vec<ListedCall<'f>> {
     let mut last_stages: BTreeMap<usize, u32> = BTreeMap::new();
     // For each caller and `one_of` group: the stage, slot and list position of the first alternative.
     let mut choices: BTreeMap<(usize, String), (Option<u32>, Slot, usize)> = BTreeMap::new();
@@ -22,7 +22,7 @@ pub(super) fn arrange<'f>(calls: Vec<Listed<'f>>, errors: &mut Errors) -> Vec<Li
             None => entry,
         };
         if first_stage != stage {
-            refuse(listed.fields, "stage", "must be the same for all calls with the same one_of", errors);
+            reject(listed.fields, "stage", "must be the same for all calls with the same one_of", errors);
         }
         ordered.push(((listed.from, slot), position, listed));
     }

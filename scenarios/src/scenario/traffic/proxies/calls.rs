@@ -1,7 +1,7 @@
 //! The calls that proxies make: the routes of gateways, and the calls of workloads with a sidecar.
 
 use super::{Backend, ListedProxy, MeshPolicy, Paths};
-use crate::scenario::traffic::calls::Listed;
+use crate::scenario::traffic::calls::ListedCall;
 use sim_eks::objects::{Alternative, CallSettings, ProxyPolicy};
 use sim_eks::plan::traffic::{Call, ClientPolicy, Reuse};
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ const ROUTES: &str = "routes of the proxy";
 
 impl<'f> Paths<'_, 'f> {
     /// Routes the calls of workloads through their sidecars.
-    pub(in crate::scenario::traffic) fn add_sidecars(&self, calls: &mut Vec<Listed<'f>>) {
+    pub(in crate::scenario::traffic) fn add_sidecars(&self, calls: &mut Vec<ListedCall<'f>>) {
         let mut names: BTreeSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
         for listed in std::mem::take(calls) {
             let sidecar =
@@ -26,7 +26,7 @@ impl<'f> Paths<'_, 'f> {
     }
 
     /// Adds a call for each backend of the routes in use.
-    pub(in crate::scenario::traffic) fn add_routes(&self, calls: &mut Vec<Listed<'f>>) {
+    pub(in crate::scenario::traffic) fn add_routes(&self, calls: &mut Vec<ListedCall<'f>>) {
         // An address in a proxy's configuration is that of its control plane or of its default backend.
         calls.retain(|listed| !(listed.settings.guessed && self.involves_gateway(listed)));
         let mut names: BTreeSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
@@ -45,12 +45,12 @@ impl<'f> Paths<'_, 'f> {
                 let name =
                     unique(&format!("{}-{}", self.directory.name(from), self.directory.name(target)), &mut names);
                 let call = Call { name, to: target, fan_out: 1.0, required: true, client: ClientPolicy::default() };
-                calls.push(Listed { from, call, settings, fields: route.fields });
+                calls.push(ListedCall { from, call, settings, fields: route.fields });
             }
         }
     }
 
-    fn involves_gateway(&self, listed: &Listed<'_>) -> bool {
+    fn involves_gateway(&self, listed: &ListedCall<'_>) -> bool {
         let mut workloads = self.directory.workloads_of(listed.call.to).into_iter().chain([listed.from]);
         workloads.any(|workload| self.proxies.gateway_in(workload).is_some())
     }
@@ -58,10 +58,10 @@ impl<'f> Paths<'_, 'f> {
     /// Converts a call to go through a sidecar, with one alternative for each backend of the Service's VirtualService.
     fn through_sidecar(
         &self,
-        listed: &Listed<'f>,
+        listed: &ListedCall<'f>,
         sidecar: &ListedProxy<'_>,
         names: &mut BTreeSet<String>,
-    ) -> Vec<Listed<'f>> {
+    ) -> Vec<ListedCall<'f>> {
         let host = listed.call.to;
         let mesh = self.proxies.mesh_policies.get(&host);
         let itself = [Backend { target: host, share: 1.0 }];
@@ -80,7 +80,7 @@ impl<'f> Paths<'_, 'f> {
                 let own_group = || Alternative::new(format!("backends of {}", listed.call.name), 1.0);
                 settings.alternative.get_or_insert_with(own_group).weight *= share;
             }
-            calls.push(Listed { from: listed.from, call, settings, fields: listed.fields });
+            calls.push(ListedCall { from: listed.from, call, settings, fields: listed.fields });
         }
         calls
     }

@@ -3,7 +3,7 @@
 use super::{Proxies, overlap};
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::names::{Directory, Names};
-use crate::scenario::traffic::values::{refuse, word};
+use crate::scenario::traffic::values::{reject, word};
 use crate::scenario::traffic::{assume, tables};
 use sim_eks::Model;
 use sim_eks::plan::traffic::LoadBalancer;
@@ -25,12 +25,12 @@ pub(in crate::scenario::traffic) struct Paths<'a, 'f> {
     /// The names of the sources that use each route, by forwarding workload and route.
     pub(super) taken: BTreeMap<(usize, usize), Vec<String>>,
     /// The entry point warnings that have already been given.
-    warned: BTreeSet<Doubt>,
+    warned: BTreeSet<EntryWarning>,
 }
 
 /// The reason why a path's entry point may differ from the real one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Doubt {
+enum EntryWarning {
     NotModelled,
     NotDescribed,
     Several,
@@ -70,7 +70,7 @@ impl<'a, 'f> Paths<'a, 'f> {
         let route = self.route_to(path.target, Some(requested), &[]);
         match (via, route) {
             ("proxy", None) => {
-                refuse(source, "via", format!("\"proxy\" requires a route to {requested}, but there is none"), errors)
+                reject(source, "via", format!("\"proxy\" requires a route to {requested}, but there is none"), errors)
             }
             ("proxy", Some(route)) => self.extend_outwards(&mut path, route),
             ("load-balancer", Some(route)) if path.balancer.is_none() => self.extend_outwards(&mut path, route),
@@ -207,18 +207,18 @@ impl<'a, 'f> Paths<'a, 'f> {
             let entry = word(fields, "entry").unwrap_or_default();
             let place = fields.text("place").cloned().unwrap_or_else(|| errors.place(fields.line));
             let text = format!("{front} is behind {entry}, which is not simulated, so the result is for {taken}");
-            (Doubt::NotModelled, place, text)
+            (EntryWarning::NotModelled, place, text)
         } else if path.balancer.is_none() && self.is_from_files(path.front, model) {
             let text = format!(
                 "no input file shows how requests reach {front}, so the result is for {taken}. Add its Ingress or Service, or set traffic.{source}.via"
             );
-            (Doubt::NotDescribed, String::new(), text)
+            (EntryWarning::NotDescribed, String::new(), text)
         } else if let Some(route) = route.filter(|_| path.routes.is_empty()).map(|it| &self.proxies.routes[it]) {
             let proxy = self.proxies.listed[route.proxy].proxy.title();
             let text = format!(
                 "{front} is also behind {proxy}, but the result is for {taken}. Set traffic.{source}.via=proxy to test the other path"
             );
-            (Doubt::Several, errors.place(route.fields.line), text)
+            (EntryWarning::Several, errors.place(route.fields.line), text)
         } else {
             return;
         };

@@ -210,7 +210,7 @@ fn content(table: &Table<'_>, places: &[usize]) -> Vec<Content> {
 /// Chooses the value columns by the first rule that matches any: a known name, a name with a unit, numeric cells, or
 /// any column.
 fn value_columns(table: &Table<'_>, others: &[usize], content: &[Content]) -> Vec<(usize, Unit)> {
-    let unit = |place: usize| Unit::of_name(&table.names[place]);
+    let unit = |place: usize| Unit::from_name(&table.names[place]);
     let known = others.iter().map(|place| table.keys[*place].as_str()).find(|key| RATES.contains(key));
     let is_numeric = |place: usize| content[place].has_rate && !is_label(table, place);
     let kinds: [&dyn Fn(usize) -> bool; 5] = [
@@ -240,7 +240,7 @@ fn cloudwatch_columns(
         let label = format!("{} {}", table.names[place], cell(&full_labels, place));
         let mut words = label.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         let counts_requests = words.any(|word| ["RequestCount", "Requests", "Count", "Invocations"].contains(&word));
-        match Unit::of_name(&table.names[place]) {
+        match Unit::from_name(&table.names[place]) {
             Unit::Per(seconds) => rates.push((place, Unit::Per(seconds))),
             // The console numbers expressions e1, e2, and their results may have any unit.
             _ if counts_requests && !cell(&ids, place).starts_with('e') => counts.push((place, Unit::PerPeriod)),

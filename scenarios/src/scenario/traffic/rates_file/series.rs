@@ -38,7 +38,7 @@ impl Series {
     /// `label` names the series if the file has one per row.
     pub fn new(table: &Table<'_>, (place, unit): (usize, Unit), label: &str) -> Series {
         let name = if label.is_empty() { table.name(place) } else { shortened(label) };
-        let unit = if unit == Unit::Unknown { Unit::of_name(label) } else { unit };
+        let unit = if unit == Unit::Unknown { Unit::from_name(label) } else { unit };
         Series { name, place, unit, has_bare_numbers: false, has_cell_units: false, points: Vec::new() }
     }
 
@@ -138,7 +138,7 @@ impl Series {
 
     /// The warning about the first gap within the run.
     pub fn gap(&self, run_s: f64) -> Option<Remark> {
-        let median_s = self.usual_interval_s()?;
+        let median_s = self.median_interval_s()?;
         let mut pairs = self.points.windows(2).take_while(|pair| pair[0].at_s - self.points[0].at_s < run_s);
         let pair = pairs.find(|pair| pair[1].at_s - pair[0].at_s > GAP * median_s)?;
         let (length, from, to) = (show_seconds(pair[1].at_s - pair[0].at_s), pair[0].line, pair[1].line);
@@ -149,7 +149,7 @@ impl Series {
     }
 
     /// The median interval.
-    fn usual_interval_s(&self) -> Option<f64> {
+    fn median_interval_s(&self) -> Option<f64> {
         let mut intervals: Vec<f64> = self.intervals_s().collect();
         let middle = intervals.len().checked_sub(1)? / 2;
         Some(*intervals.select_nth_unstable_by(middle, f64::total_cmp).1)
@@ -171,7 +171,7 @@ pub(super) fn sum(mut all: Vec<Series>) -> Option<Vec<Point>> {
     let (start_s, end_s) = (total.first()?.at_s, total.last()?.at_s);
     let mut budget = INTERPOLATIONS_MAX;
     for series in &all {
-        let (points, reach_s) = (&series.points, 0.99 * series.usual_interval_s().unwrap_or(0.0));
+        let (points, reach_s) = (&series.points, 0.99 * series.median_interval_s().unwrap_or(0.0));
         let (first_s, last_s) = (points.first()?.at_s, points.last()?.at_s);
         let from = if first_s - start_s < reach_s { 0 } else { total.partition_point(|sum| sum.at_s < first_s) };
         let to = if end_s - last_s < reach_s { total.len() } else { total.partition_point(|sum| sum.at_s <= last_s) };

@@ -19,7 +19,7 @@ const NOUNS: [&str; 10] = ["", "req", "reqs", "request", "requests", "r", "ops",
 
 impl Unit {
     /// The unit that the name of a column or series implies.
-    pub fn of_name(name: &str) -> Unit {
+    pub fn from_name(name: &str) -> Unit {
         // A query's label values may contain anything, such as `path="/s"`.
         let outside_labels: String = name.split(['{', '}']).step_by(2).collect();
         let key = key(&outside_labels);

@@ -6,7 +6,7 @@ use super::{assert_is_harmless, checked, compare, model, summaries, unsimulated}
 use scenarios::Comparison;
 use serde_json::json;
 
-fn of_files(before: &str, after: &str, shared: &[&str]) -> Comparison {
+fn compare_files(before: &str, after: &str, shared: &[&str]) -> Comparison {
     checked(compare(&[before], &[after], shared).unwrap_or_else(|errors| panic!("{errors}")))
 }
 
@@ -14,7 +14,7 @@ fn of_files(before: &str, after: &str, shared: &[&str]) -> Comparison {
 fn each_workload_is_a_change_of_its_own() {
     let before = stream([deployment("web", 3, "100m"), deployment("api", 2, "100m"), deployment("old", 1, "100m")]);
     let after = stream([deployment("api", 2, "200m"), deployment("web", 1, "100m")]);
-    let comparison = of_files(&before, &after, &[EKSCTL]);
+    let comparison = compare_files(&before, &after, &[EKSCTL]);
     assert_eq!(
         summaries(&comparison),
         ["shop/api: cpu 100m to 200m", "shop/old is deleted", "shop/web: replicas 3 to 1"]
@@ -32,7 +32,7 @@ fn a_new_image_tag_an_annotation_and_another_order_are_no_change() {
     let mut annotated = web.clone();
     annotated["metadata"]["annotations"] = json!({ "owner": "shop" });
     let after = stream([api.clone(), annotated]).replace("web:1", "web:2");
-    assert_is_harmless(&of_files(&stream([web, api]), &after, &[&snapshot()]));
+    assert_is_harmless(&compare_files(&stream([web, api]), &after, &[&snapshot()]));
 }
 
 #[test]
@@ -40,10 +40,10 @@ fn running_pods_do_not_hide_a_changed_or_deleted_manifest() {
     let only_pods = stream((0..6).map(pod));
     for shared in [[snapshot().as_str(), "{\"Vpcs\": []}"], [EKSCTL, &only_pods]] {
         let before = stream([deployment("web", 6, "100m"), deployment("api", 1, "100m")]);
-        let larger = of_files(&before, &before.replacen("100m", "900m", 1), &shared);
+        let larger = compare_files(&before, &before.replacen("100m", "900m", 1), &shared);
         assert_eq!(summaries(&larger), ["shop/web: cpu 100m to 900m"]);
         assert!(!larger.after().expect("a side").scenario().contains("defined twice"));
-        let deleted = of_files(&before, &stream([deployment("api", 1, "100m")]), &shared);
+        let deleted = compare_files(&before, &stream([deployment("api", 1, "100m")]), &shared);
         assert_eq!(summaries(&deleted), ["shop/web is deleted"]);
     }
 }
@@ -58,7 +58,7 @@ fn a_network_policy_is_listed_and_a_config_map_is_not() {
             object("v1", "ConfigMap", text),
         ])
     };
-    let comparison = of_files(&side("planted 1"), &side("planted 2"), &[EKSCTL]);
+    let comparison = compare_files(&side("planted 1"), &side("planted 2"), &[EKSCTL]);
     assert_eq!((summaries(&comparison), unsimulated(&comparison)), (vec![], vec!["NetworkPolicy default/a"]));
 }
 
@@ -68,7 +68,7 @@ fn the_fields_of_an_eksctl_file_are_applied_one_by_one_also_over_a_snapshot() {
     let after = before.replace("HighlyAvailable", "Single").replace("desiredCapacity: 6", "desiredCapacity: 3");
     let after = format!("{after}    tags: {{team: shop}}\n    instancePrefix: shop\n");
     for shared in [&[][..], &[snapshot().as_str()]] {
-        let comparison = of_files(&before, &after, shared);
+        let comparison = compare_files(&before, &after, shared);
         let expected =
             ["node group general-2026: desiredCapacity 6 to 3", "after-0: vpc.nat.gateway HighlyAvailable to Single"];
         assert_eq!(summaries(&comparison), expected);
@@ -81,7 +81,7 @@ fn the_fields_of_an_eksctl_file_are_applied_one_by_one_also_over_a_snapshot() {
 
 #[test]
 fn a_move_from_eksctl_to_terraform_is_one_change() {
-    let comparison = of_files(EKSCTL, &Plan::new().states()[0], &[]);
+    let comparison = compare_files(EKSCTL, &Plan::new().states()[0], &[]);
     assert_eq!(summaries(&comparison), ["the cluster is described by another kind of file"]);
 }
 
@@ -89,9 +89,9 @@ fn a_move_from_eksctl_to_terraform_is_one_change() {
 fn a_change_that_a_shared_scenario_overrides_is_listed() {
     let scenario = "[[deployments]]\nname = \"web\"\nnamespace = \"shop\"\nreplicas = 4\n";
     let [before, after] = [3, 1].map(|replicas| stream([deployment("web", replicas, "100m")]));
-    let hidden = of_files(&before, &after, &[EKSCTL, scenario]);
+    let hidden = compare_files(&before, &after, &[EKSCTL, scenario]);
     assert_eq!((summaries(&hidden), unsimulated(&hidden)), (vec![], vec!["deployments.shop/web.replicas"]));
-    let direct = of_files(scenario, &scenario.replace('4', "2"), &[&stream(dump())]);
+    let direct = compare_files(scenario, &scenario.replace('4', "2"), &[&stream(dump())]);
     assert_eq!((summaries(&direct), unsimulated(&direct)), (vec!["shop/web: replicas 4 to 2"], vec![]));
 }
 
@@ -109,7 +109,7 @@ fn shared_measurements_are_not_fitted_again_to_fewer_replicas() {
     let window = json!({ "start": 1000, "end": 1600, "step": 300, "resolution": 300 });
     let measured = json!({ "apiVersion": "ekssim/v1", "kind": "PrometheusSnapshot", "version": 1, "window": window, "queries": queries });
     let [before, after] = [3, 1].map(|replicas| stream([deployment("web", replicas, "100m")]));
-    let comparison = of_files(&before, &after, &[EKSCTL, &measured.to_string()]);
+    let comparison = compare_files(&before, &after, &[EKSCTL, &measured.to_string()]);
     assert!(comparison.before().expect("a side").scenario().contains("workers = "));
     assert_eq!(summaries(&comparison), ["shop/web: replicas 3 to 1"]);
 }

@@ -2,7 +2,7 @@
 
 use super::super::EKSCTL;
 use super::super::plans::{CLUSTER, GROUP, Plan, TEMPLATE, snapshot};
-use super::{compare, of_plan, unsimulated, with_any_shared};
+use super::{compare, compare_plan, unsimulated, with_any_shared};
 use scenarios::{Comparison, Course, Transition};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ fn deleting_a_group_first_is_an_outage_even_if_both_sides_are_equal() {
         assert!(comparison.changes().is_empty() && !only(comparison).is_routine && only(comparison).has_safer());
         assert_eq!(only(comparison).cause, format!("{GROUP} is replaced"));
     });
-    let comparison = of_plan(&plan, &[&snapshot()]);
+    let comparison = compare_plan(&plan, &[&snapshot()]);
     let [unchanged, planned, safer] =
         [Course::Unchanged, Course::Planned, Course::Safer].map(|it| downtime_s(only(&comparison), it));
     assert!(unchanged == 0.0 && planned > 300.0 && safer < 60.0, "{unchanged} {planned} {safer}");
@@ -70,13 +70,13 @@ fn a_new_launch_template_version_is_a_rolling_update_unless_only_its_tags_change
         plan.clone().set(TEMPLATE, "/image_id", json!("ami-2")),
         Plan::new().set(GROUP, "/release_version", json!("2")),
     ] {
-        let comparison = of_plan(&plan, &[]);
+        let comparison = compare_plan(&plan, &[]);
         assert!(
             only(&comparison).is_routine
                 && only(&comparison).sets(Course::Planned).concat().contains("node_group.update")
         );
     }
-    let tagged = of_plan(&plan.set(TEMPLATE, "/tag_specifications", json!([{ "tags": { "a": "b" } }])), &[]);
+    let tagged = compare_plan(&plan.set(TEMPLATE, "/tag_specifications", json!([{ "tags": { "a": "b" } }])), &[]);
     assert_eq!((tagged.transitions().len(), unsimulated(&tagged)), (0, vec![GROUP]));
 }
 
@@ -90,7 +90,7 @@ fn an_endpoint_switch_starts_from_the_old_access() {
         assert!(only(comparison).sets(Course::Planned).concat().contains("api.availability.ci"));
     });
     let restricted = Plan::new().set(CLUSTER, "/vpc_config/0/public_access_cidrs", json!(["198.51.100.0/24"]));
-    assert_eq!(unsimulated(&of_plan(&restricted, &[])), ["public_access_cidrs"]);
+    assert_eq!(unsimulated(&compare_plan(&restricted, &[])), ["public_access_cidrs"]);
 }
 
 #[test]
@@ -103,6 +103,6 @@ fn a_replaced_cluster_is_a_total_outage_and_a_replaced_nat_gateway_a_loss_in_its
         },
     );
     let nat = "module.vpc.aws_nat_gateway.this[1]";
-    let comparison = of_plan(&Plan::new().replace(nat, ["delete", "create"]), &[]);
+    let comparison = compare_plan(&Plan::new().replace(nat, ["delete", "create"]), &[]);
     assert!(only(&comparison).sets(Course::Planned).concat().contains(r#""nat.loss", zone = "eu-west-1b""#));
 }

@@ -87,8 +87,8 @@ fn availability_is_mttf_over_mttf_plus_mttr() {
             failures.push((simulation.model.failures - before) as f64);
         }
         let label = format!("with uptime {uptime} and repair {repair}");
-        Estimate::of_batches(down).agrees(&format!("unavailability {label}"), 1.0 / 21.0, 0.015);
-        Estimate::of_batches(failures).agrees(&format!("failures {label}"), 20_000.0 / 10.5, 0.01);
+        Estimate::of_batches(down).assert_matches(&format!("unavailability {label}"), 1.0 / 21.0, 0.015);
+        Estimate::of_batches(failures).assert_matches(&format!("failures {label}"), 20_000.0 / 10.5, 0.01);
     }
 }
 
@@ -108,6 +108,6 @@ fn availability_falls_to_its_steady_state() {
     for (time, up) in times.iter().zip(up) {
         let t = time.as_secs_f64() / 3_600.0;
         let theory = 2.0 / 3.0 + libm::exp(-0.3 * t) / 3.0;
-        Estimate::of_batches(up).agrees(&format!("availability after {t} h"), theory, 0.01);
+        Estimate::of_batches(up).assert_matches(&format!("availability after {t} h"), theory, 0.01);
     }
 }

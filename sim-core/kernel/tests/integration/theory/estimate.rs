@@ -13,7 +13,7 @@ impl Estimate {
     /// Asserts that `theory` is within four standard errors of the mean, and that two standard errors are at most the
     /// fraction `precision` of `theory`.
     #[track_caller]
-    pub fn agrees(&self, label: &str, theory: f64, precision: f64) {
+    pub fn assert_matches(&self, label: &str, theory: f64, precision: f64) {
         let mean = self.0.mean().expect("there are batches");
         let error = self.0.standard_error().expect("there are several batches");
         let message = format!("{label}: simulated {mean:.5}, standard error {error:.5}, theory {theory:.5}");

@@ -41,9 +41,9 @@ fn erlang_c(servers: u32, load: f64) -> f64 {
 #[test]
 fn m_m_1() {
     let queue = run(1, 0.8, "exponential(1s)", FifoServers::new(1));
-    mean(&queue, sojourn).agrees("M/M/1 sojourn", 5.0, 0.03);
-    mean(&queue, wait).agrees("M/M/1 wait", 4.0, 0.035);
-    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).agrees("M/M/1 waiting probability", 0.8, 0.005);
+    mean(&queue, sojourn).assert_matches("M/M/1 sojourn", 5.0, 0.03);
+    mean(&queue, wait).assert_matches("M/M/1 wait", 4.0, 0.035);
+    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).assert_matches("M/M/1 waiting probability", 0.8, 0.005);
 
     // Quantiles come from one histogram, accurate to 1 %. Their standard error is similar to that of the mean.
     let exponential = Law::exponential(5.0);
@@ -59,8 +59,8 @@ fn m_m_c() {
     let queue = run(2, 4.0, "exponential(1s)", FifoServers::new(5));
     let waits = erlang_c(5, 4.0);
     assert!((waits - 0.554_113).abs() < 1e-6, "the table's value");
-    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).agrees("M/M/5 waiting probability", waits, 0.015);
-    mean(&queue, wait).agrees("M/M/5 wait", waits / (5.0 - 4.0), 0.04);
+    mean(&queue, |batch| batch.waited as f64 / BATCH as f64).assert_matches("M/M/5 waiting probability", waits, 0.015);
+    mean(&queue, wait).assert_matches("M/M/5 wait", waits / (5.0 - 4.0), 0.04);
 }
 
 /// An overloaded M/M/c/K at c = 3, K = 7 and a = 4. p(n) is proportional to a^n / n! up to c, and then grows by a / c
@@ -73,8 +73,12 @@ fn m_m_c_k() {
     let total: f64 = weights.iter().sum();
     let refused = weights[7] / total;
     let inside = weights.iter().zip(0_u32..).map(|(p, n)| p * f64::from(n)).sum::<f64>() / total;
-    mean(&queue, |batch| batch.refused as f64 / BATCH as f64).agrees("M/M/3/7 blocking probability", refused, 0.01);
-    mean(&queue, sojourn).agrees("M/M/3/7 sojourn", inside / (4.0 * (1.0 - refused)), 0.005);
+    mean(&queue, |batch| batch.refused as f64 / BATCH as f64).assert_matches(
+        "M/M/3/7 blocking probability",
+        refused,
+        0.01,
+    );
+    mean(&queue, sojourn).assert_matches("M/M/3/7 sojourn", inside / (4.0 * (1.0 - refused)), 0.005);
 }
 
 /// M/G/c/c: without a queue, the blocking probability is Erlang B for any service time distribution.
@@ -84,7 +88,7 @@ fn blocking_probability_is_independent_of_service_distribution() {
         let queue = run(seed, 4.0, service, FifoServers::bounded(5, 0));
         let lost = erlang_b(5, 4.0);
         let label = format!("blocking probability with service {service}");
-        mean(&queue, |batch| batch.refused as f64 / BATCH as f64).agrees(&label, lost, 0.015);
+        mean(&queue, |batch| batch.refused as f64 / BATCH as f64).assert_matches(&label, lost, 0.015);
     }
 }
 
@@ -106,7 +110,7 @@ fn m_g_1() {
     for (seed, service, second_moment, precision) in cases {
         let queue = run(seed, 0.7, &service, FifoServers::new(1));
         let theory = 0.7 * second_moment / (2.0 * (1.0 - 0.7));
-        mean(&queue, wait).agrees(&format!("M/G/1 wait with service {service}"), theory, precision);
+        mean(&queue, wait).assert_matches(&format!("M/G/1 wait with service {service}"), theory, precision);
     }
 }
 

@@ -25,11 +25,11 @@ fn sojourn(queue: &Queue) -> Estimate {
 fn m_g_1_ps() {
     for (seed, service) in (20..).zip(SERVICE_TIMES) {
         let queue = run(seed, 0.7, service, 1);
-        sojourn(&queue).agrees(&format!("M/G/1-PS sojourn with {service}"), 1.0 / 0.3, 0.03);
+        sojourn(&queue).assert_matches(&format!("M/G/1-PS sojourn with {service}"), 1.0 / 0.3, 0.03);
         // With a constant service time, no demand is below the mean.
         if service != "1s" {
             let slowdown = Estimate::of_batches(queue.batches.iter().map(|batch| batch.short[0] / batch.short[1]));
-            slowdown.agrees(&format!("M/G/1-PS slowdown of the short with {service}"), 1.0 / 0.3, 0.03);
+            slowdown.assert_matches(&format!("M/G/1-PS slowdown of the short with {service}"), 1.0 / 0.3, 0.03);
         }
     }
 }
@@ -41,6 +41,6 @@ fn m_g_c_ps() {
     for (seed, service) in (30..).zip(SERVICE_TIMES) {
         let queue = run(seed, 3.2, service, 4);
         let theory = 1.0 + 0.596_430 / (4.0 - 3.2);
-        sojourn(&queue).agrees(&format!("M/G/4-PS sojourn with {service}"), theory, 0.03);
+        sojourn(&queue).assert_matches(&format!("M/G/4-PS sojourn with {service}"), theory, 0.03);
     }
 }

@@ -77,7 +77,7 @@ impl Traffic {
             (Connections::Pooled { idle_max, .. }, Some(index)) => pool.remove(index, idle_max),
             (Connections::Multiplexed { .. }, _) => {
                 let route = if sender.is_proxied() { Route::entering(fast_route.route.from) } else { fast_route.route };
-                pool.share(Connection::new(now, fast_route.opened, route));
+                pool.set_multiplexed(Connection::new(now, fast_route.opened, route));
             }
             _ => {}
         }
@@ -129,7 +129,9 @@ impl Traffic {
             _ => self.next_target(now, key, frontend, from)?,
         };
         let (target, server) = (&self.targets[route.target.index()], &self.servers[route.server.index()]);
-        if backend_conn.is_some_and(|conn| conn.opened < target.cut || now - conn.idle_since >= frontend.idle_timeout) {
+        if backend_conn
+            .is_some_and(|conn| conn.opened < target.reset_at || now - conn.idle_since >= frontend.idle_timeout)
+        {
             return None;
         }
         let round_trip = match target.backend {
@@ -185,7 +187,7 @@ impl Traffic {
     ) -> Option<FastRoute> {
         let server = self.servers.get(route.server.index()).filter(|server| server.is_healthy)?;
         let (opened, time) = match conn {
-            Some(conn) if conn.opened < server.closed => return None,
+            Some(conn) if conn.opened < server.closed_at => return None,
             Some(conn) if now - conn.idle_since + round_trip >= sender.handler.keep_alive => return None,
             Some(conn) if now - conn.opened >= sender.handler.connection_age_max => return None,
             Some(conn) => (conn.opened, round_trip),

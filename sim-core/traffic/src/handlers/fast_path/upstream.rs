@@ -55,7 +55,7 @@ impl Traffic {
         match (sender.client.connections, index) {
             (Connections::Pooled { idle_max, .. }, Some(index)) => self.pools[pool as usize].remove(index, idle_max),
             (Connections::Multiplexed { .. }, _) => {
-                self.pools[pool as usize].share(Connection::new(now, fast_route.opened, fast_route.route));
+                self.pools[pool as usize].set_multiplexed(Connection::new(now, fast_route.opened, fast_route.route));
             }
             _ => {}
         }

@@ -1,6 +1,6 @@
 //! The ends of reference chains: resources, data sources and constants.
 
-use super::{Candidate, Candidates, Doubt, ModuleId, Search, Step, select, split_index, strings};
+use super::{Candidate, Candidates, ModuleId, Search, Step, Uncertainty, select, split_index, strings};
 use crate::import::terraform::resources::{Mode, value_at};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -38,7 +38,7 @@ impl<'c> Search<'_, 'c> {
         self.spend(positions.len() + list.len());
         let is_whole = list.len() > 1;
         let found = Candidates::of(list);
-        select(if is_whole { found.doubting(Doubt::WholeList) } else { found }, rest)
+        select(if is_whole { found.with_uncertainty(Uncertainty::WholeList) } else { found }, rest)
     }
 
     /// The ids in an attribute of a resource, or its own id.
@@ -74,7 +74,7 @@ impl<'c> Search<'_, 'c> {
             let blocks = self.modules.list.iter().flat_map(|module| &module.instances);
             let matching = blocks.filter(|((_, type_name, _), _)| self.kind.types().contains(&type_name.as_str()));
             for position in matching.flat_map(|(_, positions)| positions).filter(|it| self.ids.is_created(**it)) {
-                for module in self.modules.ancestry(self.modules.of_resources[*position]) {
+                for module in self.modules.ancestry(self.modules.resource_modules[*position]) {
                     created.entry(module).or_default().extend(self.ids_in(*position, None));
                 }
             }

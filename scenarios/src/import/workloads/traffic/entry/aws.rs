@@ -17,7 +17,7 @@ use super::settings::{Keys, Reader, Settings};
 use super::{Cluster, Host, ingress};
 use crate::diagnostics::Diagnostics;
 use crate::import::workloads::part::Part;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::import::workloads::selectors::Selector;
 use crate::scenario::tree::Line;
 pub(super) use annotations::ALB;
@@ -113,7 +113,7 @@ impl<'a> Controllers<'a> {
     ) -> Controllers<'a> {
         let host = Host::largest(cluster.running(Software::LoadBalancerController));
         let target_type = host.and_then(|host| {
-            let mut flags = Reader { settings: &host.program().settings, about: &host.key.about(), notes };
+            let mut flags = Reader { settings: &host.program().settings, about: &host.key.display_name(), notes };
             flags.word("default-target-type", &["ip", "instance"])
         });
         let has_auto_mode_class = ingresses.classes.values().any(|class| class.controller == ingresses::AUTO_MODE);
@@ -168,7 +168,7 @@ impl<'a> Controllers<'a> {
         let group = if owner == Owner::AutoMode { "eks.amazonaws.com" } else { "elbv2.k8s.aws" };
         let label = self.cluster.namespace_label(&service.0, &format!("{group}/pod-readiness-gate-inject"));
         let has_gate = |index: usize| self.cluster.workloads[index].1.pod.links.has_gate;
-        label == Some("enabled") || self.cluster.behind(service).iter().any(|backend| has_gate(backend.index))
+        label == Some("enabled") || self.cluster.workloads_behind(service).iter().any(|backend| has_gate(backend.index))
     }
 }
 
@@ -179,5 +179,5 @@ fn note_weights(line: Line, notes: &mut Notes) {
 }
 
 fn about_service((namespace, name): &Name) -> String {
-    about("Service", namespace, name)
+    display_name("Service", namespace, name)
 }

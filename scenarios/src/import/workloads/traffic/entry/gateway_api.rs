@@ -5,7 +5,7 @@ use super::paths::{Backend, Paths, Proxy, Rule};
 use super::settings::{HOUR, Keys, RETRIES_MAX, Settings, annotations};
 use super::{Cluster, Controllers, Host, other_proxies};
 use crate::import::workloads::part::Part;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::import::workloads::selectors::Labels;
 use crate::scenario::tree::Line;
 use sim_kernel::SimDuration;
@@ -75,7 +75,7 @@ impl Objects {
         }
     }
 
-    pub fn is_of_istio(&self, gateway: &Gateway) -> bool {
+    pub fn is_istio(&self, gateway: &Gateway) -> bool {
         self.controller(gateway) == ISTIO
     }
 
@@ -163,7 +163,7 @@ impl Gateway {
     }
 
     pub fn about(&self) -> String {
-        about("Gateway", &self.name.0, &self.name.1)
+        display_name("Gateway", &self.name.0, &self.name.1)
     }
 
     /// Whether pods with these labels were created for this Gateway.
@@ -178,7 +178,9 @@ impl Gateway {
     fn runs_in(&self, host: Host<'_>, cluster: &Cluster<'_>) -> bool {
         let service = self.address.as_ref().map(|address| super::istio::service_of(address, &self.name.0));
         self.owns(&host.key.namespace, &host.workload.pod.labels)
-            || service.flatten().is_some_and(|it| cluster.behind(&it).iter().any(|backend| backend.index == host.index))
+            || service
+                .flatten()
+                .is_some_and(|it| cluster.workloads_behind(&it).iter().any(|backend| backend.index == host.index))
     }
 }
 
@@ -208,7 +210,7 @@ impl Route {
     }
 
     pub fn about(&self) -> String {
-        about(&self.kind, &self.name.0, &self.name.1)
+        display_name(&self.kind, &self.name.0, &self.name.1)
     }
 
     fn add_unknown(&self, entry: &str, cluster: &Cluster<'_>, paths: &mut Paths) {

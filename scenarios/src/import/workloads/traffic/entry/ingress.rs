@@ -5,7 +5,7 @@ use super::paths::{Backend, Paths, Proxy, Rule};
 use super::settings::{Keys, Settings, annotations, embedded_document, with_prefix};
 use super::{Cluster, Controllers, aws, other_proxies};
 use crate::import::workloads::part::Part;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
@@ -47,7 +47,7 @@ pub(super) struct IngressPath {
 
 /// The class of an Ingress.
 #[derive(Clone, Copy)]
-pub(super) struct ClassOf<'a> {
+pub(super) struct ResolvedClass<'a> {
     /// The value of the older annotation.
     pub annotated: Option<&'a str>,
     /// `ingressClassName`, or else the default class.
@@ -72,11 +72,11 @@ impl Objects {
     }
 
     /// Follows the API server's `DefaultIngressClass` admission plugin.
-    fn class_of<'a>(&'a self, ingress: &'a Ingress) -> ClassOf<'a> {
+    fn class_of<'a>(&'a self, ingress: &'a Ingress) -> ResolvedClass<'a> {
         let annotated = ingress.annotations.get(CLASS_ANNOTATION).map(|(value, _)| value.as_str());
         let default = || self.classes.iter().find(|(_, class)| class.is_default && annotated.is_none());
         let name = ingress.class_name.as_deref().or_else(|| default().map(|(name, _)| name.as_str()));
-        ClassOf { annotated, name, object: name.and_then(|name| self.classes.get(name)) }
+        ResolvedClass { annotated, name, object: name.and_then(|name| self.classes.get(name)) }
     }
 
     pub fn add_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut Paths) {
@@ -109,7 +109,7 @@ impl Objects {
         &self,
         controllers: &Controllers<'_>,
         ingress: &Ingress,
-        class: ClassOf<'_>,
+        class: ResolvedClass<'_>,
         paths: &mut Paths,
     ) -> Option<aws::Owner> {
         let name = class.annotated.or(class.name);
@@ -129,7 +129,7 @@ impl Objects {
         controllers: &Controllers<'_>,
         cluster: &Cluster<'_>,
         ingress: &Ingress,
-        class: ClassOf<'_>,
+        class: ResolvedClass<'_>,
         paths: &mut Paths,
     ) {
         let name = class.name.or(class.annotated);
@@ -176,7 +176,7 @@ impl Ingress {
     }
 
     pub fn about(&self) -> String {
-        about("Ingress", &self.name.0, &self.name.1)
+        display_name("Ingress", &self.name.0, &self.name.1)
     }
 
     /// The rule that sends all requests of a path to its Service.

@@ -112,7 +112,7 @@ impl<'a> Mesh<'a> {
 
     /// The workloads of a destination's subset; `None` if it means the whole Service.
     fn subset(&self, destination: &Destination, rule: &HttpRule, notes: &mut Notes) -> Option<Vec<Host<'a>>> {
-        let (name, behind) = (destination.subset.as_ref()?, self.cluster.behind(&destination.service));
+        let (name, behind) = (destination.subset.as_ref()?, self.cluster.workloads_behind(&destination.service));
         let labels = self.destination_rule(&destination.service).and_then(|rule| rule.subsets.get(name));
         let selector = labels.map(|labels| Selector::of_labels(labels.clone()));
         let is_member = |host: &Host<'_>| selector.as_ref().is_some_and(|it| it.selects(&host.workload.pod.labels));
@@ -143,7 +143,7 @@ impl<'a> Mesh<'a> {
     fn add_sidecars(&self, paths: &mut Paths) {
         let mut taken: BTreeSet<Name> = paths.proxies.keys().cloned().collect();
         let mut shared: Vec<(Name, Table)> = Vec::new();
-        for host in self.cluster.hosts().filter(|host| host.home.is_some()) {
+        for host in self.cluster.hosts().filter(|host| host.selectable.is_some()) {
             let containers = &host.workload.pod.containers;
             self.note_other_meshes(host, &mut paths.notes);
             let Some(sidecar) = containers.running().find(|container| container.name == SIDECAR) else { continue };
@@ -161,7 +161,7 @@ impl<'a> Mesh<'a> {
             keys.text("preset", host.line(), "istio-sidecar");
             keys.flag("native", host.line(), is_native);
             let table = keys.to_table(host.line());
-            let known = shared.iter().find(|(_, known)| known.says_the_same(&table)).map(|(name, _)| name.clone());
+            let known = shared.iter().find(|(_, known)| known.has_same_content(&table)).map(|(name, _)| name.clone());
             let name = known.unwrap_or_else(|| {
                 let name = (host.key.namespace.clone(), unique(SIDECAR, &host.key.namespace, &mut taken));
                 shared.push((name.clone(), table));

@@ -2,13 +2,13 @@
 //!
 //! Source: kubernetes/ingress-nginx, pkg/flags/flags.go and internal/ingress.
 
-use super::ingress::{ClassOf, Ingress, IngressPath};
+use super::ingress::{Ingress, IngressPath, ResolvedClass};
 use super::notes::Notes;
 use super::paths::{Backend, Paths, Proxy};
 use super::program::Software;
 use super::settings::{HOUR, Keys, RETRIES_MAX, Reader, Settings, with_prefix};
 use super::{Cluster, Host};
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
@@ -50,7 +50,7 @@ impl<'a> Controller<'a> {
     }
 
     fn read(host: Host<'a>, cluster: &Cluster<'a>, notes: &mut Notes) -> Controller<'a> {
-        let (flags, title) = (&host.program().settings, host.key.about());
+        let (flags, title) = (&host.program().settings, host.key.display_name());
         let mut keys = Keys::default();
         keys.text("preset", host.line(), "ingress-nginx");
         let (config, config_title) = config_map(host, cluster, notes);
@@ -78,9 +78,9 @@ impl<'a> Controller<'a> {
 
     /// Follows `k8sStore.GetIngressClass`. An IngressClass that is not in the input is matched by name against
     /// `--ingress-class`.
-    pub fn serves(&self, ingress: &Ingress, class: ClassOf<'_>) -> bool {
+    pub fn serves(&self, ingress: &Ingress, class: ResolvedClass<'_>) -> bool {
         let host = self.proxy.host;
-        if self.flag("watch-namespace").is_some_and(|name| own_namespace(name, host) != ingress.name.0) {
+        if self.flag("watch-namespace").is_some_and(|name| resolve_namespace(name, host) != ingress.name.0) {
             return false;
         }
         let watched_class = self.flag("ingress-class").unwrap_or("nginx");
@@ -151,7 +151,7 @@ fn location(path: &IngressPath) -> (&str, &str) {
 }
 
 /// Resolves `$(POD_NAMESPACE)`, which the chart writes for the controller's own namespace.
-fn own_namespace<'n>(name: &'n str, host: Host<'n>) -> &'n str {
+fn resolve_namespace<'n>(name: &'n str, host: Host<'n>) -> &'n str {
     if name.starts_with("$(") { &host.key.namespace } else { name }
 }
 
@@ -159,8 +159,8 @@ fn own_namespace<'n>(name: &'n str, host: Host<'n>) -> &'n str {
 fn config_map(host: Host<'_>, cluster: &Cluster<'_>, notes: &mut Notes) -> (Settings, String) {
     let Some((flag, line)) = host.program().settings.get("configmap") else { return Default::default() };
     let (namespace, name) = flag.split_once('/').unwrap_or((&host.key.namespace, flag));
-    let namespace = own_namespace(namespace, host);
-    let title = about("ConfigMap", namespace, name);
+    let namespace = resolve_namespace(namespace, host);
+    let title = display_name("ConfigMap", namespace, name);
     let data = cluster.traffic.config_maps.get(&(namespace.to_owned(), name.to_owned()));
     if data.is_none() {
         notes.caveat(

@@ -1,13 +1,13 @@
 //! Collects notes about entry points, so that each is reported once even if it concerns many routes.
 
-use crate::diagnostics::{Class, Diagnostics, Unread};
-use crate::import::workloads::summaries::Summaries;
+use crate::diagnostics::{Diagnostics, Impact, Unread};
+use crate::import::workloads::summaries::AggregatedNotes;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Default)]
 pub(super) struct Notes {
-    summaries: Summaries,
+    summaries: AggregatedNotes,
     /// The notes that become warnings with traffic, by their subject: the first text, and every line.
     caveats: BTreeMap<String, (String, Line, BTreeSet<Line>)>,
 }
@@ -31,13 +31,13 @@ impl Notes {
 
     /// Reports a feature that the model lacks, and that can change the verdict of a run with traffic.
     pub fn leave_out(&mut self, feature: &str, line: Line) {
-        self.caveat(feature, line, &Unread::not_modelled(feature, Class::Traffic, line).text);
+        self.caveat(feature, line, &Unread::not_modelled(feature, Impact::Traffic, line).text);
     }
 
     pub fn report(self, diagnostics: &mut Diagnostics) {
         self.summaries.report(diagnostics);
         for (subject, (text, line, lines)) in self.caveats {
-            diagnostics.add_unread(subject, Unread { class: Class::Traffic, text, count: lines.len() as u64, line });
+            diagnostics.add_unread(subject, Unread { class: Impact::Traffic, text, count: lines.len() as u64, line });
         }
     }
 }

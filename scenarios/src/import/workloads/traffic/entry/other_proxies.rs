@@ -4,9 +4,9 @@ use super::notes::Notes;
 use super::paths::Proxy;
 use super::settings::Keys;
 use super::{Cluster, Host};
-use crate::import::workloads::start::without_tag;
+use crate::import::workloads::lifecycle::without_tag;
 
-struct Known {
+struct KnownProxy {
     title: &'static str,
     /// A substring of the controller name, and usually of the class name.
     word: &'static str,
@@ -14,15 +14,15 @@ struct Known {
     images: &'static [&'static str],
 }
 
-const KNOWN: [Known; 7] = [
-    Known { title: "Traefik", word: "traefik", images: &["traefik"] },
-    Known { title: "HAProxy", word: "haproxy", images: &["haproxy-ingress", "haproxytech/kubernetes-ingress"] },
-    Known { title: "Kong", word: "kong", images: &["kong", "kong-gateway"] },
+const KNOWN: [KnownProxy; 7] = [
+    KnownProxy { title: "Traefik", word: "traefik", images: &["traefik"] },
+    KnownProxy { title: "HAProxy", word: "haproxy", images: &["haproxy-ingress", "haproxytech/kubernetes-ingress"] },
+    KnownProxy { title: "Kong", word: "kong", images: &["kong", "kong-gateway"] },
     // The pods of Contour's Envoy have Contour's image too, for their shutdown manager.
-    Known { title: "Contour", word: "contour", images: &["envoy"] },
-    Known { title: "Emissary", word: "ambassador", images: &["emissary", "ambassador", "datawire/aes"] },
-    Known { title: "APISIX", word: "apisix", images: &["apisix"] },
-    Known { title: "F5 NGINX", word: "nginx", images: &["nginx-ingress", "nginx-plus-ingress"] },
+    KnownProxy { title: "Contour", word: "contour", images: &["envoy"] },
+    KnownProxy { title: "Emissary", word: "ambassador", images: &["emissary", "ambassador", "datawire/aes"] },
+    KnownProxy { title: "APISIX", word: "apisix", images: &["apisix"] },
+    KnownProxy { title: "F5 NGINX", word: "nginx", images: &["nginx-ingress", "nginx-plus-ingress"] },
 ];
 
 /// Whether a class name is that of an in-cluster proxy.
@@ -44,12 +44,12 @@ pub(super) fn find<'a>(controller: &str, cluster: &Cluster<'a>, notes: &mut Note
 
 /// Returns a workload as a generic proxy.
 pub(super) fn generic<'a>(host: Host<'a>, title: &'a str, notes: &mut Notes) -> Proxy<'a> {
-    if host.home.is_some() {
+    if host.selectable.is_some() {
         let text = format!(
             "{title} has no preset, so it is simulated with Envoy's defaults, and its own timeouts and retries are \
              not read"
         );
-        notes.caveat(&host.key.about(), host.line(), &text);
+        notes.caveat(&host.key.display_name(), host.line(), &text);
     }
     Proxy { host, title, keys: Keys::default() }
 }

@@ -5,7 +5,7 @@ use super::notes::Notes;
 use super::settings::Keys;
 use super::{Cluster, Host, Tables};
 use crate::diagnostics::Diagnostics;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::cmp::Reverse;
@@ -92,10 +92,10 @@ pub(super) struct Paths {
 impl Paths {
     /// Whether a Service has a workload in the input. Adds a note if not.
     pub fn is_served(&mut self, cluster: &Cluster<'_>, service: &Name, line: Line) -> bool {
-        let is_served = !cluster.behind(service).is_empty();
+        let is_served = !cluster.workloads_behind(service).is_empty();
         if !is_served {
             let text = "its Service has no Deployment or StatefulSet in the input, so it gets no requests";
-            self.notes.assume(&about("backend", &service.0, &service.1), line, text);
+            self.notes.assume(&display_name("backend", &service.0, &service.1), line, text);
         }
         is_served
     }
@@ -112,11 +112,11 @@ impl Paths {
     /// Adds a rule of a proxy: a route for each Service, and one that divides requests if it has several backends.
     pub fn add_rule(&mut self, cluster: &Cluster<'_>, proxy: &Proxy<'_>, mut rule: Rule) {
         let is_itself = |service: &Name| {
-            cluster.behind(service).iter().any(|backend_workload| backend_workload.index == proxy.host.index)
+            cluster.workloads_behind(service).iter().any(|backend_workload| backend_workload.index == proxy.host.index)
         };
         rule.backends.retain(|backend| backend.weight > 0 && !is_itself(&backend.service));
-        if proxy.host.home.is_none() {
-            let entry = format!("{} in the {}", proxy.title, proxy.host.key.about());
+        if proxy.host.selectable.is_none() {
+            let entry = format!("{} in the {}", proxy.title, proxy.host.key.display_name());
             return rule.backends.iter().for_each(|it| self.add_unknown(cluster, &it.service, &entry, rule.line));
         }
         let listed = rule.backends.len();
@@ -148,10 +148,10 @@ impl Paths {
         let proxy_replicas = Reverse(proxy.workload.replicas.unwrap_or(1));
         let key = RouteKey { name: name.clone(), is_plain, proxy_replicas, proxy: proxy.name() };
         let known = self.routes.entry(key).or_insert_with(|| table.clone());
-        if !known.says_the_same(&table) {
+        if !known.has_same_content(&table) {
             let text = "several rules with different timeouts, retries or weights route to it, and all requests follow the \
                  first";
-            self.notes.assume(&about("Service", &name.0, &name.1), known.line(), text);
+            self.notes.assume(&display_name("Service", &name.0, &name.1), known.line(), text);
         }
     }
 
@@ -194,7 +194,7 @@ impl Paths {
                     "the Service has several load balancers, so traffic uses that of {kind} unless the scenario \
                      selects another"
                 );
-                self.notes.assume(&about("Service", &service.0, &service.1), *line, &text);
+                self.notes.assume(&display_name("Service", &service.0, &service.1), *line, &text);
             }
         }
         tables

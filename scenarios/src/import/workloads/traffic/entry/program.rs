@@ -1,8 +1,8 @@
 //! Recognises the controllers and proxies among pods, and keeps their flags.
 
 use super::settings::Settings;
+use crate::import::workloads::lifecycle::without_tag;
 use crate::import::workloads::part::Part;
-use crate::import::workloads::start::without_tag;
 
 /// A controller or proxy that affects how requests enter the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -36,7 +36,7 @@ pub(super) fn with_prefix(settings: &Settings, prefix: &str) -> Settings {
 
 /// Parses the YAML or JSON in a string. All of its values get the line of that string.
 pub(super) fn embedded_document(text: &str, line: Line) -> Option<yaml::Node> {
-    let roots = yaml::documents_of_part(Path::new(""), text, 0).ok()?.roots;
+    let roots = yaml::parse_fragment(Path::new(""), text, 0).ok()?.roots;
     let mut root = roots.into_iter().next().unwrap_or_else(|| yaml::Node::new(0, Value::Map(Vec::new())));
     root.relocate(line.number as usize);
     Some(root)

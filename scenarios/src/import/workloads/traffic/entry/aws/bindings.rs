@@ -4,7 +4,7 @@ use super::super::paths::{Origin, Paths};
 use super::super::settings::Keys;
 use super::{Controllers, Name, Owner, TargetGroup};
 use crate::import::workloads::part::Part;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
 use std::collections::BTreeSet;
 
@@ -83,7 +83,7 @@ impl Controllers<'_> {
             // AWS creates a load balancer with zonal shift switched off.
             let mut keys = Keys::default();
             keys.flag("zonal_shift", line, false);
-            let (about, name) = (&about("TargetGroupBinding", namespace, name), name.clone());
+            let (about, name) = (&display_name("TargetGroupBinding", namespace, name), name.clone());
             self.add(TargetGroup { owner, origin, about, line, name, service, kind, has_ip_targets, keys }, paths);
         }
     }

@@ -10,7 +10,7 @@ use super::super::settings::{Reader, Settings};
 use super::annotations::{INGRESS_CHECKS, keys, listed_attributes};
 use super::{Controllers, Name, Owner, TargetGroup, note_weights};
 use crate::import::workloads::part::Part;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ pub(super) struct Configurations {
     load_balancers: BTreeMap<Name, LoadBalancerConfiguration>,
     target_groups: BTreeMap<Name, TargetGroupConfiguration>,
     /// The name of each Service's TargetGroupConfiguration.
-    of_services: BTreeMap<Name, Name>,
+    by_service: BTreeMap<Name, Name>,
 }
 
 #[derive(Debug)]
@@ -41,7 +41,7 @@ struct LoadBalancerConfiguration {
 struct TargetGroupConfiguration {
     default: Properties,
     /// The overrides by route kind, namespace and name. The last two may be empty.
-    of_routes: BTreeMap<[String; 3], Properties>,
+    by_route: BTreeMap<[String; 3], Properties>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -68,7 +68,7 @@ impl Configurations {
         let target =
             object.at("spec.targetReference").filter(|it| it.text("kind").is_none_or(|kind| kind == "Service"));
         if let Some(service) = target.and_then(|target| target.text("name")) {
-            self.of_services.insert(in_namespace(service), name.clone());
+            self.by_service.insert(in_namespace(service), name.clone());
         }
         let read_route = |item: Part<'_>| {
             let route = item.get("routeIdentifier")?;
@@ -77,13 +77,18 @@ impl Configurations {
         };
         let configuration = TargetGroupConfiguration {
             default: object.at("spec.defaultConfiguration").map(Properties::read).unwrap_or_default(),
-            of_routes: object.items("spec.routeConfigurations").filter_map(read_route).collect(),
+            by_route: object.items("spec.routeConfigurations").filter_map(read_route).collect(),
         };
         self.target_groups.insert(name, configuration);
     }
 
     /// Merges the target group settings of a Gateway and its class. Follows `Merge` in lb_config_merger.go.
-    fn of_gateway(&self, references: [Option<&(Name, Line)>; 2], route: &Route, notes: &mut Notes) -> Properties {
+    fn gateway_properties(
+        &self,
+        references: [Option<&(Name, Line)>; 2],
+        route: &Route,
+        notes: &mut Notes,
+    ) -> Properties {
         let mut layers = references.map(|it| look_up(&self.load_balancers, "LoadBalancerConfiguration", it?, notes));
         if !layers[0].is_some_and(|class| class.prefers_gateway) {
             layers.reverse();
@@ -111,7 +116,7 @@ fn look_up<'c, T>(
     let found = all.get(name);
     if found.is_none() {
         notes.caveat(
-            &about(kind, &name.0, &name.1),
+            &display_name(kind, &name.0, &name.1),
             *line,
             "not in the input, so the controller's defaults are assumed",
         );
@@ -124,7 +129,7 @@ impl TargetGroupConfiguration {
     fn apply(&self, route: &Route, merged: &mut Properties) {
         let (kind, (namespace, name)) = (route.kind.as_str(), &route.name);
         let identifiers = [[kind, namespace, name], [kind, namespace, ""], [kind, "", ""]];
-        let route_properties = identifiers.into_iter().find_map(|it| self.of_routes.get(&it.map(str::to_owned)));
+        let route_properties = identifiers.into_iter().find_map(|it| self.by_route.get(&it.map(str::to_owned)));
         for layer in [&self.default].into_iter().chain(route_properties) {
             merged.settings.extend(layer.settings.clone());
             merged.health_check = layer.health_check.clone().or(merged.health_check.take());
@@ -165,14 +170,14 @@ impl Controllers<'_> {
             return;
         }
         let gateway_properties =
-            configurations.of_gateway([class_parameters, gateway.parameters.as_ref()], route, &mut paths.notes);
+            configurations.gateway_properties([class_parameters, gateway.parameters.as_ref()], route, &mut paths.notes);
         let services: BTreeSet<&Name> = route.rules.iter().flat_map(|(all, _)| all).map(|it| &it.service).collect();
         for &service in &services {
             if !paths.is_served(self.cluster, service, line) {
                 continue;
             }
             let mut merged = gateway_properties.clone();
-            if let Some(configuration) = configurations.of_services.get(service) {
+            if let Some(configuration) = configurations.by_service.get(service) {
                 configurations.target_groups[configuration].apply(route, &mut merged);
             }
             let declared = merged.settings.get("target-type").map(|(word, _)| word.as_str());

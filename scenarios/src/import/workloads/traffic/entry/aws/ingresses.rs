@@ -1,7 +1,7 @@
 //! The ALB of an Ingress.
 
 use super::super::super::{is_name, reference};
-use super::super::ingress::{ClassOf, Ingress};
+use super::super::ingress::{Ingress, ResolvedClass};
 use super::super::paths::{Origin, Paths};
 use super::super::settings::{Reader, Settings, with_prefix};
 use super::annotations::{ALB, INGRESS_CHECKS, keys, listed_attributes, with_attributes};
@@ -27,7 +27,7 @@ pub(super) fn class_parameters(object: Part<'_>) -> Settings {
 
 impl Controllers<'_> {
     /// Follows `classifyIngress` in pkg/ingress/group_loader.go.
-    pub fn owner_of_ingress(&self, ingress: &Ingress, class: ClassOf<'_>) -> Option<Owner> {
+    pub fn owner_of_ingress(&self, ingress: &Ingress, class: ResolvedClass<'_>) -> Option<Owner> {
         let is_finalized_by = |controller: &str| ingress.finalizers.iter().any(|it| it.contains(controller));
         if is_finalized_by("ingress.eks.amazonaws.com/") {
             return Some(Owner::AutoMode);
@@ -49,7 +49,7 @@ impl Controllers<'_> {
     }
 
     /// Adds a target group for each Service of an Ingress.
-    pub fn add_ingress(&self, owner: Owner, ingress: &Ingress, class: ClassOf<'_>, paths: &mut Paths) {
+    pub fn add_ingress(&self, owner: Owner, ingress: &Ingress, class: ResolvedClass<'_>, paths: &mut Paths) {
         let (about, line) = (ingress.about(), ingress.line);
         let overrides = self.overrides(class, paths);
         let annotations = with_attributes(with_prefix(&ingress.annotations, ALB));
@@ -88,7 +88,7 @@ impl Controllers<'_> {
     }
 
     /// Returns the settings of a class's IngressClassParams, which override all annotations.
-    fn overrides(&self, class: ClassOf<'_>, paths: &mut Paths) -> Settings {
+    fn overrides(&self, class: ResolvedClass<'_>, paths: &mut Paths) -> Settings {
         let Some((name, line)) = class.object.and_then(|class| class.parameters.as_ref()) else {
             return Settings::new();
         };

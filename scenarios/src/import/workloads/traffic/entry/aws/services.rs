@@ -54,7 +54,7 @@ impl Service {
                 line,
                 format!("type: expected one of {}, found {}; ClusterIP is assumed", TYPES.join(", "), quoted(kind)),
             );
-            remarks.tell(diagnostics);
+            remarks.report(diagnostics);
         }
         let is_plain_tcp = |port: Part<'_>| {
             let protocol = port.text("appProtocol").or(port.text("name")).unwrap_or_default();
@@ -107,7 +107,9 @@ impl Observed {
 
 impl Controllers<'_> {
     pub fn add_services(&self, paths: &mut Paths) {
-        for (name, service) in self.objects.services.iter().filter(|(name, _)| !self.cluster.behind(name).is_empty()) {
+        for (name, service) in
+            self.objects.services.iter().filter(|(name, _)| !self.cluster.workloads_behind(name).is_empty())
+        {
             // `IsServiceSupported`: the annotations alone give a Service of any type an NLB.
             let is_annotated =
                 self.is_annotated_for_controller(service) && !self.has_gate("ServiceTypeLoadBalancerOnly=true");

@@ -7,9 +7,9 @@ use super::super::settings::{HOUR, Keys, Reader, embedded_document};
 use super::super::{Cluster, Host};
 use super::policy::{OPTIONAL, POSITIVE, TrafficPolicy, retry_policy};
 use crate::diagnostics::Diagnostics;
-use crate::import::fields::report_refused;
+use crate::import::fields::report_invalid;
 use crate::import::workloads::part::Part;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::scenario::tree::Line;
 use crate::yaml::{Node, Quoting, Usage, Value};
 use serde_json::Value as Json;
@@ -68,7 +68,7 @@ impl<'a> ControlPlanes<'a> {
     pub fn proxy_keys(&self, host: Host<'_>, notes: &mut Notes) -> Keys {
         let plane = self.of(host);
         let mut keys = plane.config.proxy.clone();
-        match plane.istiod.filter(|istiod| istiod.home.is_some()) {
+        match plane.istiod.filter(|istiod| istiod.selectable.is_some()) {
             Some(istiod) => keys.text("control_plane", istiod.line(), &reference(&istiod.name())),
             None => notes.caveat(
                 "istiod",
@@ -77,7 +77,7 @@ impl<'a> ControlPlanes<'a> {
             ),
         }
         if let Some((text, line)) = host.program().istio_annotations.get(PROXY_CONFIG) {
-            let title = format!("{}, {PROXY_CONFIG}", host.key.about());
+            let title = format!("{}, {PROXY_CONFIG}", host.key.display_name());
             keys.extend(&read_embedded(text, *line, &title, notes, shutdown).unwrap_or_default());
         }
         keys
@@ -85,7 +85,8 @@ impl<'a> ControlPlanes<'a> {
 
     /// Whether the injector adds the proxy as an init container that keeps running.
     pub fn injects_native(&self, host: Host<'_>, notes: &mut Notes) -> bool {
-        let mut annotations = Reader { settings: &host.program().istio_annotations, about: &host.key.about(), notes };
+        let mut annotations =
+            Reader { settings: &host.program().istio_annotations, about: &host.key.display_name(), notes };
         if let Some((is_native, _)) = annotations.flag(NATIVE_SIDECAR) {
             return is_native;
         }
@@ -120,7 +121,7 @@ fn mesh_config(istiod: Option<Host<'_>>, cluster: &Cluster<'_>, notes: &mut Note
         None | Some("default") => "istio".to_owned(),
         Some(revision) => format!("istio-{revision}"),
     };
-    let title = about("ConfigMap", namespace, &name);
+    let title = display_name("ConfigMap", namespace, &name);
     let data = cluster.traffic.config_maps.get(&(namespace.to_owned(), name));
     if let (None, Some(istiod)) = (data, istiod) {
         notes.caveat(&title, istiod.line(), "not in the input, so Istio's default retries and drain time are assumed");
@@ -162,8 +163,8 @@ fn read_embedded<T>(text: &str, line: Line, title: &str, notes: &mut Notes, read
         return None;
     };
     let (value, mut diagnostics) = (read(Part::new(line.file, &document)), Diagnostics::default());
-    report_refused(line.file, &document, Quoting::Verbatim, &mut diagnostics);
-    for problem in diagnostics.refused {
+    report_invalid(line.file, &document, Quoting::Verbatim, &mut diagnostics);
+    for problem in diagnostics.errors {
         let field = if problem.about.is_empty() { String::new() } else { format!("{}: ", problem.about) };
         notes.warn(title, line, &format!("{field}{}; the default is used", problem.text));
     }

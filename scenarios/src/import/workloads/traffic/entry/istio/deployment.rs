@@ -18,7 +18,7 @@ pub(in super::super) fn generated_objects(
 ) -> Vec<(u32, Node)> {
     let (mut generated, mut notes) = (Vec::new(), Notes::default());
     // With an address, a Gateway refers to a Service that was deployed by hand.
-    for gateway in objects.gateways.values().filter(|it| objects.is_of_istio(it) && it.address.is_none()) {
+    for gateway in objects.gateways.values().filter(|it| objects.is_istio(it) && it.address.is_none()) {
         if owners.workloads.iter().any(|(key, workload)| gateway.owns(&key.namespace, &workload.pod.labels)) {
             continue;
         }

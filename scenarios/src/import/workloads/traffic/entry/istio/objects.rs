@@ -4,7 +4,7 @@ use super::super::settings::Keys;
 use super::Name;
 use super::policy::{TrafficPolicy, request_policy};
 use crate::import::workloads::part::Part;
-use crate::import::workloads::remarks::about;
+use crate::import::workloads::remarks::display_name;
 use crate::import::workloads::selectors::Labels;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
@@ -132,7 +132,7 @@ impl VirtualService {
     }
 
     pub fn about(&self) -> String {
-        about("VirtualService", &self.name.0, &self.name.1)
+        display_name("VirtualService", &self.name.0, &self.name.1)
     }
 }
 

@@ -1,0 +1,123 @@
+//! Tables of alternatives, with one row each: the verdict, the objectives, the monthly cost, and the explanation.
+
+mod comparison;
+mod frontier;
+
+pub use comparison::pairs;
+pub use frontier::{by_interest, frontiers};
+
+use crate::answer::{Answer, Cell, Column, Difference, Row};
+use crate::diagnosis::Diagnosis;
+use crate::numbers::NONE;
+use crate::variants::survivors;
+use crate::{Document, Report, VariantFindings, Verdict, summary};
+use sim_eks::Plan;
+use sim_study::{Estimate, Findings, Objective};
+
+const MONTH: &str = "cost.month.total";
+
+impl Report {
+    /// Returns a table with the base plan in the first row, followed by the variants at the indices in `order`.
+    pub fn choices(&self, order: &[usize]) -> Answer {
+        let Document { plan, findings, .. } = &self.document;
+        let why = self.diagnosis_of_verdict().and_then(|diagnosis| diagnosis.summary());
+        let first = Row { name: plan.base.clone(), why, ..judged(&plan.objectives, findings) };
+        let others = order.iter().filter_map(|at| self.variants.get(*at)).map(|variant| Row {
+            name: variant.name.clone(),
+            why: variant.why.clone(),
+            ..compared_row(&plan.objectives, findings, &variant.findings, &variant.differences)
+        });
+        let rows: Vec<Row> = std::iter::once(first).chain(others).collect();
+        let runs = summary::counted(u64::from(findings.replications), "replication");
+        let note = format!(
+            "Each row has {runs}, with the same random numbers. Parentheses show the difference from the first row. \
+             The monthly cost is for the cluster before any fault."
+        );
+        Answer {
+            program: self.program.clone(),
+            title: plan.title.clone(),
+            heading: plan.title.clone(),
+            command: self.command.clone(),
+            seed: self.seed,
+            columns: columns(&plan.objectives, &[]),
+            pictures: frontiers(&plan.objectives, &rows),
+            rows,
+            notes: vec![note],
+            ..Answer::default()
+        }
+    }
+}
+
+/// Returns an unnamed row for a plan: its objectives, monthly cost, additional metrics, and explanation.
+pub fn diagnosed_row(plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis], measures: &[String]) -> Row {
+    let mut row = judged(&plan.objectives, findings);
+    row.cells.extend(measures.iter().map(|measure| Cell::measured(findings, measure)));
+    Row { why: Diagnosis::of_verdict(diagnoses, plan, findings).and_then(Diagnosis::summary), ..row }
+}
+
+/// Returns a cell for each metric that a plan's summary shows.
+pub fn summary_cells(plan: &Plan, findings: &Findings) -> Vec<Cell> {
+    let shown = findings.total.iter().filter(|estimate| crate::variants::is_compared(plan, &estimate.name));
+    shown.map(|estimate| Cell::measured(findings, &estimate.name)).collect()
+}
+
+/// Returns the columns of a [`diagnosed_row`].
+pub fn columns(objectives: &[Objective], measures: &[String]) -> Vec<Column> {
+    let objectives = objectives.iter().map(|objective| {
+        let Column { name, heading } = Column::of_measure(&objective.measure);
+        Column::new(name, format!("{heading} {}", objective.text))
+    });
+    let measures = measures.iter().map(|measure| Column::of_measure(measure));
+    objectives.chain([Column::new("usd_a_month", "monthly cost")]).chain(measures).collect()
+}
+
+/// Returns the monthly cost of the cluster before any fault, in US dollars.
+pub fn month(findings: &Findings) -> Option<f64> {
+    summary::find_estimate(&findings.total, MONTH)?.mean
+}
+
+/// Returns the monthly cost as a cell.
+pub fn price(findings: &Findings) -> Cell {
+    let cell = |usd| Cell { text: Cell::usd(usd).text, ..Cell::measured(findings, MONTH) };
+    month(findings).map_or_else(|| Cell::words(NONE), cell)
+}
+
+/// Returns one metric's cells for the base plan and for `variants`, the latter with their differences.
+pub(crate) fn metric_cells<'v>(
+    document: &Document,
+    variants: impl Iterator<Item = &'v VariantFindings>,
+    measure: &str,
+) -> Vec<Cell> {
+    let others = variants.map(|variant| Cell {
+        difference: difference(measure, &document.findings, &variant.findings, &variant.differences),
+        ..Cell::measured(&variant.findings, measure)
+    });
+    std::iter::once(Cell::measured(&document.findings, measure)).chain(others).collect()
+}
+
+/// Returns the difference in a metric between `other` and `base`, with a remark if survivor bias may explain it.
+fn difference(metric: &str, base: &Findings, other: &Findings, differences: &[Estimate]) -> Option<Difference> {
+    let mut difference = Difference::of(summary::find_estimate(differences, metric)?)?;
+    if difference.is_significant && survivors::is_biased(metric, base, other) {
+        difference.mark_survivor_bias();
+    }
+    Some(difference)
+}
+
+fn judged(objectives: &[Objective], findings: &Findings) -> Row {
+    let verdict = Verdict::of(objectives, findings);
+    let cells = verdict.objectives.iter().map(|judgement| Cell::judged(findings, judgement));
+    Row { outcome: verdict.outcome(), cells: cells.chain([price(findings)]).collect(), ..Row::default() }
+}
+
+/// Returns the row for `other`, with each value's difference from `base`.
+fn compared_row(objectives: &[Objective], base: &Findings, other: &Findings, differences: &[Estimate]) -> Row {
+    let mut row = judged(objectives, other);
+    let objective_differences =
+        objectives.iter().map(|objective| difference(&objective.measure, base, other, differences));
+    let price_difference = month(other).zip(month(base)).map(|(other, base)| Difference::usd(other - base));
+    for (cell, difference) in row.cells.iter_mut().zip(objective_differences.chain([price_difference])) {
+        cell.difference = difference;
+    }
+    row
+}

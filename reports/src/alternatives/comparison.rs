@@ -1,0 +1,139 @@
+//! The result of `ekssim compare`: the largest differences come first, and every metric that differs is named.
+
+use super::{columns, compared_row, metric_cells};
+use crate::answer::{Answer, Cell, Column, Detail, Row, Sentence};
+use crate::{Document, Judged, Report, RunWarning, variants};
+use sim_study::{Unit, paired_among};
+
+/// The maximum number of additional metrics whose values the terminal shows. The rest are only named.
+const SHOWN: usize = 12;
+
+impl Report {
+    /// Compares a plan with its variants, ordered by how much their objectives differ, and lists the other metrics that
+    /// differ.
+    pub fn compared(&self) -> Answer {
+        let mut order: Vec<usize> = (0..self.variants.len()).collect();
+        let distance_of = |at: usize| {
+            let metric_distance =
+                |measure: &str| distance(&metric_cells(self, std::iter::once(&self.variants[at]), measure));
+            self.plan.objectives.iter().map(|objective| metric_distance(&objective.measure)).fold(0.0, f64::max)
+        };
+        order.sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
+        let mut answer = Answer { study: "compare".to_owned(), ..self.choices(&order) };
+        let others = other_metrics(self, &order);
+        answer.sentences = sentences(&answer.rows, &others);
+        answer.sentences.extend(self.down_sentences());
+        answer.notes.extend(self.worst_zone().map(|_| "Each row shows the results for its worst zone.".to_owned()));
+        let minor = others.rows.iter().filter(|row| row.is_minor);
+        let minor: Vec<&str> =
+            minor.filter_map(|row| row.cells.iter().find_map(|cell| cell.measure.as_deref())).collect();
+        if !minor.is_empty() {
+            answer.notes.insert(0, format!("These metrics differ too (see report.html): {}.", minor.join(", ")));
+        }
+        answer.details.push(others);
+        answer.with_run_warnings(&self.run_warnings_by_row()).with_warnings(&self.plans())
+    }
+
+    /// Returns the run warnings, each attributed to its row.
+    fn run_warnings_by_row(&self) -> Vec<RunWarning> {
+        let named = |warning: RunWarning| match warning.configuration {
+            Some(_) => warning,
+            None => warning.in_configuration(&self.plan.base),
+        };
+        self.run_warnings().into_iter().map(named).collect()
+    }
+}
+
+/// Compares all pairs of alternatives, including the base plan. The 5 % error rate is divided among all comparisons.
+pub fn pairs(document: &Document) -> Detail {
+    let objectives = &document.plan.objectives;
+    let findings = std::iter::once(&document.findings).chain(document.variants.iter().map(|variant| &variant.findings));
+    let all: Vec<_> = variants::names(document).into_iter().zip(findings).collect();
+    let comparisons = all.len() * (all.len() - 1) / 2 * objectives.len();
+    let mut rows = Vec::new();
+    for (at, (first, base)) in all.iter().enumerate() {
+        rows.extend(all[at + 1..].iter().map(|(second, other)| Row {
+            name: format!("{second} against {first}"),
+            outcome: None,
+            ..compared_row(objectives, base, other, &paired_among(base, other, comparisons as u32))
+        }));
+    }
+    Detail { heading: "each against each".to_owned(), columns: columns(objectives, &[]), rows }
+}
+
+fn sentences(rows: &[Row], others: &Detail) -> Vec<Sentence> {
+    let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
+        let largest = others.rows.first().map(|row| format!("the largest difference is in {}", row.name));
+        return vec![Sentence::answer(None, largest.unwrap_or_else(|| "no difference found".to_owned()))];
+    };
+    let usd = |row: &Row| row.cells.last().and_then(|cell| cell.value).unwrap_or(0.0).round();
+    let meeting: Vec<&Row> = rows.iter().filter(|row| row.outcome == Some(Judged::Met)).collect();
+    let first = match meeting.iter().min_by(|a, b| usd(a).total_cmp(&usd(b))) {
+        Some(best) => {
+            let qualifier = match meeting.len() {
+                1 => format!("the only one of {} alternatives that is shown to meet", rows.len()),
+                count => format!("the cheapest of {count} alternatives that meet"),
+            };
+            let price = Cell::usd(usd(best)).text;
+            Sentence::answer(
+                Some(Judged::Met),
+                format!("{}, at {price} a month, is {qualifier} every objective", best.name),
+            )
+        }
+        None => Sentence::answer(
+            Some(verdict),
+            format!("none of the {} alternatives is shown to meet every objective", rows.len()),
+        ),
+    };
+    let why = base.why.as_ref().filter(|_| verdict == Judged::Missed);
+    std::iter::once(first).chain(why.map(|why| Sentence::why(format!("\"{}\" misses: {why}", base.name)))).collect()
+}
+
+/// Returns a table of the differing metrics that have no objective: summary metrics first, then by the size of the
+/// difference.
+fn other_metrics(document: &Document, order: &[usize]) -> Detail {
+    let variants = || order.iter().map(|at| &document.variants[*at]);
+    let has_column =
+        |name: &str| name == super::MONTH || document.plan.objectives.iter().any(|objective| objective.measure == name);
+    let mut names: Vec<&str> = Vec::new();
+    for estimate in document.findings.total.iter().chain(variants().flat_map(|variant| &variant.findings.total)) {
+        if !has_column(&estimate.name) && !names.contains(&estimate.name.as_str()) {
+            names.push(&estimate.name);
+        }
+    }
+    let mut found: Vec<(bool, f64, Row)> = Vec::new();
+    for name in names {
+        let cells = metric_cells(document, variants(), name);
+        let (is_in_summary, distance) = (variants::is_compared(&document.plan, name), distance(&cells));
+        if distance > 0.0 {
+            found.push((
+                is_in_summary,
+                distance,
+                Row { name: Column::of_measure(name).heading, cells, ..Row::default() },
+            ));
+        }
+    }
+    found.sort_by(|a, b| b.0.cmp(&a.0).then(b.1.total_cmp(&a.1)));
+    let names = std::iter::once(&document.plan.base).chain(variants().map(|variant| &variant.name));
+    Detail {
+        heading: "what else differs".to_owned(),
+        columns: names.map(|name| Column::new(name, name)).collect(),
+        rows: found.into_iter().enumerate().map(|(at, (_, _, row))| Row { is_minor: at >= SHOWN, ..row }).collect(),
+    }
+}
+
+/// Returns the largest relative distance of any cell from the first, from 0 to 1, or 0 if no difference is significant.
+/// Availabilities are compared by their distance from 100 %.
+fn distance(cells: &[Cell]) -> f64 {
+    let Some((base, others)) = cells.split_first() else { return 0.0 };
+    let distance_to = |other: &Cell| match (base.value, other.value, &other.difference) {
+        _ if base.brief() == other.brief() => 0.0,
+        (_, _, Some(difference)) if difference.interval.is_some() && !difference.is_significant => 0.0,
+        (Some(a), Some(b), _) if base.unit == Some(Unit::Share) && a.min(b) > 0.5 && a.max(b) <= 1.0 => {
+            (a - b).abs() / (1.0 - a.min(b))
+        }
+        (Some(a), Some(b), _) => (a - b).abs() / a.abs().max(b.abs()),
+        _ => 1.0,
+    };
+    others.iter().map(distance_to).fold(0.0, f64::max)
+}

@@ -1,0 +1,313 @@
+//! The fallback diagnosis: finds the timeline events that a metric counts or waits for, and the setting that caused
+//! them.
+
+use super::metrics::value;
+use super::{Cause, Part, Stage, Subject, api, cpu};
+use crate::diagnosis::events::{self, causes, clause, format_duration, format_share_of_run, format_time_range};
+use crate::summary::counted;
+use sim_eks::Model;
+use sim_eks::record::{DetailedRecord, EventKind, Fact, Weight};
+use sim_eks::spec::{Spec, StepSpec};
+use sim_kernel::SimDuration;
+
+/// Event kinds that prevent new nodes from being added.
+const SCALE_UP_BLOCKERS: &[EventKind] = &[
+    EventKind::AutoscalerIdle,
+    EventKind::PodNoService,
+    EventKind::NodeNeverJoins,
+    EventKind::NodeNeverInitialises,
+    EventKind::AutoscalerUnhealthy,
+    EventKind::AutoscalerPhantoms,
+    EventKind::KarpenterNoCapacity,
+    EventKind::GroupNoCapacity,
+    EventKind::AutoscalerRefused,
+    EventKind::FargateQuota,
+    EventKind::FargateNoCapacity,
+    EventKind::FargateNoSize,
+    EventKind::KarpenterCannot,
+    EventKind::AutoscalerCannot,
+    EventKind::AwsNoInstance,
+    EventKind::GroupThrottled,
+    EventKind::KarpenterThrottled,
+    EventKind::FargateThrottled,
+];
+/// Event kinds that prevent a pod from being created or from starting.
+const POD_START_BLOCKERS: &[EventKind] = &[
+    EventKind::PodOverQuota,
+    EventKind::PodProbeFailed,
+    EventKind::PodNoAddress,
+    EventKind::PodNoImage,
+    EventKind::PodNoService,
+    EventKind::AwsNoImage,
+    EventKind::PodBoundToZone,
+];
+/// Event kinds that add nodes.
+const NEW_NODES: &[EventKind] = &[
+    EventKind::KarpenterProvisions,
+    EventKind::AutoscalerDecides,
+    EventKind::GroupScaled,
+    EventKind::UpdateScaleUp,
+    EventKind::InstanceReplaced,
+];
+/// Event kinds that take serving pods out of service.
+const LOST_PODS: &[EventKind] = &[
+    EventKind::PodsDead,
+    EventKind::PodsKilled,
+    EventKind::MemoryEvicted,
+    EventKind::DiskEvicted,
+    EventKind::MemoryLimit,
+    EventKind::NodeNotReadyFalsely,
+    EventKind::PodPreempted,
+    EventKind::GroupShift,
+    EventKind::NodeDrained,
+    EventKind::NodeEmptied,
+    EventKind::KarpenterInterrupted,
+    EventKind::KarpenterReplacesDrifted,
+    EventKind::KarpenterReplacesUnderutilized,
+    EventKind::KarpenterRemovesUnderutilized,
+    EventKind::KarpenterExpired,
+    EventKind::FargatePatch,
+    EventKind::DeploymentUpdated,
+    EventKind::TaintSet,
+    EventKind::FaultBegins,
+];
+
+/// Maps metric name prefixes to the event kinds that explain them, the most significant first. The first matching row
+/// applies.
+const EVENTS_BY_METRIC: &[(&[&str], &[&[EventKind]])] = &[
+    (&["nodes.not_ready_falsely"], &[&[EventKind::NodeNotReadyFalsely]]),
+    (&["nodes.not_ready", "nodes.last_not_ready"], &[&[EventKind::NodeNotReady, EventKind::NodeNotReadyFalsely]]),
+    (&["nodes.tainted", "nodes.last_tainted"], &[&[EventKind::NodeTainted]]),
+    (&["nodes.deleted"], &[&[EventKind::NodeDeleted, EventKind::NodeDeletedEarly]]),
+    (&["nodes.replaced"], &[&[EventKind::InstanceReplaced]]),
+    (&["nodes.repaired"], &[&[EventKind::NodeRepaired]]),
+    (&["nodes.moved"], &[&[EventKind::GroupRebalances]]),
+    (&["nodes.removed"], &[&[EventKind::InstanceUnneeded]]),
+    (&["nodes.versions_behind"], &[&[EventKind::NodesOlder]]),
+    (&["nodes.drained", "evictions.refused"], &[&[EventKind::PodRefused, EventKind::NodeEmptied]]),
+    (&["nodes.limited", "fargate."], &[SCALE_UP_BLOCKERS, &[EventKind::FargateLaunched]]),
+    (
+        &["nodes.start"],
+        &[&[
+            EventKind::PodNoService,
+            EventKind::Ec2Unreached,
+            EventKind::Ec2Throttled,
+            EventKind::NodeReady,
+            EventKind::NodeReplacementReady,
+        ]],
+    ),
+    (&["nodes.addresses"], &[]),
+    (&["nodes."], &[NEW_NODES]),
+    (
+        &["node_groups.update"],
+        &[&[EventKind::PodRefused, EventKind::GroupNoCapacity, EventKind::UpdateFails, EventKind::NodeEmptied]],
+    ),
+    (
+        &["control_plane.update"],
+        &[&[EventKind::ControlPlaneReturns, EventKind::ControlPlaneRefused, EventKind::ServerStopping]],
+    ),
+    (
+        &["deployments.rollout"],
+        &[
+            POD_START_BLOCKERS,
+            SCALE_UP_BLOCKERS,
+            &[EventKind::WebhookUnanswered, EventKind::PodNoRoom, EventKind::DeploymentRolledOut],
+        ],
+    ),
+    (&["pods.evicted", "pods.last_evicted"], &[&[EventKind::PodEvicted]]),
+    (&["pods.killed"], &[&[EventKind::InstanceRetired, EventKind::PodsKilled, EventKind::NodeShutsDown]]),
+    (&["pods.preempted"], &[&[EventKind::PodPreempted]]),
+    (
+        &["pods.without_address", "subnet."],
+        &[&[EventKind::SubnetShort, EventKind::Ec2Unreached, EventKind::Ec2Throttled, EventKind::PodNoAddress]],
+    ),
+    (&["ec2.throttled"], &[&[EventKind::Ec2Throttled]]),
+    (
+        &["pods.image", "pods.without_image", "registry.", "kubelet.pulls"],
+        &[&[EventKind::PodNoImage, EventKind::PodNoService, EventKind::AwsNoImage, EventKind::ImagePull]],
+    ),
+    (
+        &["pods.pending", "pods.ready", "pods.finished"],
+        &[POD_START_BLOCKERS, SCALE_UP_BLOCKERS, &[EventKind::PodNoRoom]],
+    ),
+    (
+        &["pods.start", "scheduler."],
+        &[&[EventKind::PodNoAddress, EventKind::VolumeWait, EventKind::EtcdNoQuorum, EventKind::DeploymentScaled]],
+    ),
+    (
+        &["autoscaler."],
+        &[&[
+            EventKind::AutoscalerIdle,
+            EventKind::AutoscalerUnhealthy,
+            EventKind::AutoscalerCannot,
+            EventKind::AutoscalerDecides,
+        ]],
+    ),
+    (&["workload.", "pods.recreated"], &[LOST_PODS, POD_START_BLOCKERS, &[EventKind::PodNoRoom]]),
+    (&["dns."], &[&[EventKind::DnsLoses, EventKind::PodsDead, EventKind::FaultBegins]]),
+    (&["etcd.election"], &[&[EventKind::EtcdNoQuorum, EventKind::EtcdElected, EventKind::EtcdLeaderLost]]),
+    (&["etcd.writes_lost"], &[&[EventKind::EtcdWriteLost]]),
+    (
+        &["etcd.write.", "etcd.read."],
+        &[&[EventKind::EtcdDisk, EventKind::ZoneImpaired, EventKind::EtcdDefragmentation, EventKind::EtcdWaited]],
+    ),
+    (&["etcd."], &[&[EventKind::EtcdNoSpace, EventKind::EtcdAlarm, EventKind::EtcdFill]]),
+    (&["controllers.failover"], &[&[EventKind::EtcdNoQuorum, EventKind::LeadershipGivesUp, EventKind::LeadershipActs]]),
+    (&["ci.jobs"], &[&[EventKind::CiFailed]]),
+    (&["exec.failed"], &[&[EventKind::ExecUnreached]]),
+    (&["exec."], &[&[EventKind::ExecBroken]]),
+    (&["memory.evicted"], &[&[EventKind::MemoryEvicted]]),
+    (&["memory.killed"], &[&[EventKind::MemoryLimit, EventKind::MemoryNoneLeft]]),
+    (&["consolidation."], &[&[EventKind::KarpenterRefuses]]),
+];
+
+/// Returns a single part for a metric: the most frequent event of the most significant kind.
+pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, total: f64) -> Vec<Part> {
+    let row = EVENTS_BY_METRIC.iter().find(|(names, _)| names.iter().any(|name| metric.starts_with(name)));
+    let mut kinds = row.into_iter().flat_map(|(_, kinds)| kinds.iter().copied().flatten());
+    let part_for_kind = |kind: &EventKind| {
+        most_frequent(model, record, &record.timeline.iter().filter(|event| event.is(*kind)).collect::<Vec<_>>())
+    };
+    // The events of release 0.1.0 have no kinds.
+    let has_kinds = record.timeline.iter().all(|event| !event.kind.is_empty());
+    let part = kinds.find_map(part_for_kind).or_else(|| has_kinds.then(|| unexplained(model, record)));
+    // A count that should be high, such as that of free addresses, may be 0.
+    Vec::from_iter(part.map(|part| part.scaled(if total > 0.0 { total } else { 1.0 })))
+}
+
+/// Returns the cause behind `event`, as a part with amount 1. It comes from the nearest event in the causal chain that
+/// identifies a setting.
+pub(super) fn event_cause(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {
+    let typed = causes(record, event).find_map(|event| Some((event, cause_of(record, event)?)));
+    if let Some(part) =
+        api::control_plane_cause(model, record, event).filter(|found| typed.is_none() && !found.is_ordinary)
+    {
+        return part;
+    }
+    let has_fault = Spec::of(model).schedule().any(StepSpec::is_fault);
+    let (named, cause) = typed.unwrap_or((event, if has_fault { Cause::Fault } else { Cause::Other }));
+    let details = record.details.of(named);
+    let workload = details.and_then(|found| found.workload.clone());
+    // A probe that fails for lack of CPU is only the symptom.
+    let is_starved = named.is_any(&[EventKind::CpuRestarted, EventKind::CpuUnready]);
+    let is_named = |index: &usize| is_starved && workload == Some(model.workload_full_name(*index));
+    if let Some(part) = (0..model.workload_count()).find(is_named).and_then(|index| cpu::shortage(model, record, index))
+    {
+        return part.with_events(events::ids(record, event));
+    }
+    let source = workload.as_ref().and_then(|name| model.objects.workloads.get(name)).map_or("", |found| &found.source);
+    let group = || details.and_then(|found| found.node_group.clone()).map(Subject::NodeGroup);
+    let subject = workload.map(Subject::Workload).or_else(group).unwrap_or(Subject::Cluster);
+    let part = Part::new(Stage::Other, cause, subject, 1.0, clause(model, record, event));
+    part.defined_at(source).with_events(events::ids(record, event))
+}
+
+/// Maps an event to the setting or limit that it reveals.
+fn cause_of(record: &DetailedRecord, event: &Fact) -> Option<Cause> {
+    use EventKind::*;
+    if record.details.of(event).is_some_and(|details| details.nat_gateway.is_some()) {
+        return Some(Cause::SingleNatGateway);
+    }
+    Some(match event.event_kind()? {
+        AutoscalerIdle | AutoscalerUnhealthy => Cause::AutoscalerUnavailable,
+        AutoscalerCannot | KarpenterCannot => Cause::NodeGroupMaximum,
+        AutoscalerDecides | KarpenterProvisions | FargateLaunched | NodeReady | NodeReplacementReady => {
+            Cause::NodeLaunchTime
+        }
+        AutoscalerRemoves
+        | AutoscalerRemovesEmpty
+        | InstanceUnneeded
+        | KarpenterExpired
+        | KarpenterRefuses
+        | KarpenterRemovesUnderutilized
+        | KarpenterReplacesDrifted
+        | KarpenterReplacesUnderutilized => Cause::Consolidation,
+        CapacityShort | FargateNoCapacity | GroupNoCapacity | KarpenterNoCapacity => Cause::InstanceCapacity,
+        CpuNoCredits => Cause::CpuCredits,
+        CpuRestarted | PodProbeFailed | TrafficRestarted => Cause::LivenessProbe,
+        CpuSaturated => Cause::NodeCpu,
+        CpuUnready | TrafficUnready => Cause::ReadinessProbe,
+        DiskEvicted | DiskPressure => Cause::DiskPressure,
+        DnsLoses | DnsOutOfMemory | DnsRecordsExpire => Cause::ClusterDns,
+        Ec2Throttled | FargateQuota | FargateThrottled | GroupThrottled | KarpenterThrottled => Cause::AwsQuota,
+        AwsNoImage | PodNoImage => Cause::ImageRegistry,
+        GroupRebalances => Cause::ZoneRebalancing,
+        ImagePull => Cause::ImagePullTime,
+        InterfaceNoAddress | PodNoAddress | SubnetShort | TrafficNoAddresses => Cause::IpAddresses,
+        KarpenterInterrupted | SpotNotice => Cause::SpotInterruption,
+        MemoryEvicted | MemoryNoneLeft => Cause::MemoryRequest,
+        MemoryLimit => Cause::MemoryLimit,
+        NodesOlder => Cause::VersionSkew,
+        PodBoundToZone => Cause::ZonalVolume,
+        PodNoRoom => Cause::NoSpareCapacity,
+        PodOverQuota => Cause::ResourceQuota,
+        PodPreempted => Cause::Preemption,
+        PodRefused => Cause::DisruptionBudget,
+        Ec2Unreached | PodNoService if event.cause.is_none() => Cause::MissingVpcEndpoint,
+        VolumeWait => Cause::VolumeAttachment,
+        _ => return None,
+    })
+}
+
+/// Returns a part for the most frequent of `events`, which are all of one kind, with their count and duration as its
+/// detail.
+fn most_frequent(model: &Model, record: &DetailedRecord, events: &[&Fact]) -> Option<Part> {
+    let event = events.iter().rev().max_by_key(|event| event.count)?;
+    // Scale-ins and scale-outs share an event kind but are counted separately.
+    let is_scale_in = |event: &Fact| record.details.of(event).is_some_and(|details| details.is_scale_in);
+    let repeats: Vec<&Fact> = events.iter().copied().filter(|other| is_scale_in(other) == is_scale_in(event)).collect();
+    let fault = Spec::of(model).schedule().find(|step| event.cause.is_none() && step.at() == event.first);
+    let stop = record.timeline.iter().find(|event| event.is(EventKind::FaultStopped));
+    let until_stop =
+        fault.filter(|step| step.is_fault()).zip(stop).map(|(step, stop)| stop.first.saturating_since(step.at()));
+    let duration = fault.and_then(StepSpec::duration).map(|duration| duration.min(until_stop.unwrap_or(duration)));
+    let time = match (duration, repeats.iter().map(|event| event.count).sum()) {
+        (Some(duration), _) => format!("it lasts for {}", format_share_of_run(model, duration)),
+        (None, 1) => format!("in one run, it happens {}", format_time_range(&repeats)),
+        (None, times) => format!("in one run, it happens {} {}", counted(times, "time"), format_time_range(&repeats)),
+    };
+    let rule = event.event_kind().and_then(|kind| mechanism(model, record, kind));
+    let follows = record.timeline.iter().find(|next| next.cause == Some(event.id) && next.weight >= Weight::Turn);
+    Some(event_cause(model, record, event).with_detail(rule.unwrap_or(time)).with_events(follows.map(|next| next.id)))
+}
+
+/// Explains the mechanism by which an event kind does harm, for kinds whose text does not.
+fn mechanism(model: &Model, record: &DetailedRecord, kind: EventKind) -> Option<String> {
+    match kind {
+        EventKind::NodeNotReadyFalsely => {
+            let silence = SimDuration::from_secs_f64(value(record, "api.outage.kubelet")?);
+            let grace = format_duration(model.parameters.node_lifecycle.grace_period);
+            Some(format!(
+                "kubelets could not reach the API server for up to {}, and the node monitor grace period is {grace}",
+                format_duration(silence)
+            ))
+        }
+        EventKind::InstanceRetired => {
+            Some("the node is not drained first, so a PodDisruptionBudget does not help".to_owned())
+        }
+        EventKind::PodsKilled | EventKind::NodeShutsDown => {
+            let refusals = record.timeline.iter().filter(|event| event.is(EventKind::PodRefused));
+            refusals
+                .max_by_key(|event| event.count)
+                .map(|event| format!("the drain did not finish in time: {}", event.text))
+        }
+        EventKind::NodeDrained
+        | EventKind::NodeEmptied
+        | EventKind::KarpenterInterrupted
+        | EventKind::KarpenterReplacesDrifted
+        | EventKind::KarpenterReplacesUnderutilized
+        | EventKind::KarpenterRemovesUnderutilized
+        | EventKind::KarpenterExpired => Some("a drain evicts pods before their replacements are Ready".to_owned()),
+        _ => None,
+    }
+}
+
+/// Returns the fallback part for a metric that no timeline event explains.
+fn unexplained(model: &Model, record: &DetailedRecord) -> Part {
+    let has_fault = record.timeline.iter().any(|event| event.is(EventKind::FaultBegins));
+    let text = match Spec::of(model).schedule().next().is_none() && !has_fault {
+        true => "this is the cluster's steady state, because the run has no fault and no change",
+        false => "no fault or change in the timeline explains this value. Run without them to see the steady state",
+    };
+    Part::new(Stage::Other, Cause::Other, Subject::Cluster, 1.0, text).ordinary()
+}

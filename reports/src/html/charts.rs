@@ -1,0 +1,204 @@
+//! The charts of the HTML report, in tabs for all replications and for one run of each case, with the data for their
+//! tooltips.
+
+use super::case_name;
+use crate::chart::{Chart, Figure, Gantt, inline_gantt, inline_svg};
+use crate::numbers::significant;
+use crate::text::harmless;
+use crate::{Report, figures};
+use serde::Serialize;
+use sim_study::{Band, Findings};
+
+/// The size of a chart in CSS pixels, before it is scaled to its column.
+const SIZE: [u32; 2] = [540, 165];
+/// The size on a phone, where scaling down the wide chart would make its text unreadable.
+const NARROW_SIZE: [u32; 2] = [350, 165];
+/// The number of charts directly below the headline.
+const FIRST: usize = 4;
+
+#[derive(Serialize)]
+pub struct Charts {
+    /// The outage chart, and its replication if it shows a single run.
+    outages: Option<(Responsive, Option<u32>)>,
+    stages: Option<Responsive>,
+    /// The time series charts that are visible without expanding a section.
+    first: Vec<Responsive>,
+    tabs: Vec<Tab>,
+    /// A list of [`Values`] as JSON that is safe to embed in a script element.
+    values: String,
+}
+
+/// A chart in two widths, of which the style sheet shows one.
+#[derive(Serialize)]
+struct Responsive {
+    wide: String,
+    narrow: String,
+}
+
+#[derive(Serialize)]
+struct Tab {
+    label: String,
+    note: String,
+    groups: Vec<Group>,
+}
+
+#[derive(Serialize)]
+struct Group {
+    title: String,
+    charts: Vec<String>,
+}
+
+/// The values of one chart.
+#[derive(Serialize)]
+struct Values {
+    unit: sim_study::Unit,
+    end_s: f64,
+    lines: Vec<LineValues>,
+}
+
+#[derive(Serialize)]
+struct LineValues {
+    label: String,
+    window_s: f64,
+    values: Vec<serde_json::Value>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    low: Vec<serde_json::Value>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    high: Vec<serde_json::Value>,
+}
+
+/// Builds the charts of a report.
+pub fn charts_section(document: &Report) -> Charts {
+    let mut values = Vec::new();
+    let findings = &document.findings;
+    let all = match findings.replications {
+        1 => ("The run".to_owned(), String::new()),
+        n => (
+            format!("All {n} replications"),
+            "Each line is the mean over the replications (the median for times), and the band is its 95 % confidence interval. \
+             If the cases differ widely, select them one by one."
+                .to_owned(),
+        ),
+    };
+    let mut tabs = Vec::new();
+    if !document.variants.is_empty() {
+        let note = "Each line is the mean over the replications of the scenario or of one variant.";
+        let label = ("Variants".to_owned(), note.to_owned());
+        tabs.push(tab(label, figures::side_by_side(document), &mut values));
+    }
+    tabs.push(tab(all, figures::for_all_runs(document, findings), &mut values));
+    if findings.replications > 1 {
+        for (at, record) in document.records.iter().enumerate() {
+            let note = format!("One run: replication {}, {}.", record.replication, case_name(document, at));
+            let label = format!("Case {}", at + 1);
+            tabs.push(tab((label, note), figures::for_run(document, record), &mut values));
+        }
+    }
+    let responsive = |chart: &Chart| {
+        let wide = render_chart(chart, &mut values);
+        Responsive { wide, narrow: inline_svg(chart, NARROW_SIZE, values.len() - 1) }
+    };
+    let first = key_charts(document).iter().map(responsive).collect();
+    // A script element ends at any `</script`, even inside a string.
+    let values = serde_json::to_string(&values).expect("plain numbers and names").replace('<', "\\u003c");
+    let outages = figures::outages(document).map(|(chart, replication)| (gantt(&chart, true), replication));
+    Charts { outages, stages: figures::stages(document).map(|chart| gantt(&chart, false)), first, tabs, values }
+}
+
+fn gantt(chart: &Gantt, has_cursor: bool) -> Responsive {
+    let [wide, narrow] =
+        [SIZE[0], NARROW_SIZE[0]].map(|width| inline_gantt(&Gantt { width, ..chart.clone() }, has_cursor));
+    Responsive { wide, narrow }
+}
+
+/// Returns the most informative charts: series that vary, ranked by how closely their names match an objective's
+/// metric.
+fn key_charts(document: &Report) -> Vec<Chart> {
+    let relevance = |band: &Band| {
+        let shared = |measure: &str| measure.split('.').zip(band.name.split('.')).take_while(|(a, b)| a == b).count();
+        let objectives = document.plan.objectives.iter();
+        let is_measured = objectives.clone().any(|objective| objective.measure == band.name);
+        let is_about_workloads =
+            ["traffic.", "pods.", "workload.", "nodes."].iter().any(|area| band.name.starts_with(area));
+        (is_measured, is_about_workloads, objectives.map(|objective| shared(&objective.measure)).max())
+    };
+    let varies =
+        |band: &&Band| band.mean.iter().flatten().any(|value| Some(value) != band.mean.iter().flatten().next());
+    let mut bands: Vec<Band> = document.findings.bands.iter().filter(varies).cloned().collect();
+    bands.sort_by_key(|band| std::cmp::Reverse(relevance(band)));
+    bands.truncate(FIRST + 1);
+    let figures = figures::for_all_runs(document, &Findings { bands, ..document.findings.clone() });
+    let mut charts: Vec<Chart> = figures.into_iter().flat_map(|figure| figure.charts).collect();
+    // Latencies vary in every run, so they are the least informative.
+    charts.sort_by_key(|chart| chart.log);
+    charts.truncate(FIRST);
+    charts
+}
+
+fn render_chart(chart: &Chart, values: &mut Vec<Values>) -> String {
+    values.push(values_of(chart));
+    inline_svg(chart, SIZE, values.len() - 1)
+}
+
+fn tab((label, note): (String, String), figures: Vec<Figure>, values: &mut Vec<Values>) -> Tab {
+    let mut draw = |chart: &Chart| render_chart(chart, values);
+    let groups = figures.iter().map(|figure| {
+        let group = Group { title: figure.title.clone(), charts: figure.charts.iter().map(&mut draw).collect() };
+        (figure.name.as_str(), group)
+    });
+    Tab { label, note, groups: paired(groups.collect()) }
+}
+
+/// Arranges charts in pairs: each client class's availability next to its latency, and the remaining charts in one
+/// group.
+fn paired(groups: Vec<(&str, Group)>) -> Vec<Group> {
+    let mut paired: Vec<Group> = Vec::new();
+    let mut small = Group { title: "Nodes, pods and other metrics".to_owned(), charts: Vec::new() };
+    for (name, group) in groups {
+        match paired.last_mut() {
+            Some(last)
+                if last.charts.len() == group.charts.len()
+                    && group.charts.len() > 1
+                    && name.starts_with("api-latency") =>
+            {
+                last.title = "API availability and latency of successful requests, by client class".to_owned();
+                let left = std::mem::take(&mut last.charts);
+                last.charts = left.into_iter().zip(group.charts).flat_map(|(left, right)| [left, right]).collect();
+            }
+            _ if name.starts_with("variants") || name.starts_with("api-") => paired.push(group),
+            _ => small.charts.extend(group.charts),
+        }
+    }
+    if !small.charts.is_empty() {
+        paired.push(small);
+    }
+    paired
+}
+
+fn values_of(chart: &Chart) -> Values {
+    let lines = chart.lines.iter().map(|line| LineValues {
+        label: harmless(&line.label),
+        window_s: line.window_s,
+        values: compacted(&line.values),
+        low: line.band.as_ref().map(|band| compacted(&band.low)).unwrap_or_default(),
+        high: line.band.as_ref().map(|band| compacted(&band.high)).unwrap_or_default(),
+    });
+    Values { unit: chart.unit, end_s: chart.end_s, lines: lines.collect() }
+}
+
+/// Run-length encodes values as JSON, with repeats as `[value, count]`. Most series are flat most of the time.
+fn compacted(values: &[Option<f64>]) -> Vec<serde_json::Value> {
+    let rounded = values.chunk_by(|one, next| one == next).flat_map(|equal| vec![short(equal[0]); equal.len()]);
+    let rounded: Vec<_> = rounded.collect();
+    let entry = |equal: &[serde_json::Value]| match equal {
+        [single] => single.clone(),
+        _ => serde_json::json!([equal[0], equal.len()]),
+    };
+    rounded.chunk_by(|one, next| one == next).map(entry).collect()
+}
+
+/// Rounds a value to five significant digits, the most that a tooltip shows.
+fn short(value: Option<f64>) -> serde_json::Value {
+    let shown = value.filter(|value| value.is_finite()).map(|value| significant(value, 5).replace(',', ""));
+    shown.and_then(|shown| shown.parse::<serde_json::Number>().ok()).map_or(serde_json::Value::Null, Into::into)
+}

@@ -1,0 +1,564 @@
+//! Draws the VPC at one point in time. Zones are columns, with the API servers and load balancer at the top, external
+//! clients in the middle, and subnets at the bottom. Paths to the API endpoint are lines: solid for public, double for
+//! private, and dashed for blocked paths, whose numbers refer to a list below the drawing.
+//!
+//! Lines run in reserved lanes, so that none crosses a box. Each column has two lanes on the left for egress paths and
+//! one on the right for paths to the EKS ENIs, and a horizontal bus runs between adjacent rows.
+
+use crate::text::{truncate, xml};
+use sim_eks::plan::{ClientPlace, Family, Network, Plan, ZoneId};
+use sim_eks::record::NetworkMoment;
+use sim_eks::{Flow, Path};
+use std::fmt::Write;
+
+const WIDTH: f64 = 1000.0;
+const BOX: f64 = 22.0;
+const GAP: f64 = 6.0;
+const CLIENT_WIDTH: f64 = 176.0;
+
+/// A VPC drawing with its footnotes.
+pub struct Drawing {
+    /// The SVG element.
+    pub svg: String,
+    /// Descriptions of the blocked paths, in the order of their numbers.
+    pub closed: Vec<String>,
+}
+
+/// Draws the VPC of a plan in its state at `moment`.
+pub fn draw(plan: &Plan, moment: &NetworkMoment) -> Drawing {
+    let mut sheet = Diagram::new(plan, moment);
+    sheet.control_plane();
+    sheet.external_clients();
+    sheet.vpc();
+    sheet.draw_paths();
+    sheet.finish()
+}
+
+/// Returns the name of a zone.
+fn zone_name(plan: &Plan, zone: ZoneId) -> &str {
+    plan.cluster.zones.get(zone.index()).map_or("?", |zone| zone.name.as_str())
+}
+
+/// The bounding box of a drawn element, to which lines attach.
+#[derive(Clone, Copy, Default)]
+struct BoundingBox {
+    left: f64,
+    right: f64,
+    top: f64,
+    bottom: f64,
+}
+
+impl BoundingBox {
+    fn middle(self) -> f64 {
+        (self.top + self.bottom) / 2.0
+    }
+    fn centre(self) -> f64 {
+        (self.left + self.right) / 2.0
+    }
+}
+
+/// The origin of network paths: a client or a group of nodes.
+struct Source {
+    name: String,
+    at: BoundingBox,
+    /// The source's zone; `None` outside the VPC.
+    zone: Option<ZoneId>,
+    /// Whether it is in a connected network.
+    connected: bool,
+    paths: Vec<Path>,
+}
+
+struct Diagram<'a> {
+    plan: &'a Plan,
+    network: &'a Network,
+    moment: &'a NetworkMoment,
+    zones: Vec<ZoneId>,
+    back: String,
+    lines: Vec<(&'static str, String)>,
+    front: String,
+    /// The running API servers. No open path ends at a failed one.
+    servers: Vec<(ZoneId, BoundingBox)>,
+    balancers: Vec<(ZoneId, BoundingBox)>,
+    interfaces: Vec<(usize, BoundingBox)>,
+    gateways: Vec<(usize, BoundingBox)>,
+    igw: BoundingBox,
+    sources: Vec<Source>,
+    closed: Vec<String>,
+    /// The y coordinates of the buses: below the load balancer, below the VPC's top edge, above the ENIs, below the
+    /// ENIs, and between the subnet rows.
+    buses: [f64; 5],
+    y: f64,
+}
+
+impl<'a> Diagram<'a> {
+    fn new(plan: &'a Plan, moment: &'a NetworkMoment) -> Self {
+        let known = |zone: &ZoneId| {
+            plan.cluster.zones[zone.index()].in_cluster
+                || moment.servers.iter().any(|(at, _)| at == zone)
+                || moment.balancer.contains(zone)
+        };
+        Diagram {
+            plan,
+            network: &plan.cluster.network,
+            moment,
+            zones: (0..plan.cluster.zones.len() as u8).map(ZoneId).filter(known).collect(),
+            back: String::new(),
+            lines: Vec::new(),
+            front: String::new(),
+            servers: Vec::new(),
+            balancers: Vec::new(),
+            interfaces: Vec::new(),
+            gateways: Vec::new(),
+            igw: BoundingBox::default(),
+            sources: Vec::new(),
+            closed: Vec::new(),
+            buses: [0.0; 5],
+            y: 4.0,
+        }
+    }
+
+    fn column(&self, zone: ZoneId) -> (f64, f64) {
+        let width = (WIDTH - 16.0) / self.zones.len().max(1) as f64;
+        let at = self.zones.iter().position(|known| *known == zone).unwrap_or(0);
+        (8.0 + at as f64 * width, width)
+    }
+
+    fn area(&mut self, class: &str, [x, y, width, height]: [f64; 4]) {
+        let _ = write!(
+            self.back,
+            "<rect class=\"{class}\" x=\"{x:.0}\" y=\"{y:.0}\" width=\"{width:.0}\" height=\"{height:.0}\" rx=\"4\"/>"
+        );
+    }
+
+    /// Draws text truncated to `width` pixels, with the full text as a tooltip if it was shortened.
+    fn text(&mut self, class: &str, x: f64, y: f64, width: f64, text: &str) {
+        let shown = truncate(text, (width / 6.1).max(3.0) as usize);
+        let title = if shown == text { String::new() } else { format!("<title>{}</title>", xml(text)) };
+        let _ = write!(self.front, "<text class=\"{class}\" x=\"{x:.0}\" y=\"{y:.0}\">{title}{}</text>", xml(&shown));
+    }
+
+    /// Draws a labeled box. A failed component is dashed and marked with a cross.
+    fn boxed(&mut self, class: &str, x: f64, y: f64, width: f64, text: &str, is_up: bool) -> BoundingBox {
+        let class = if is_up { class.to_owned() } else { format!("{class} dead") };
+        let _ = write!(
+            self.front,
+            "<rect class=\"{class}\" x=\"{x:.0}\" y=\"{y:.0}\" width=\"{width:.0}\" height=\"{BOX:.0}\" rx=\"3\"/>"
+        );
+        let text = if is_up { text.to_owned() } else { format!("✕ {text}") };
+        self.text("label", x + 6.0, y + 15.0, width - 10.0, &text);
+        BoundingBox { left: x, right: x + width, top: y, bottom: y + BOX }
+    }
+
+    /// Draws the AWS-managed API servers and load balancer addresses.
+    fn control_plane(&mut self) {
+        let top = self.y;
+        self.area("owned", [2.0, top, WIDTH - 4.0, 112.0]);
+        self.text("title", 10.0, top + 15.0, 420.0, "Control plane (AWS-managed VPC)");
+        for zone in self.zones.clone() {
+            let (x, width) = self.column(zone);
+            let name = zone_name(self.plan, zone).to_owned();
+            let name = if self.moment.dark.contains(&zone) { format!("{name}: down") } else { name };
+            self.text("zone", x + 10.0, top + 31.0, width - 20.0, &name);
+            let zone_servers: Vec<bool> =
+                self.moment.servers.iter().filter(|(at, _)| *at == zone).map(|(_, is_up)| *is_up).collect();
+            for (n, is_up) in zone_servers.iter().enumerate() {
+                let share = (width - 20.0) / zone_servers.len() as f64;
+                let bounds =
+                    self.boxed("server", x + 10.0 + n as f64 * share, top + 40.0, share - 4.0, "API server", *is_up);
+                if *is_up {
+                    self.servers.push((zone, bounds));
+                }
+            }
+            if self.moment.balancer.contains(&zone) {
+                let is_zone_down = self.moment.dark.contains(&zone);
+                let bounds =
+                    self.boxed("balancer", x + 10.0, top + 82.0, width * 0.52, "NLB, public address", !is_zone_down);
+                self.balancers.push((zone, bounds));
+            }
+        }
+        self.y = top + 112.0 + 14.0;
+        self.buses[0] = top + 112.0 + 8.0;
+    }
+
+    /// Draws the clients on the internet and in connected networks.
+    fn external_clients(&mut self) {
+        let top = self.y + 6.0;
+        let clients = self.plan.clients.iter();
+        let outside: Vec<_> =
+            clients.filter(|client| !matches!(client.place, ClientPlace::Subnet { .. })).cloned().collect();
+        let in_a_row = ((WIDTH - 90.0) / (CLIENT_WIDTH + GAP)) as usize;
+        for (n, client) in outside.iter().enumerate() {
+            let (row, place) = (n / in_a_row, n % in_a_row);
+            let (x, y) = (80.0 + place as f64 * (CLIENT_WIDTH + GAP), top + row as f64 * (BOX + 10.0));
+            let connected = matches!(client.place, ClientPlace::Connected { .. });
+            let from = match &client.place {
+                ClientPlace::Connected { network, .. } => {
+                    self.network.connected.get(*network).map_or("?", |network| network.name.as_str())
+                }
+                _ => "internet",
+            };
+            let class = if connected { "client connected" } else { "client" };
+            let at = self.boxed(class, x, y, CLIENT_WIDTH, &format!("{} ({from})", client.name), true);
+            self.add_source(&client.name, at, None, connected);
+        }
+        let rows = outside.len().div_ceil(in_a_row).max(1);
+        self.y = top + rows as f64 * (BOX + 10.0) + 16.0;
+    }
+
+    fn add_source(&mut self, name: &str, at: BoundingBox, zone: Option<ZoneId>, connected: bool) {
+        let is_from_source = |path: &&Path| path.from == name && path.flow == Flow::Endpoint;
+        let paths: Vec<Path> = self.moment.paths.iter().filter(is_from_source).cloned().collect();
+        self.sources.push(Source { name: name.to_owned(), at, zone, connected, paths });
+    }
+
+    /// Draws the VPC with its internet gateway, EKS ENIs and subnets.
+    fn vpc(&mut self) {
+        let top = self.y;
+        self.buses[1] = top + 22.0;
+        self.buses[2] = top + 34.0;
+        let strip = top + 42.0;
+        self.buses[3] = strip + BOX + 8.0;
+        for (n, interface) in self.moment.interfaces.iter().enumerate() {
+            let (x, width) = self.column(interface.zone);
+            let before = self.moment.interfaces[..n].iter().filter(|other| other.zone == interface.zone).count();
+            let in_zone = self.moment.interfaces.iter().filter(|other| other.zone == interface.zone).count();
+            let share = (width - 44.0) / in_zone as f64;
+            let x = x + 22.0 + before as f64 * share;
+            let text = format!("EKS ENI {}", interface.address);
+            let bounds = self.boxed("interface", x, strip, share - 4.0, &text, interface.works);
+            self.interfaces.push((n, bounds));
+        }
+        let public = self.row(true, self.buses[3] + 10.0);
+        self.buses[4] = public + 7.0;
+        let bottom = self.row(false, public + 14.0);
+        let endpoints: Vec<String> = self
+            .network
+            .vpc_endpoints
+            .iter()
+            .map(|service| match self.moment.endpoints_dead.contains(service) {
+                true => format!("✕ {}", service.name()),
+                false => service.name().to_owned(),
+            })
+            .collect();
+        let endpoints = if endpoints.is_empty() { "none".to_owned() } else { endpoints.join(", ") };
+        self.text("small", 14.0, bottom + 14.0, WIDTH - 28.0, &format!("VPC endpoints: {endpoints}"));
+        let height = bottom + 22.0 - top;
+        let subnets = std::mem::take(&mut self.back);
+        self.area("vpc", [2.0, top, WIDTH - 4.0, height]);
+        self.back.push_str(&subnets);
+        for zone in self.zones.clone().iter().skip(1) {
+            let (x, _) = self.column(*zone);
+            let _ = write!(
+                self.back,
+                "<line class=\"border\" x1=\"{x:.0}\" y1=\"{:.0}\" x2=\"{x:.0}\" y2=\"{:.0}\"/>",
+                top + 38.0,
+                bottom
+            );
+        }
+        let (x, width) = self.zones.first().map_or((8.0, WIDTH), |zone| self.column(*zone));
+        self.text(
+            "title",
+            (x + width * 0.66 + 12.0).max(130.0),
+            top + 15.0,
+            500.0,
+            &format!("VPC {}", self.network.cidr),
+        );
+        let gateways = if self.network.family == Family::IPv6 { "internet gateways" } else { "internet gateway" };
+        self.igw = self.boxed("gateway", 8.0, top - 11.0, 116.0, gateways, true);
+        self.y = top + height + 6.0;
+    }
+
+    /// Draws the row of public or private subnets, and returns its bottom edge.
+    fn row(&mut self, public: bool, top: f64) -> f64 {
+        let mut lowest = top;
+        for zone in self.zones.clone() {
+            let mut y = top;
+            for subnet in 0..self.network.subnets.len() {
+                let planned = &self.network.subnets[subnet];
+                if planned.zone == zone && planned.public == public {
+                    y = self.subnet(subnet, y) + GAP;
+                }
+            }
+            lowest = lowest.max(y - GAP);
+        }
+        lowest
+    }
+
+    fn subnet(&mut self, index: usize, top: f64) -> f64 {
+        let network = self.network;
+        let subnet = &network.subnets[index];
+        let (column, width) = self.column(subnet.zone);
+        let (x, width) = (column + 20.0, width - 34.0);
+        let kind = if subnet.public { "public" } else { "private" };
+        self.text("strong", x + 6.0, top + 14.0, width - 12.0, &format!("{kind} subnet {}", subnet.cidr));
+        let free = self.moment.free_addresses.get(index).copied().unwrap_or_default();
+        self.text("small", x + 6.0, top + 27.0, width - 12.0, &format!("{free} free IP addresses"));
+        let mut y = top + 33.0;
+        for (nat, gateway) in network.nat_gateways.iter().enumerate() {
+            let is_in_subnet = gateway.subnet.map_or(subnet.public && gateway.zone == subnet.zone, |at| at == index);
+            if is_in_subnet {
+                let is_up = self.moment.nat_lives.get(nat).copied().unwrap_or(true);
+                let text = format!("NAT gateway {}", gateway.address);
+                let bounds = self.boxed("gateway", x + 6.0, y, width - 12.0, &text, is_up);
+                self.gateways.push((nat, bounds));
+                y += BOX + GAP;
+            }
+        }
+        y = self.hosts(index, [x + 6.0, y, width - 12.0]);
+        self.area(if subnet.public { "subnet public" } else { "subnet" }, [x, top, width, y - top]);
+        y
+    }
+
+    /// Draws the nodes and clients in a subnet, and returns the bottom edge of the last one.
+    fn hosts(&mut self, index: usize, [x, mut y, width]: [f64; 3]) -> f64 {
+        let plan = self.plan;
+        let zone = self.network.subnets[index].zone;
+        let is_zone_down = self.moment.dark.contains(&zone);
+        let groups: Vec<&str> = plan
+            .cluster
+            .node_groups
+            .iter()
+            .filter(|group| group.zones.iter().zip(&group.subnets).any(|(at, subnet)| *at == zone && *subnet == index))
+            .map(|group| group.name.as_str())
+            .collect();
+        if !groups.is_empty() {
+            let text = match groups.len() {
+                1..=2 => format!("{} nodes", groups.join(", ")),
+                many => format!("{many} node groups"),
+            };
+            let at = self.boxed("nodes", x, y, width, &text, !is_zone_down);
+            y += BOX + GAP;
+            let is_from_subnet = |path: &&Path| {
+                let nodes = path.nodes.as_ref();
+                nodes.is_some_and(|nodes| nodes.zone == zone && groups.contains(&nodes.group.as_str()))
+            };
+            let to_api = |path: &&Path| matches!(path.flow, Flow::Endpoint | Flow::Service);
+            let paths: Vec<Path> = self.moment.paths.iter().filter(is_from_subnet).filter(to_api).cloned().collect();
+            let name = format!("nodes in {}", zone_name(plan, zone));
+            self.sources.push(Source { name, at, zone: Some(zone), connected: false, paths });
+        }
+        for client in &plan.clients {
+            if matches!(&client.place, ClientPlace::Subnet { subnet, .. } if *subnet == index) {
+                let at = self.boxed("client", x, y, width, &client.name, !is_zone_down);
+                self.add_source(&client.name, at, Some(zone), false);
+                y += BOX + GAP;
+            }
+        }
+        y
+    }
+
+    /// Draws the paths from all sources to the API server.
+    fn draw_paths(&mut self) {
+        for source in std::mem::take(&mut self.sources) {
+            for path in &source.paths {
+                // A stored hop has no kind, so its name identifies it.
+                match path.open {
+                    true if path.way.iter().any(|hop| hop.name.contains("interface")) => self.private_path(&source),
+                    true => self.public_path(&source, path),
+                    false => self.blocked_path(&source, path),
+                }
+            }
+        }
+    }
+
+    fn private_path(&mut self, source: &Source) {
+        let working: Vec<(usize, BoundingBox)> =
+            self.interfaces.iter().copied().filter(|(n, _)| self.moment.interfaces[*n].works).collect();
+        for (n, bounds) in working {
+            let to = bounds.left + (bounds.right - bounds.left) * 0.62;
+            match source.zone {
+                Some(zone) => {
+                    let (x, width) = self.column(zone);
+                    let lane = x + width - 7.0;
+                    let (from, bus) = (source.at, self.buses[3]);
+                    self.line(
+                        "private",
+                        &[
+                            (from.right, from.middle()),
+                            (lane, from.middle()),
+                            (lane, bus),
+                            (to, bus),
+                            (to, bounds.bottom),
+                        ],
+                    );
+                }
+                None => {
+                    let (from, bus, to) = (source.at, self.buses[2], bounds.left + 12.0);
+                    self.line(
+                        "private",
+                        &[(from.centre(), from.bottom), (from.centre(), bus), (to, bus), (to, bounds.top)],
+                    );
+                }
+            }
+            self.lead_to_server(n, (to, bounds.top));
+        }
+    }
+
+    /// Draws the line from the top of an ENI to its API server, around the load balancer's address.
+    fn lead_to_server(&mut self, interface: usize, (x, top): (f64, f64)) {
+        let interface = &self.moment.interfaces[interface];
+        let (column, width) = self.column(interface.zone);
+        let lane = x.max(column + width * 0.66);
+        let Some((anchor, server)) = self.running_server(interface.leads_to, lane) else { return };
+        let (over, below) = (top - 2.0, server.bottom + 6.0);
+        self.line(
+            "private",
+            &[(x, top), (x, over), (lane, over), (lane, below), (anchor, below), (anchor, server.bottom)],
+        );
+    }
+
+    /// Returns the running API server in `zone` that is nearest to `x`, and the point on its bottom edge where a line
+    /// ends.
+    fn running_server(&self, zone: ZoneId, x: f64) -> Option<(f64, BoundingBox)> {
+        let zone_servers = self.servers.iter().filter(|(at, _)| *at == zone);
+        // With very many servers, a box is narrower than its margins, so `clamp` would panic.
+        let anchors = zone_servers.map(|(_, bounds)| (x.min(bounds.right - 8.0).max(bounds.left + 8.0), *bounds));
+        anchors.min_by(|(one, _), (other, _)| (one - x).abs().total_cmp(&(other - x).abs()))
+    }
+
+    fn public_path(&mut self, source: &Source, path: &Path) {
+        let bus = self.buses[0];
+        match source.zone {
+            Some(zone) => {
+                self.egress_path(source, zone, path);
+                let x = self.igw.centre();
+                self.line("public", &[(x, self.igw.top), (x, bus)]);
+            }
+            None => {
+                let from = source.at;
+                self.line("public", &[(from.centre(), from.top), (from.centre(), bus)]);
+            }
+        }
+        let start = if source.zone.is_some() { self.igw.centre() } else { source.at.centre() };
+        for (zone, bounds) in self.balancers.clone() {
+            if self.moment.dark.contains(&zone) {
+                continue;
+            }
+            self.line("public", &[(start, bus), (bounds.centre(), bus), (bounds.centre(), bounds.bottom)]);
+            let is_running = |server: &&(ZoneId, bool)| server.1;
+            let near = self.moment.servers.iter().filter(is_running).find(|(at, _)| *at == zone);
+            let Some((target, _)) = near.or_else(|| self.moment.servers.iter().find(is_running)) else { continue };
+            let (x, width) = self.column(*target);
+            let towards = if *target == zone { bounds.centre() } else { x + width / 2.0 + 20.0 };
+            if let Some((to, server)) = self.running_server(*target, towards) {
+                let between = bounds.top - 9.0;
+                self.line(
+                    "public",
+                    &[(bounds.centre(), bounds.top), (bounds.centre(), between), (to, between), (to, server.bottom)],
+                );
+            }
+        }
+    }
+
+    /// Draws the egress path from a host in a subnet to the internet gateway, through its NAT gateway if it has one.
+    fn egress_path(&mut self, source: &Source, zone: ZoneId, path: &Path) {
+        let (column, _) = self.column(zone);
+        let (from, bus) = (source.at, self.buses[1]);
+        let gate = (self.igw.centre(), self.igw.bottom);
+        // A stored hop has no kind, so its name identifies it.
+        let nat = path.way.iter().find(|hop| hop.name.contains("NAT")).and_then(|hop| {
+            let at = self.network.nat_gateways.iter().position(|nat| nat.address.to_string() == hop.address)?;
+            let (_, bounds) = self.gateways.iter().find(|(nat, _)| *nat == at)?;
+            Some((hop.zone?, *bounds))
+        });
+        let Some((nat_zone, bounds)) = nat else {
+            let lane = column + 14.0;
+            return self.line(
+                "public",
+                &[(from.left, from.middle()), (lane, from.middle()), (lane, bus), (gate.0, bus), gate],
+            );
+        };
+        let lane = column + 6.0;
+        let low = bounds.bottom - 6.0;
+        if nat_zone == zone {
+            self.line("public", &[(from.left, from.middle()), (lane, from.middle()), (lane, low), (bounds.left, low)]);
+        } else {
+            let (nat_lane, across) = (self.column(nat_zone).0 + 6.0, self.buses[4]);
+            self.line(
+                "public",
+                &[
+                    (from.left, from.middle()),
+                    (lane, from.middle()),
+                    (lane, across),
+                    (nat_lane, across),
+                    (nat_lane, low),
+                    (bounds.left, low),
+                ],
+            );
+        }
+        let (out, high) = (self.column(nat_zone).0 + 14.0, bounds.top + 6.0);
+        self.line("public", &[(bounds.left, high), (out, high), (out, bus), (gate.0, bus), gate]);
+    }
+
+    /// Draws a blocked path as a numbered, dashed stub at its source.
+    fn blocked_path(&mut self, source: &Source, path: &Path) {
+        let origin = match path.flow {
+            Flow::Service => format!("pods on {}", source.name),
+            _ => source.name.clone(),
+        };
+        let text = format!("The API server is unreachable from {origin}: {}. Fix: {}", path.decided_by, path.opened_by);
+        let number = match self.closed.iter().position(|known| *known == text) {
+            Some(at) => at + 1,
+            None => {
+                self.closed.push(text);
+                self.closed.len()
+            }
+        };
+        let is_private = path.flow == Flow::Service || path.way.iter().any(|hop| hop.name.contains("interface"));
+        let from = source.at;
+        let (start, end) = match (source.zone, is_private) {
+            (Some(zone), true) => {
+                let (x, width) = self.column(zone);
+                ((from.right, from.middle()), (x + width - 7.0, from.middle()))
+            }
+            (Some(zone), false) => ((from.left, from.middle()), (self.column(zone).0 + 8.0, from.middle())),
+            (None, _) if source.connected => ((from.centre(), from.bottom), (from.centre(), from.bottom + 9.0)),
+            (None, _) => ((from.centre(), from.top), (from.centre(), from.top - 9.0)),
+        };
+        self.line("closed", &[start, end]);
+        let (x, y) = end;
+        let _ = write!(
+            self.front,
+            "<circle class=\"number\" cx=\"{x:.0}\" cy=\"{y:.0}\" r=\"8\"/><text class=\"number\" x=\"{x:.0}\" y=\"{:.0}\">{number}</text>",
+            y + 4.0
+        );
+    }
+
+    /// Adds a polyline, unless an identical one exists.
+    fn line(&mut self, class: &'static str, points: &[(f64, f64)]) {
+        let points: Vec<String> = points.iter().map(|(x, y)| format!("{x:.0},{y:.0}")).collect();
+        let line = (class, points.join(" "));
+        if !self.lines.contains(&line) {
+            self.lines.push(line);
+        }
+    }
+
+    /// Renders all lines of a class. A double line is a wide line overlaid with a thin one in the background color.
+    fn lines_of(&self, class: &str, drawn_as: &str) -> String {
+        let lines = self.lines.iter().filter(|(line_class, _)| *line_class == class);
+        lines.map(|(_, points)| format!("<polyline class=\"way {drawn_as}\" points=\"{points}\"/>")).collect()
+    }
+
+    fn finish(mut self) -> Drawing {
+        let height = self.y + 26.0;
+        let y = height - 10.0;
+        let key = [
+            ("public", 10.0, "path to the public endpoint"),
+            ("private", 270.0, "private path, through an EKS ENI"),
+            ("closed", 590.0, "blocked (see the list below)"),
+        ];
+        for (class, x, text) in key {
+            self.line(class, &[(x, y - 4.0), (x + 34.0, y - 4.0)]);
+            self.text("small", x + 42.0, y, 300.0, text);
+        }
+        let kinds = [("public", "public"), ("private", "private"), ("private", "inner"), ("closed", "closed")];
+        let lines = kinds.map(|(class, drawn_as)| self.lines_of(class, drawn_as));
+        let svg = format!(
+            "<svg class=\"vpc-drawing\" viewBox=\"0 0 {WIDTH:.0} {height:.0}\" role=\"img\" aria-label=\"The VPC and the network paths to the API endpoint\" xmlns=\"http://www.w3.org/2000/svg\">{}{}{}</svg>",
+            self.back,
+            lines.concat(),
+            self.front
+        );
+        Drawing { svg, closed: self.closed }
+    }
+}

@@ -1,0 +1,491 @@
+//! Building blocks that all report formats share: descriptions of the run, metric names, the worst case, and timeline
+//! milestones.
+
+use crate::text::harmless;
+use crate::{Document, Report, numbers};
+use sim_eks::measures::{self, Told};
+use sim_eks::objects::Objects;
+use sim_eks::parameters::VersionRule;
+use sim_eks::plan::NoteKind;
+use sim_eks::record::{Details, EventKind, Fact, Weight};
+use sim_eks::{OMISSIONS, Omission, Plan};
+use sim_kernel::SimTime;
+use sim_study::{Better, CaseFindings, Estimate, Findings};
+use std::collections::BTreeMap;
+
+/// Returns the command that reproduces a run, as far as it can be derived from the plan.
+pub fn command(plan: &Plan, seed: u64, replications: u32) -> String {
+    let mut command = format!("ekssim run {} --seed {seed}", shell_word(&plan.scenario));
+    if replications != plan.replications {
+        command.push_str(&format!(" --replications {replications}"));
+    }
+    for setting in plan.settings.iter().filter(|setting| setting.origin == "--set") {
+        command.push_str(&format!(" --set {}", shell_word(&format!("{}={}", setting.path, setting.value))));
+    }
+    command
+}
+
+/// Quotes a word for the shell if it contains special characters.
+pub fn shell_word(word: &str) -> String {
+    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,:+%@".contains(c);
+    if !word.is_empty() && word.chars().all(plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+/// Describes the cluster in one line: its version, region, size and etcd model.
+pub fn cluster_line(plan: &Plan, objects: &Objects) -> String {
+    let cluster = &plan.cluster;
+    let zones = cluster.zones.iter().filter(|zone| zone.in_cluster).count();
+    // A NodePool has no desired size, so count its imported nodes.
+    let is_node_pool = |name: &str| cluster.node_groups.iter().any(|group| group.name == name && group.pool.is_some());
+    let in_node_pools = objects.nodes.iter().filter(|node| is_node_pool(&node.group)).count() as u64;
+    format!(
+        "{}: Kubernetes {}.{} in {}, {}, {}, {}; etcd model: {}",
+        cluster.name,
+        cluster.version.major,
+        cluster.version.minor,
+        cluster.region,
+        counted(zones as u64, "zone"),
+        counted(u64::from(cluster.nodes()) + in_node_pools, "node"),
+        workloads(plan),
+        plan.parameters.etcd.backend,
+    )
+}
+
+/// Describes a plan's workloads: `20 pods in 2 Deployments and 1 StatefulSet`. The pod templates of a trace are not
+/// counted as Deployments.
+fn workloads(plan: &Plan) -> String {
+    let planned = plan.pod_trace.as_ref().map_or(usize::MAX, |trace| trace.first_shape as usize);
+    let planned = &plan.deployments[..planned.min(plan.deployments.len())];
+    let with_kind = |kind| planned.iter().filter(|workload| workload.kind_name() == kind).count() as u64;
+    let kinds = ["Deployment", "StatefulSet", "Job"].map(|kind| (kind, with_kind(kind)));
+    let some = kinds.iter().filter(|(_, count)| *count > 0).map(|(kind, count)| counted(*count, kind));
+    let pods = counted(planned.iter().map(|workload| u64::from(workload.replicas)).sum(), "pod");
+    let text = match some.collect::<Vec<_>>() {
+        none if none.is_empty() => pods,
+        some => format!("{pods} in {}", some.join(" and ")),
+    };
+    let trace = plan.pod_trace.as_ref().map(|trace| format!(" and the pods of {}", trace.file));
+    text + &trace.unwrap_or_default()
+}
+
+/// Formats a count with its noun: `1 node`, `1,667 nodes`.
+pub fn counted(count: u64, noun: &str) -> String {
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{} {noun}{plural}", numbers::show(sim_study::Unit::Count, count as f64))
+}
+
+/// Formats a complete count: `both services`, `all 3 services`.
+pub(crate) fn all_of(count: u64, noun: &str) -> String {
+    if count == 2 { format!("both {noun}s") } else { format!("all {}", counted(count, noun)) }
+}
+
+/// Formats `some` out of `all` objectives: `2 of 3 objectives`, `all 3 objectives`, or `1 objective` if there is only
+/// one.
+pub fn objectives(some: usize, all: usize) -> String {
+    match counted(all as u64, "objective") {
+        only if all == 1 => only,
+        _ if some == all => all_of(all as u64, "objective"),
+        several => format!("{some} of {several}"),
+    }
+}
+
+/// Formats a simulated time, truncated to seconds: `0:10:02`.
+pub fn clock(time: SimTime) -> String {
+    let shown = time.to_string();
+    shown.split_once('.').map_or(shown.clone(), |(seconds, _)| seconds.to_owned())
+}
+
+/// Formats an event's time relative to the first fault or change, or to the start if there is none: `+51.2s`, or
+/// `+5m55s to +6m45s` for a repeated event.
+pub fn relative_time(plan: &Plan, objects: &Objects, event: &Fact) -> String {
+    let zero = objects.first_step(plan).unwrap_or(SimTime::ZERO);
+    let since = |time: SimTime| match time.as_nanos() >= zero.as_nanos() {
+        true => format!("+{}", span(time.saturating_since(zero).as_secs_f64())),
+        false => format!("-{}", span(zero.saturating_since(time).as_secs_f64())),
+    };
+    let (first, last) = (since(event.first), since(event.last));
+    if first == last { first } else { format!("{first} to {last}") }
+}
+
+/// Formats a duration for a timeline: milliseconds below one second, tenths below two minutes, and otherwise seconds.
+fn span(seconds: f64) -> String {
+    match seconds {
+        s if s < 1.0 => format!("{s:.3}s"),
+        s if s < 120.0 => format!("{s:.1}s"),
+        s if s < 3_600.0 => format!("{}m{:02}s", s as u64 / 60, s as u64 % 60),
+        s => format!("{}h{:02}m{:02}s", s as u64 / 3_600, s as u64 / 60 % 60, s as u64 % 60),
+    }
+}
+
+/// Finds the estimate of the metric `name`.
+pub fn find_estimate<'a>(estimates: &'a [Estimate], name: &str) -> Option<&'a Estimate> {
+    estimates.iter().find(|estimate| estimate.name == name)
+}
+
+/// The metric families that exist for each client class, as name prefix and heading.
+pub const CLASS_FAMILIES: [(&str, &str); 4] = [
+    ("api.availability.", "availability"),
+    ("api.latency.p50.", "latency p50"),
+    ("api.latency.p99.", "latency p99"),
+    ("api.outage.", "longest outage"),
+];
+
+/// A row of the client table: the client's name, and an estimate for each of [`CLASS_FAMILIES`].
+pub type ClientRow<'a> = (String, [Option<&'a Estimate>; CLASS_FAMILIES.len()]);
+
+/// Returns a row for each client class with data, then for each API workload client if there are several, then for all
+/// clients.
+pub fn client_rows<'a>(plan: &Plan, estimates: &'a [Estimate]) -> Vec<ClientRow<'a>> {
+    let mut classes: Vec<&str> = Vec::new();
+    for estimate in estimates.iter().filter(|estimate| estimate.mean.is_some()) {
+        let class = CLASS_FAMILIES.iter().find_map(|(family, _)| estimate.name.strip_prefix(family));
+        if let Some(class) = class.filter(|class| !classes.contains(class) && !class.ends_with(Findings::EXPECTED)) {
+            classes.push(class);
+        }
+    }
+    let class_row = |class: &str| {
+        let estimate_for = |(family, _)| find_estimate(estimates, format!("{family}{class}").trim_end_matches('.'));
+        (class_name(class), CLASS_FAMILIES.map(estimate_for))
+    };
+    let mut rows: Vec<ClientRow<'_>> = classes.iter().map(|class| class_row(class)).collect();
+    for workload in plan.workloads.iter().filter(|_| plan.workloads.len() > 1) {
+        let estimate_for = |suffix| find_estimate(estimates, &format!("client.{}.{suffix}", workload.name));
+        rows.push((
+            harmless(&workload.name),
+            [estimate_for("availability"), None, estimate_for("latency.p99"), estimate_for("outage")],
+        ));
+    }
+    let all = class_row("");
+    if !classes.is_empty() && all.1.iter().any(Option::is_some) {
+        rows.push(all);
+    }
+    rows
+}
+
+/// Returns the display name of a client class. The empty name means `all clients`.
+pub fn class_name(class: &str) -> String {
+    match class {
+        "" => "all clients".to_owned(),
+        "kubelet.struck_zone" => "kubelet, affected zone".to_owned(),
+        "kubelet.other_zones" => "kubelet, other zones".to_owned(),
+        _ => harmless(class),
+    }
+}
+
+/// Returns whether a metric belongs in the table of client classes.
+pub fn is_client_class_metric(name: &str) -> bool {
+    CLASS_FAMILIES.iter().any(|(family, _)| name.starts_with(family) || name == family.trim_end_matches('.'))
+}
+
+/// The columns of the table of cases, as metric name and heading.
+const CASE_COLUMNS: [(&str, &str); 6] = [
+    ("api.availability", "API availability"),
+    ("api.outage.kubelet", "kubelet outage"),
+    ("nodes.not_ready_falsely", "falsely NotReady"),
+    ("workload.availability", "replica availability"),
+    ("workload.connections.failed", "connections failed"),
+    ("workload.recovery", "recovery"),
+];
+
+/// Returns the names and headings of up to six metrics that distinguish the cases. Falls back to the model's first
+/// metrics if it has none of the usual ones.
+pub fn key_metrics(findings: &Findings) -> Vec<(String, String)> {
+    let known: Vec<_> = CASE_COLUMNS
+        .iter()
+        .filter(|(name, _)| find_estimate(&findings.total, name).is_some())
+        .map(|(name, heading)| ((*name).to_owned(), (*heading).to_owned()))
+        .collect();
+    if !known.is_empty() {
+        return known;
+    }
+    findings.total.iter().take(4).map(|estimate| (estimate.name.clone(), estimate.name.clone())).collect()
+}
+
+/// Returns a metric's display name, or its raw name if it is unknown.
+pub fn heading(name: &str) -> String {
+    measures::heading(name).unwrap_or_else(|| name.to_owned())
+}
+
+/// Metrics that are shown only if the plan replays a pod trace.
+const TRACE_METRICS: [&str; 3] = ["pods.start.p50", "pods.start.p99", "pods.finished"];
+
+/// Returns whether the summaries of a plan show a metric.
+pub fn is_summary_metric(plan: &Plan, name: &str) -> bool {
+    let matters = plan.pod_trace.is_some() || !TRACE_METRICS.contains(&name);
+    matters && measures::find(name).is_some_and(|row| row.told == Told::Summary)
+}
+
+/// Describes the control plane resource with the highest peak utilization, as a sentence with a trailing space. Returns
+/// an empty string if the model reports none.
+pub fn busiest_resource(findings: &Findings) -> String {
+    let limits =
+        findings.total.iter().filter_map(|estimate| Some((estimate.name.strip_prefix("limit.")?, estimate.mean?)));
+    let Some((name, share)) = limits.max_by(|a, b| a.1.total_cmp(&b.1)) else { return String::new() };
+    let words = sim_eks::Resource::ALL
+        .into_iter()
+        .find(|resource| resource.name() == name)
+        .map_or(name, |resource_kind| resource_kind.words());
+    let share = numbers::show(sim_study::Unit::Share, share);
+    format!("Closest to its limit: the {words}, with a peak demand of {share}. ")
+}
+
+/// Returns the index of the case with the lowest API availability, or else with the worst value of the first metric
+/// that has a preferred direction. Ties go to the more probable case.
+pub fn worst_case_index(findings: &Findings) -> usize {
+    let judged = find_estimate(&findings.total, "api.availability")
+        .or_else(|| findings.total.iter().find(|estimate| estimate.better != Better::Neither));
+    let Some(judged) = judged else { return 0 };
+    let badness = |case: &CaseFindings| {
+        let mean = find_estimate(&case.measures, &judged.name).and_then(|estimate| estimate.mean);
+        let sign = if judged.better == Better::Up { -1.0 } else { 1.0 };
+        mean.map_or(f64::NEG_INFINITY, |mean| sign * mean)
+    };
+    let mut worst = 0;
+    for (at, case) in findings.cases.iter().enumerate() {
+        if badness(case) > badness(&findings.cases[worst]) {
+            worst = at;
+        }
+    }
+    worst
+}
+
+/// Selects at most `limit` events for a short timeline, in chronological order: the milestones, then the steps with the
+/// most consequences. Repeated events are merged into one.
+pub fn milestones(timeline: &[Fact], limit: usize) -> Vec<Fact> {
+    prioritized_milestones(timeline, None, &[], limit)
+}
+
+/// Like [`milestones`], but selects the events with the ids in `deciding` first, in that order.
+pub fn prioritized_milestones(
+    timeline: &[Fact],
+    details: Option<&Details>,
+    deciding: &[u32],
+    limit: usize,
+) -> Vec<Fact> {
+    let mut ranked = merge_repeats(timeline, details);
+    let merged_id = |id: &u32| {
+        let key = repeat_key(&timeline[position(timeline, *id)?], details);
+        let first_repeat = || timeline.iter().find(|event| repeat_key(event, details) == key);
+        ranked.iter().find(|event| event.id == *id).or_else(first_repeat).map(|event| event.id)
+    };
+    let deciding: Vec<u32> = deciding.iter().filter_map(merged_id).collect();
+    ranked.retain(|event| event.weight >= Weight::Step);
+    let consequences = consequences(timeline);
+    let rank =
+        |event: &Fact| (event.weight, position(timeline, event.id).map_or(0, |at| consequences[at]), event.count);
+    ranked.sort_by(|a, b| rank(b).cmp(&rank(a)).then(a.id.cmp(&b.id)));
+    ranked.sort_by_key(|event| deciding.iter().position(|id| *id == event.id).unwrap_or(usize::MAX));
+    ranked.truncate(limit);
+    ranked.sort_by_key(|event| (event.first, event.id));
+    ranked
+}
+
+/// The maximum number of identical events that stay separate. A power loss and its restoration each have their own
+/// recovery.
+const SEPARATE_REPEATS_MAX: usize = 2;
+
+/// Cluster-wide event kinds whose text contains a varying count.
+const COUNTING: [EventKind; 4] = [
+    EventKind::AutoscalerScan,
+    EventKind::AutoscalerDecides,
+    EventKind::AutoscalerPhantoms,
+    EventKind::KarpenterProvisions,
+];
+/// Event kinds about a workload, node group or zone whose text contains a varying count.
+const COUNTING_BY_OBJECT: [EventKind; 7] = [
+    EventKind::DeploymentAutoscaled,
+    EventKind::GroupScaled,
+    EventKind::GroupRebalances,
+    EventKind::PodsDead,
+    EventKind::PodsKilled,
+    EventKind::PodNoRoom,
+    EventKind::PodBoundToZone,
+];
+
+/// The key by which events count as repeats: their kind, workload, node group and zone, their text unless it contains a
+/// varying count, and whether they are scale-ins.
+type RepeatKey<'e> = (&'e str, [Option<&'e str>; 3], Option<&'e str>, bool);
+
+/// Returns an event's repeat key. Events without a cause are steps of the plan, so their texts always count.
+fn repeat_key<'e>(event: &'e Fact, details: Option<&'e Details>) -> RepeatKey<'e> {
+    let event_details = details.and_then(|details| details.of(event));
+    let objects = event_details.map_or([None; 3], |event_details| {
+        [event_details.workload.as_deref(), event_details.node_group.as_deref(), event_details.zone.as_deref()]
+    });
+    let has_count = event.is_any(&COUNTING) || event_details.is_some() && event.is_any(&COUNTING_BY_OBJECT);
+    let text = if has_count && event.cause.is_some() { None } else { Some(event.text.as_str()) };
+    (event.kind.as_str(), objects, text, event_details.is_some_and(|event_details| event_details.is_scale_in))
+}
+
+/// Returns the events, with repeats merged into the first if they overlap in time or number more than [`SEPARATE_REPEATS_MAX`].
+fn merge_repeats(timeline: &[Fact], details: Option<&Details>) -> Vec<Fact> {
+    let mut repeats: BTreeMap<RepeatKey<'_>, Vec<&Fact>> = BTreeMap::new();
+    for event in timeline {
+        repeats.entry(repeat_key(event, details)).or_default().push(event);
+    }
+    let mut events: Vec<Fact> = Vec::new();
+    for same in repeats.into_values() {
+        if same.len() <= SEPARATE_REPEATS_MAX && !same.windows(2).any(|two| two[1].first < two[0].last) {
+            events.extend(same.into_iter().cloned());
+            continue;
+        }
+        let mut merged = same[0].clone();
+        merged.count = same.iter().map(|event| event.count).sum();
+        merged.last = same.iter().map(|event| event.last).fold(merged.last, Ord::max);
+        if same.iter().any(|event| event.text != merged.text) {
+            merged.text.push_str(" (and similar)");
+        }
+        events.push(merged);
+    }
+    events.sort_by_key(|event| event.id);
+    events
+}
+
+/// Returns the index of the event with `id`. Ids increase along a timeline.
+fn position(timeline: &[Fact], id: u32) -> Option<usize> {
+    timeline.binary_search_by_key(&id, |event| event.id).ok()
+}
+
+/// Returns the number of direct and indirect consequences of each event, in timeline order.
+fn consequences(timeline: &[Fact]) -> Vec<u64> {
+    let mut counts = vec![0u64; timeline.len()];
+    for (at, event) in timeline.iter().enumerate().rev() {
+        let cause = event.cause.and_then(|id| position(&timeline[..at], id));
+        if let Some(cause) = cause {
+            counts[cause] += counts[at] + 1;
+        }
+    }
+    counts
+}
+
+/// Returns the nearest cause in an event's causal chain for which `shown` is true.
+pub fn shown_cause<'a>(timeline: &'a [Fact], event: &Fact, shown: impl Fn(&Fact) -> bool) -> Option<&'a Fact> {
+    let mut at = event.cause;
+    let mut below = event.id;
+    while let Some(id) = at.filter(|&id| id < below) {
+        let cause = &timeline[position(timeline, id)?];
+        if shown(cause) {
+            return Some(cause);
+        }
+        below = cause.id;
+        at = cause.cause;
+    }
+    None
+}
+
+/// Returns the number of the plan's notes of a kind.
+pub fn notes(plan: &Plan, kind: NoteKind) -> usize {
+    plan.notes.iter().filter(|note| note.kind == kind).count()
+}
+
+/// Describes the simulated behaviors in which the plan's Kubernetes version differs from later ones. Parameters that
+/// the user has set are skipped.
+pub fn version_differences(plan: &Plan) -> Vec<&'static str> {
+    let follows_version = |path: &str| {
+        let set = plan.settings.iter().find(|setting| setting.path == path);
+        // A stored setting has its origin only as text.
+        set.is_none_or(|setting| setting.origin.starts_with("Kubernetes "))
+    };
+    let missing = VersionRule::missing_in(plan.cluster.version.minor);
+    missing.filter(|rule| follows_version(rule.path)).map(|rule| rule.before).collect()
+}
+
+/// Splits the model's omissions into those that affect the plan or one of its variants, and the rest.
+pub fn omissions(report: &Report) -> (Vec<&'static Omission>, Vec<&'static Omission>) {
+    let specs = || std::iter::once(report.spec()).chain(report.variant_specs());
+    OMISSIONS.iter().partition(|omission| specs().any(|spec| spec.is_affected_by(omission)))
+}
+
+/// Returns the warnings about the run itself, as opposed to the notes on its input.
+pub fn warnings(document: &Document) -> Vec<String> {
+    let omitted = document.left_out.iter().map(|suffix| format!("omitted to keep the record small: {suffix}"));
+    let truncated = document.records.iter().filter(|record| record.facts_dropped > 0).map(|record| {
+        let dropped = counted(record.facts_dropped, "event");
+        format!("the timeline of replication {} is full and omits {dropped}", record.replication)
+    });
+    omitted.chain(truncated).chain(result_warnings(document)).collect()
+}
+
+/// Returns the subset of those warnings that puts the results in doubt.
+pub fn result_warnings(document: &Document) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for record in &document.records {
+        for balance in record.balances.iter().filter(|balance| !balance.holds()) {
+            warnings.push(format!(
+                "in replication {}, the counts of {} do not add up: {} arrived, {} left, {} refused, {} lost, {} in progress",
+                record.replication,
+                balance.station,
+                balance.arrived,
+                balance.left,
+                balance.refused,
+                balance.lost,
+                balance.inside
+            ));
+        }
+    }
+    let drawn: f64 = document.findings.cases.iter().map(|case| case.case.probability).sum();
+    if drawn < 0.999 {
+        let rest = numbers::probability(1.0 - drawn);
+        warnings.push(format!("no replication covers some cases, which have a total probability of {rest}"));
+    }
+    warnings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn event(id: u32, cause: Option<u32>, text: &str) -> Fact {
+        let at = SimTime::from_nanos(u64::from(id));
+        Fact {
+            id,
+            cause,
+            first: at,
+            last: at,
+            count: 2,
+            kind: String::new(),
+            text: text.to_owned(),
+            weight: Weight::Turn,
+        }
+    }
+
+    #[test]
+    fn repeats_with_different_counts_are_merged_into_the_first() {
+        let with_kind = |kind: EventKind, event: Fact| Fact { kind: kind.name().to_owned(), ..event };
+        let scan = |id, pods| with_kind(EventKind::AutoscalerScan, event(id, Some(0), &format!("finds {pods} pods")));
+        let frequent = [event(0, None, "3 pods are wanted"), scan(1, 220), scan(2, 1189), scan(3, 178)];
+        let actual = milestones(&frequent, 9);
+        assert_eq!(actual.len(), 2);
+        assert_eq!((actual[1].text.as_str(), actual[1].count), ("finds 220 pods (and similar)", 6));
+        let scaled = |id| with_kind(EventKind::GroupScaled, event(id, Some(0), &format!("group-{id} is scaled")));
+        let groups = [event(0, None, "3 pods are wanted"), scaled(1), scaled(2), scaled(3)];
+        assert_eq!(milestones(&groups, 9).len(), 4, "events with unknown objects stay apart");
+    }
+
+    #[test]
+    fn objective_counts_use_natural_wording() {
+        let actual = [(1, 1), (2, 2), (3, 3), (2, 3), (1, 3)].map(|(some, all)| objectives(some, all));
+        assert_eq!(
+            actual,
+            ["1 objective", "both objectives", "all 3 objectives", "2 of 3 objectives", "1 of 3 objectives"]
+        );
+    }
+
+    #[test]
+    fn frequent_or_overlapping_repeats_are_merged() {
+        let again = |id| event(id, Some(0), "all pods serve again");
+        let actual = |timeline: &[Fact]| -> Vec<(u32, u64, u64)> {
+            milestones(timeline, 9).iter().map(|event| (event.id, event.count, event.last.as_nanos())).collect()
+        };
+        let twice = [event(0, None, "power is lost"), again(1), again(2)];
+        assert_eq!(actual(&twice), [(0, 2, 0), (1, 2, 1), (2, 2, 2)], "once after the loss, once after the return");
+        let (long, within) = (Fact { last: SimTime::from_nanos(9), ..again(1) }, again(2));
+        assert_eq!(actual(&[twice[0].clone(), long, within]), [(0, 2, 0), (1, 4, 9)], "both in the same minutes");
+        let frequent = [&twice[..], &[again(3), again(7)]].concat();
+        assert_eq!(actual(&frequent), [(0, 2, 0), (1, 8, 7)]);
+    }
+}

@@ -1,0 +1,283 @@
+//! Summarizes the result of a run in one sentence.
+
+use super::prose;
+use super::question::{Question, Topic, affects_clients, client_outages, differs, is_client_outage};
+use crate::blast_radius::BlastRadius;
+use crate::headline::{self, clause};
+use crate::numbers::show;
+use crate::variants::survivors;
+use crate::{Judged, Judgement, Report, VariantFindings, summary, warnings};
+use sim_eks::internal::{ListStyle, short_list};
+use sim_study::{Estimate, Findings, Unit};
+
+/// The minimum fraction of the monthly bill for a variant's price difference to be mentioned.
+const NOTABLE_PRICE: f64 = 0.05;
+/// The maximum number of clients or variants that the sentence names.
+const NAMED: usize = 3;
+
+/// Returns the sentence, with its final period.
+pub(super) fn sentence(report: &Report, question: &Question<'_>) -> String {
+    // A service outage is always mentioned, regardless of the objectives.
+    let down = services_down(&report.blast_radius);
+    let compared = comparison(report, question, down.as_deref());
+    let down = down.filter(|_| compared.is_none());
+    let mut clauses = compared.map_or_else(|| clauses(report, question), |text| vec![text]);
+    if let Some(down) = down {
+        clauses.insert(if question.topic == Topic::Services { 0 } else { clauses.len().min(1) }, down);
+    }
+    clauses.dedup();
+    clauses.truncate(2);
+    if clauses.is_empty() {
+        return "The run has no metric with a value.".to_owned();
+    }
+    let mut text = clauses.join(", and ");
+    if warnings::has_only_example_pods(&report.plan) {
+        text = format!("for example pods only (your files have no workload), {text}");
+    }
+    prose::capitalized(&text) + "."
+}
+
+/// Returns the clauses for a plan without variants, the most important first.
+fn clauses(report: &Report, question: &Question<'_>) -> Vec<String> {
+    let deciding = question.deciding.map(|first| first.objective.measure.as_str());
+    // Only the deciding objective was evaluated in every zone.
+    let scope = |metric: &str| {
+        let first = question.deciding.filter(|_| deciding == Some(metric));
+        first.map_or_else(String::new, |first| headline::zone_scope(report, first, ", whichever zone fails"))
+    };
+    let metric_clause = |estimate: &Estimate| match is_client_outage(&estimate.name) {
+        true => clients(&report.findings),
+        false => Some(clause::plain(estimate) + &scope(&estimate.name)),
+    };
+    let is_same = |a: &str, b: &str| a == b || is_client_outage(a) && is_client_outage(b);
+    let effects = headline::main_effects(report).into_iter().filter(|_| question.effect.is_some());
+    if let Some(unmet) = question.unmet() {
+        let metric = &unmet.objective.measure;
+        let effect = effects.filter(|entry| !is_same(&entry.name, metric)).find_map(metric_clause);
+        let mut clauses: Vec<String> = std::iter::once(unmet_objective(unmet) + &scope(metric)).chain(effect).collect();
+        // Put the API outage first, because the lost replicas are its consequence.
+        if question.topic == Topic::Api && metric.starts_with("workload.") {
+            clauses.reverse();
+        }
+        return clauses;
+    }
+    let objectives = question.met.iter().copied();
+    let mut metrics: Vec<&Estimate> = Vec::new();
+    for next in question.effect.into_iter().chain(objectives.clone().take(1)).chain(effects).chain(objectives) {
+        if metrics.len() < 2 && metrics.iter().all(|known| !is_same(&known.name, &next.name)) {
+            metrics.push(next);
+        }
+    }
+    let lead = metrics.first().map(|entry| entry.name.as_str());
+    let services = services_up(report).filter(|_| matches!(lead, Some("workload.recovery" | "workload.availability")));
+    creation(report).into_iter().chain(services).chain(metrics.into_iter().filter_map(metric_clause)).collect()
+}
+
+/// Describes the result of an objective that is not met.
+fn unmet_objective(judgement: &Judgement) -> String {
+    let objective = &judgement.objective;
+    let Some(estimate) = judgement.estimate.as_ref().filter(|estimate| estimate.mean.is_some()) else {
+        return format!("no run has a value for {}", prose::name(&objective.measure));
+    };
+    let (missed, runs) = judgement.missed_runs;
+    let remark = match judgement.outcome {
+        Judged::Open => " (too close to the target to call)".to_owned(),
+        // The mean does not reveal a miss of an objective on a fraction of the runs.
+        _ if objective.share_of_runs.is_some() => format!(" ({missed} of {runs} runs miss the target)"),
+        _ => String::new(),
+    };
+    let variant = objective.variant.as_ref().map_or_else(String::new, |name| format!(" {}", in_variant(name)));
+    clause::plain(estimate) + &variant + &remark
+}
+
+/// Describes the time that eksctl takes to create the cluster, in the run that the report shows.
+fn creation(report: &Report) -> Option<String> {
+    let ended = report.records.first()?.creation.as_ref()?.ended?;
+    let seconds = ended.saturating_since(sim_kernel::SimTime::ZERO).as_secs_f64();
+    Some(format!("eksctl creates the cluster in about {}", show(Unit::Seconds, (seconds / 60.0).round() * 60.0)))
+}
+
+/// Describes the services that go down more than briefly, if any.
+fn services_down(radius: &BlastRadius) -> Option<String> {
+    let (never, down): (Vec<_>, Vec<_>) =
+        radius.down.iter().filter(|entry| !entry.is_brief()).partition(|entry| entry.never_served);
+    let all = summary::counted(radius.services.into(), "service");
+    let Some(longest) = down.first() else {
+        let verb = if never.len() == 1 { "is" } else { "are" };
+        return (!never.is_empty()).then(|| format!("{} of {all} {verb} not running at all", never.len()));
+    };
+    let time = show(Unit::Seconds, longest.downtime_s);
+    let subject = match down.len() == radius.services as usize {
+        true => summary::all_of(radius.services.into(), "service"),
+        false => format!("{} of {all}", down.len()),
+    };
+    let is_sometimes = down.iter().any(|service| service.runs_down < service.runs);
+    let bound = match (longest.is_unfinished, down.len()) {
+        (true, _) => "more than ",
+        (false, 1) => "",
+        (false, _) => "up to ",
+    };
+    Some(match (down.len(), is_sometimes) {
+        (1, true) => format!("service {} can go down for {bound}{time}", prose::name(&longest.name)),
+        (1, false) => format!("service {} goes down for {bound}{time}", prose::name(&longest.name)),
+        (_, true) => format!("{subject} can go down completely for {bound}{time}"),
+        (_, false) => format!("{subject} go down completely for {bound}{time}"),
+    })
+}
+
+/// Returns a clause saying that services stay up, if that is known. Records of earlier versions lack the data.
+fn services_up(report: &Report) -> Option<String> {
+    let down = &report.blast_radius.down;
+    let Some(longest) = down.iter().map(|service| service.downtime_s).reduce(f64::max) else {
+        let count = summary::find_estimate(&report.findings.total, "workload.down")?;
+        return count.mean.map(|_| clause::plain(count));
+    };
+    let time = show(Unit::Seconds, longest.round().max(1.0));
+    down.iter().all(|service| service.is_brief()).then(|| format!("services have only brief outages (about {time})"))
+}
+
+/// Describes the clients that lose API access, and for how long.
+fn clients(findings: &Findings) -> Option<String> {
+    let all = client_outages(findings);
+    let (_, longest) = *all.first()?;
+    let long = all.iter().filter(|(_, outage)| outage.mean.is_some_and(|mean| mean >= BlastRadius::BRIEF_S));
+    let names: Vec<String> = long.map(|(name, _)| prose::name(name)).collect();
+    let time = clause::mean(longest);
+    Some(match names.len() {
+        0 if clause::is_at_best(longest) => "no client loses API access".to_owned(),
+        0 => format!("clients lose API access for at most {time} on average"),
+        count => {
+            let bound = if count > 1 && longest.unfinished == 0 { "up to " } else { "" };
+            let client_names = if count == all.len() && count > 1 {
+                "all clients".to_owned()
+            } else {
+                short_list(names, NAMED, ListStyle::And)
+            };
+            format!("the API is unavailable to {client_names} for {bound}{time}")
+        }
+    })
+}
+
+/// Compares the plan with its variants on the most informative metric; `None` if there is nothing to compare. `down` is
+/// the clause on the services that go down in the base plan.
+fn comparison(report: &Report, question: &Question<'_>, down: Option<&str>) -> Option<String> {
+    let is_variant_objective = question.unmet().is_some_and(|unmet| unmet.objective.variant.is_some());
+    if report.variants.is_empty() || is_variant_objective {
+        return None;
+    }
+    let metric = *question.compared(report).first()?;
+    let base_estimate =
+        summary::find_estimate(&report.findings.total, metric).filter(|base_estimate| base_estimate.mean.is_some())?;
+    if let Some(text) = lockouts(report, metric, down).filter(|_| question.unmet().is_none()) {
+        return Some(text);
+    }
+    let clause = question.unmet().map_or_else(|| clause::plain(base_estimate), unmet_objective);
+    let mut others: Vec<(&Estimate, &str)> = Vec::new();
+    let mut is_biased = false;
+    for variant in &report.variants {
+        let variant_value = summary::find_estimate(&variant.findings.total, metric)
+            .filter(|variant_value| variant_value.mean.is_some());
+        others.extend(variant_value.map(|variant_value| (variant_value, variant.name.as_str())));
+        is_biased |= survivors::is_biased(metric, &report.findings, &variant.findings);
+    }
+    if !is_biased && !differs(report, metric) {
+        let are_outages_equal =
+            client_outages(&report.findings).iter().all(|(_, outage)| !differs(report, &outage.name));
+        let is_worth_mentioning =
+            down.is_none() && are_outages_equal && affects_clients(report) && !is_client_outage(metric);
+        let clauses =
+            [down.map(str::to_owned), Some(clause), clients(&report.findings).filter(|_| is_worth_mentioning)];
+        let clauses: Vec<String> = clauses.into_iter().flatten().collect();
+        return Some(format!("{}, with no clear difference between the variants", clauses.join(", and ")));
+    }
+    // Use the numeric form, because "no request fails, versus 98 %" would compare unlike things.
+    let clause = if question.unmet().is_none() {
+        clause::with_value(base_estimate, &clause::mean(base_estimate))
+    } else {
+        clause
+    };
+    let remark = if is_biased { format!(" ({})", survivors::REMARK) } else { String::new() };
+    let price = price_of_only_variant(report).filter(|_| !others.is_empty() && !metric.starts_with("cost."));
+    let unaffected = unaffected_requests(report, question).filter(|_| down.is_none());
+    let rest: String = [price, unaffected].into_iter().flatten().collect();
+    Some(format!("{}, versus {}{remark}{rest}", in_base(report, down, &clause), values(others)))
+}
+
+/// Attributes a clause to the base plan, preceded by the clause on its outages.
+fn in_base(report: &Report, down: Option<&str>, clause: &str) -> String {
+    let base = in_variant(&report.plan.base);
+    down.map_or_else(|| format!("{clause} {base}"), |down| format!("{base}, {down}, and {clause}"))
+}
+
+/// Returns ` (365 USD a month less)` if there is one variant and its price differs. A variant that misses an objective
+/// does not count as a saving.
+fn price_of_only_variant(report: &Report) -> Option<String> {
+    let [variant] = &report.variants[..] else { return None };
+    let is_missed = crate::Verdict::of(&report.plan.objectives, &variant.findings).missed;
+    let change = summary::find_estimate(&variant.differences, "cost.month.total").filter(|_| !is_missed)?;
+    let bill = summary::find_estimate(&report.findings.total, "cost.month.total")?.mean?;
+    let usd = change.mean.filter(|usd| usd.abs() > change.half_width.unwrap_or(0.0).max(NOTABLE_PRICE * bill))?;
+    Some(format!(" ({} USD a month {})", show(Unit::Count, usd.abs().round()), if usd > 0.0 { "more" } else { "less" }))
+}
+
+/// Returns `, and no request fails in any variant` if an objective covers the success rate and that is true.
+fn unaffected_requests(report: &Report, question: &Question<'_>) -> Option<String> {
+    let is_success_rate =
+        |entry: &&&Estimate| ["api.availability", "traffic.availability"].contains(&entry.name.as_str());
+    let base_estimate =
+        question.met.iter().find(is_success_rate).filter(|base_estimate| clause::is_at_best(base_estimate))?;
+    let is_unaffected = |entry: &VariantFindings| {
+        summary::find_estimate(&entry.findings.total, &base_estimate.name).is_some_and(clause::is_at_best)
+    };
+    report.variants.iter().all(is_unaffected).then(|| format!(", and {} in any variant", clause::plain(base_estimate)))
+}
+
+/// Compares API outages in the base plan and in the variant that differs most; `None` unless `metric` is a client's
+/// outage.
+fn lockouts(report: &Report, metric: &str, down: Option<&str>) -> Option<String> {
+    let outage = |findings: &Findings| {
+        summary::find_estimate(&findings.total, metric).and_then(|entry| entry.mean).unwrap_or(0.0)
+    };
+    let distance = |findings: &Findings| (outage(findings) - outage(&report.findings)).abs();
+    let other = report.variants.iter().max_by(|a, b| distance(&a.findings).total_cmp(&distance(&b.findings)));
+    let other = other.filter(|_| is_client_outage(metric) && differs(report, metric))?;
+    let (lost, variant) = (clients(&report.findings)?, in_variant(&other.name));
+    if outage(&report.findings).min(outage(&other.findings)) < BlastRadius::BRIEF_S {
+        return Some(format!("{}, but {} {variant}", in_base(report, down, &lost), clients(&other.findings)?));
+    }
+    let time = clause::mean(client_outages(&other.findings).first()?.1);
+    let replicas =
+        [&report.findings, &other.findings].map(|entry| summary::find_estimate(&entry.total, "workload.availability"));
+    Some(match replicas {
+        // Whether the workloads keep running matters as much as the API outage.
+        [Some(base_value), Some(variant_value)]
+            if down.is_none() && clause::is_at_best(base_value) && !clause::is_at_best(variant_value) =>
+        {
+            let (base_value, variant_value) = (clause::plain(base_value), clause::plain(variant_value));
+            format!("{base_value} although {lost}; {variant}, the API outage lasts {time}, but {variant_value}")
+        }
+        _ => format!("{}, versus {time} {variant}", in_base(report, down, &lost)),
+    })
+}
+
+/// Lists the variants' values as `5m with "a" and 8m with "b"`, or as a range if there are many.
+fn values(mut variants: Vec<(&Estimate, &str)>) -> String {
+    if variants.len() < NAMED {
+        let entries =
+            variants.iter().map(|(estimate, name)| format!("{} {}", clause::mean(estimate), in_variant(name)));
+        return short_list(entries, NAMED, ListStyle::And);
+    }
+    variants.sort_by(|(a, _), (b, _)| a.mean.unwrap_or(0.0).total_cmp(&b.mean.unwrap_or(0.0)));
+    let (low, high) = (clause::mean(variants[0].0), clause::mean(variants[variants.len() - 1].0));
+    let range = if low == high { low } else { format!("{low} to {high}") };
+    format!("{range} in the {} other variants", variants.len())
+}
+
+/// Refers to a variant, as in `with "Karpenter"`, in a form that suits its name.
+fn in_variant(name: &str) -> String {
+    match prose::name(name) {
+        name if name.is_empty() || name == "base" => "in the base scenario".to_owned(),
+        name if name.starts_with("with ") || name.starts_with("without ") => name,
+        name => format!("with \"{name}\""),
+    }
+}

@@ -1,0 +1,93 @@
+//! Builds the view of a run.
+
+use super::question::{Question, Topic};
+use super::{Importance, Note, View, ViewTable, headline_sentence, notes, tables};
+use crate::answer::label::Label;
+use crate::headline::clause;
+use crate::sensitivity::Conclusion;
+use crate::{Judged, Report, Verdict, summary, verdict, warnings};
+
+impl Report {
+    /// Returns the key results of this run, for the short summary and the top of the HTML report.
+    pub fn view(&self) -> View {
+        let verdict = verdict(self);
+        let question = Question::of(self, &verdict);
+        View {
+            verdict: verdict.outcome(),
+            answer: headline_sentence::sentence(self, &question),
+            tables: self.tables(&verdict, &question),
+            notes: self.notes(&question),
+        }
+    }
+
+    /// Returns the services table if any service goes down, the table that suits the scenario's question, and the
+    /// objectives.
+    fn tables(&self, verdict: &Verdict, question: &Question<'_>) -> Vec<ViewTable> {
+        let radius = &self.blast_radius;
+        let has_outage = radius.down.iter().chain(&radius.dependencies).any(|service| !service.is_brief());
+        let is_about_services = question.topic == Topic::Services && self.variants.is_empty();
+        let services = tables::services(self).filter(|_| has_outage || is_about_services);
+        let main = match question.topic {
+            _ if !self.variants.is_empty() => tables::variants(self, question),
+            Topic::Api => tables::clients(self),
+            Topic::Requests => tables::requests(self),
+            Topic::Services => None,
+        };
+        let last = tables::objectives(verdict).or_else(|| tables::effects(self).filter(|_| self.variants.is_empty()));
+        [services, main, last].into_iter().flatten().collect()
+    }
+
+    /// Returns notes for the headline sentences that the view does not otherwise cover, and for other caveats on the
+    /// verdict.
+    fn notes(&self, question: &Question<'_>) -> Vec<Note> {
+        let base_outages = self.blast_radius.sentence();
+        let mut sentences = self.headline();
+        // The view's own headline and its tables replace these.
+        sentences.retain(|sentence| {
+            sentence.label.is_some()
+                && !matches!(
+                    Label::of(sentence),
+                    Some(Label::AlsoMissed | Label::Effects | Label::Variant | Label::Zones)
+                )
+        });
+        sentences.retain(|sentence| Some(sentence) != base_outages.as_ref());
+        sentences.extend(summary::result_warnings(self).into_iter().map(|text| Label::Warning.sentence(text)));
+        let evidence = question.deciding.and_then(|first| match first.outcome {
+            Judged::Open => first.caveats().pop().map(|text| format!("the verdict is open: {text}")),
+            _ => (first.decision.runs == 1).then(|| "the verdict rests on a single run".to_owned()),
+        });
+        let deciding = self.deciding_assumption();
+        sentences.extend(evidence.clone().map(|text| Label::Check.sentence(text)));
+        let shows_single_replicas =
+            self.blast_radius.down.iter().any(|candidate| candidate.replicas == 1 && !candidate.is_brief());
+        let mut notes = notes::from_sentences(&sentences, &self.measurement_warnings(), |label, text| match label {
+            // The headline and the services table already show the effect of single replicas.
+            Label::Warning if shows_single_replicas && warnings::lists_single_replicas(&self.plan, text) => {
+                Some(Importance::Context)
+            }
+            // A check that confirms the verdict is not a caveat.
+            Label::Check if [&deciding, &evidence].iter().all(|candidate| candidate.as_deref() != Some(text)) => {
+                Some(Importance::Main)
+            }
+            // The remaining `down` sentences are about variants, so they do not affect this verdict.
+            Label::Down => Some(Importance::Context),
+            _ => None,
+        });
+        // If nothing went wrong, "Cause" would be the wrong heading.
+        if question.met.first().is_some_and(|estimate| clause::is_at_best(estimate)) {
+            notes
+                .iter_mut()
+                .filter(|note| note.source == Some(Label::Why))
+                .for_each(|note| note.label = "Why".to_owned());
+        }
+        notes
+    }
+
+    /// Returns the text of the sentence that names an assumption on which the verdict depends.
+    fn deciding_assumption(&self) -> Option<String> {
+        let sensitivity = self.sensitivity.as_ref()?;
+        let decides = [Conclusion::Decides, Conclusion::MayDecide]
+            .map(|conclusion| !sensitivity.with_conclusion(conclusion).is_empty());
+        sensitivity.sentences().into_iter().next().filter(|_| decides.contains(&true)).map(|sentence| sentence.text)
+    }
+}

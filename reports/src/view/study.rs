@@ -1,0 +1,91 @@
+//! Builds the view of a study.
+
+use super::{Importance, Note, TableKind, View, ViewColumn, ViewRow, ViewTable, notes, prose};
+use crate::answer::TableRef;
+use crate::{Answer, Cell, Difference, Judged, Row};
+
+impl Answer {
+    /// Returns the key results, for the short summary and the top of the HTML report.
+    pub fn view(&self) -> View {
+        let Some((first, others)) = self.sentences.split_first() else { return View::default() };
+        // A study without objectives, such as a calibration, has no verdict word.
+        let verdict = self.verdict.or(first.outcome.filter(|_| self.rows.iter().any(|row| row.outcome.is_some())));
+        let is_comparison = self.study == "compare";
+        // Alternatives without common objectives differ only in the second table.
+        let tables = if is_comparison && verdict.is_none() { 2 } else { 1 };
+        let mut notes = notes::from_sentences(others, &self.measurement_warnings(), |_, _| None);
+        notes.extend(self.notes.iter().filter(|_| is_comparison).filter_map(|note| self.differences(note)));
+        View {
+            verdict,
+            answer: prose::sentence(without_verdict(&first.told(), verdict)),
+            tables: self.tables().filter_map(|sheet| table(sheet, self.is_diff())).take(tables).collect(),
+            notes,
+        }
+    }
+
+    /// Converts `note` if it lists how a stored run's input differs from that of the first. [`Answer::notes`] holds only
+    /// text, so such a note is recognized by the run's name at its start.
+    fn differences(&self, note: &str) -> Option<Note> {
+        let lists_some = |row: &Row| note.strip_prefix(&format!("{}: ", row.name)).is_some_and(|rest| !rest.is_empty());
+        let (label, text) = ("Input".to_owned(), note.to_owned());
+        self.rows.iter().any(lists_some).then_some(Note {
+            source: None,
+            label,
+            text,
+            importance: Importance::Main,
+            count: 1,
+            is_pinned: false,
+        })
+    }
+}
+
+/// Strips the leading verdict word from the first sentence, because the view shows it separately. A stored
+/// sentence has that word only as part of its text.
+fn without_verdict(text: &str, verdict: Option<Judged>) -> &str {
+    let rest = verdict.and_then(|verdict| text.strip_prefix(&verdict.word().to_uppercase()));
+    rest.map_or(text, |rest| rest.trim_start_matches([':', ',', ' ']))
+}
+
+/// Converts the major rows of a table, without their intervals.
+fn table(sheet: TableRef<'_>, is_diff: bool) -> Option<ViewTable> {
+    let major: Vec<&Row> = sheet.major_rows().collect();
+    let column = |at: usize| {
+        let cells = || major.iter().filter_map(|row| row.cells.get(at));
+        let has = |outcome| cells().any(|cell| cell.outcome == Some(outcome));
+        let rank = match () {
+            // A note repeats the causes, and the other columns make sense only together.
+            () if is_diff => 1 + usize::from(sheet.columns[at].name == "cause"),
+            () if has(Judged::Missed) || has(Judged::Open) => 1,
+            () if has(Judged::Met) => 3,
+            () => 2,
+        };
+        ViewColumn { heading: sheet.columns[at].heading.clone(), is_numeric: !sheet.is_text_column(at), rank }
+    };
+    let columns = std::iter::once(ViewColumn::text(sheet.heading, 0)).chain((0..sheet.columns.len()).map(column));
+    let row = |at: usize| ViewRow {
+        verdict: major[at].outcome,
+        is_chosen: major[at].is_chosen,
+        cells: std::iter::once(major[at].name.clone()).chain(major[at].cells.iter().map(cell)).collect(),
+        rank: rank(&major, at),
+    };
+    ViewTable::new(TableKind::Alternatives, columns.collect(), (0..major.len()).map(row).collect())
+}
+
+/// Formats a cell's value with its verdict mark and without its interval.
+pub(super) fn cell(cell: &Cell) -> String {
+    // A latency with survivor bias is misleading without its remark.
+    let is_biased = cell.difference.as_ref().is_some_and(Difference::has_survivor_bias);
+    if is_biased { cell.display_text() } else { format!("{}{}", cell.mark(), cell.brief()) }
+}
+
+/// Ranks the chosen row first, then the rows at which the verdict changes, then those with a missed objective.
+fn rank(rows: &[&Row], at: usize) -> usize {
+    let row = rows[at];
+    let neighbors = &rows[at.saturating_sub(1)..rows.len().min(at + 2)];
+    match () {
+        () if row.is_chosen => 0,
+        () if neighbors.iter().any(|other| other.outcome != row.outcome) => 1,
+        () if row.cells.iter().any(|cell| cell.outcome.is_some_and(|outcome| outcome != Judged::Met)) => 2,
+        () => 3,
+    }
+}

@@ -1,0 +1,129 @@
+//! Warnings that come from the simulation runs, such as an exhausted resource or a verdict that many runs contradict.
+
+use crate::numbers::show;
+use crate::variants::survivors::success_rate_of;
+use crate::{Judged, Judgement, Verdict, summary};
+use serde::{Deserialize, Serialize};
+use sim_eks::Plan;
+use sim_eks::record::{CpuRecord, DetailedRecord, EventKind};
+use sim_eks::spec::{Spec, StepSpec};
+use sim_study::{Findings, Unit};
+
+/// The fraction of runs that must miss an objective for a warning that only the mean meets it. Assumed: one run in five
+/// is not an outlier.
+const MANY_MISSES: f64 = 0.2;
+/// The kind of the warning that an objective is met only on average.
+const MET_ON_AVERAGE: &str = "met_on_average";
+
+/// The kind of the warning that a latency objective is met only by the successful requests.
+const SURVIVORS: &str = "survivors";
+/// The success rate below which failed requests would determine a 99th percentile.
+const FEW_SURVIVORS: f64 = 0.99;
+
+/// The kind of the warning that a change is not complete when the run ends.
+const UNFINISHED_CHANGE: &str = "unfinished_change";
+/// The metrics that measure the duration of a change, each with a noun phrase for that change.
+const CHANGES: [(&str, &str); 3] = [
+    ("deployments.rollout", "a rollout"),
+    ("node_groups.update", "a node group update"),
+    (CONTROL_PLANE_UPDATE, "the control plane update"),
+];
+const CONTROL_PLANE_UPDATE: &str = "control_plane.update";
+
+/// A finding from a plan's runs that could change its verdict or its cost.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RunWarning {
+    /// The machine-readable kind: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
+    /// `survivors`, `unfinished_change` or `measured.fit`.
+    pub kind: String,
+    /// The warning, without a final period.
+    pub text: String,
+    /// The variant or configuration whose runs produced the warning, if there are several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub configuration: Option<String>,
+}
+
+impl RunWarning {
+    /// Returns the warnings from a plan's runs. `records` holds one record for each case of the findings.
+    pub fn of(plan: &Plan, findings: &Findings, records: &[DetailedRecord]) -> Vec<RunWarning> {
+        let cpu: Vec<&CpuRecord> = records.iter().filter_map(|record| record.details.cpu.as_ref()).collect();
+        let verdict = Verdict::of(&plan.objectives, findings);
+        // A missed objective needs no caveat, and its explanation already names any CPU shortage.
+        let judgements = || verdict.objectives.iter().filter(|_| !verdict.missed);
+        let misses = judgements().filter_map(many_misses).map(|text| (MET_ON_AVERAGE, text));
+        let failures =
+            judgements().find_map(|judgement| ignored_failures(judgement, findings)).map(|text| (SURVIVORS, text));
+        let changes = unfinished_changes(plan, findings, records).filter(|_| judgements().next().is_some());
+        let changes = changes.map(|text| (UNFINISHED_CHANGE, text));
+        let found = changes.chain(misses).chain(failures).chain(crate::cpu::warnings(plan, &cpu, verdict.missed));
+        found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
+    }
+
+    /// Returns whether the warning only qualifies the verdict on an objective.
+    pub fn is_about_verdict(&self) -> bool {
+        [MET_ON_AVERAGE, SURVIVORS, UNFINISHED_CHANGE].contains(&self.kind.as_str())
+    }
+
+    /// Attributes the warning to a variant or to a row of a study.
+    #[must_use]
+    pub fn in_configuration(self, name: &str) -> RunWarning {
+        RunWarning { configuration: Some(name.to_owned()), ..self }
+    }
+}
+
+/// Describes the changes that fail or outlast the run and have no objective. A stuck rollout fails no requests, so it
+/// would go unnoticed.
+fn unfinished_changes<'p>(
+    plan: &'p Plan,
+    findings: &'p Findings,
+    records: &[DetailedRecord],
+) -> impl Iterator<Item = String> + use<'p> {
+    let is_updated = updates_control_plane(plan, records);
+    let changes = CHANGES.into_iter().filter(move |(metric, _)| is_updated || *metric != CONTROL_PLANE_UPDATE);
+    changes.filter_map(move |(metric, change)| {
+        let estimate = summary::find_estimate(&findings.total, metric).filter(|estimate| estimate.unfinished > 0)?;
+        let (unfinished, runs) = (estimate.unfinished, findings.replications);
+        plan.objectives.iter().all(|objective| objective.measure != metric).then(|| {
+            format!(
+                "{change} does not complete in {unfinished} of {runs} runs, so the verdict covers only part of it. \
+                 Set a longer duration, or an objective on {metric} to see the cause"
+            )
+        })
+    })
+}
+
+/// Returns whether the scenario or the end of version support updates the control plane. The update metric also covers
+/// automatic control plane scaling, which users do not wait for.
+fn updates_control_plane(plan: &Plan, records: &[DetailedRecord]) -> bool {
+    Spec::of_plan(plan).schedule().any(StepSpec::updates_control_plane)
+        || records.iter().any(|record| record.timeline.iter().any(|event| event.is(EventKind::ControlPlaneUpdate)))
+}
+
+/// Returns a warning if the mean meets an objective that many single runs miss. A real incident is one run, not the
+/// mean of many.
+fn many_misses(judgement: &Judgement) -> Option<String> {
+    let Judgement { objective, outcome: Judged::Met, estimate: Some(estimate), missed_runs: (missed, runs), .. } =
+        judgement
+    else {
+        return None;
+    };
+    let [low, high] = estimate.range?;
+    let worst = show(estimate.unit, if objective.is_upper() { high } else { low });
+    (objective.share_of_runs.is_none() && f64::from(*missed) >= MANY_MISSES * f64::from(*runs).max(1.0)).then(|| {
+        let (metric, bound) = (summary::heading(&objective.measure), &objective.text);
+        format!(
+            "{metric} {bound} is met only on average: {missed} of {runs} runs miss it, and the worst value is {worst}"
+        )
+    })
+}
+
+/// Returns a warning if a latency objective is met while many of its requests fail.
+fn ignored_failures(judgement: &Judgement, findings: &Findings) -> Option<String> {
+    let Judgement { objective, outcome: Judged::Met, .. } = judgement else { return None };
+    let succeeded = summary::find_estimate(&findings.total, &success_rate_of(&objective.measure)?)?.mean?;
+    (succeeded < FEW_SURVIVORS).then(|| {
+        let (metric, failed) = (summary::heading(&objective.measure), show(Unit::Share, 1.0 - succeeded));
+        format!("{metric} {} is met only by the requests that succeed, and {failed} of requests fail", objective.text)
+    })
+}

@@ -1,0 +1,365 @@
+//! Replaces an output directory atomically: files are written to a staging directory, which is then renamed.
+
+use super::WriteError;
+use std::fs;
+use std::io::{self, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+
+/// The entries that a run writes to its output directory.
+const OUTPUT_ENTRIES: [&str; 6] = ["record.json", "result.json", "report.html", "summary.txt", "plots", "run.log"];
+/// The name prefix of a staging directory inside the output directory.
+const INNER_STAGING_PREFIX: &str = ".ekssim-";
+/// The maximum number of attempts to swap in the output while other runs write to the same directory.
+const ATTEMPTS: usize = 100;
+
+/// Checks that `out` can be replaced: it must be absent, empty, or the output of an earlier run.
+///
+/// # Errors
+/// `WriteError` if it contains anything else, or if a file exists where a directory is expected.
+pub fn check_place(out: &Path) -> Result<(), WriteError> {
+    let ancestors = out.ancestors().filter(|path| !path.as_os_str().is_empty());
+    if let Some(file) = ancestors.into_iter().find(|path| path.exists()).filter(|path| !path.is_dir()) {
+        return Err(WriteError::NoDirectory { path: file.to_owned() });
+    }
+    reject_foreign_files(&resolve_links(out))
+}
+
+/// Calls `fill` on a staging directory, then replaces `out` with it. `fill` returns relative paths, which are returned
+/// joined to `out`.
+///
+/// The staging directory is a sibling of `out` and is renamed at the end. If that is impossible because `out` is a
+/// mount point or its parent is not writable, it is created inside `out`, and its files are moved one by one.
+pub(super) fn replace_directory(
+    out: &Path,
+    fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
+) -> Result<Vec<PathBuf>, WriteError> {
+    let place = resolve_links(out);
+    check_place(out)?;
+    let written = match replace_via_sibling(&place, out, &fill) {
+        Err(WriteError::File { problem, .. }) if place.is_dir() && is_location_error(&problem) => {
+            replace_in_place(&place, out, &fill)
+        }
+        other => other,
+    }?;
+    Ok(written.into_iter().map(|name| out.join(name)).collect())
+}
+
+/// Resolves symbolic links, so that a link to a directory is preserved and its target is replaced.
+fn resolve_links(out: &Path) -> PathBuf {
+    fs::canonicalize(out).unwrap_or_else(|_| out.to_owned())
+}
+
+/// Returns whether an error is caused by the directory's location rather than by its contents.
+fn is_location_error(problem: &io::Error) -> bool {
+    use ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
+    matches!(problem.kind(), ResourceBusy | CrossesDevices | PermissionDenied | ReadOnlyFilesystem)
+}
+
+fn replace_via_sibling(
+    place: &Path,
+    out: &Path,
+    fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
+) -> Result<Vec<PathBuf>, WriteError> {
+    let name =
+        place.file_name().ok_or_else(|| WriteError::at(out)(io::Error::other("the directory must have a name")))?;
+    let parent = place.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    // Declared first, so that it is dropped after the staging directory.
+    let _parents = CreatedParents::of(parent)?;
+    let prefix = |role: &str| format!(".{}.{role}-", name.to_string_lossy());
+    let sibling = |role: &str| parent.join(format!("{}{}", prefix(role), std::process::id()));
+    clear_leftovers(parent, &[prefix("writing"), prefix("old")]);
+    let staging = StagingDirectory::new(sibling("writing"), out)?;
+    let written = fill(&staging.path).map_err(|error| error.relocated(&staging.path, out))?;
+    exchange(&staging.path, place, &sibling("old")).map_err(|error| error.relocated(place, out))?;
+    Ok(written)
+}
+
+/// A guard for newly created parent directories, which removes them again if they are still empty.
+struct CreatedParents(Vec<PathBuf>);
+
+impl CreatedParents {
+    fn of(parent: &Path) -> Result<CreatedParents, WriteError> {
+        let missing = parent.ancestors().take_while(|path| !path.as_os_str().is_empty() && !path.exists());
+        let made = CreatedParents(missing.map(Path::to_owned).collect());
+        fs::create_dir_all(parent).map_err(WriteError::at(parent))?;
+        Ok(made)
+    }
+}
+
+impl Drop for CreatedParents {
+    fn drop(&mut self) {
+        // Non-empty directories stay, whether they hold the output or files that others added meanwhile.
+        let _ = self.0.iter().try_for_each(fs::remove_dir);
+    }
+}
+
+/// Renames `new` to `place`, and removes the previous output by way of the temporary name `old`.
+fn exchange(new: &Path, place: &Path, old: &Path) -> Result<(), WriteError> {
+    for _ in 0..ATTEMPTS {
+        // Another run may have written its output here meanwhile.
+        reject_foreign_files(place)?;
+        let had_old = match fs::rename(place, old) {
+            Ok(()) => true,
+            Err(problem) if problem.kind() == ErrorKind::NotFound => false,
+            Err(problem) => return Err(WriteError::at(place)(problem)),
+        };
+        let _held = lock_directory(old);
+        let Err(problem) = fs::rename(new, place) else {
+            // The new output is in place, so a failure to remove the old one is harmless.
+            let _ = fs::remove_dir_all(old);
+            return Ok(());
+        };
+        let lost_race = matches!(problem.kind(), ErrorKind::DirectoryNotEmpty | ErrorKind::AlreadyExists);
+        if had_old && lost_race {
+            let _ = fs::remove_dir_all(old);
+        } else if had_old {
+            // Restore the earlier output. If that fails too, it is still intact in its sibling directory.
+            let _ = fs::rename(old, place);
+        }
+        if !lost_race {
+            return Err(WriteError::at(place)(problem));
+        }
+    }
+    Err(WriteError::at(place)(io::Error::other("other runs keep writing to it")))
+}
+
+fn replace_in_place(
+    place: &Path,
+    out: &Path,
+    fill: impl Fn(&Path) -> Result<Vec<PathBuf>, WriteError>,
+) -> Result<Vec<PathBuf>, WriteError> {
+    clear_leftovers(place, &[INNER_STAGING_PREFIX.to_owned()]);
+    let staging = StagingDirectory::new(place.join(format!("{INNER_STAGING_PREFIX}{}", std::process::id())), out)?;
+    let written = fill(&staging.path).map_err(|error| error.relocated(&staging.path, out))?;
+    for name in OUTPUT_ENTRIES {
+        let (new, old) = (staging.path.join(name), place.join(name));
+        let removed = match () {
+            () if old.is_dir() => fs::remove_dir_all(&old),
+            // An existing file needs no removal, because the rename replaces it atomically.
+            () if old.exists() && !new.exists() => fs::remove_file(&old),
+            () => Ok(()),
+        };
+        let moved = removed.and_then(|()| if new.exists() { fs::rename(&new, &old) } else { Ok(()) });
+        moved.map_err(WriteError::at(&out.join(name)))?;
+    }
+    Ok(written)
+}
+
+/// Locks a directory to mark it as in use until the process exits. Returns `None` if file locks are not supported.
+fn lock_directory(directory: &Path) -> Option<fs::File> {
+    fs::File::open(directory).ok().filter(|directory| directory.lock().is_ok())
+}
+
+/// Removes the staging directories of killed runs: unlocked entries named with one of `prefixes` and a process ID.
+fn clear_leftovers(directory: &Path, prefixes: &[String]) {
+    let is_number = |rest: &str| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_digit());
+    let is_ours = |name: &str| prefixes.iter().any(|ours| name.strip_prefix(ours.as_str()).is_some_and(is_number));
+    for name in entries(directory).unwrap_or_default() {
+        let path = directory.join(&name);
+        if is_ours(&name.to_string_lossy())
+            && let Ok(left) = fs::File::open(&path)
+            && left.try_lock().is_ok()
+        {
+            let _ = fs::remove_dir_all(&path);
+        }
+    }
+}
+
+/// A staging directory, which is removed on drop unless it was renamed.
+struct StagingDirectory {
+    path: PathBuf,
+    _lock: Option<fs::File>,
+}
+
+impl StagingDirectory {
+    /// Creates and locks the directory. `out` is the path to report in errors.
+    fn new(path: PathBuf, out: &Path) -> Result<StagingDirectory, WriteError> {
+        loop {
+            // An existing directory was left by a killed process with the same ID.
+            let _ = fs::remove_dir_all(&path);
+            fs::create_dir(&path).map_err(WriteError::at(out))?;
+            let _lock = lock_directory(&path);
+            // Another run may have removed it as a leftover before it was locked.
+            if path.is_dir() {
+                return Ok(StagingDirectory { path, _lock });
+            }
+        }
+    }
+}
+
+impl Drop for StagingDirectory {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.path);
+    }
+}
+
+/// Returns an error if `place` contains anything that this program did not write.
+fn reject_foreign_files(place: &Path) -> Result<(), WriteError> {
+    let foreign = |entry: PathBuf| WriteError::NotOurs { directory: place.to_owned(), entry };
+    if !place.exists() {
+        return Ok(());
+    }
+    let mut names = entries(place)?;
+    names.retain(|name| !name.to_string_lossy().starts_with(INNER_STAGING_PREFIX));
+    if let Some(name) = names.iter().find(|name| !OUTPUT_ENTRIES.iter().any(|ours| Path::new(ours) == name.as_path())) {
+        return Err(foreign(name.clone()));
+    }
+    // A study of several plans has no record.
+    let ours = || {
+        ["record.json", "result.json"]
+            .iter()
+            .map(|name| place.join(name))
+            .find(|path| path.exists())
+            .is_some_and(|path| is_ekssim_file(&path))
+    };
+    // Check twice, because another run may replace the directory during the first check.
+    if !names.is_empty() && !ours() && place.exists() && !ours() {
+        return Err(foreign(names[0].clone()));
+    }
+    if !place.join("plots").is_dir() {
+        return Ok(());
+    }
+    let is_image = |name: &PathBuf| name.extension().is_some_and(|extension| extension == "svg" || extension == "png");
+    match entries(&place.join("plots"))?.into_iter().find(|name| !is_image(name)) {
+        Some(name) => Err(foreign(Path::new("plots").join(name))),
+        None => Ok(()),
+    }
+}
+
+/// Returns the sorted names in a directory, or none if another run has just moved it away.
+fn entries(directory: &Path) -> Result<Vec<PathBuf>, WriteError> {
+    let names = || -> io::Result<Vec<PathBuf>> {
+        let mut names =
+            fs::read_dir(directory)?.map(|entry| Ok(entry?.file_name().into())).collect::<io::Result<Vec<_>>>()?;
+        names.sort();
+        Ok(names)
+    };
+    match names() {
+        Err(problem) if problem.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        other => other.map_err(WriteError::at(directory)),
+    }
+}
+
+/// Returns whether a file starts like a record or a result of any schema.
+fn is_ekssim_file(path: &Path) -> bool {
+    let mut head = [0u8; 64];
+    let read = fs::File::open(path).and_then(|mut file| file.read(&mut head));
+    read.is_ok_and(|length| {
+        let head = String::from_utf8_lossy(&head[..length]).replace(' ', "");
+        head.starts_with("{\n\"schema\":") && head.contains("\"program\":\"ekssim")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const RECORD: &[u8] = b"{\n\"schema\":1,\n\"program\":\"ekssim 0.1.0\"}";
+
+    fn names(directory: &Path) -> Vec<PathBuf> {
+        entries(directory).expect("readable")
+    }
+
+    fn record(staging: &Path) -> Result<Vec<PathBuf>, WriteError> {
+        fs::write(staging.join("record.json"), RECORD).expect("writable");
+        fs::create_dir(staging.join("plots")).expect("writable");
+        fs::write(staging.join("plots/a.png"), "a").expect("writable");
+        Ok(vec!["record.json".into()])
+    }
+
+    #[test]
+    fn failed_write_leaves_only_the_earlier_output() {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        let out = parent.path().join("out");
+        replace_directory(&out, record).expect("the output is written");
+        let error = replace_directory(&out, |staging| {
+            let path = staging.join("report.html");
+            fs::write(&path, "half").expect("writable");
+            Err(WriteError::File { path, problem: ErrorKind::StorageFull.into() })
+        })
+        .expect_err("the disk is full");
+        assert_eq!(error.to_string(), format!("cannot write {}: no storage space", out.join("report.html").display()));
+        assert_eq!(names(parent.path()), [PathBuf::from("out")]);
+        assert_eq!(names(&out), [PathBuf::from("plots"), "record.json".into()]);
+        let ended = replace_directory(&parent.path().join("a/b/out"), |_| Err(WriteError::Stopped));
+        assert!(ended.is_err());
+        assert_eq!(names(parent.path()), [PathBuf::from("out")], "no parent is left either");
+    }
+
+    #[test]
+    fn foreign_files_are_never_replaced() {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        for name in ["notes.md", "record.json", "report.html"] {
+            let out = parent.path().join(format!("with-{name}"));
+            fs::create_dir(&out).expect("writable");
+            fs::write(out.join(name), "mine").expect("writable");
+            let error = replace_directory(&out, |_| Ok(vec![])).expect_err("foreign");
+            assert!(error.to_string().contains("which ekssim did not write"), "{error}");
+            assert!(out.join(name).exists());
+        }
+        let file = parent.path().join("file");
+        fs::write(&file, "mine").expect("writable");
+        for out in [file.clone(), file.join("out"), file.join("a/b")] {
+            let error = replace_directory(&out, |_| Ok(vec![])).expect_err("a file");
+            assert_eq!(error.to_string(), format!("{}: is not a directory; choose another path", file.display()));
+        }
+    }
+
+    #[test]
+    fn empty_directory_and_missing_parent_are_accepted() {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        let out = parent.path().join("a/b/out");
+        replace_directory(&out, |_| Ok(vec![])).expect("parents are made");
+        replace_directory(&out, |_| Ok(vec![])).expect("an empty directory can be replaced");
+    }
+
+    #[test]
+    fn output_in_a_mount_point_is_replaced_file_by_file() {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        let out = parent.path().join("out");
+        fs::create_dir_all(out.join(format!("{INNER_STAGING_PREFIX}0"))).expect("writable");
+        replace_in_place(&out, &out, record).expect("the output is written");
+        fs::write(out.join("run.log"), "took 1 s").expect("writable");
+        fs::write(out.join("plots/b.png"), "b").expect("writable");
+        check_place(&out).expect("earlier output and leftovers are accepted");
+        replace_in_place(&out, &out, record).expect("an earlier output");
+        assert_eq!(names(&out.join("plots")), [PathBuf::from("a.png")]);
+        assert!(!out.join("run.log").exists(), "stale files are removed");
+        assert_eq!(names(parent.path()), [PathBuf::from("out")]);
+    }
+
+    #[test]
+    fn cleanup_removes_only_leftovers_of_killed_runs() {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        let left = [".out.writing-1", ".out.old-1", ".out.writing-2", ".out.writing-x", ".other.writing-1"];
+        for name in left {
+            fs::create_dir(parent.path().join(name)).expect("writable");
+            fs::write(parent.path().join(name).join("record.json"), "half").expect("writable");
+        }
+        let _alive = lock_directory(&parent.path().join(".out.writing-2")).expect("locks");
+        replace_directory(&parent.path().join("out"), record).expect("the output is written");
+        let stay = [".other.writing-1", ".out.writing-2", ".out.writing-x", "out"].map(PathBuf::from);
+        assert_eq!(names(parent.path()), stay);
+    }
+
+    #[test]
+    fn concurrent_writers_leave_one_complete_output() {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        let out = parent.path().join("out");
+        std::thread::scope(|scope| {
+            for run in 0..8 {
+                let (parent, out) = (parent.path(), &out);
+                scope.spawn(move || {
+                    for _ in 0..20 {
+                        let [new, old] = ["new", "old"].map(|role| parent.join(format!("{role}-{run}")));
+                        fs::create_dir(&new).expect("writable");
+                        record(&new).expect("writable");
+                        exchange(&new, out, &old).expect("the swap succeeds after retries");
+                    }
+                });
+            }
+        });
+        assert_eq!(names(parent.path()), [PathBuf::from("out")]);
+        assert_eq!(names(&out), [PathBuf::from("plots"), "record.json".into()]);
+    }
+}

@@ -1,0 +1,254 @@
+//! The output of `aws eks describe-cluster`, `describe-nodegroup`, `describe-fargate-profile` and `describe-addon`.
+
+use super::fargate::Fargate;
+use super::vpc_cni::VpcCni;
+use super::{Object, coredns, taint};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
+use crate::scenario::tree::Line;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The `aws eks` responses imported so far.
+#[derive(Debug, Default)]
+pub(super) struct EksResponses {
+    pub cluster: Option<DescribedCluster>,
+    /// The managed node groups, by name.
+    pub groups: BTreeMap<String, DescribedGroup>,
+    /// The subnets of the cluster's VPC by ID. Set after all files are read.
+    pub subnets: BTreeMap<String, DescribedSubnet>,
+    pub vpc_cni: VpcCni,
+    pub coredns: Option<Table>,
+}
+
+/// A cluster as AWS describes it.
+#[derive(Debug)]
+pub(super) struct DescribedCluster {
+    pub line: Line,
+    pub name: Option<String>,
+    pub region: Option<String>,
+    pub version: Option<String>,
+    /// Whether the API endpoint has public access, and whether it has private access.
+    pub access: (bool, bool),
+    pub public_cidrs: Vec<String>,
+    pub vpc: Option<String>,
+    pub subnets: Vec<String>,
+    /// The cluster security group, which EKS creates.
+    pub security_group: Option<String>,
+    pub additional_security_groups: Vec<String>,
+    pub is_ipv6: bool,
+    pub zonal_shift: bool,
+    pub auto_mode: bool,
+    /// The model parameters that the cluster sets, as path and value.
+    pub parameters: Vec<(String, String)>,
+}
+
+/// A node group as AWS describes it. Terraform adds the settings of its Auto Scaling group and launch template.
+#[derive(Debug)]
+pub(super) struct DescribedGroup {
+    pub line: Line,
+    /// The minimum, desired and maximum size.
+    pub sizes: [u64; 3],
+    pub instance_types: Vec<String>,
+    pub spot: bool,
+    pub labels: BTreeMap<String, String>,
+    pub taints: Vec<String>,
+    pub subnets: Vec<String>,
+    pub auto_repair: bool,
+    /// Whether the nodes are in private subnets, if the subnets' routes are known.
+    pub is_private: Option<bool>,
+    pub has_launch_template: bool,
+    pub is_managed: bool,
+    /// The zones, if the subnets do not determine them.
+    pub zones: Vec<String>,
+    /// The security groups of the launch template, if known.
+    pub security_groups: Vec<String>,
+    /// The On-Demand base capacity and the percentage above it, if the other nodes are Spot Instances.
+    pub mix: Option<(u64, u64)>,
+    pub max_pods: Option<u64>,
+    rebalances: bool,
+    pub version: Option<String>,
+    ami_type: Option<String>,
+    disk_gib: Option<u64>,
+    max_unavailable: Option<u64>,
+}
+
+/// A subnet as AWS describes it.
+#[derive(Debug)]
+pub(super) struct DescribedSubnet {
+    pub zone: String,
+    pub public: bool,
+}
+
+impl EksResponses {
+    /// Imports an `aws eks` response. Returns false for any other object.
+    pub fn take(&mut self, response: Object<'_>, fargate: &mut Fargate, diagnostics: &mut Diagnostics) -> bool {
+        if let Some(cluster) = response.get(&["cluster"]) {
+            self.take_cluster(cluster, diagnostics);
+        } else if let Some(group) = response.get(&["nodegroup"]) {
+            let name = group.text(&["nodegroupName"]).unwrap_or("general").to_owned();
+            self.groups.insert(name, described_group(group, diagnostics));
+        } else if let Some(profile) = response.get(&["fargateProfile"]) {
+            fargate.take_profile(profile);
+        } else if let Some(addon) = response.get(&["addon"]) {
+            match addon.text(&["addonName"]) {
+                Some("coredns") => self.coredns = coredns::table(addon, diagnostics),
+                _ => self.vpc_cni.take_addon(addon, diagnostics),
+            }
+        } else {
+            return is_list_of_names(response, diagnostics);
+        }
+        true
+    }
+
+    /// Returns the IDs of the subnets that the cluster and its node groups use.
+    pub fn subnets_in_use(&self) -> BTreeSet<&String> {
+        let from_cluster = self.cluster.iter().flat_map(|cluster| &cluster.subnets);
+        from_cluster.chain(self.groups.values().flat_map(|group| &group.subnets)).collect()
+    }
+
+    /// Whether a node group without imported nodes is in private subnets. This is assumed unless the subnets are known
+    /// to be public, because it is the usual design and the one that depends on NAT gateways.
+    pub fn is_private(&self, group: &DescribedGroup) -> bool {
+        let is_public = |id: &String| self.subnets.get(id).is_some_and(|subnet| subnet.public);
+        group.subnets.is_empty() || !group.subnets.iter().all(is_public)
+    }
+
+    fn take_cluster(&mut self, cluster: Object<'_>, diagnostics: &mut Diagnostics) {
+        let described = described(cluster);
+        if let Some(first) = self.cluster.as_ref().filter(|first| first.name != described.name) {
+            let name = first.name.as_deref().unwrap_or("the first");
+            let text = format!("this second cluster is ignored, and only {name} is simulated");
+            let about = described.name.unwrap_or_default();
+            diagnostics.warnings.push(Remark { line: described.line, about, text });
+            return;
+        }
+        self.cluster = Some(described);
+    }
+}
+
+/// Whether a response is that of an `aws eks list-*` command. If so, warns and suggests the matching `describe-*`
+/// command.
+fn is_list_of_names(response: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
+    let lists = [
+        ("clusters", "describe-cluster --name"),
+        ("nodegroups", "describe-nodegroup --cluster-name CLUSTER --nodegroup-name"),
+        ("addons", "describe-addon --cluster-name CLUSTER --addon-name"),
+        ("fargateProfileNames", "describe-fargate-profile --cluster-name CLUSTER --fargate-profile-name"),
+    ];
+    let found = lists.iter().find(|(key, _)| response.get(&[key]).is_some());
+    if let Some((key, command)) = found {
+        let text = format!("contains only names; for each of them, add the output of aws eks {command} NAME");
+        diagnostics.warnings.push(Remark { line: response.line(), about: (*key).to_owned(), text });
+    }
+    found.is_some()
+}
+
+fn described(cluster: Object<'_>) -> DescribedCluster {
+    let text = |path: &[&str]| cluster.text(path).map(str::to_owned);
+    // arn:aws:eks:eu-west-1:111122223333:cluster/shop
+    let arn_region = cluster.text(&["arn"]).and_then(|arn| arn.split(':').nth(3)).map(str::to_owned);
+    // https://0123ABCD.gr7.eu-west-1.eks.amazonaws.com
+    let endpoint_region = || cluster.text(&["endpoint"])?.split_once(".eks.")?.0.rsplit('.').next().map(str::to_owned);
+    let access = |key| cluster.flag(&["resourcesVpcConfig", key]);
+    let is_on = |key| cluster.flag(&[key, "enabled"]) == Some(true);
+    DescribedCluster {
+        line: cluster.line(),
+        name: text(&["name"]),
+        region: arn_region.filter(|region| !region.is_empty()).or_else(endpoint_region),
+        version: text(&["version"]),
+        access: (access("endpointPublicAccess").unwrap_or(true), access("endpointPrivateAccess").unwrap_or(false)),
+        public_cidrs: cluster.texts(&["resourcesVpcConfig", "publicAccessCidrs"]),
+        vpc: text(&["resourcesVpcConfig", "vpcId"]),
+        subnets: cluster.texts(&["resourcesVpcConfig", "subnetIds"]),
+        security_group: text(&["resourcesVpcConfig", "clusterSecurityGroupId"]),
+        additional_security_groups: cluster.texts(&["resourcesVpcConfig", "securityGroupIds"]),
+        is_ipv6: cluster.text(&["kubernetesNetworkConfig", "ipFamily"]) == Some("ipv6"),
+        zonal_shift: is_on("zonalShiftConfig"),
+        auto_mode: is_on("computeConfig"),
+        parameters: parameters(cluster),
+    }
+}
+
+/// Returns the control plane settings that map to model parameters.
+fn parameters(cluster: Object<'_>) -> Vec<(String, String)> {
+    let tier = cluster.text(&["controlPlaneScalingConfig", "tier"]).and_then(|tier| tier.strip_prefix("tier-"));
+    let support = cluster.text(&["upgradePolicy", "supportType"]).filter(|support| *support == "STANDARD");
+    let known = [
+        ("control_plane.tier", tier.filter(|tier| ["xl", "2xl", "4xl", "8xl"].contains(tier))),
+        ("control_plane.extended_support", support.map(|_| "false")),
+    ];
+    known.into_iter().filter_map(|(path, value)| Some((path.to_owned(), value?.to_owned()))).collect()
+}
+
+fn described_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> DescribedGroup {
+    let size = |key| group.count(&["scalingConfig", key]);
+    let desired = size("desiredSize").or(size("minSize")).unwrap_or(2);
+    // Terraform may change the bounds alone, and Auto Scaling then moves the size within them.
+    let desired = desired.min(size("maxSize").unwrap_or(desired)).max(size("minSize").unwrap_or(0));
+    let update = |key| group.count(&["updateConfig", key]);
+    let from_percentage =
+        update("maxUnavailablePercentage").map(|percent| desired.saturating_mul(percent).div_ceil(100));
+    if group.text(&["updateConfig", "updateStrategy"]) == Some("MINIMAL") {
+        diagnostics.leave_out("nodegroup.updateConfig.updateStrategy: MINIMAL", group.line());
+    }
+    let distribution = |key| group.count(&["instancesDistribution", key]);
+    DescribedGroup {
+        line: group.line(),
+        sizes: [size("minSize").unwrap_or(desired), desired, size("maxSize").unwrap_or(desired)],
+        instance_types: group.texts(&["instanceTypes"]),
+        spot: group.text(&["capacityType"]) == Some("SPOT"),
+        labels: group.text_map(&["labels"]).map(|(key, value)| (key.to_owned(), value)).collect(),
+        taints: group.items(&["taints"]).filter_map(taint).collect(),
+        subnets: group.texts(&["subnets"]),
+        auto_repair: group.flag(&["nodeRepairConfig", "enabled"]) == Some(true),
+        is_private: None,
+        has_launch_template: ["id", "name"].iter().any(|key| group.text(&["launchTemplate", key]).is_some()),
+        is_managed: group.flag(&["selfManaged"]) != Some(true),
+        zones: group.texts(&["availabilityZones"]),
+        security_groups: group.texts(&["securityGroups"]),
+        mix: distribution("onDemandBaseCapacity").zip(distribution("onDemandPercentageAboveBaseCapacity")),
+        max_pods: group.count(&["maxPods"]),
+        rebalances: !group.texts(&["suspendedProcesses"]).iter().any(|process| process == "AZRebalance"),
+        version: group.text(&["version"]).map(str::to_owned),
+        ami_type: group.text(&["amiType"]).map(str::to_owned),
+        disk_gib: group.count(&["diskSize"]),
+        // EKS updates at most 100 nodes at a time.
+        max_unavailable: update("maxUnavailable").or(from_percentage).map(|nodes| nodes.clamp(1, 100)),
+    }
+}
+
+impl DescribedGroup {
+    pub fn is_windows(&self) -> bool {
+        self.ami_type.as_ref().is_some_and(|ami| ami.starts_with("WINDOWS_"))
+    }
+
+    /// Writes the non-default settings that cannot be inferred from Node objects.
+    pub fn write_settings(&self, eks: &EksResponses, table: &mut Table) {
+        let line = self.line;
+        if let Some((base, percent)) = self.mix {
+            table.count("on_demand_base", line, base).count("on_demand_percent", line, percent);
+        }
+        if !self.rebalances {
+            table.flag("rebalance", line, false);
+        }
+        if self.auto_repair {
+            table.flag("auto_repair", line, true);
+        }
+        if let Some(nodes) = self.max_unavailable.filter(|nodes| *nodes > 1) {
+            table.count("max_unavailable", line, nodes);
+        }
+        let from_cluster = eks.cluster.as_ref().and_then(|cluster| cluster.version.as_ref());
+        if let Some(version) = self.version.as_ref().filter(|version| from_cluster != Some(version)) {
+            table.text("version", line, version);
+        }
+        // Source: the EKS API reference, Nodegroup. A CUSTOM image is taken to start like the default one.
+        let families = [("AL2_", "AmazonLinux2"), ("BOTTLEROCKET_", "Bottlerocket"), ("WINDOWS_", "Windows")];
+        let has_ami_prefix = |prefix: &str| self.ami_type.as_ref().is_some_and(|ami| ami.starts_with(prefix));
+        if let Some((_, family)) = families.iter().find(|(prefix, _)| has_ami_prefix(prefix)) {
+            table.text("ami_family", line, *family);
+        }
+        if let Some(gib) = self.disk_gib {
+            table.count("volume_gib", line, gib);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Merges the user's files (`-f`) into a scenario. The cluster and its workloads come from the user, and the faults,
+//! changes and timing from the scenario.
+
+use super::format::OBJECT_KEYS;
+use super::overlay::merge_tables_by_name;
+use super::tree::{Entry, Item, Line, Node};
+use std::path::{Path, PathBuf};
+
+/// The keys that the user's files may provide, in addition to [`OBJECT_KEYS`]. All others belong to the scenario.
+pub(crate) const USER_KEYS: [&str; 24] = [
+    "cluster",
+    "network",
+    "workload",
+    "deployments",
+    "jobs",
+    "daemon_sets",
+    "clients",
+    "autoscaler",
+    "node_pools",
+    "capacity_buffers",
+    "webhooks",
+    "traffic",
+    "services",
+    "load_balancers",
+    "calls",
+    "dependencies",
+    "objectives",
+    "parameters",
+    "notes",
+    "proxies",
+    "routes",
+    "mesh_policies",
+    "unknown_entries",
+    "measured",
+];
+
+fn is_user_key(key: &str) -> bool {
+    USER_KEYS.contains(&key) || OBJECT_KEYS.iter().any(|known| known.name == key)
+}
+
+/// Lists in which the scenario's entries are kept alongside the user's, because its faults may target them.
+const MERGED_LISTS: [&str; 11] = [
+    "clients",
+    "webhooks",
+    "capacity_buffers",
+    "traffic",
+    "services",
+    "calls",
+    "dependencies",
+    "proxies",
+    "routes",
+    "mesh_policies",
+    "measured",
+];
+
+/// Tables in which the scenario's keys take precedence, because they are the subject of its question.
+const SCENARIO_OVERRIDES: [&str; 2] = ["network", "parameters"];
+
+/// The workload lists. If the user provides any, the scenario's placeholder pods are dropped.
+const WORKLOADS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
+
+/// The lists that a scenario with `example_workloads` then drops, even if its other keys refer to them.
+const EXAMPLE_KEYS: [&str; 4] = ["deployments", "services", "load_balancers", "calls"];
+
+/// Merges the user's tables into the scenario.
+pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
+    let (Node::Table(base), Node::Table(user_entries)) = (&scenario.node, &user.node) else { return scenario.clone() };
+    let has_user_workloads = user_entries.iter().any(|entry| WORKLOADS.contains(&entry.key.as_str()));
+    let has_examples = scenario.get("example_workloads").is_some_and(|item| matches!(item.node, Node::Flag(true)));
+    let is_kept = |entry: &&Entry| !(has_user_workloads && has_examples && EXAMPLE_KEYS.contains(&entry.key.as_str()));
+    let base: Vec<&Entry> = base.iter().filter(is_kept).collect();
+    let mut merged: Vec<Entry> = Vec::new();
+    for &entry in &base {
+        let user = user_entries.iter().find(|user| user.key == entry.key);
+        let item = match (entry.key.as_str(), user) {
+            ("deployments", _) if has_user_workloads => Some(deployments(scenario, &entry.item, user)),
+            ("workload", _) if has_user_workloads => Some(without_pods(&entry.item)),
+            (_, None) => None,
+            (key, Some(user)) if SCENARIO_OVERRIDES.contains(&key) => Some(user.item.overridden_by(&entry.item)),
+            (key, Some(user)) if MERGED_LISTS.contains(&key) => Some(merge_by_name(&entry.item, &user.item)),
+            ("load_balancers", Some(user)) => Some(append_missing(&entry.item, &user.item)),
+            ("objectives", Some(user)) => Some(entry.item.overridden_by(&user.item)),
+            (_, Some(user)) => Some(user.item.clone()),
+        };
+        merged.push(Entry { item: item.unwrap_or_else(|| entry.item.clone()), ..entry.clone() });
+    }
+    let others = user_entries.iter().filter(|user| base.iter().all(|entry| entry.key != user.key));
+    merged.extend(others.cloned());
+    if has_user_workloads && merged.iter().all(|entry| entry.key != "deployments") {
+        // Without this key, default pods would be added in proportion to the cluster.
+        let item = Item { line: user.line, node: Node::List(Vec::new()) };
+        merged.push(Entry { key: "deployments".to_owned(), line: user.line, item });
+    }
+    Item { line: scenario.line, node: Node::Table(merged) }
+}
+
+/// Returns the user's Deployments, plus those of the scenario that its other keys refer to and the user does not
+/// define.
+fn deployments(scenario: &Item, base: &Item, user: Option<&Entry>) -> Item {
+    let user_deployments: &[Item] = user.map_or(&[], |entry| entry.item.items());
+    let mut referenced = Vec::new();
+    // A cluster refers to no Deployment, though one of its labels may have the same name.
+    let others = scenario.entries().iter().filter(|entry| !["deployments", "cluster"].contains(&entry.key.as_str()));
+    others.for_each(|entry| collect_strings(&entry.item, &mut referenced));
+    let is_kept = |item: &&Item| {
+        let name = item.text("name").unwrap_or_default();
+        let names_it = |word: &&str| word.rsplit('/').next() == Some(name);
+        referenced.iter().any(names_it) && user_deployments.iter().all(|other| other.text("name") != Some(name))
+    };
+    let kept: Vec<Item> = base.items().iter().filter(is_kept).cloned().collect();
+    Item { line: base.line, node: Node::List(user_deployments.iter().cloned().chain(kept).collect()) }
+}
+
+/// Collects all strings in a value.
+fn collect_strings<'i>(item: &'i Item, found: &mut Vec<&'i str>) {
+    match &item.node {
+        Node::Text(text) => found.push(text),
+        Node::List(items) => items.iter().for_each(|item| collect_strings(item, found)),
+        Node::Table(entries) => entries.iter().for_each(|entry| collect_strings(&entry.item, found)),
+        _ => {}
+    }
+}
+
+/// Removes the keys for generated pods from `[workload]`. Pod trace and load test keys remain.
+fn without_pods(workload: &Item) -> Item {
+    let Node::Table(entries) = &workload.node else { return workload.clone() };
+    let pod_keys = ["pods_per_node", "deployments", "cpu", "memory"];
+    let kept = entries.iter().filter(|entry| !pod_keys.contains(&entry.key.as_str())).cloned();
+    Item { line: workload.line, node: Node::Table(kept.collect()) }
+}
+
+/// Merges two lists by name, with the second taking precedence.
+fn merge_by_name(base: &Item, user: &Item) -> Item {
+    Item { line: base.line, node: Node::List(merge_tables_by_name(base.items(), user.items())) }
+}
+
+/// Returns the first list, followed by the tables of the second whose names it does not have.
+fn append_missing(base: &Item, user: &Item) -> Item {
+    let others = user.items().iter().filter(|item| base.items().iter().all(|it| it.text("name") != item.text("name")));
+    Item { line: base.line, node: Node::List(base.items().iter().chain(others).cloned().collect()) }
+}
+
+/// Reads a scenario file as user input. Returns the keys that user files may provide, and the names and lines of
+/// ignored keys that deserve a note.
+pub(crate) fn extract_user_keys(scenario: Item) -> (Item, Vec<(String, Line)>) {
+    let Node::Table(entries) = scenario.node else { return (scenario, Vec::new()) };
+    let (kept, others): (Vec<Entry>, Vec<Entry>) = entries.into_iter().partition(|entry| is_user_key(&entry.key));
+    let deserves_note = |entry: &Entry| ["faults", "changes", "variants", "created"].contains(&entry.key.as_str());
+    let left_out = others.into_iter().filter(deserves_note).map(|entry| (entry.key, entry.line)).collect();
+    (Item { line: scenario.line, node: Node::Table(kept) }, left_out)
+}
+
+/// Merges the tables of two files. Lists are merged by name, and the second file takes precedence.
+pub(crate) fn merge_files(first: &Item, second: &Item) -> Item {
+    let (Node::Table(first_entries), Node::Table(second_entries)) = (&first.node, &second.node) else {
+        return second.clone();
+    };
+    let mut entries = first_entries.clone();
+    for entry in second_entries {
+        match entries.iter_mut().find(|existing| existing.key == entry.key) {
+            None => entries.push(entry.clone()),
+            Some(existing) if matches!(existing.item.node, Node::List(_)) => {
+                existing.item = merge_by_name(&existing.item, &entry.item)
+            }
+            Some(existing) => existing.item = merge_files(&existing.item, &entry.item),
+        }
+    }
+    Item { line: first.line, node: Node::Table(entries) }
+}
+
+/// Resolves a scenario's CSV paths relative to `folder`. Removes and returns the path of its eksctl file, if it has
+/// one.
+pub(crate) fn resolve_paths(scenario: &mut Item, folder: &Path) -> Option<PathBuf> {
+    let Node::Table(entries) = &mut scenario.node else { return None };
+    for entry in entries.iter_mut() {
+        match (entry.key.as_str(), &mut entry.item.node) {
+            ("workload", _) => resolve_relative_to(folder, &mut entry.item, "pods"),
+            ("traffic", Node::List(tables)) => {
+                tables.iter_mut().for_each(|table| resolve_relative_to(folder, table, "file"))
+            }
+            _ => {}
+        }
+    }
+    let is_path = |entry: &Entry| entry.key == "cluster" && matches!(entry.item.node, Node::Text(_));
+    let at = entries.iter().position(is_path)?;
+    match entries.remove(at).item.node {
+        Node::Text(path) => Some(folder.join(path)),
+        _ => unreachable!("the entry was checked to be a path"),
+    }
+}
+
+/// Resolves the path under `key` relative to `folder`.
+fn resolve_relative_to(folder: &Path, table: &mut Item, key: &str) {
+    let Node::Table(entries) = &mut table.node else { return };
+    for entry in entries.iter_mut().filter(|entry| entry.key == key) {
+        if let Node::Text(path) = &mut entry.item.node {
+            *path = folder.join(&*path).to_string_lossy().into_owned();
+        }
+    }
+}
+
+/// Removes the `cluster` table, so that an eksctl file takes precedence, and returns its line.
+pub(crate) fn remove_cluster(tables: &mut Item) -> Option<Line> {
+    let Node::Table(entries) = &mut tables.node else { return None };
+    let at = entries.iter().position(|entry| entry.key == "cluster")?;
+    Some(entries.remove(at).line)
+}

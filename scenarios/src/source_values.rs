@@ -1,0 +1,110 @@
+//! Locates a node group's size and instance type in the user's files, so that a report can say which lines to edit.
+
+use crate::library::built_in;
+use crate::load::{Extras, Request};
+use crate::scenario::tree::{self, Item};
+use crate::source;
+use crate::yaml::{Node, documents};
+use std::path::{Path, PathBuf};
+
+/// A value in a user's file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Written {
+    /// The file.
+    pub file: PathBuf,
+    /// The line number, starting at 1.
+    pub line: usize,
+    /// The key as spelled in the file, such as `desired` or `desiredCapacity`.
+    pub key: String,
+    /// The value as written.
+    pub value: String,
+}
+
+/// The keys of a node group's instance type and sizes, each as spelled in scenarios and in eksctl files.
+const KEYS: [[&str; 2]; 4] =
+    [["instance_type", "instanceType"], ["min", "minSize"], ["desired", "desiredCapacity"], ["max", "maxSize"]];
+/// Maximum file size in MiB. The file has already been loaded once.
+const MIB_MAX: u64 = 4;
+
+impl Written {
+    /// Whether this value corresponds to a scenario's node group key, such as `desired`.
+    pub fn is(&self, key: &str) -> bool {
+        KEYS.iter().any(|names| names[0] == key && names.contains(&&*self.key))
+    }
+}
+
+/// Locates a node group's size and instance type. The result is empty if none of the user's files sets them.
+pub fn size_of_group(request: &Request<'_>, extras: Extras<'_>, group: &str) -> Vec<Written> {
+    let imported = extras.imported;
+    if let Some(file) = imported.and_then(|imported| imported.cluster_file()) {
+        return in_eksctl(&file.path, &file.text, group);
+    }
+    if let Some(path) = request.cluster {
+        return source::read(path, MIB_MAX, "an eksctl file")
+            .map_or_else(|_| Vec::new(), |text| in_eksctl(path, &text, group));
+    }
+    if let Some(imported) = imported.filter(|imported| imported.has_cluster()) {
+        let file = |number: u32| imported.files().get((number as usize).checked_sub(1)?).cloned();
+        return in_scenario(imported.tables(), file, group);
+    }
+    let path = Path::new(request.scenario);
+    user_scenario(request).map_or_else(Vec::new, |tree| in_scenario(&tree, |_| Some(path.to_owned()), group))
+}
+
+/// Returns the file and line of a NodePool key, such as `cpu_limit`, if one of the user's files sets it.
+pub fn place_of_pool_key(request: &Request<'_>, extras: Extras<'_>, pool: &str, key: &str) -> Option<String> {
+    let line_in = |tables: &Item| {
+        let found = tables.list("node_pools")?.iter().find(|found| found.text("name") == Some(pool))?;
+        found.entry(key).map(|entry| entry.line).filter(|line| line.number > 0)
+    };
+    if let Some((imported, line)) = extras.imported.and_then(|imported| Some((imported, line_in(imported.tables())?))) {
+        let file = imported.files().get((line.file as usize).checked_sub(1)?)?;
+        return Some(imported.addresses().place(&file.display().to_string(), line));
+    }
+    line_in(&user_scenario(request)?).map(|line| format!("{}:{}", request.scenario, line.number))
+}
+
+/// Parses the scenario, unless it is built in.
+fn user_scenario(request: &Request<'_>) -> Option<Item> {
+    if built_in(request.scenario).is_some() {
+        return None;
+    }
+    tree::parse(&source::read(Path::new(request.scenario), MIB_MAX, "a scenario").ok()?).ok()
+}
+
+fn in_scenario(tables: &Item, file: impl Fn(u32) -> Option<PathBuf>, group: &str) -> Vec<Written> {
+    let groups = tables.get("cluster").and_then(|cluster| cluster.list("node_groups")).unwrap_or_default();
+    let Some(found) = groups.iter().find(|found| found.text("name") == Some(group)) else { return Vec::new() };
+    let entries = found.entries().iter().filter(|entry| KEYS.iter().any(|[key, _]| *key == entry.key));
+    let written = |entry: &tree::Entry| {
+        let value = match &entry.item.node {
+            tree::Node::Integer(value) | tree::Node::Text(value) => value.clone(),
+            _ => return None,
+        };
+        // Values that were inferred from a cluster dump have no source line.
+        let line = Some(entry.line.number as usize).filter(|line| *line > 0)?;
+        let file = file(entry.line.file)
+            .filter(|file| file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml")))?;
+        Some(Written { file, line, key: entry.key.clone(), value })
+    };
+    entries.filter_map(written).collect()
+}
+
+fn in_eksctl(path: &Path, text: &str, group: &str) -> Vec<Written> {
+    let Ok(documents) = documents(path, text) else { return Vec::new() };
+    let lists = ["managedNodeGroups", "nodeGroups"];
+    let find_in_document = |root: &Node| -> Vec<Written> {
+        let groups = lists.iter().filter_map(|list| root.get(list)).flat_map(|list| list.node.items());
+        let has_name = |node: &Node| node.get("name").and_then(|name| name.node.text()) == Some(group);
+        let Some((_, found)) = groups.into_iter().find(|(_, node)| has_name(node)) else { return Vec::new() };
+        let entries = KEYS.iter().filter_map(|[_, key]| found.get(key));
+        let written = entries.map(|entry| Written {
+            file: path.to_owned(),
+            line: entry.line,
+            key: entry.key.clone(),
+            value: entry.node.as_string(),
+        });
+        written.collect()
+    };
+    documents.roots.iter().map(find_in_document).find(|found| !found.is_empty()).unwrap_or_default()
+}

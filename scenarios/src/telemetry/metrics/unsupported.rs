@@ -1,0 +1,30 @@
+//! Error messages for metrics in unsupported formats.
+
+const REPLY: &str = "found a reply of the Prometheus API, which does not say what was queried; run: ekssim snapshot \
+     --prometheus URL -o DIR";
+const EXPOSITION: &str = "found metrics in the Prometheus text format, whose counters give no rates; query the server that \
+     scrapes them: ekssim snapshot --prometheus URL -o DIR";
+
+/// Returns an error message if a file that starts with this text is in such a format.
+pub(crate) fn unsupported_format(start: &str) -> Option<&'static str> {
+    let head: String = start.chars().filter(|letter| !letter.is_whitespace()).take(200).collect();
+    let is_reply = ["{\"status\":\"success\"", "{\"status\":\"error\"", "{\"data\":{\"result", "{\"resultType\":"];
+    if is_reply.iter().any(|reply| head.starts_with(reply)) && !start.contains("\"apiVersion\"") {
+        return Some(REPLY);
+    }
+    let mut lines = start.lines().map(str::trim).filter(|line| !line.is_empty());
+    let is_declared = ["# HELP ", "# TYPE "].iter().any(|comment| start.trim_start().starts_with(comment));
+    lines.find(|line| !line.starts_with('#')).is_some_and(|line| is_sample(line, is_declared)).then_some(EXPOSITION)
+}
+
+/// Whether a line is `name{labels} value`, with an optional timestamp. Without labels, a comment must have declared it.
+fn is_sample(line: &str, is_declared: bool) -> bool {
+    let is_name = |name: &str| {
+        name.ends_with(char::is_alphanumeric) && name.chars().all(|it| it.is_ascii_alphanumeric() || "_:".contains(it))
+    };
+    let parts = match line.split_once('{') {
+        Some((name, rest)) => rest.rsplit_once("} ").map(|(_, values)| (name, values)),
+        None => line.split_once(' ').filter(|_| is_declared),
+    };
+    parts.is_some_and(|(name, values)| is_name(name) && values.split(' ').all(|it| it.parse::<f64>().is_ok()))
+}

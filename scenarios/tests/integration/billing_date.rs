@@ -1,0 +1,36 @@
+//! The default billing date is fixed at release time, and must not become stale.
+//!
+//! Tests must not read the clock, or an old checkout would eventually fail. The date is compared with dates in the
+//! repository instead: the newest changelog heading and the instance catalogue's snapshot.
+
+use scenarios::catalogue::SNAPSHOT;
+use sim_eks::Parameters;
+use sim_eks::quantity::Date;
+
+const CHANGELOG: &str = include_str!("../../../CHANGELOG.md");
+/// Maximum number of days by which the default may lag.
+const LAG_DAYS_MAX: i64 = 28;
+
+/// Returns the dates in a changelog's headings, such as `## 0.2.0 - 2027-02-01`.
+fn headings(changelog: &str) -> impl Iterator<Item = Date> {
+    let headings = changelog.lines().filter(|line| line.starts_with("## "));
+    headings.flat_map(str::split_whitespace).filter_map(|word| word.parse().ok())
+}
+
+#[test]
+fn default_billing_date_is_recent() {
+    let newest = headings(CHANGELOG).chain([SNAPSHOT.parse().expect("a day")]).max().expect("one at least");
+    let date = Parameters::default().cost.date;
+    let behind = newest.days_since(date);
+    assert!(
+        behind <= LAG_DAYS_MAX,
+        "cost.date is {date}, but the newest date in the repository is {newest}: update it and the version calendar"
+    );
+}
+
+#[test]
+fn release_dates_are_parsed_from_headings() {
+    let days: Vec<Date> =
+        headings("# 2020-01-01\n## Unreleased\n## 0.2.0 - 2027-02-01\n## 0.1.0 - 2026-12-18\n").collect();
+    assert_eq!(days, [Date::new(2027, 2, 1), Date::new(2026, 12, 18)]);
+}

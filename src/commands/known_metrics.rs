@@ -1,0 +1,32 @@
+//! Validates metric names from the command line against the metrics that a model produces.
+
+use crate::exit::Failure;
+use scenarios::problem::did_you_mean;
+use sim_eks::{Model, Plan, Run};
+use sim_kernel::SimDuration;
+use sim_study::{Measure, Subject};
+use std::sync::Arc;
+
+/// The metrics of a model, with their values shortly after the warm-up.
+pub(super) struct KnownMetrics(Vec<Measure>);
+
+impl KnownMetrics {
+    /// Runs the first minutes of a model to collect its metrics.
+    pub fn of(model: &Model) -> Result<KnownMetrics, Failure> {
+        let duration = model.duration.min(model.warm_up + SimDuration::from_secs(120));
+        let plan = Arc::new(model.with_plan(Plan { duration, ..model.plan.clone() }));
+        let mut run = Run::of_model(&plan, 1, 0);
+        run.run_until(plan.end()).map_err(|stuck| Failure::Internal(stuck.to_string()))?;
+        Ok(KnownMetrics(run.finish().measures))
+    }
+
+    /// Returns the metric with this name, or an error that suggests the closest match.
+    pub fn named(&self, name: &str) -> Result<&Measure, Failure> {
+        self.0.iter().find(|measure| measure.name == name).ok_or_else(|| {
+            let hint = did_you_mean(name, self.0.iter().map(|measure| &*measure.name));
+            Failure::Usage(format!(
+                "{name}: this run has no such metric{hint}. Run `ekssim reference metrics` to list them"
+            ))
+        })
+    }
+}

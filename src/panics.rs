@@ -1,0 +1,77 @@
+//! Reports panics as internal errors, with the details that a bug report needs, instead of Rust's default message.
+
+use crate::exit::Failure;
+use crate::shell;
+use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
+use std::sync::{Mutex, PoisonError};
+
+/// The message and location of the first panic since [`caught`] was called.
+static FIRST_PANIC: Mutex<Option<String>> = Mutex::new(None);
+
+/// Runs a command, and converts a panic on any thread to a [`Failure::Internal`] with its location. Cleanup runs as for
+/// any other failure.
+///
+/// # Errors
+/// The command's own errors, and a panic.
+pub fn catch_panics<T>(command: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    *first_panic() = None;
+    let default_hook = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        first_panic().get_or_insert_with(|| describe_panic(info));
+        if std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0") {
+            default_hook(info); // the user asked for the backtrace
+        }
+    }));
+    let result = panic::catch_unwind(AssertUnwindSafe(command));
+    drop(panic::take_hook());
+    result
+        .unwrap_or_else(|_| Err(Failure::Internal(first_panic().take().unwrap_or_else(|| "unknown panic".to_owned()))))
+}
+
+/// Returns the lines that a bug report needs in addition to the error.
+pub fn bug_report_details(seed: Option<u64>) -> String {
+    let seed = seed.map_or(String::new(), |seed| format!("\n  seed     {seed}"));
+    format!("  command  {}\n  version  {}{seed}", shell::current_command(), env!("CARGO_PKG_VERSION"))
+}
+
+fn first_panic() -> std::sync::MutexGuard<'static, Option<String>> {
+    FIRST_PANIC.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn describe_panic(info: &PanicHookInfo<'_>) -> String {
+    let payload = info.payload();
+    let what = payload.downcast_ref::<&str>().copied().or_else(|| payload.downcast_ref::<String>().map(String::as_str));
+    let what = what.unwrap_or("unknown panic");
+    info.location().map_or_else(|| what.to_owned(), |location| format!("{what} ({location})"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn internal_error_message(result: Result<(), Failure>) -> String {
+        match result {
+            Err(Failure::Internal(what)) => what,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// This is a single test because the panic hook is process-wide.
+    #[test]
+    fn panic_on_any_thread_is_an_internal_error_with_its_location() {
+        let here = format!("({}:", file!());
+        let told = internal_error_message(catch_panics(|| panic!("the seats are gone")));
+        assert!(told.starts_with("the seats are gone") && told.contains(&here), "{told}");
+        let in_a_pool = || {
+            let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("two threads");
+            pool.install(|| rayon::join(|| (), || assert!(pool.current_num_threads() > 2, "too few workers")));
+            Ok(())
+        };
+        let told = internal_error_message(catch_panics(in_a_pool));
+        assert!(told.starts_with("too few workers") && told.contains(&here), "{told}");
+        assert!(matches!(catch_panics(|| Err::<(), _>(Failure::Usage("a typo".to_owned()))), Err(Failure::Usage(_))));
+        assert!(catch_panics(|| Ok(7)).is_ok_and(|seven| seven == 7));
+        let lines = bug_report_details(Some(5));
+        assert!(lines.contains("command  ") && lines.ends_with("\n  seed     5"), "{lines}");
+    }
+}

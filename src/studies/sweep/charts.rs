@@ -1,0 +1,73 @@
+//! The charts of a sweep: a response curve for one path, and a heat map for several.
+
+use super::Line;
+use reports::chart::{Axis, Curve, Diagram, Dot, Grid, Scatter, Tile};
+use reports::{Cell, Column};
+use sim_eks::quantity::parse_duration;
+use sim_study::{Better, Objective, Unit};
+
+/// The maximum number of curves in a chart.
+const CURVES: usize = 4;
+
+/// Returns the charts of each column, most informative first.
+pub(super) fn charts(lines: &[Line<'_>], columns: &[Column], objectives: &[Objective]) -> Vec<Diagram> {
+    let order =
+        reports::by_interest(columns.len(), lines.iter().flat_map(|line| &line.points).map(|(_, point)| &point.row));
+    let of_column = |at: usize| {
+        let map = (lines.len() > 1).then(|| heat_map(lines, at, &columns[at]));
+        map.into_iter().chain(curves(lines, at, &columns[at], objectives.get(at)))
+    };
+    order.into_iter().flat_map(of_column).collect()
+}
+
+fn cells<'p>(lines: &[Line<'p>], column: usize) -> impl Iterator<Item = &'p Cell> {
+    lines.iter().flat_map(|line| &line.points).map(move |(_, point)| &point.row.cells[column])
+}
+
+fn curves(lines: &[Line<'_>], at: usize, column: &Column, objective: Option<&Objective>) -> Option<Diagram> {
+    let first = lines.first().filter(|_| lines.len() <= CURVES)?;
+    let (unit, places) = (cells(lines, at).find_map(|cell| cell.unit)?, places(first));
+    let curve = |line: &Line<'_>| {
+        let dots = places.iter().zip(&line.points).filter_map(|(x, (_, point))| Dot::of(*x, &point.row.cells[at]));
+        Curve::line(&line.given, dots.collect())
+    };
+    let ticks = places.iter().zip(&first.points).map(|(x, (value, _))| (*x, (*value).to_owned())).collect();
+    Some(Diagram::Scatter(Scatter {
+        title: column.heading.clone(),
+        x: Axis { ticks, ..Axis::new(first.path, Unit::Count) },
+        y: objective.map_or_else(|| Axis::new("", unit), |objective| Axis::of_objective(objective, unit)),
+        curves: lines.iter().map(curve).collect(),
+    }))
+}
+
+/// Returns the x positions: to scale for ascending numbers and durations if their labels fit, and evenly spaced
+/// otherwise.
+fn places(line: &Line<'_>) -> Vec<f64> {
+    let number = |text: &str| text.parse().ok().or_else(|| Some(parse_duration(text).ok()?.as_secs_f64()));
+    let numbers: Option<Vec<f64>> = line.points.iter().map(|(value, _)| number(value)).collect();
+    let labels_fit = |all: &Vec<f64>| {
+        let span = all[all.len() - 1] - all[0];
+        span > 0.0 && all.windows(2).all(|pair| pair[1] - pair[0] > span / 25.0)
+    };
+    numbers.filter(labels_fit).unwrap_or_else(|| (0..line.points.len()).map(|at| at as f64).collect())
+}
+
+/// Builds a heat map in which worse values have a stronger tint.
+fn heat_map(lines: &[Line<'_>], at: usize, column: &Column) -> Diagram {
+    let values = cells(lines, at).filter_map(|cell| cell.value);
+    let (low, high) = values.fold((f64::MAX, f64::MIN), |(low, high), value| (low.min(value), high.max(value)));
+    let best =
+        if sim_eks::measures::find(&column.name).is_some_and(|entry| entry.better == Better::Up) { high } else { low };
+    let tile = |cell: &Cell| match cell.value {
+        Some(value) if high > low => Tile::of(cell, (value - best).abs() / (high - low)),
+        _ => Tile::of(cell, f64::from(u8::from(cell.is_unfinished))),
+    };
+    let row = |line: &Line<'_>| {
+        (line.given.clone(), line.points.iter().map(|(_, entry)| tile(&entry.row.cells[at])).collect())
+    };
+    Diagram::Grid(Grid {
+        title: format!("{}, by {}", column.heading, lines[0].path),
+        columns: lines[0].points.iter().map(|(value, _)| (*value).to_owned()).collect(),
+        rows: lines.iter().map(row).collect(),
+    })
+}

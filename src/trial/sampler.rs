@@ -1,0 +1,149 @@
+//! The runs of one model in one zone, and their decision on each objective.
+
+use super::{Multiplicity, ZoneTrial};
+use crate::run_source::RunSource;
+use crate::{Runs, Study};
+use sim_eks::ModelRun;
+use sim_study::{Decision, Findings, Judged, Look, Objective, Replicated, Replications, StudyError, misses_by_far};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+/// A peak CPU utilization below which a rare saturation is ruled out, as it is for steady traffic. Assumed.
+const FAR_FROM_SATURATION: f64 = 0.75;
+
+/// The thread count for runs, and their progress reporting.
+pub(crate) struct Executor<'a> {
+    study: &'a Study<'a>,
+    /// The number of threads, or 0 for the caller's pool.
+    threads: usize,
+    done: AtomicU32,
+    expected: AtomicU32,
+}
+
+impl<'a> Executor<'a> {
+    pub fn new(study: &'a Study<'a>, threads: usize) -> Self {
+        Executor { study, threads, done: AtomicU32::new(0), expected: AtomicU32::new(0) }
+    }
+
+    /// Raises the expected total to include at least `runs` more runs.
+    pub fn expect(&self, runs: u32) {
+        self.expected.fetch_max(self.done.load(Relaxed).saturating_add(runs), Relaxed);
+    }
+
+    fn count_run(&self) {
+        (self.study.progress)(self.done.fetch_add(1, Relaxed) + 1, self.expected.load(Relaxed));
+    }
+}
+
+pub(super) struct ZoneSampler<'a> {
+    pub source: &'a RunSource<'a>,
+    runs: Replicated<'a, ModelRun>,
+    pub findings: Findings,
+    /// The decision for each objective; empty before the first interim analysis.
+    pub decisions: Vec<Decision>,
+    /// The number of completed interim analyses.
+    pub analyses_done: usize,
+}
+
+impl<'a> ZoneSampler<'a> {
+    pub fn new(source: &'a RunSource<'a>) -> Self {
+        let mut runs = Replicated::new(&source.model, source.seed).beside(Some(source));
+        ZoneSampler { source, findings: runs.findings(), runs, decisions: Vec::new(), analyses_done: 0 }
+    }
+
+    /// Runs replications until there are at least `count`.
+    pub fn run_to(&mut self, count: u32, executor: &Executor<'_>) -> Result<(), StudyError> {
+        if count > self.findings.replications {
+            executor.expect(count - self.findings.replications);
+            let replications = Replications { count, threads: executor.threads };
+            self.runs.run_to(replications, &|_, _| executor.count_run(), executor.study.stop)?;
+            self.findings = self.runs.findings();
+        }
+        Ok(())
+    }
+
+    /// Judges all objectives. Those that are already decided get the latest values.
+    pub fn judge(&mut self, analysis: Look, multiplicity: Multiplicity) {
+        let objectives = self.source.model.objectives.iter();
+        let now = objectives.map(|objective| {
+            let analysis =
+                Look { is_last: analysis.is_last || is_far_from_saturation(objective, &self.findings), ..analysis };
+            Decision::among(analysis, objective, &self.findings, multiplicity.met_for(objective), multiplicity.missed)
+        });
+        self.decisions = match std::mem::take(&mut self.decisions) {
+            none if none.is_empty() => now.collect(),
+            earlier => earlier.into_iter().zip(now).map(|(earlier, now)| earlier.then(now)).collect(),
+        };
+        self.analyses_done += 1;
+    }
+
+    /// Returns whether no more runs are needed.
+    pub fn is_enough(&self, runs: Runs) -> bool {
+        self.decisions.iter().all(|decision| match runs {
+            Runs::UntilPrecise { share, .. } => self.findings.is_precise(&decision.objective.measure, share),
+            _ => decision.outcome != Judged::Open,
+        })
+    }
+
+    /// Returns the verdict on the objective with this index. It is inconclusive before the first interim analysis.
+    pub fn outcome_of(&self, objective: usize) -> Judged {
+        self.decisions.get(objective).map_or(Judged::Open, |decision| decision.outcome)
+    }
+
+    pub fn is_missed(&self) -> bool {
+        self.decisions.iter().any(|decision| decision.outcome == Judged::Missed)
+    }
+
+    /// Returns whether the few runs so far clearly miss an objective. The other objectives then stay inconclusive.
+    pub fn reject(&mut self, error: f64) -> bool {
+        let objectives = self.source.model.objectives.iter();
+        let missed: Vec<bool> = objectives.map(|objective| misses_by_far(objective, &self.findings, error)).collect();
+        if missed.contains(&true) {
+            self.leave_open();
+            let rejected = self.decisions.iter_mut().zip(missed).filter(|(_, is_missed)| *is_missed);
+            rejected.for_each(|(decision, _)| decision.outcome = Judged::Missed);
+        }
+        self.is_missed()
+    }
+
+    /// Records inconclusive decisions with the current values, for runs that had no interim analysis.
+    pub fn leave_open(&mut self) {
+        let analysis = Look { runs: self.findings.replications, of: 1, is_last: false };
+        let open = |objective| match Decision::at(analysis, objective, &self.findings) {
+            unknown @ Decision { outcome: Judged::Unknown, .. } => unknown,
+            other => Decision { outcome: Judged::Open, ..other },
+        };
+        self.decisions = self.source.model.objectives.iter().map(open).collect();
+    }
+
+    pub fn finish(self) -> ZoneTrial {
+        let sim_study::Study { mut findings, records } = self.runs.finish();
+        findings.decisions = self.decisions;
+        ZoneTrial {
+            zone: self.source.zone.clone().unwrap_or_default(),
+            model: Arc::clone(&self.source.model),
+            findings,
+            records,
+            diagnoses: self.source.diagnoses(),
+        }
+    }
+}
+
+/// Returns whether an objective allows some node saturation, and no node came close to it in any run.
+///
+/// Runs that all give zero do not show how rare an exception is, so they are usually continued. Here the peak utilization
+/// shows it.
+fn is_far_from_saturation(objective: &Objective, findings: &Findings) -> bool {
+    let highest = |metric: &str| Some(findings.total.iter().find(|estimate| estimate.name == metric)?.range?[1]);
+    matches!(objective.measure.as_str(), "cpu.starved" | "cpu.saturated")
+        && objective.threshold > 0.0
+        && findings.replications >= Runs::FIRST
+        && highest(&objective.measure) == Some(0.0)
+        && highest("cpu.node.peak").is_some_and(|peak| peak <= FAR_FROM_SATURATION)
+}
+
+/// Returns the verdict on all objectives together, or `None` without any.
+pub(super) fn outcome(decisions: &[Decision]) -> Option<Judged> {
+    let ranked = [Judged::Missed, Judged::Unknown, Judged::Open, Judged::Met];
+    ranked.into_iter().find(|outcome| decisions.iter().any(|decision| decision.outcome == *outcome))
+}

@@ -1,0 +1,117 @@
+//! Data safety: finished runs survive a killed process, `report` leaves stored results unchanged, and messages leak no
+//! secrets.
+
+use crate::studies::{ZONE_LOSS, zone_loss_dir};
+use crate::support::Place;
+use std::fs;
+
+#[test]
+#[cfg(unix)]
+fn killed_study_resumes_with_the_same_bytes() {
+    use std::process::{Command, Stdio};
+    let study = "sweep hand.toml nodes=8..9 --replications 12 --threads 1 --format json --out out";
+    let expected = zone_loss_dir().run(study).1;
+    for signal in ["KILL", "HUP"] {
+        let dir = zone_loss_dir();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        command.args(study.split(' ')).current_dir(dir.path()).stdout(Stdio::null()).stderr(Stdio::null());
+        let mut child = command.spawn().expect("the program starts");
+        let journal = loop {
+            let files = fs::read_dir(dir.path().join("ekssim-out/unfinished")).into_iter().flatten().flatten();
+            if let Some(path) = files.map(|file| file.path()).find(|path| path.metadata().is_ok_and(|it| it.len() > 0))
+            {
+                break path;
+            }
+            assert!(child.try_wait().expect("it can be asked").is_none(), "no run was written before the end");
+            std::thread::sleep(std::time::Duration::from_millis(1));
+        };
+        Command::new("kill").args(["-s", signal, &child.id().to_string()]).status().expect("kill runs");
+        if child.wait().expect("it ends").code().is_some() {
+            // The study finished before the signal, or the tests run under nohup.
+            continue;
+        }
+        let torn = [fs::read(&journal).expect("it stays"), b"plan 3 900 sum\nhalf a rec".to_vec()].concat();
+        fs::write(&journal, torn).expect("it can be written");
+        let (_, resumed, err) = dir.run(study);
+        assert!(err.contains("resuming with"), "{signal}: {err}");
+        assert_eq!(resumed, expected, "{signal}");
+        assert_eq!(dir.entries(), ["hand.toml", "out"].map(std::path::PathBuf::from));
+    }
+}
+
+#[test]
+fn report_opens_large_files_and_leaves_them_unchanged() {
+    let dir = zone_loss_dir();
+    dir.run("sweep hand.toml nodes=9 --replications 1 --out study");
+    // Another version may write fields that this one does not know.
+    let padded = format!("\"padding\": \"{}\",\n  \"study\"", "x".repeat(33 << 20));
+    let stored = dir.read("study/result.json").replacen("\"study\"", &padded, 1);
+    dir.write("study/result.json", &stored);
+    let (code, _, err) = dir.run("report study");
+    assert_eq!(code, 0, "{err}");
+    assert!(dir.read("study/result.json") == stored);
+}
+
+#[test]
+fn errors_do_not_quote_secret_values() {
+    const SECRET: &str = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData:\n";
+    const EKSCTL: &str =
+        "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: a, region: eu-west-1}\n";
+    let dir = zone_loss_dir();
+    dir.write("rates.toml", &format!("{ZONE_LOSS}[[traffic]]\nname = \"web\"\nfile = \"input\"\n"));
+    for (text, commands) in [
+        (format!("{SECRET}  p: !hunter2\n"), &["check az-failure --cluster input"][..]),
+        (format!("{SECRET}  p: hunter2 {{{{ .Values.a }}}}: {{{{ .Values.b }}}}\n"), &["check -f input"]),
+        (format!("{SECRET}  p: {{{{ .Values.p | default \"hunter2\" }}}}\n"), &["check -f input"]),
+        (format!("{EKSCTL}nodeGroups:\n- name: a\n  preBootstrapCommands: login hunter2\n"), &["check -f input"]),
+        ("PASSWORD=hunter2\n".to_owned(), &["check -f input", "check az-failure --cluster input", "check rates.toml"]),
+        ("[default]\naws_secret_access_key = hunter2\n".to_owned(), &["import -f input"]),
+        ("export password=\"hunter2\"\n".to_owned(), &["import -f input"]),
+        ("bob,hunter2\n".to_owned(), &["check az-failure --cluster input", "check rates.toml"]),
+        ("[\"hunter2\"]".to_owned(), &["import -f input", "report input"]),
+        ("{\"study\": \"size\", \"schema\": \"hunter2\"}".to_owned(), &["report input"]),
+    ] {
+        dir.write("input", &text);
+        for command in commands {
+            let (code, out, err) = dir.run(command);
+            assert!(code == 2 && !(out + &err).contains("hunter2"), "{command} on {text}: {err}");
+        }
+    }
+}
+
+#[test]
+fn run_log_and_import_contain_no_control_characters() {
+    let (dir, name) = (Place::new(), "a\u{1b}[31m\u{202e}b.yaml");
+    let labels = "metadata: {labels: {team: \"x\u{202e}y\"}}";
+    let template = format!("{{{labels}, spec: {{containers: [{{name: web, image: \"a\u{2066}b\"}}]}}}}");
+    dir.write(name, &format!("kind: Deployment\nmetadata: {{name: web}}\nspec: {{template: {template}}}\n"));
+    let (_, imported, _) = dir.run(&format!("import -f {name}"));
+    assert!(imported.contains("a\\u2066b"), "{imported}");
+    dir.run(&format!("run az-failure -f {name} --replications 1 --out out"));
+    for text in [imported, dir.read("out/run.log")] {
+        assert!(!text.contains(['\u{1b}', '\u{202e}', '\u{2066}']), "{text:?}");
+    }
+}
+
+#[test]
+fn rate_whose_queued_requests_exceed_memory_is_rejected() {
+    let dir = zone_loss_dir();
+    for (options, problem) in [
+        ("web=10000000/s --set traffic.web.timeout=1s", "the queued requests of 10000000/s would not fit"),
+        ("web=1500000/s", "45000000 queued requests would not fit"),
+    ] {
+        let (code, _, err) = dir.run(&format!("run hand.toml --traffic {options}"));
+        assert!(code == 2 && err.contains(problem), "{err}");
+    }
+}
+
+#[test]
+fn repeated_fault_is_one_mark_in_a_chart() {
+    let dir = Place::new();
+    let kills = "[[faults]]\nkind = \"pod.kill\"\ndeployment = \"web\"\nat = \"3m\"\nrepeat = 300\nevery = \"1s\"\n";
+    let cluster = &ZONE_LOSS[..ZONE_LOSS.find("[[faults]]").expect("it has faults")];
+    dir.write("kills.toml", &format!("{}{kills}", cluster.replace("replicas = 12", "replicas = 1")));
+    dir.run("run kills.toml --replications 1 --out out");
+    let chart = dir.read("out/plots/pods.svg");
+    assert!(chart.contains("300 faults and changes: ") && chart.len() < 40_000, "{} bytes", chart.len());
+}

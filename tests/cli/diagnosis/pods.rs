@@ -1,0 +1,250 @@
+//! The diagnosis of pods and nodes names the setting behind a loss, and removing that setting improves the result.
+
+use super::{assert_contains_all, headline};
+use crate::support::Place;
+use ekssim::{Report, Simulation};
+use reports::diagnosis::{Cause, Stage, Subject, outage_cause};
+use serde_json::Value;
+
+/// Three nodes in three zones, and three replicas of `web`.
+const CLUSTER: &str = r#"
+duration = "12m"
+warm_up = "30s"
+cluster.node_groups = [{ name = "general", instance_type = "m5.large", desired = 3 }]
+deployments = [{ name = "web", replicas = 3, cpu = "100m" }]
+"#;
+const ZONE_CUT: &str = r#"faults=[{ kind = "zone.cut_off", zone = "a", at = "1m" }]"#;
+const SCALE_OUT: &str = r#"changes=[{ kind = "deployment.scale", deployment = "web", replicas = 12, at = "1m" }]"#;
+const ROLLOUT: &str = r#"changes=[{ kind = "deployment.update", deployment = "web", at = "1m" }]"#;
+const DRAIN: &str = r#"changes=[{ kind = "node.drain", node_group = "general", at = "1m" }]"#;
+
+/// Runs the cluster with the overrides `sets` and one objective, such as `workload.recovery <= 8m`.
+fn run(objective: &str, sets: &[&str], replications: u32) -> Report {
+    let dir = Place::new();
+    let (metric, bound) = objective.split_once(' ').expect("a metric and its bound");
+    dir.write("case.toml", &format!("{CLUSTER}objectives = {{ \"{metric}\" = \"{bound}\" }}"));
+    let simulation = Simulation::new(dir.path().join("case.toml").to_string_lossy()).threads(1);
+    let simulation = sets.iter().fold(simulation, |simulation, set| simulation.set(*set));
+    simulation.replications(replications).run().unwrap_or_else(|error| panic!("{sets:?}: {error}"))
+}
+
+fn why(report: &Report) -> String {
+    report.why(&report.plan.objectives[0]).expect("a reason")
+}
+
+/// Asserts the main cause and its message, and that `fix` reduces the loss by at least a third.
+#[track_caller]
+fn assert_caused_by(cause: Cause, message: &str, objective: &str, sets: &[&str], fix: &str) {
+    let metric = objective.split(' ').next().expect("a metric");
+    let report = run(objective, sets, 1);
+    let diagnosis = report.diagnosis(metric).expect("a diagnosis");
+    let main = diagnosis.main_cause().expect("a cause");
+    assert_eq!((main.cause, main.is_ordinary), (cause, false), "{}", why(&report));
+    assert_contains_all(&why(&report), &[message]);
+    let fixed = run(objective, &[sets, &[fix]].concat(), 1).diagnosis(metric).expect("a diagnosis").loss;
+    assert!(fixed < diagnosis.loss * 2.0 / 3.0, "{fix} changes the loss from {} to {fixed}", diagnosis.loss);
+}
+
+#[test]
+fn healthy_cluster_has_only_ordinary_causes_and_stages_that_add_up() {
+    let report = run("workload.recovery <= 10m", &[ZONE_CUT], 3);
+    let diagnosis = report.diagnosis("workload.recovery").expect("a diagnosis");
+    assert!(diagnosis.runs == 3 && diagnosis.parts.iter().all(|part| part.is_ordinary), "{diagnosis:?}");
+    let stages = diagnosis.stages();
+    assert!((stages.iter().map(|(_, seconds)| seconds).sum::<f64>() - diagnosis.loss).abs() < 1.0, "{stages:?}");
+    let toleration = stages.iter().find(|(stage, _)| *stage == Stage::Toleration).expect("a stage").1;
+    assert!((toleration - 300.0).abs() < 1.0, "{stages:?}");
+    assert_contains_all(
+        &why(&report),
+        &["pods stay on an unreachable node for up to 5m", "This is expected behavior and accounts for 5m of the "],
+    );
+}
+
+#[test]
+fn eviction_rate_is_blamed_when_many_nodes_wait_for_their_taint() {
+    let sets = [
+        ZONE_CUT,
+        "cluster.node_groups.general.desired=30",
+        "deployments.web.replicas=30",
+        "node_lifecycle.eviction_rate=0.02",
+        "duration=18m",
+    ];
+    let (cause, message) = (Cause::NodeEvictionRate, "taints only one failed node every 50s");
+    assert_caused_by(cause, message, "workload.recovery <= 8m", &sets, "node_lifecycle.eviction_rate=10");
+}
+
+#[test]
+fn long_toleration_and_slow_start_are_distinguished() {
+    let (objective, sets) =
+        ("workload.recovery <= 7m", [ZONE_CUT, "duration=16m", "deployments.web.evicted_after=12m"]);
+    assert_caused_by(Cause::Toleration, "for up to 12m", objective, &sets, "deployments.web.evicted_after=5m");
+    let sets = [ZONE_CUT, "deployments.web.answers_after=4m"];
+    assert_caused_by(Cause::StartupTime, "take 4m to start", objective, &sets, "deployments.web.answers_after=5s");
+}
+
+#[test]
+fn diagnosis_lists_every_affected_workload() {
+    let slow = |name: &str, start: &str| format!("{{ name = '{name}', replicas = 3, answers_after = '{start}' }}");
+    let workloads = format!("deployments=[{}, {}]", slow("a", "2m"), slow("b", "4m"));
+    let report = run("workload.recovery <= 7m", &[ZONE_CUT, &workloads], 1);
+    let diagnosis = report.diagnosis("workload.recovery").expect("a diagnosis");
+    let main = diagnosis.main_cause().expect("a cause");
+    let starts: Vec<_> =
+        main.parts.iter().map(|part| (&part.subject, (part.amount / 60.0).round(), part.impact > 0.0)).collect();
+    let workload = |name: &str| Subject::Workload(format!("default/{name}"));
+    assert_eq!(starts, [(&workload("b"), 4.0, true), (&workload("a"), 2.0, false)]);
+    assert_contains_all(&why(&report), &["b pods take 4m", "also 1 other workload"]);
+}
+
+#[test]
+fn lack_of_nodes_names_the_resource_and_the_limit() {
+    let (objective, large) = ("workload.growth <= 5m", "deployments.web.cpu=1");
+    let message = "no node has enough unrequested CPU for web, and the cluster has no autoscaler";
+    assert_caused_by(
+        Cause::NoSpareCapacity,
+        message,
+        objective,
+        &[SCALE_OUT, large],
+        "cluster.node_groups.general.desired=12",
+    );
+    let sets = [SCALE_OUT, large, "autoscaler.kind=cluster-autoscaler", "cluster.node_groups.general.max=5"];
+    let message = "node group general is at its maximum size of 5";
+    assert_caused_by(Cause::NodeGroupMaximum, message, objective, &sets, "cluster.node_groups.general.max=20");
+    let sets = [SCALE_OUT, large, "autoscaler.kind=karpenter", r#"node_pools=[{ name = "apps", cpu_limit = 4 }]"#];
+    assert_caused_by(
+        Cause::NodeGroupMaximum,
+        "NodePool apps is at its limits (cpu: 4)",
+        objective,
+        &sets,
+        "node_pools.apps.cpu_limit=100",
+    );
+}
+
+#[test]
+fn spread_constraint_is_blamed_with_the_count_of_nodes_by_filter() {
+    let sets = [ZONE_CUT, "duration=15m", "deployments.web.replicas=6", "deployments.web.spread_zones=true"];
+    let message = "(maxSkew 1, DoNotSchedule) allows no more pods on the nodes outside the failed zone. This accounts for \
+                 7m48s of the 14m until the run ends. In one run, the scheduler reported \"0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 node(s) didn't match";
+    assert_caused_by(
+        Cause::TopologySpread,
+        message,
+        "workload.recovery <= 8m",
+        &sets,
+        "deployments.web.spread_zones=false",
+    );
+}
+
+#[test]
+fn large_image_and_quota_slow_a_scale_out() {
+    let objective = "deployments.rollout <= 2m";
+    let sets = [ROLLOUT, "deployments.web.image_size=8Gi"];
+    assert_caused_by(
+        Cause::ImagePullTime,
+        "the web image (8192 MiB)",
+        objective,
+        &sets,
+        "deployments.web.image_size=100Mi",
+    );
+    let sets = [ROLLOUT, r#"resource_quotas=[{ name = "team", pods = 3 }]"#];
+    assert_caused_by(Cause::ResourceQuota, "exceeded quota", objective, &sets, "resource_quotas.0.pods=10");
+}
+
+#[test]
+fn liveness_probe_that_kills_a_slow_start_stops_a_rollout() {
+    let sets = [ROLLOUT, "deployments.web.answers_after=80s", r#"deployments.web.liveness_probe={ period = "10s" }"#];
+    let message = "a liveness or startup probe kills web before it has started, which takes 1m20s";
+    assert_caused_by(
+        Cause::LivenessProbe,
+        message,
+        "deployments.rollout <= 6m",
+        &sets,
+        "deployments.web.liveness_probe=null",
+    );
+}
+
+#[test]
+fn memory_request_is_compared_with_use() {
+    let sets =
+        ["duration=4m", "deployments.web.replicas=9", "deployments.web.memory=64Mi", "deployments.web.memory_used=3Gi"];
+    let message = "web uses 3072Mi of memory but requests 64Mi";
+    assert_caused_by(
+        Cause::MemoryRequest,
+        message,
+        "workload.web.availability >= 99%",
+        &sets,
+        "deployments.web.memory_used=64Mi",
+    );
+}
+
+#[test]
+fn preconditions_of_an_outage_are_its_main_cause() {
+    let (objective, short) = ("workload.web.downtime <= 1s", "duration=4m");
+    let in_zone_a = r#"deployments.web.node_selector={ "topology.kubernetes.io/zone" = "eu-west-1a" }"#;
+    let message = "all 3 replicas of web run in the failed zone eu-west-1a";
+    assert_caused_by(
+        Cause::ReplicasInOneZone,
+        message,
+        objective,
+        &[ZONE_CUT, short, in_zone_a],
+        "deployments.web.node_selector=null",
+    );
+    let message = "drains the node with all 3 replicas of web, which has no PodDisruptionBudget";
+    assert_caused_by(
+        Cause::NoDisruptionBudget,
+        message,
+        objective,
+        &[DRAIN, short, in_zone_a, "deployments.web.cpu=10m"],
+        "deployments.web.pdb_max_unavailable=1",
+    );
+    let sets = [ROLLOUT, short, "deployments.web.strategy=Recreate"];
+    assert_caused_by(
+        Cause::RolloutStrategy,
+        "the Recreate strategy",
+        objective,
+        &sets,
+        "deployments.web.strategy=RollingUpdate",
+    );
+}
+
+#[test]
+fn service_without_an_objective_has_a_short_cause() {
+    let db = r#"deployments=[{ name = "db", kind = "StatefulSet", replicas = 1, volume = "1Gi", node_selector = { "topology.kubernetes.io/zone" = "eu-west-1a" } }]"#;
+    let report = run("api.availability >= 1%", &[ZONE_CUT, db], 1);
+    let cause = outage_cause(&report.diagnoses, "default/db");
+    assert_eq!(cause.as_deref(), Some("single replica, EBS volume in the failed zone"));
+}
+
+#[test]
+fn kubelets_that_cannot_authenticate_are_not_blamed_on_the_taint_queue() {
+    let report = Simulation::new("sts-outage").set("variants=[]").replications(1).threads(1).run().expect("a run");
+    let diagnosis = report.diagnosis("workload.availability").expect("a diagnosis");
+    let main = diagnosis.main_cause().expect("a cause");
+    assert!(main.text().starts_with("STS stops responding") && main.share > 0.9, "{main:?}");
+}
+
+#[test]
+fn result_has_the_diagnosis_and_an_old_record_reports_its_run_count() {
+    let dir = Place::new();
+    let fault = ZONE_CUT.replacen('=', " = ", 1);
+    dir.write("case.toml", &format!("{CLUSTER}{fault}\nobjectives = {{ 'workload.recovery' = '<= 10m' }}"));
+    let (_, text) = headline(&dir, "run case.toml --replications 12 --out out");
+    assert_contains_all(&text, &["stages: detection ", ", toleration ", ", readiness "]);
+    let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
+    let diagnosis = &result["diagnosis"][0];
+    assert_eq!((&diagnosis["runs"], &diagnosis["causes"][0]["cause"]), (&12.into(), &"toleration".into()));
+
+    let mut record: Value = serde_json::from_str(&dir.read("out/record.json")).expect("JSON");
+    record.as_object_mut().expect("an object").retain(|key, _| key != "diagnoses" && key != "details");
+    let old = Report::from_json(&record.to_string()).expect("a record");
+    let kept = format!("This is based on the {} runs recorded in full", old.records.len());
+    assert_contains_all(&why(&old), &["pods stay on an unreachable node for up to 5m", &kept]);
+}
+
+#[test]
+fn pods_that_start_as_the_run_ends_are_explained_by_what_created_them() {
+    let report = run("pods.pending.end <= 0", &[&SCALE_OUT.replace("1m", "11m59s")], 1);
+    assert_contains_all(
+        &why(&report),
+        &["the run ends while new web pods are starting", "follow from this event", "12"],
+    );
+}

@@ -1,0 +1,212 @@
+//! Causes derived from scheduler events, and pods that were unschedulable before the fault.
+
+use super::{assert_contains_all, headline};
+use crate::support::Place;
+use sim_eks::plan::{Amount, DisruptionBudget};
+
+const CLUSTER: &str = r#"
+duration = "12m"
+warm_up = "1m"
+cluster.node_groups = [{ name = "general", instance_type = "m5.large", desired = 3 }]
+faults = [{ kind = "zone.power_loss", zone = "a", at = "2m" }, { kind = "capacity.shortage", at = "2m" }]
+changes = [{ kind = "nodes.out_of_service", zone = "a", at = "4m" }]
+"#;
+
+/// Runs the cluster with the workloads and objectives in `rest`, and returns the first paragraph of the summary.
+fn first_lines(rest: &str) -> String {
+    let dir = Place::new();
+    dir.write("case.toml", &format!("{CLUSTER}{rest}"));
+    headline(&dir, "run case.toml --replications 1 --format markdown --quiet --out out");
+    dir.read("out/summary.txt").lines().take_while(|line| !line.is_empty()).map(str::trim).collect::<Vec<_>>().join(" ")
+}
+
+fn with_volumes(name: &str) -> String {
+    format!(
+        r#"{{ name = "{name}", namespace = "data", kind = "StatefulSet", replicas = 3, spread_zones = true, volume = "1Gi" }}"#
+    )
+}
+
+const NEVER_FITS: &str = r#"{ name = "web", namespace = "shop", replicas = 4, node_selector = { lane = "front" } }"#;
+
+#[test]
+fn reason_ignores_a_workload_of_the_same_name_in_another_namespace() {
+    let why = |other: &str| {
+        let api = r#"{ name = "api", namespace = "shop", replicas = 3, cpu = "1200m", evicted_after = "30s" }"#;
+        let objective = r#"objectives = { "workload.shop/api.recovery" = "<= 5m" }"#;
+        let objective = if other == "api" { objective.to_owned() } else { objective.replace("shop/", "") };
+        let text = first_lines(&format!("deployments = [{}, {api}]\n{objective}", with_volumes(other)));
+        text.split("why: ").nth(1).and_then(|why| why.split(';').next()).expect("a reason").to_owned()
+    };
+    let same_name = why("api");
+    assert!(same_name.contains("InsufficientInstanceCapacity") && !same_name.contains("volume"), "{same_name}");
+    assert_eq!(same_name, why("store"));
+}
+
+#[test]
+fn pods_that_never_fit_are_not_blamed_on_the_fault() {
+    let text = first_lines(&format!("deployments = [{NEVER_FITS}]\nobjectives = {{ 'workload.recovery' = '<= 5m' }}"));
+    let why = "why: 4 pods of shop/web (nodeSelector lane=front) are unschedulable before the fault: 0/3 nodes are";
+    assert_contains_all(&text, &["MISSED", why]);
+    assert!(!text.contains("NotReady"), "{text}");
+}
+
+#[test]
+fn met_verdict_is_followed_by_the_pods_that_never_fit() {
+    let text = first_lines(&format!("deployments = [{NEVER_FITS}]\nobjectives = {{ 'api.availability' = '>= 10%' }}"));
+    assert_contains_all(&text, &["MET", ">= 10% unhealthy: 4 pods of shop/web"]);
+}
+
+#[test]
+fn volumes_in_the_failed_zone_are_named_with_their_count() {
+    let workloads = format!("{}, {}", with_volumes("db"), with_volumes("queue"));
+    let rest =
+        |workloads: &str| format!("deployments = [{workloads}]\nobjectives = {{ 'workload.recovery' = '<= 5m' }}");
+    let volumes = "is in the failed zone eu-west-1a [also 1 other workload]";
+    assert_contains_all(&first_lines(&rest(&workloads)), &["why: the EBS volume of data/", volumes]);
+    // Fixing the pods that never fit would not be enough.
+    let both = first_lines(&rest(&format!("{workloads}, {NEVER_FITS}")));
+    assert_contains_all(&both, &["unschedulable before the fault", "Also, the EBS volume of data/", volumes]);
+}
+
+#[test]
+fn pods_that_a_quota_rejects_from_the_start_are_not_blamed_on_the_fault() {
+    let text = first_lines(
+        r#"deployments = [{ name = "web", namespace = "shop", replicas = 4 }]
+resource_quotas = [{ name = "team", namespace = "shop", pods = 3 }]
+objectives = { "workload.availability" = ">= 99%" }"#,
+    );
+    assert_contains_all(&text, &["MISSED", "already before the fault, ", "exceeded quota"]);
+}
+
+#[test]
+fn advice_loosens_a_shared_pdb_and_adds_no_second_one() {
+    let dir = Place::new();
+    let workloads = r#"
+deployments = [{ name = "a", replicas = 2, labels = { app = "x" } }, { name = "b", replicas = 2, labels = { app = "x" } }]
+disruption_budgets = [{ name = "both", selector = { app = "x" }, min_available = "4" }]
+changes = [{ kind = "node_group.update", node_group = "general", at = "2m" }]"#;
+    dir.write(
+        "case.toml",
+        &format!("duration = '10m'\ncluster.node_groups = [{{ name = 'general', desired = 3 }}]{workloads}"),
+    );
+    let scenario = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
+    let remedies = ekssim::studies::remedies_for(&scenario.load().expect("a valid scenario"));
+    let pdb_remedies: Vec<_> = remedies.iter().filter(|remedy| remedy.name.contains("PodDisruptionBudget")).collect();
+    let [looser] = pdb_remedies[..] else { panic!("{pdb_remedies:?}") };
+    let changed = looser.sets.iter().fold(scenario, |scenario, set| scenario.set(set)).load().expect("valid settings");
+    let limit = changed.objects.disruption_budgets[0].limit;
+    assert_eq!(limit, Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1))));
+}
+
+#[test]
+fn volumes_stay_the_reason_when_the_last_pod_is_lost_after_the_zone_returns() {
+    let dir = Place::new();
+    let scenario = r#"
+duration = "25m"
+warm_up = "1m"
+cluster.node_groups = [{ name = "general", desired = 3 }]
+faults = [
+    { kind = "zone.power_loss", zone = "a", at = "2m", lasts = "15m" },
+    { kind = "pod.kill", deployment = "web", at = "17m10s" },
+]
+changes = [
+    { kind = "nodes.out_of_service", zone = "a", at = "4m" },
+]
+objectives = { "workload.recovery" = "<= 5m" }
+"#;
+    let web = r#"{ name = "web", replicas = 3, spread_zones = true, answers_after = "5m" }"#;
+    dir.write("case.toml", &format!("{scenario}deployments = [{}, {web}]", with_volumes("db")));
+    let (_, text) = headline(&dir, "run case.toml --replications 1");
+    assert_contains_all(&text, &["why: the EBS volume of data/db is in the failed zone eu-west-1a"]);
+}
+
+#[test]
+fn availability_that_was_lost_before_a_drain_is_not_blamed_on_it() {
+    let dir = Place::new();
+    let scenario = r#"
+duration = "8m"
+warm_up = "1m"
+cluster.node_groups = [{ name = "general", desired = 3 }]
+changes = [{ kind = "node.drain", node_group = "general", at = "2m" }]
+objectives = { "workload.availability" = ">= 99%" }
+"#;
+    dir.write("case.toml", &format!("{scenario}deployments = [{NEVER_FITS}, {{ name = 'api', replicas = 3 }}]"));
+    let (_, text) = headline(&dir, "run case.toml --replications 1");
+    assert_contains_all(
+        &text,
+        &["why: 4 pods of shop/web (nodeSelector lane=front) are unschedulable before the first change"],
+    );
+}
+
+#[test]
+fn advice_changes_tolerations_and_spread_constraints_in_their_long_form() {
+    let dir = Place::new();
+    let web = r#"
+[[deployments]]
+name = "web"
+replicas = 3
+timed_tolerations = [{ taint = "other", duration = "1h" }, { taint = "node.kubernetes.io/unreachable", duration = "1h" }]
+topology_spread = [{ topology_key = "topology.kubernetes.io/zone", min_domains = 3 }]
+"#;
+    dir.write("case.toml", &format!("{CLUSTER}{web}"));
+    let scenario = ekssim::Simulation::new(dir.path().join("case.toml").to_string_lossy());
+    let remedies = ekssim::studies::remedies_for(&scenario.load().expect("a valid scenario"));
+    let template_after = |name: &str| {
+        let remedy = remedies.iter().find(|remedy| remedy.name.starts_with(name)).expect("the remedy is offered");
+        let model = remedy.sets.iter().fold(scenario.clone(), |scenario, set| scenario.set(set)).load();
+        model.expect("valid settings").objects.workloads["default/web"].template.clone()
+    };
+    let tolerations = template_after("set tolerationSeconds").timed_tolerations;
+    assert_eq!(tolerations.iter().map(|timed| timed.duration.as_secs_f64()).collect::<Vec<_>>(), [3600.0, 30.0]);
+    assert!(template_after("set whenUnsatisfiable ScheduleAnyway").scheduling.topology_spread[0].schedule_anyway);
+    assert!(remedies.iter().all(|remedy| !remedy.name.starts_with("add a topology spread across zones for web")));
+}
+
+#[test]
+fn zone_spread_is_named_in_whichever_form_it_is_written() {
+    let host = r#"{ topology_key = "kubernetes.io/hostname", max_skew = 5 }"#;
+    for spread in [
+        format!("spread_zones = true, topology_spread = [{host}]"),
+        format!("zone_skew = 1, topology_spread = [{host}]"),
+        "spread_zones = true, host_skew = 5".to_owned(),
+    ] {
+        let web = format!(r#"deployments = [{{ name = "web", replicas = 6, {spread} }}]"#);
+        let text = first_lines(&format!("{web}\nobjectives = {{ 'workload.recovery' = '<= 3m' }}"));
+        assert_contains_all(&text, &["the topology spread constraint of web (maxSkew 1, DoNotSchedule)"]);
+    }
+}
+
+#[test]
+fn volume_omissions_are_relevant_only_if_a_pod_mounts_a_volume() {
+    // The page lists the omissions that affect the run first.
+    let is_relevant = |tables: &str| {
+        let dir = Place::new();
+        let cluster = r#"cluster.node_groups = [{ name = "general", desired = 3 }]"#;
+        dir.write("case.toml", &format!("duration = \"1m\"\nwarm_up = \"0s\"\n{cluster}\n{tables}"));
+        headline(&dir, "run case.toml --replications 1 --quiet --out out");
+        let page = dir.read("out/report.html");
+        page.find("The pods of the EBS CSI driver").expect("the omission")
+            < page.find("more that do not affect this run").expect("the rest")
+    };
+    let workload = |keys: &str| format!("deployments = [{{ name = \"db\", replicas = 1, {keys} }}]\n");
+    let claim = "volume_claims = [{ name = \"data\", size = \"10Gi\" }]\n";
+
+    assert!(is_relevant(&(workload("volume_claims = [\"data\"]") + claim)));
+    assert!(is_relevant(&workload("kind = \"StatefulSet\", volume = \"1Gi\"")));
+    assert!(!is_relevant(&workload("kind = \"StatefulSet\"")));
+}
+
+#[test]
+fn dependency_fault_counts_as_the_fault_that_pending_pods_predate() {
+    let dir = Place::new();
+    let scenario = r#"
+duration = "5m"
+warm_up = "1m"
+cluster.node_groups = [{ name = "general", instance_type = "m5.large", desired = 3 }]
+dependencies = [{ name = "db", type = "rds", zone = "a" }]
+faults = [{ kind = "dependency.down", dependency = "db", at = "2m", lasts = "1m" }]
+objectives = { "workload.availability" = ">= 99%" }
+"#;
+    dir.write("case.toml", &format!("{scenario}deployments = [{NEVER_FITS}]"));
+    assert_contains_all(&headline(&dir, "run case.toml --replications 1").1, &["are unschedulable before the fault"]);
+}
