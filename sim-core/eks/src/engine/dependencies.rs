@@ -1,4 +1,19 @@
-//! dependencies
+//! Databases, caches and other services outside the cluster, such as Amazon RDS and ElastiCache.
+//!
+//! A dependency has a primary and optional standbys, each in a zone, or is regional. It fails over when the primary's
+//! zone loses power or is isolated, or when a fault forces it to. Clients can use it again once the new primary accepts
+//! writes, the DNS record has expired from their caches, and their dead connections have timed out. In the request
+//! stream, each instance is a server on a node outside the cluster.
+//!
+//! Left out: failback, and failovers caused by latency or packet loss.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `failover` | the state machine of one dependency and its clients' connections |
+//! | `state` | the outages of each dependency, and its stand-ins in the request stream |
+//!
+//! Entry points: `sync_dependencies` when a fault begins or ends, `force_dependency_failover`, and `advance_dependency`
+//! for timers.
 
 pub(crate) mod failover;
 pub(crate) mod handlers;

@@ -1,4 +1,24 @@
-//! Metrics collectors ("probes"). They record what reports need, and never schedule events or change state.
+//! Metrics collectors. They record what reports need, and never schedule events or affect the simulation.
+//!
+//! Most totals count from the end of the warm-up, and time series use fixed windows from time zero. The peak demand on
+//! each control plane limit is measured on those windows, so neither ties nor skipped events move it. A wait that is
+//! still open at the end of a run marks its metric as unfinished. API and pod startup latency follow the Kubernetes SLOs.
+//!
+//! | files | subject |
+//! | --- | --- |
+//! | `timeline` | events with their causes |
+//! | `requests`, `clients`, `slo`, `flow_control`, `api_causes`, `affected_zone` | Kubernetes API requests |
+//! | `limits`, `control_plane_latency` | control plane bottlenecks, etcd latency and watch lag |
+//! | `cluster`, `pod_counts`, `pod_latency`, `node_scaling`, `images`, `cpu`, `creation` | nodes and pods |
+//! | `recovery`, `last_pod`, `pod_waits`, `service_outages`, `replica_loss` | recovery time and downtime |
+//! | `traffic`, `servers`, `bursts`, `proxies`, `dependencies` | application requests |
+//! | `reachability`, `service_connections`, `addresses`, `coredns` | the network |
+//! | `bill`, `costs` | billable quantities and their prices |
+//!
+//! Components call the collectors directly, most often `Timeline::record`. The handlers that combine several components
+//! are `observe_pod`, `observe_servers`, `count_api_failure`, `start_billing` and `count_open_waits`.
+//!
+//! Released type names that end in `Probe` denote collectors, and are unrelated to the kubelet's probes.
 
 pub(crate) mod addresses;
 pub(crate) mod affected_zone;
@@ -10,12 +30,14 @@ pub(crate) mod cluster;
 pub(crate) mod control_plane_latency;
 pub(crate) mod coredns;
 pub(crate) mod costs;
+pub(crate) mod cpu;
 pub(crate) mod creation;
 pub(crate) mod dependencies;
 pub(crate) mod flow_control;
 pub(crate) mod gauge;
 pub(crate) mod handlers;
 pub(crate) mod images;
+pub(crate) mod last_pod;
 pub(crate) mod limits;
 pub(crate) mod node_scaling;
 pub(crate) mod pod_counts;
@@ -24,6 +46,7 @@ pub(crate) mod pod_waits;
 pub(crate) mod proxies;
 pub(crate) mod reachability;
 pub(crate) mod recovery;
+pub(crate) mod replica_loss;
 pub(crate) mod requests;
 pub(crate) mod servers;
 pub(crate) mod service_connections;
@@ -50,45 +73,45 @@ use sim_kernel::SimTime;
 use slo::SloProbe;
 use timeline::Timeline;
 
-/// Everything that is measured.
+/// The metrics collectors of a run.
 #[derive(Clone, Debug)]
 pub struct Metrics {
     /// The failed requests of each source of traffic.
     pub(crate) bursts: Vec<bursts::Bursts>,
     /// The pods behind each Service over time.
     pub(crate) servers: servers::ServerProbe,
-    /// What failed API requests ran into, and who loads the API servers.
+    /// The causes of failed API requests, and the API server CPU time by client.
     pub(crate) api_causes: api_causes::ApiCauseProbe,
-    /// What happened, and why.
+    /// The events of the run and their causes.
     pub timeline: Timeline,
-    /// What clients saw.
+    /// API requests by client class.
     pub requests: RequestProbe,
-    /// What each kind of client of the plan saw.
+    /// API requests by named client.
     pub clients: ClientProbe,
-    /// Whose way to the API endpoint is closed.
+    /// The reachability of the API endpoint from each site.
     pub ways: WayProbe,
-    /// The latency of API calls by the Kubernetes service levels.
+    /// The latency of API calls as the Kubernetes SLOs define it.
     pub slo: SloProbe,
-    /// What kubelets saw where faults strike, and elsewhere.
+    /// Kubelet request latency inside and outside the zones that faults target.
     pub struck_zone: StruckZone,
-    /// What API Priority and Fairness did.
+    /// Rejections and queue waits of API Priority and Fairness.
     pub flow: FlowProbe,
-    /// Which resource is the limit.
+    /// The demand on each control plane resource.
     pub limits: LimitProbe,
-    /// Addresses of pods.
+    /// Pod IP addresses.
     pub addresses: AddressProbe,
     /// The creation of the cluster.
     pub creation: CreationProbe,
-    /// What CoreDNS makes of the queries of pods.
+    /// CoreDNS utilization, failures and delays.
     pub coredns: CoreDnsProbe,
-    /// Images of pods.
+    /// Image pulls.
     pub images: ImageProbe,
     /// The latency of etcd alone, and the lag of watches.
     pub inner: InnerProbe,
 }
 
 impl Metrics {
-    /// The probes of a plan.
+    /// Creates the collectors for a plan.
     pub fn new(plan: &Plan) -> Self {
         Metrics::collecting(plan, Collection::Everything)
     }

@@ -10,6 +10,7 @@ use crate::engine::cluster::pod::{Object, Owner, Pod, PodChange};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::recovery::Wait;
+use crate::engine::metrics::{last_pod, replica_loss};
 use crate::engine::network::pod_link::PodLink;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
@@ -100,7 +101,7 @@ impl World {
             self.note_whole(now, cause);
         }
         if after.serving != before.serving {
-            self.on_serving_change(now, pod, after.serving);
+            replica_loss::on_serving_change(&mut self.cluster, now, pod, after.serving);
         }
         if after.serving && !before.serving {
             self.waits_may_end(now, pod);
@@ -119,7 +120,7 @@ impl World {
         let workload = self.cluster.pods[pod.index()].deployment.index();
         for wait in [Wait::Recovery, Wait::Growth, Wait::RecoveryOf(workload)] {
             if let Some(since) = self.cluster.probe.longest_since(wait, now) {
-                let startup = self.way_of(&self.cluster.pods[pod.index()], since);
+                let startup = last_pod::pod_progress(&self.model, &self.cluster.pods[pod.index()], since);
                 self.cluster.last_pods.insert(wait, LastPod { serves: Some(now), ..startup });
             }
         }

@@ -3,7 +3,7 @@
 use super::state::{ActiveFault, Faults};
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
-use crate::engine::cluster::pod::Pod;
+use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::kubelet::memory::Watch;
 use crate::fault::{Effect, Target};
 use crate::ids::{NodeId, PodId};
@@ -53,10 +53,24 @@ impl Faults {
         })
     }
 
+    /// Returns the fault that makes the registries on the internet unreachable, if any.
+    pub(crate) fn registry_outage(&self) -> Option<&ActiveFault> {
+        self.active().find(|fault| matches!(fault.target, Target::Registries | Target::UpstreamDns))
+    }
+
     /// Returns the priority that a pod was given at its creation.
     pub(crate) fn priority_of(&self, model: &Model, pod: &Pod) -> i32 {
         let changed =
             self.priorities.iter().rfind(|(since, workload, _)| *workload == pod.deployment && *since < pod.created);
         changed.map_or_else(|| model.priority(pod.deployment.index()), |(.., priority)| *priority)
+    }
+}
+
+impl ActiveFault {
+    /// Returns the bound pods that the fault affects.
+    pub(crate) fn affected_pods(&self, cluster: &ClusterState) -> Vec<PodId> {
+        let all = (0..).map(PodId).zip(cluster.pods.iter());
+        let bound = all.filter(|(_, pod)| matches!(pod.object(), Object::Bound | Object::Terminating));
+        bound.filter(|(id, pod)| self.touches(pod, cluster.volumes.of(*id))).map(|(id, _)| id).collect()
     }
 }

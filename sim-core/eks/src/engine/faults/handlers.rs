@@ -22,7 +22,6 @@ pub(crate) mod stop_conditions;
 pub(crate) mod timeline;
 
 use crate::cause::Cause;
-use crate::engine::cluster::pod::Object;
 use crate::engine::event::steps::Part;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
@@ -175,7 +174,7 @@ impl World {
     fn revert_effect(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         let step = fault.step;
         match (&fault.target, &fault.effect) {
-            (Target::Zone(_), Stop | ShiftEndpoint | OutOfService) if self.is_still_in_force(fault) => {}
+            (Target::Zone(_), Stop | ShiftEndpoint | OutOfService) if self.faults.has_duplicate(fault) => {}
             (&Target::Zone(zone), Stop) => self.zone_regains_power(now, zone, cause, calendar),
             (&Target::Zone(zone), Partition) => self.zone_reached_again(now, zone, true, cause, calendar),
             (&Target::Zone(zone), PartitionFromZones) => self.zone_reached_again(now, zone, false, cause, calendar),
@@ -229,11 +228,6 @@ impl World {
         }
     }
 
-    /// Returns whether another active fault has the same target and effect as an ended one.
-    fn is_still_in_force(&self, ended: &ActiveFault) -> bool {
-        self.faults.find(ended.target.clone(), ended.effect.clone()).is_some()
-    }
-
     fn strike_part(&mut self, now: SimTime, part: Part, fault: &ActiveFault, calendar: &mut Calendar) {
         match (part, &fault.effect) {
             (Part::EtcdMember(member), _) => self.member_dies(now, member, fault.cause, calendar),
@@ -262,7 +256,7 @@ impl World {
         if matches!(fault.effect, Effect::FillDisk(_)) {
             fault.nodes.keys().for_each(|node| self.await_disk_look(now, *node, calendar));
         }
-        let pods = self.pods_touched_by(fault);
+        let pods = fault.affected_pods(&self.cluster);
         for &pod in &pods {
             self.change_pod(now, pod, |_| {});
             self.server_follows_fault(now, pod, fault.cause);
@@ -271,12 +265,6 @@ impl World {
             let hosts = pods.iter().filter_map(|pod| self.cluster.pods[pod.index()].node).collect();
             self.memory_use_changes(now, &hosts, calendar);
         }
-    }
-
-    fn pods_touched_by(&self, fault: &ActiveFault) -> Vec<PodId> {
-        let all = (0..).map(PodId).zip(self.cluster.pods.iter());
-        let bound = all.filter(|(_, pod)| matches!(pod.object(), Object::Bound | Object::Terminating));
-        bound.filter(|(id, pod)| fault.touches(pod, self.cluster.volumes.of(*id))).map(|(id, _)| id).collect()
     }
 
     /// Returns the active faults on a pod, its volume, or the resources of its node.

@@ -198,7 +198,12 @@ impl Faults {
         self.on(target).find(|fault| fault.effect == effect)
     }
 
-    /// The sum of the delays of a target.
+    /// Returns whether another active fault has the same target and effect as an ended one.
+    pub fn has_duplicate(&self, ended: &ActiveFault) -> bool {
+        self.find(ended.target.clone(), ended.effect.clone()).is_some()
+    }
+
+    /// Returns the sum of the delays of a target.
     pub fn delay(&self, target: Target) -> SimDuration {
         self.on(target).filter_map(|fault| if let Effect::Delay(by) = fault.effect { Some(by) } else { None }).sum()
     }

@@ -174,8 +174,9 @@ impl Bill {
         self.pulled_mib = [0; 2];
         let Bill { control_plane, offerings, zones, claimed_gib, gateways, behind_nat, .. } = self;
         let prices = control_plane.iter_mut().map(|part| &mut part.meter);
-        let instances =
-            offerings.iter_mut().flat_map(|of| [&mut of.rented, &mut of.public, &mut of.milli_cpu, &mut of.memory_mib]);
+        let instances = offerings
+            .iter_mut()
+            .flat_map(|each| [&mut each.rented, &mut each.public, &mut each.milli_cpu, &mut each.memory_mib]);
         for meter in prices.chain(instances).chain(zones).chain([claimed_gib, gateways]).chain(behind_nat) {
             *meter = meter.counted_anew(now);
         }

@@ -2,10 +2,10 @@
 
 pub(crate) mod api_failures;
 pub(crate) mod bill;
-pub(crate) mod cpu;
-pub(crate) mod last_pod;
+
 pub(crate) mod open_waits;
 pub(crate) mod pod_waits;
 pub(crate) mod servers;
-pub(crate) mod service_outages;
+
+pub(crate) mod results;
 pub(crate) mod usage;

@@ -2,6 +2,9 @@
 //!
 //! A wait passes from a deleted pod to the next pod that its workload creates. In between it is a vacancy.
 
+use crate::cause::TimelineEventId;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::{Containers, Object};
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::objects::wait_resolution::{BINDING, SHORTEST_STEP};
 use crate::plan::{Plan, ZoneId};
@@ -321,4 +324,30 @@ fn insert_node_launch(wait: &mut PodWait, launched: SimTime, opened: SimTime) {
     let begins = launched.max(since);
     wait.steps.retain(|step| step.at < begins || step.phase != WaitPhase::Unschedulable);
     wait.steps.push(WaitStep::new(begins, WaitPhase::NodeLaunch, None));
+}
+
+/// Reports that a pod starts pulling images or starting its main container. Its state does not distinguish the two.
+pub(crate) fn observe_start(cluster: &mut ClusterState, now: SimTime, pod: PodId, phase: WaitPhase) {
+    let state = &cluster.pods[pod.index()];
+    let is_starting = state.is_active() && state.containers() == Containers::Starting;
+    if is_starting && cluster.pod_waits.follows(state.deployment) {
+        let waiting = waiting_pod(cluster, pod, phase);
+        cluster.pod_waits.on_start(now, &waiting);
+    }
+}
+
+pub(crate) fn waiting_pod(cluster: &ClusterState, id: PodId, phase: WaitPhase) -> WaitingPod {
+    let state = &cluster.pods[id.index()];
+    let node = state.node.filter(|_| state.object() != Object::Pending);
+    let host = node.map(|node| &cluster.nodes[node.index()]);
+    WaitingPod {
+        id,
+        workload: state.deployment,
+        phase,
+        node: node.zip(host.map(|host| host.zone)),
+        node_launched: host.and_then(|host| host.launched),
+        volume_zone: cluster.volumes.zone_of(id),
+        event: state.story.max(host.and_then(|host| host.story)).map(TimelineEventId::index),
+        held_up_by: state.way.kept_by.map(TimelineEventId::index),
+    }
 }

@@ -1,6 +1,9 @@
 //! The state of each Service's pods over time, and the context of its failed and delayed requests.
 
 use crate::cause::{Cause, TimelineEventId};
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::{Containers, Object};
+use crate::ids::{NodeId, PodId};
 use crate::record::{BusyWindow, FailureEpisode, FlowRecord, PodExit, RunPhase, ServerLoad, ServerState};
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::{Caller, Counts, Failure, Flow};
@@ -148,4 +151,14 @@ pub(super) fn joined(episodes: &[FailureEpisode]) -> Option<FailureEpisode> {
     let largest = episodes.iter().max_by_key(|episode| episode.count)?;
     let count = episodes.iter().map(|episode| episode.count).sum();
     Some(FailureEpisode { count, first: episodes.first()?.first, last: episodes.last()?.last, ..largest.clone() })
+}
+
+/// Classifies the exit of a pod that no longer runs.
+pub(crate) fn pod_exit(cluster: &ClusterState, pod: PodId, node: NodeId) -> PodExit {
+    let state = &cluster.pods[pod.index()];
+    match (state.object(), state.containers()) {
+        _ if !cluster.nodes[node.index()].lives() => PodExit::NodeLost,
+        (_, Containers::Restarting) | (Object::Finished | Object::Bound, _) => PodExit::Killed,
+        _ => PodExit::Deleted,
+    }
 }

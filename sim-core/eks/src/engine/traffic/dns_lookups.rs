@@ -1,6 +1,7 @@
 //! The load that the DNS lookups of requests put on CoreDNS, and the backlog and staleness of each replica.
 
 use crate::ids::PodId;
+use crate::parameters::CorednsParameters;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 
@@ -23,6 +24,14 @@ pub(crate) struct DnsReplica {
     pub backlog: f64,
     /// The time at which the replica lost its watch on the API server.
     pub cut_off: Option<SimTime>,
+}
+
+impl LookUps {
+    /// Returns the queries per second that reach CoreDNS for new connections, excluding retries.
+    pub fn queries_per_second(&self, coredns: &CorednsParameters) -> f64 {
+        let queries = (1 + coredns.call_search_queries) * (1 + u64::from(coredns.both_families));
+        self.per_second * queries as f64 * (1.0 - coredns.node_cache_hits)
+    }
 }
 
 impl DnsReplica {

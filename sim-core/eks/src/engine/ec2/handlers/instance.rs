@@ -175,8 +175,7 @@ impl World {
 
     /// Handles a node status update that the API server has stored.
     pub(crate) fn node_reports(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.memory_is_told(now, node, calendar);
-        self.disk_is_told(now, node, calendar);
+        self.sync_pressure_taints(now, node, calendar);
         let state = &mut self.cluster.nodes[node.index()];
         let (Some(previous), Some(current)) = (state.reports(), state.ready()) else { return };
         if previous == current {

@@ -1,4 +1,4 @@
-//! Calls to AWS that fail now and then, and quotas that refuse launches. Each caller retries as it does after any failure.
+//! Intermittent AWS API errors and quotas that reject launches. Each caller retries as after any other failure.
 
 use crate::cause::Cause;
 use crate::engine::faults::state::ActiveFault;
@@ -10,7 +10,7 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const ERROR: Purpose = Purpose::new("disturbance/aws-error");
 
-/// What AWS is called for.
+/// The purpose of an AWS API call.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum AwsCall {
     Launch,
@@ -29,7 +29,7 @@ impl AwsCall {
         }
     }
 
-    /// The kind of the fact that it has failed, and its purpose in words.
+    /// Returns the event kind of a failure, and a description of the call.
     fn told(self) -> (EventKind, &'static str) {
         match self {
             Self::Launch => (EventKind::AwsNoInstance, "launch an instance"),
@@ -42,11 +42,11 @@ impl AwsCall {
 }
 
 impl World {
-    /// Draws whether a call fails, and returns the fact if so. `caller` tells the calls of one instant apart.
+    /// Draws whether a call fails, and if so returns the timeline event. `caller` distinguishes simultaneous calls.
     pub(crate) fn aws_call_fails(&mut self, now: SimTime, call: AwsCall, caller: u64) -> Option<Cause> {
         let mut draw = None;
         let fails = |fault: &&ActiveFault| match (&fault.target, &fault.effect) {
-            // Callers find out about a complete outage before they call: see `outage_of`.
+            // Callers detect a complete outage before they call: see `outage_of`.
             (Target::AwsApi(service), &Effect::Errors(share @ ..1.0)) if call.needs().contains(service) => {
                 draw.get_or_insert_with(|| self.key.draw(ERROR, caller, now.as_nanos())).chance(share)
             }
@@ -58,20 +58,15 @@ impl World {
         Some(self.metrics.timeline.record(now, Weight::Step, cause, kind, call as u64, text))
     }
 
-    /// Why EBS moves no volume of a zone, if it does not: it is stuck, or the CSI driver's calls to EC2 fail.
+    /// Returns the cause if EBS operations in a zone are stuck, or the CSI driver's EC2 calls fail.
     pub(crate) fn volumes_are_stuck(&self, zone: Option<ZoneId>) -> Option<Cause> {
         let stuck = |zone| self.faults.find(Target::Ebs(zone), Effect::Stop);
         stuck(None).or(stuck(zone)).or(self.network_view().outage_of(AwsService::Ec2)).map(|fault| fault.cause)
     }
 
-    /// What faults add to each operation of EBS on a volume of a zone.
+    /// Returns the delay that faults add to each EBS operation in a zone.
     pub(crate) fn ebs_delay(&self, zone: Option<ZoneId>) -> SimDuration {
         let in_zone = zone.map_or(SimDuration::ZERO, |zone| self.faults.delay(Target::Ebs(Some(zone))));
         self.faults.delay(Target::Ebs(None)) + in_zone
-    }
-
-    /// The fault that keeps every node from the registries on the internet.
-    pub(crate) fn outage_of_registries(&self) -> Option<&ActiveFault> {
-        self.faults.active().find(|fault| matches!(fault.target, Target::Registries | Target::UpstreamDns))
     }
 }

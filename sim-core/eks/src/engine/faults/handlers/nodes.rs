@@ -83,10 +83,10 @@ impl World {
     pub(crate) fn bootstrap_fails(&mut self, now: SimTime, node: NodeId, stage: Arrival) -> bool {
         let state = &self.cluster.nodes[node.index()];
         let failure_of = |fault: &ActiveFault| match (&fault.effect, &stage) {
-            (Effect::NeverJoin, Arrival::Registered) if self.is_drawn(node, fault) => {
+            (Effect::NeverJoin, Arrival::Registered) if self.selector().is_drawn(node, fault) => {
                 Some((fault.cause, EventKind::NodeNeverJoins, "instance boots but never joins the cluster"))
             }
-            (Effect::NeverInitialise, Arrival::Initialised) if self.is_drawn(node, fault) => Some((
+            (Effect::NeverInitialise, Arrival::Initialised) if self.selector().is_drawn(node, fault) => Some((
                 fault.cause,
                 EventKind::NodeNeverInitialises,
                 "node joins but stays NotReady: its network plugin never becomes ready",
@@ -107,7 +107,7 @@ impl World {
         let refuses = |fault: &&ActiveFault| match (&fault.target, &fault.effect, caller) {
             (_, Effect::RevokeCredentials { within }, Caller::Kubelet(node)) => {
                 let left = within.scaled(self.key.draw(EXPIRY, u64::from(node.0), u64::from(fault.step)).uniform());
-                self.is_drawn(node, fault) && now >= fault.since + left
+                self.selector().is_drawn(node, fault) && now >= fault.since + left
             }
             (&Target::Client(client), Effect::RevokeCredentials { .. }, Caller::External(_)) => {
                 !self.etcd.is_runaway(caller) && self.kind_of(caller) == Some(client)

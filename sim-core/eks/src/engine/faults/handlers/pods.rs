@@ -11,8 +11,13 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
+    /// Returns whether a pod is blocked on the I/O of its volume.
+    pub(crate) fn hangs(&self, pod: PodId) -> bool {
+        self.faults_on(pod).any(|fault| fault.effect == Effect::StallDisk)
+    }
+
     pub(super) fn strike_pods(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
-        for pod in self.pods_touched_by(fault) {
+        for pod in fault.affected_pods(&self.cluster) {
             let state = &mut self.cluster.pods[pod.index()];
             if state.containers() != Containers::Running {
                 continue; // the fault applies when its containers start
@@ -30,11 +35,6 @@ impl World {
                 _ => {}
             }
         }
-    }
-
-    /// Returns whether a pod is blocked on the I/O of its volume.
-    pub(crate) fn hangs(&self, pod: PodId) -> bool {
-        self.faults_on(pod).any(|fault| fault.effect == Effect::StallDisk)
     }
 
     /// Schedules another readiness probe for a starting container that is blocked on its volume or that the probe

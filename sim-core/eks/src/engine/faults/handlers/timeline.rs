@@ -2,27 +2,28 @@
 
 use crate::cause::Cause;
 use crate::engine::event::steps::Part;
+use crate::engine::faults::messages::{FaultMessages, Message};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::Effect::*;
-use crate::fault::{Effect, Launches, Target};
-use crate::plan::{NodeChoice, ZoneId};
-use crate::quantity::show_duration;
+use crate::fault::Target;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimDuration, SimTime};
-
-type Message = (EventKind, String);
+use sim_kernel::SimTime;
 
 impl World {
+    fn fault_messages(&self) -> FaultMessages<'_> {
+        FaultMessages { model: &self.model, faults: &self.faults, api: &self.api, etcd: &self.etcd }
+    }
+
     /// Records that a fault begins.
     pub(super) fn record_beginning(&mut self, now: SimTime, fault: &ActiveFault) -> Cause {
-        let message = self.beginning(fault)?;
+        let message = self.fault_messages().start_message(fault)?;
         self.record_fault_event(now, fault, None, message)
     }
 
     /// Records that a fault ends. It is no longer among the active ones.
     pub(super) fn record_end(&mut self, now: SimTime, fault: &ActiveFault) -> Cause {
-        let message = self.ending(fault)?;
+        let message = self.fault_messages().end_message(fault)?;
         let cause = match (&fault.target, &fault.effect) {
             (&Target::Zone(zone), Partition | PartitionFromZones | ImpairBorder { .. }) => {
                 self.faults.stories[zone.index()]
@@ -53,168 +54,4 @@ impl World {
             _ => self.metrics.timeline.record(now, Weight::Turn, cause, kind, u64::from(fault.step), || text),
         }
     }
-
-    /// Returns the start message, or `None` if applying the effect records the first event or no target was found.
-    fn beginning(&self, fault: &ActiveFault) -> Option<Message> {
-        let step = self.faults.step(fault.step);
-        Some(match (&fault.target, &fault.effect) {
-            (_, Reclaim) if fault.nodes.is_empty() => {
-                (EventKind::SpotNotice, "EC2 interrupts 0 of 0 Spot Instances".to_owned())
-            }
-            (_, Reclaim | Leak { .. } | ShiftEndpoint | ShiftCluster | OutOfService) => return None,
-            (Target::ApiServer(_) | Target::EtcdMembers(_), _) => self.beginning_in_control_plane(fault)?,
-            (&Target::Zone(zone), Stop) => (EventKind::ZoneDark, format!("zone {} loses power", self.zone_name(zone))),
-            (Target::Zone(_), Partition | PartitionFromZones) => (EventKind::ZoneCutOff, step.summary.clone()),
-            (&Target::Zone(zone), ImpairBorder { latency, loss }) => {
-                let (name, latency) =
-                    (self.zone_name(zone), show_duration(SimDuration::from_secs_f64(latency.median())));
-                let text = format!(
-                    "the network in zone {name} is degraded: {latency} of added one-way latency, {:.1} % packet loss",
-                    loss * 100.0
-                );
-                (EventKind::ZoneImpaired, text)
-            }
-            (Target::EtcdDatabase, _) => (EventKind::EtcdFill, step.description.clone()),
-            (Target::Sts, effect) => {
-                let what = if matches!(effect, Delay(_)) { "STS responds slowly" } else { &step.summary };
-                let text =
-                    format!("{what}: API servers can authenticate IAM principals only while their tokens are cached");
-                (EventKind::StsTrouble, text)
-            }
-            (Target::Webhook(_), Stop | Errors(_)) => (EventKind::WebhookDown, step.summary.clone()),
-            (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
-                (EventKind::VpcChange, step.description.clone())
-            }
-            (Target::Launches(launches), Stop) => (EventKind::CapacityShort, self.shortage(launches)),
-            (Target::Nodes(choice), Stop) if is_share_of_a_zone(choice) => (EventKind::NodeLoss, step.summary.clone()),
-            (_, Taint(_)) => (EventKind::TaintSet, step.summary.clone()),
-            _ if is_of_traffic(fault) => (EventKind::TrafficFault, step.summary.clone()),
-            _ => (EventKind::FaultBegins, step.summary.clone()),
-        })
-    }
-
-    fn beginning_in_control_plane(&self, fault: &ActiveFault) -> Option<Message> {
-        let part = *fault.parts.first()?;
-        let name = self.zone_name(self.zone_of_part(part));
-        let leads = self.etcd.raft.leader().map(Part::EtcdMember) == Some(part);
-        let role = if leads { "leader" } else { "follower" };
-        Some(match (part, &fault.effect) {
-            (Part::ApiServer(_), Stop) => (EventKind::ServerLost, format!("API server in {name} stops responding")),
-            (Part::ApiServer(_), Terminate { .. }) => {
-                (EventKind::ServerTerminated, format!("API server instance in {name} is terminated"))
-            }
-            (_, Partition) if fault.parts.len() > 1 => {
-                (EventKind::EtcdCut, "etcd members are partitioned from each other".to_owned())
-            }
-            (_, Partition) if leads => {
-                (EventKind::EtcdCut, format!("etcd leader in {name} is partitioned from the other members"))
-            }
-            (_, Partition) => {
-                (EventKind::EtcdCut, format!("etcd member in {name} is partitioned from the other members"))
-            }
-            (_, SlowFsync { .. }) => (EventKind::EtcdDisk, format!("etcd {role} in {name} has a slow disk")),
-            (_, StallDisk) => (EventKind::EtcdDisk, format!("etcd {role} in {name} has a stalled disk")),
-            _ => return None,
-        })
-    }
-
-    fn shortage(&self, launches: &Launches) -> String {
-        let what = if launches.only_spot { "Spot capacity" } else { "capacity" };
-        let instance_type = launches.instance_type.as_ref().map_or_else(String::new, |name| format!("{name} "));
-        let place = launches.zone.map_or_else(|| "all zones".to_owned(), |zone| self.zone_name(zone));
-        let groups = launches.group.map_or("all node groups", |id| &self.model.cluster.node_groups[id.index()].name);
-        format!("EC2 has insufficient {instance_type}{what} in {place} for {groups}")
-    }
-
-    /// Returns the end message, or `None` if reverting the effect records the consequences.
-    fn ending(&self, fault: &ActiveFault) -> Option<Message> {
-        let summary = &self.faults.step(fault.step).summary;
-        let (kind, recovered) = match (&fault.target, &fault.effect) {
-            (_, Reclaim | ShiftEndpoint | ShiftCluster | OutOfService) => return None,
-            (Target::ApiServer(_) | Target::EtcdMembers(_), Stop) | (Target::EtcdDatabase, _) => return None,
-            (&Target::Zone(zone), Stop) => {
-                (EventKind::ZoneLit, format!("power is restored in zone {}", self.zone_name(zone)))
-            }
-            (&Target::Zone(zone), Partition | PartitionFromZones) => {
-                (EventKind::ZoneReached, format!("zone {} is reachable again", self.zone_name(zone)))
-            }
-            (&Target::Zone(zone), ImpairBorder { .. }) => {
-                (EventKind::ZoneClear, format!("the network in zone {} is healthy again", self.zone_name(zone)))
-            }
-            (Target::EtcdMembers(_), Partition) => {
-                (EventKind::EtcdHealed, "the etcd network partition ends".to_owned())
-            }
-            (Target::EtcdMembers(_), _) => {
-                let name = self.zone_name(self.zone_of_part(*fault.parts.first()?));
-                (EventKind::EtcdDiskWell, format!("etcd member in {name} has a healthy disk again"))
-            }
-            (Target::Nodes(choice), Stop) if is_share_of_a_zone(choice) => {
-                (EventKind::NodeReturn, "the stopped nodes restart".to_owned())
-            }
-            (Target::Sts, _) => (EventKind::StsWell, "STS is healthy again".to_owned()),
-            (&Target::Webhook(webhook), Stop | Errors(_)) => {
-                (EventKind::WebhookWell, format!("webhook {} is healthy again", self.model.webhooks[webhook].name))
-            }
-            (Target::NatGateways(_), _) => (EventKind::VpcWell, "the NAT gateways are available again".to_owned()),
-            (&Target::Interfaces(zone), _) => (
-                EventKind::VpcWell,
-                format!("the EKS network interfaces in {} are reachable again", self.zone_name(zone)),
-            ),
-            (Target::VpcEndpoint(service), _) => {
-                (EventKind::VpcWell, format!("the VPC endpoint for {} is reachable again", service.name()))
-            }
-            (Target::Launches(_), Stop) => (EventKind::CapacityBack, "EC2 has capacity again".to_owned()),
-            (_, Taint(taint)) => return Some((EventKind::FaultEnds, format!("kubectl removes the taint {taint}"))),
-            _ if is_of_traffic(fault) => {
-                return Some((EventKind::TrafficFaultEnds, format!("fault ends: {summary}")));
-            }
-            _ => return Some((EventKind::FaultEnds, format!("fault ends: {summary}"))),
-        };
-        // These events report a recovery, so they are replaced while an overlapping fault is still active.
-        let outlasts = |other: &ActiveFault| other.until.is_none() || other.until > fault.until;
-        if self.faults.active().any(|other| outlasts(other) && overlap(fault, other)) {
-            return Some((
-                EventKind::FaultEnds,
-                format!("fault ends, but an overlapping fault is still active: {summary}"),
-            ));
-        }
-        Some((kind, recovered))
-    }
-
-    fn zone_of_part(&self, part: Part) -> ZoneId {
-        match part {
-            Part::ApiServer(server) => self.api.servers[server.index()].zone,
-            Part::EtcdMember(member) => self.etcd.zone_of(member),
-        }
-    }
-}
-
-/// Returns whether a fault affects only application requests.
-fn is_of_traffic(fault: &ActiveFault) -> bool {
-    matches!(
-        (&fault.target, &fault.effect),
-        (Target::LoadBalancerController | Target::HealthChecks, _) | (Target::Workload(_), Degrade { .. })
-    )
-}
-
-/// Returns whether `other` keeps the target of an ended fault from recovering.
-fn overlap(ended: &ActiveFault, other: &ActiveFault) -> bool {
-    let is_cut = |effect: &Effect| matches!(effect, Partition | PartitionFromZones);
-    let is_disk_fault = |effect: &Effect| matches!(effect, SlowFsync { .. } | StallDisk);
-    match (&ended.target, &other.target) {
-        (Target::NatGateways(_), Target::NatGateways(_)) => true,
-        (Target::Launches(_), Target::Launches(_)) => other.effect == Stop,
-        (Target::EtcdMembers(_), Target::EtcdMembers(_)) if is_cut(&ended.effect) => is_cut(&other.effect),
-        (Target::EtcdMembers(_), Target::EtcdMembers(_)) => is_disk_fault(&other.effect) && ended.parts == other.parts,
-        (target, other_target) if target != other_target => false,
-        (Target::Zone(_), _) if is_cut(&ended.effect) => is_cut(&other.effect),
-        (Target::Zone(_), _) => std::mem::discriminant(&ended.effect) == std::mem::discriminant(&other.effect),
-        (Target::Webhook(_), _) => !matches!(other.effect, Delay(_)),
-        _ => true,
-    }
-}
-
-/// Returns whether a choice is a fraction of one zone's nodes. Such stops keep their released event kinds.
-fn is_share_of_a_zone(choice: &NodeChoice) -> bool {
-    choice.zone.is_some() && choice.node_group.is_none() && choice.count.is_none()
 }

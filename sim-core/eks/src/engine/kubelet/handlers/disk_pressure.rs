@@ -53,7 +53,7 @@ impl World {
     }
 
     /// Adds or removes the disk-pressure taint to match the node status stored in the API.
-    pub(crate) fn disk_is_told(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn sync_disk_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         match self.faults.disks.get_mut(&node).and_then(Watch::tells) {
             Some(true) => self.cluster.placement.taint(node, disk_pressure()),
             Some(false) => self.taint_is_removed(now, node, &disk_pressure(), calendar),

@@ -152,6 +152,12 @@ impl World {
         calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::CompareStatus));
     }
 
+    /// Updates a node's pressure taints after its status has been stored in the API.
+    pub(crate) fn sync_pressure_taints(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.sync_memory_taint(now, node, calendar);
+        self.sync_disk_taint(now, node, calendar);
+    }
+
     /// Prefetches the table rows that a kubelet's next timer reads. In large clusters each row is a cache miss, and
     /// reading them for several kubelets at once overlaps the misses.
     pub(crate) fn kubelet_comes(&self, node: NodeId) {

@@ -141,7 +141,7 @@ impl World {
     fn way_to_registries(&self, node: NodeId) -> Result<Option<u8>, Refusal> {
         let ways = self.vpc.ways(self.origin_of(node).site);
         let is_open = ways.internet && self.network_view().has_egress(self.cluster.zone_of(node), ways.nat);
-        if is_open && self.outage_of_registries().is_none() { Ok(ways.nat) } else { Err(Refusal::NoInternet) }
+        if is_open && self.faults.registry_outage().is_none() { Ok(ways.nat) } else { Err(Refusal::NoInternet) }
     }
 
     /// Requests an image from the public registry. Checking the digest of a cached image does not count as a pull.
@@ -230,7 +230,7 @@ impl World {
     }
 
     fn note_refusal(&mut self, now: SimTime, pod: PodId, node: NodeId, refusal: Refusal) {
-        let outage = self.outage_of_registries().filter(|_| refusal == Refusal::NoInternet);
+        let outage = self.faults.registry_outage().filter(|_| refusal == Refusal::NoInternet);
         let cause = outage.map_or(self.cluster.pods[pod.index()].story, |outage| outage.cause);
         let parameters = &self.model.parameters.image;
         let (subject, text) = match refusal {

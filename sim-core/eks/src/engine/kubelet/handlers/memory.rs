@@ -265,7 +265,7 @@ impl World {
     /// Adds or removes the memory-pressure taint, which repels BestEffort pods, to match the node status stored in the
     /// API.
     #[inline]
-    pub(crate) fn memory_is_told(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+    pub(super) fn sync_memory_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.memory.is_watched {
             return;
         }

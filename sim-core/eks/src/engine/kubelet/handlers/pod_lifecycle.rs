@@ -12,6 +12,7 @@ use crate::engine::cluster::Watcher;
 use crate::engine::cluster::pod::{Containers, Object, Pod, PodChange};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::pod_waits::observe_start;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::record::{EventKind, WaitPhase, Weight};
@@ -131,7 +132,7 @@ impl World {
         self.start_needs_no_more(pod);
         let sandbox_time = self.kubelet_view().startup(pod).times().sandbox;
         let sandbox = (now + sandbox_time).max(self.node_has_cpu_for_start(now, node));
-        self.observe_start(now, pod, WaitPhase::ImagePull);
+        observe_start(&mut self.cluster, now, pod, WaitPhase::ImagePull);
         match self.kubelet_view().has_all_images(pod, node) {
             true => self.own_container_starts(sandbox, pod, calendar),
             false => calendar.schedule(sandbox, Event::Pod(pod, life, PodStep::NeedsImage)),
@@ -153,7 +154,7 @@ impl World {
 
     /// Starts a pod's main container at `from`.
     pub(crate) fn own_container_starts(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
-        self.observe_start(from, pod, WaitPhase::Starting);
+        observe_start(&mut self.cluster, from, pod, WaitPhase::Starting);
         let startup = self.kubelet_view().startup(pod);
         let times = startup.times();
         let state = &self.cluster.pods[pod.index()];

@@ -4,6 +4,7 @@ use crate::cause::{Cause, TimelineEventId};
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Containers, Object, Pod};
 use crate::engine::metrics::pod_waits::WaitingPod;
+use crate::engine::metrics::pod_waits::waiting_pod;
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
@@ -44,24 +45,14 @@ impl World {
             return;
         }
         if !state.is_active() {
-            let leaving = self.waiting_pod(pod, self.phase_of_vacancy(state));
+            let leaving = waiting_pod(&self.cluster, pod, self.phase_of_vacancy(state));
             self.cluster.pod_waits.on_leaving(now, &leaving);
         } else if does_its_work(state) {
             let (workload, held_up_by) = (state.deployment, state.way.kept_by.map(TimelineEventId::index));
             self.cluster.pod_waits.on_serving(now, pod, workload, held_up_by);
         } else {
-            let waiting = self.waiting_pod(pod, self.phase_of(pod));
+            let waiting = waiting_pod(&self.cluster, pod, self.phase_of(pod));
             self.cluster.pod_waits.on_waiting(now, &waiting);
-        }
-    }
-
-    /// Reports that a pod starts pulling images or starting its main container. Its state does not distinguish the two.
-    pub(crate) fn observe_start(&mut self, now: SimTime, pod: PodId, phase: WaitPhase) {
-        let state = &self.cluster.pods[pod.index()];
-        let is_starting = state.is_active() && state.containers() == Containers::Starting;
-        if is_starting && self.cluster.pod_waits.follows(state.deployment) {
-            let waiting = self.waiting_pod(pod, phase);
-            self.cluster.pod_waits.on_start(now, &waiting);
         }
     }
 
@@ -71,7 +62,7 @@ impl World {
         if !self.cluster.pod_waits.follows(state.deployment) {
             return;
         }
-        let (key, waiting) = (PodKey::of(state), self.waiting_pod(pod, WaitPhase::Unschedulable));
+        let (key, waiting) = (PodKey::of(state), waiting_pod(&self.cluster, pod, WaitPhase::Unschedulable));
         let recent = self.cluster.pod_waits.recent_rejection(now, &waiting, REJECTION_AGE).cloned();
         let mut failure = recent.unwrap_or_else(|| {
             let (filter, rejects_empty_nodes) = self.cluster.placement.deciding_filter(key, waiting.volume_zone);
@@ -118,25 +109,9 @@ impl World {
 
     /// Returns the scheduler's latest message for an unschedulable pod's workload and volume zone.
     pub(crate) fn latest_rejection(&self, now: SimTime, id: PodId) -> Option<&str> {
-        let pod = self.waiting_pod(id, WaitPhase::Unschedulable);
+        let pod = waiting_pod(&self.cluster, id, WaitPhase::Unschedulable);
         let collector = Some(&self.cluster.pod_waits).filter(|collector| collector.follows(pod.workload))?;
         Some(&collector.recent_rejection(now, &pod, self.model.end().since_start())?.message)
-    }
-
-    fn waiting_pod(&self, id: PodId, phase: WaitPhase) -> WaitingPod {
-        let state = &self.cluster.pods[id.index()];
-        let node = state.node.filter(|_| state.object() != Object::Pending);
-        let host = node.map(|node| &self.cluster.nodes[node.index()]);
-        WaitingPod {
-            id,
-            workload: state.deployment,
-            phase,
-            node: node.zip(host.map(|host| host.zone)),
-            node_launched: host.and_then(|host| host.launched),
-            volume_zone: self.cluster.volumes.zone_of(id),
-            event: state.story.max(host.and_then(|host| host.story)).map(TimelineEventId::index),
-            held_up_by: state.way.kept_by.map(TimelineEventId::index),
-        }
     }
 
     fn phase_of_vacancy(&self, pod: &Pod) -> WaitPhase {

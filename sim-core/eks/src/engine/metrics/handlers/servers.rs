@@ -1,10 +1,9 @@
 //! Counts the pods of each Service that can take requests.
 
-use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::plan::traffic::TargetType;
-use crate::record::{PodExit, ServerState};
+use crate::record::ServerState;
 use sim_kernel::SimTime;
 use sim_traffic::{Endpoint, GroupId, Process};
 
@@ -47,15 +46,5 @@ impl World {
         let host = &self.cluster.nodes[node.index()];
         let is_partitioned = self.faults.touch_pods() && (self.is_isolated(node) || self.link_of(pod).loss >= 1.0);
         host.has_network() && !self.zones.is_isolated(host.zone) && !is_partitioned
-    }
-
-    /// Classifies the exit of a pod that no longer runs.
-    pub(crate) fn exit_of(&self, pod: PodId, node: NodeId) -> PodExit {
-        let state = &self.cluster.pods[pod.index()];
-        match (state.object(), state.containers()) {
-            _ if !self.cluster.nodes[node.index()].lives() => PodExit::NodeLost,
-            (_, Containers::Restarting) | (Object::Finished | Object::Bound, _) => PodExit::Killed,
-            _ => PodExit::Deleted,
-        }
     }
 }

@@ -1,8 +1,11 @@
 //! The values that telemetry would report for each workload: pods, requests, CPU usage and latency.
 
-use super::cpu::pods_by_workload;
+use crate::engine::metrics::cpu::pods_by_workload;
 use crate::engine::metrics::traffic::windows_of;
+use crate::engine::network::zones::Zones;
+use crate::engine::traffic::state::Serving;
 use crate::engine::world::World;
+use crate::model::Model;
 use crate::objects::LatencySummary;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
@@ -37,8 +40,8 @@ impl World {
     /// Returns the usage by full workload name. Workloads without CPU usage or requests have no entry.
     pub(crate) fn workload_usage(&mut self, now: SimTime) -> BTreeMap<String, WorkloadUsage> {
         let mut usage: BTreeMap<usize, WorkloadUsage> = BTreeMap::new();
-        for (workload, counts) in self.requests_by_workload(now) {
-            usage.insert(workload, self.usage_of_requests(&counts));
+        for (workload, counts) in requests_by_workload(&self.model, self.serving.as_deref_mut(), now) {
+            usage.insert(workload, usage_of_requests(&self.zones, &counts));
         }
         let seconds = now.saturating_since(SimTime::ZERO + self.model.warm_up).as_secs_f64();
         self.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
@@ -55,40 +58,40 @@ impl World {
         }
         usage.into_iter().map(|(workload, usage)| (self.model.workload_full_name(workload), usage)).collect()
     }
+}
 
-    /// Returns the requests to the Services that select each workload. Each workload of a shared Service gets all of
-    /// them.
-    fn requests_by_workload(&mut self, now: SimTime) -> BTreeMap<usize, Counts> {
-        let mut by_workload: BTreeMap<usize, Counts> = BTreeMap::new();
-        let Some(serving) = self.serving.as_deref_mut() else { return by_workload };
-        let first = windows_of(&self.model, SimTime::ZERO + self.model.warm_up, now).start;
-        for flow in serving.stream.drained_flows(now) {
-            let counts: Counts = flow.windows.iter().skip(first).sum();
-            // A dependency has no workload.
-            let members = serving.backends.get(flow.service.index()).into_iter().flatten();
-            for server in members.filter_map(|member| self.model.traffic.servers.get(*member)) {
-                by_workload.entry(server.deployment).or_default().merge(&counts);
-            }
+/// Returns the requests to the Services that select each workload. Each workload of a shared Service gets all of
+/// them.
+fn requests_by_workload(model: &Model, serving: Option<&mut Serving>, now: SimTime) -> BTreeMap<usize, Counts> {
+    let mut by_workload: BTreeMap<usize, Counts> = BTreeMap::new();
+    let Some(serving) = serving else { return by_workload };
+    let first = windows_of(model, SimTime::ZERO + model.warm_up, now).start;
+    for flow in serving.stream.drained_flows(now) {
+        let counts: Counts = flow.windows.iter().skip(first).sum();
+        // A dependency has no workload.
+        let members = serving.backends.get(flow.service.index()).into_iter().flatten();
+        for server in members.filter_map(|member| model.traffic.servers.get(*member)) {
+            by_workload.entry(server.deployment).or_default().merge(&counts);
         }
-        by_workload
     }
+    by_workload
+}
 
-    fn usage_of_requests(&self, counts: &Counts) -> WorkloadUsage {
-        let quantile = |share| counts.latencies.quantile(share).map(SimDuration::as_secs_f64);
-        let [in_zone, across] = [0, 1].map(|zone| 2.0 * self.zones.mean(ZoneId(0), ZoneId(zone)).as_secs_f64());
-        let crossing = counts.bytes_across_zones_balancer + counts.bytes_across_zones_cluster;
-        WorkloadUsage {
-            failed: counts.failed() as f64 / counts.sent.max(1) as f64,
-            latency: LatencySummary {
-                samples: Some(counts.answered()),
-                mean_s: counts.latencies.mean().map(SimDuration::as_secs_f64),
-                p50_s: quantile(0.5),
-                p95_s: quantile(0.95),
-                p99_s: quantile(0.99),
-            },
-            network_s: in_zone + (across - in_zone) * crossing as f64 / counts.bytes.max(1) as f64,
-            queued_s: counts.queued_us as f64 / 1e6 / counts.sent.max(1) as f64,
-            ..WorkloadUsage::default()
-        }
+fn usage_of_requests(zones: &Zones, counts: &Counts) -> WorkloadUsage {
+    let quantile = |share| counts.latencies.quantile(share).map(SimDuration::as_secs_f64);
+    let [in_zone, across] = [0, 1].map(|zone| 2.0 * zones.mean(ZoneId(0), ZoneId(zone)).as_secs_f64());
+    let crossing = counts.bytes_across_zones_balancer + counts.bytes_across_zones_cluster;
+    WorkloadUsage {
+        failed: counts.failed() as f64 / counts.sent.max(1) as f64,
+        latency: LatencySummary {
+            samples: Some(counts.answered()),
+            mean_s: counts.latencies.mean().map(SimDuration::as_secs_f64),
+            p50_s: quantile(0.5),
+            p95_s: quantile(0.95),
+            p99_s: quantile(0.99),
+        },
+        network_s: in_zone + (across - in_zone) * crossing as f64 / counts.bytes.max(1) as f64,
+        queued_s: counts.queued_us as f64 / 1e6 / counts.sent.max(1) as f64,
+        ..WorkloadUsage::default()
     }
 }

@@ -68,7 +68,10 @@ impl World {
         });
         let replicas: Vec<Replica> = replicas.collect();
         let (mut first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
-        first.queries += self.queries_of_traffic();
+        first.queries += self
+            .serving
+            .as_ref()
+            .map_or(0.0, |serving| serving.look_ups.queries_per_second(&self.model.parameters.coredns));
         let served = serve_repeated(first, &replicas, &dns_settings(parameters), attempts);
         (replicas, served.losing(self.link_to_dns().loss))
     }

@@ -15,13 +15,6 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Returns the queries per second that reach CoreDNS for new connections, excluding retries.
-    pub(crate) fn queries_of_traffic(&self) -> f64 {
-        let (Some(serving), coredns) = (&self.serving, &self.model.parameters.coredns) else { return 0.0 };
-        let queries = (1 + coredns.call_search_queries) * (1 + u64::from(coredns.both_families));
-        serving.look_ups.per_second * queries as f64 * (1.0 - coredns.node_cache_hits)
-    }
-
     pub(super) fn coredns_follows_traffic(&mut self, now: SimTime, calendar: &mut Calendar) {
         let plan = self.model.clone();
         let (coredns, period) = (&plan.parameters.coredns, plan.parameters.server.sync_period);

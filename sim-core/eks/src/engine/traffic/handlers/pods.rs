@@ -10,6 +10,7 @@ use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::event::steps::TrafficStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::pod_startup::PodStartup;
+use crate::engine::metrics::servers::pod_exit;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::traffic::state::{Gate, ServingPod};
 use crate::engine::world::World;
@@ -61,7 +62,7 @@ impl World {
         }
         let runs = (object, containers) == (Object::Bound, Containers::Running);
         if was_up && !runs {
-            let (exit, cause) = (self.exit_of(pod, node), self.why_pod_leaves(pod, node));
+            let (exit, cause) = (pod_exit(&self.cluster, pod, node), self.why_pod_leaves(pod, node));
             self.serving().stories[server] = cause;
             self.metrics.servers.add_exit(now, server, exit, cause);
         }

@@ -1,0 +1,140 @@
+//! Draws the nodes and pods that a fault acts on.
+//!
+//! A fault selects its fraction or count of the running candidates, and at least one. A reversible fault also selects
+//! candidates that are temporarily down, if it asks for all of them or for more than are running. Otherwise they would
+//! become healthy as soon as an earlier fault ends.
+
+use super::state::ActiveFault;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::Instance;
+use crate::engine::cluster::pod::{Containers, Object};
+use crate::fault::Effect::*;
+use crate::fault::Target;
+use crate::ids::{NodeId, PodId};
+use crate::model::Model;
+use crate::plan::{NodeChoice, PodChoice};
+use sim_kernel::{Purpose, RunKey};
+
+const SELECTION: Purpose = Purpose::new("disturbance/lot");
+const STOP_SELECTION: Purpose = Purpose::new("instance/stop");
+const SPOT_SELECTION: Purpose = Purpose::new("spot/reclaimed");
+
+/// The state of a candidate. Running candidates sort first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum State {
+    Running,
+    /// Stopped, crashed or starting.
+    Down,
+}
+
+/// A node or pod that matches a fault's target.
+pub(super) struct Candidate<Id> {
+    id: Id,
+    /// The key of the candidate's random draw.
+    entity: u64,
+    state: State,
+}
+
+/// The state from which a fault's nodes and pods are drawn.
+pub(super) struct Selector<'a> {
+    pub model: &'a Model,
+    pub key: RunKey,
+    pub cluster: &'a ClusterState,
+}
+
+impl Selector<'_> {
+    pub(super) fn draw_targets<Id>(
+        &self,
+        fault: &ActiveFault,
+        mut candidates: Vec<Candidate<Id>>,
+        share: f64,
+        count: Option<u32>,
+    ) -> Vec<Id> {
+        if !fault.effect.is_reversible() {
+            candidates.retain(|candidate| candidate.state == State::Running);
+        }
+        let running = candidates.iter().filter(|candidate| candidate.state == State::Running).count();
+        let target_count = match count {
+            Some(count) => count as usize,
+            None if share >= 1.0 => candidates.len(),
+            None if running == 0 => (candidates.len() as f64 * share).round() as usize,
+            None => (running as f64 * share).round() as usize,
+        };
+        // The three streams are equivalent. They keep their keys so that a seed selects the same nodes as in earlier
+        // releases.
+        let purpose = match (&fault.target, &fault.effect) {
+            (Target::Nodes(_), Stop) => STOP_SELECTION,
+            (_, Reclaim) => SPOT_SELECTION,
+            _ => SELECTION,
+        };
+        let ticket = |entity| self.key.draw(purpose, entity, u64::from(fault.step)).next_u64();
+        candidates.sort_by_cached_key(|candidate| (candidate.state, ticket(candidate.entity)));
+        candidates.truncate(target_count.max(usize::from(share > 0.0)));
+        candidates.into_iter().map(|candidate| candidate.id).collect()
+    }
+
+    pub(super) fn candidate_nodes(&self, fault: &ActiveFault, choice: NodeChoice) -> Vec<Candidate<NodeId>> {
+        let matching = (0..self.cluster.node_count()).map(NodeId).filter(|node| self.matches_choice(*node, choice));
+        let candidate =
+            |id: NodeId| Some(Candidate { id, entity: u64::from(id.0), state: self.node_state(id, fault)? });
+        matching.filter_map(candidate).collect()
+    }
+
+    fn matches_choice(&self, node: NodeId, choice: NodeChoice) -> bool {
+        let node = &self.cluster.nodes[node.index()];
+        choice.zone.is_none_or(|zone| zone == node.zone)
+            && choice.node_group.is_none_or(|group| group == node.group.index())
+    }
+
+    /// Returns `None` if the fault cannot act on the node.
+    fn node_state(&self, id: NodeId, fault: &ActiveFault) -> Option<State> {
+        let node = &self.cluster.nodes[id.index()];
+        if node.instance() == Instance::Terminated || node.is_shutting_down() {
+            return None;
+        }
+        if self.cluster.is_micro_vm(id) {
+            // Users have no access to Fargate hosts, but their hardware can fail. A micro-VM never restarts.
+            let is_stop = matches!((&fault.target, &fault.effect), (Target::Nodes(_), Stop));
+            return (is_stop && node.lives()).then_some(State::Running);
+        }
+        let runs = match (&fault.target, &fault.effect) {
+            // These two act through the APIs of EC2 and Kubernetes, whether the instance runs or not.
+            (_, Reclaim) => {
+                return (self.model.cluster.offering(node.offering).spot && !node.is_cordoned())
+                    .then_some(State::Running);
+            }
+            (_, Taint(_)) => return node.ready().map(|_| State::Running),
+            // A kubelet starts with its instance, so stopping one that is down changes nothing.
+            (Target::Kubelets(_), _) => return node.has_network().then_some(State::Running),
+            // An instance can stop before it has joined the cluster.
+            (_, Stop | Restart | Terminate { .. }) => node.lives() || node.instance() == Instance::Boots,
+            _ => node.has_network(),
+        };
+        let is_down = node.instance() == Instance::Dark || node.has_been_ready();
+        if runs { Some(State::Running) } else { is_down.then_some(State::Down) }
+    }
+
+    pub(super) fn candidate_pods(&self, choice: PodChoice) -> Vec<Candidate<PodId>> {
+        let mut candidates = Vec::new();
+        for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
+            let is_in_zone = choice.zone.is_none() || choice.zone == pod.node.map(|node| self.cluster.zone_of(node));
+            if pod.deployment.index() == choice.deployment
+                && is_in_zone
+                && pod.is_served()
+                && pod.object() == Object::Bound
+            {
+                let state = if pod.containers() == Containers::Running { State::Running } else { State::Down };
+                candidates.push(Candidate { id, entity: pod.entity(), state });
+            }
+        }
+        candidates
+    }
+
+    /// Returns whether a fault on [`Target::EachNode`] selects this node.
+    pub(super) fn is_drawn(&self, node: NodeId, fault: &ActiveFault) -> bool {
+        let Target::EachNode(choice) = fault.target else { return false };
+        !self.cluster.is_micro_vm(node)
+            && self.matches_choice(node, choice)
+            && self.key.draw(SELECTION, u64::from(node.0), u64::from(fault.step)).uniform() < choice.share
+    }
+}

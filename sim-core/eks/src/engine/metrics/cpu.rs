@@ -1,0 +1,173 @@
+//! The CPU usage of nodes and pods, as metrics and as details of the record.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::kubelet::cpu::Cpu;
+use crate::engine::kubelet::cpu::node::NodeCpu;
+use crate::engine::kubelet::cpu::usage::{PodUsage, WINDOW};
+use crate::engine::traffic::state::Serving;
+use crate::ids::{NodeId, WorkloadId};
+use crate::measures::measure;
+use crate::model::Model;
+use crate::record::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad};
+use sim_kernel::SimDuration;
+use sim_study::Measure;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum numbers of nodes, CPU users per node and pods per workload that the record lists.
+const NODES: usize = 20;
+const USERS: usize = 5;
+const PODS: usize = 10;
+
+/// Returns the CPU record and metrics, which are empty if nothing in the run uses CPU.
+pub(crate) fn cpu_results(
+    model: &Model,
+    cluster: &ClusterState,
+    cpu: Option<&Cpu>,
+    serving: Option<&Serving>,
+) -> (Option<CpuRecord>, Vec<Measure>) {
+    let Some(cpu) = cpu else { return (None, Vec::new()) };
+    let busy = cpu.nodes.iter().filter(|(_, node)| node.usage.all.work > 0.0 || node.usage.all.bytes > 0.0);
+    let mut nodes: Vec<NodeLoad> = busy.map(|(id, node)| node_load(model, cluster, *id, node)).collect();
+    nodes.sort_by(|one, other| {
+        let longer = |node: &NodeLoad| node.was_saturated().then_some(node.saturated);
+        longer(other).cmp(&longer(one)).then(other.peak_utilization.total_cmp(&one.peak_utilization))
+    });
+    let pods = pods_by_workload(cpu);
+    let mut workloads: Vec<WorkloadLoad> = pods.iter().map(|(id, pods)| workload_load(model, cpu, *id, pods)).collect();
+    workloads.sort_by(|one, other| other.cpu_seconds.total_cmp(&one.cpu_seconds));
+    let mut measures = cluster_measures(&nodes, &workloads);
+    let members = serving.map_or(&[][..], |serving| &serving.backends);
+    for (index, server) in model.traffic.addressed_servers() {
+        let workloads = members[index].iter().map(|member| model.traffic.servers[*member].deployment);
+        let backends = workloads.filter_map(|workload| pods.get(&WorkloadId(workload as u32))).flatten();
+        measures.push(measure(format!("service.{}.busiest_pod", server.name), busiest_share(backends)));
+    }
+    let busy_nodes = nodes.len() as u32;
+    let saturated_nodes = nodes.iter().filter(|node| node.was_saturated()).count() as u32;
+    keep_notable(&mut nodes, &workloads);
+    (Some(CpuRecord { nodes, busy_nodes, saturated_nodes, workloads }), measures)
+}
+
+fn node_load(model: &Model, cluster: &ClusterState, id: NodeId, node: &NodeCpu) -> NodeLoad {
+    let (usage, machine, state) = (&node.usage, &node.machine, &cluster.nodes[id.index()]);
+    let was_saturated = usage.longest_saturation >= WINDOW;
+    let seconds = if was_saturated { usage.saturated } else { usage.all.seconds };
+    let user = |(workload, work): (&Option<WorkloadId>, &[f64; 2])| CpuUser {
+        workload: workload.map(|workload| model.workload_name(workload.index()).to_owned()),
+        milli_cpu: work[usize::from(was_saturated)] / seconds,
+    };
+    let mut users: Vec<CpuUser> = usage.users.iter().map(user).filter(|user| user.milli_cpu > 0.0).collect();
+    users.sort_by(|one, other| other.milli_cpu.total_cmp(&one.milli_cpu));
+    users.truncate(USERS);
+    // A node that the run launches or loses is charged for its part of the run.
+    let counted = model.end().saturating_since(sim_kernel::SimTime::ZERO + model.warm_up).as_secs_f64();
+    let month_hours = model.parameters.cost.month.as_secs_f64() / 3600.0;
+    let surplus_usd = machine.credits.as_ref().filter(|credits| credits.is_unlimited).map_or(0.0, |credits| {
+        let above = (usage.all.work - credits.baseline * usage.all.seconds).max(0.0);
+        above / 1000.0 / counted.max(usage.all.seconds) * month_hours * credits.surplus_price
+    });
+    let (peak_utilization, peak_mbps) = usage.peaks();
+    NodeLoad {
+        number: id.0,
+        instance_type: (!machine.is_fargate).then(|| model.cluster.offering(state.offering).instance_type.clone()),
+        zone: model.cluster.zones[state.zone.index()].name.clone(),
+        milli_cpu: machine.cores as u64,
+        utilization: usage.all.utilization(),
+        peak_utilization,
+        saturated: SimDuration::from_secs_f64(usage.saturated),
+        longest_saturation: SimDuration::from_secs_f64(usage.longest_saturation),
+        first_saturated: usage.first_saturated,
+        users,
+        baseline_milli: machine.credits.as_ref().map(|credits| credits.baseline.round() as u64),
+        out_of_credits: SimDuration::from_secs_f64(usage.out_of_credits),
+        surplus_usd,
+        peak_mbps,
+        baseline_mbps: machine.network_mbps,
+    }
+}
+
+fn workload_load(model: &Model, cpu: &Cpu, workload: WorkloadId, pods: &[PodUsage]) -> WorkloadLoad {
+    let mut sum = PodUsage::new(workload, 0, NodeId(0));
+    let mut delays: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
+    for pod in pods {
+        sum.add(pod);
+        let on_fargate = cpu.nodes.get(&pod.node).is_some_and(|node| node.machine.is_fargate);
+        // The size of a Fargate pod is enforced as a limit.
+        let (waited, starved) = delays.entry(pod.node).or_default();
+        *waited += pod.node_wait + if on_fargate { pod.limit_wait } else { 0.0 };
+        *starved += pod.starved;
+    }
+    let worst = delays.into_iter().filter(|(_, delay)| *delay > (0.0, 0.0));
+    let worst = worst.max_by(|(_, one), (_, other)| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
+    let mut busiest: Vec<&PodUsage> = pods.iter().collect();
+    busiest.sort_by(|one, other| other.requests.cmp(&one.requests).then(other.work.total_cmp(&one.work)));
+    let pod_load = |pod: &PodUsage| PodLoad {
+        number: pod.number,
+        node: pod.node.0,
+        milli_cpu: pod.work / pod.seconds,
+        requests_per_s: pod.requests as f64 / pod.seconds,
+    };
+    let is_idle = |pod: &&PodUsage| {
+        pod.seconds >= WINDOW && 10.0 * pod.requests as f64 / pod.seconds < sum.requests as f64 / sum.seconds
+    };
+    let profile = &cpu.profiles[workload.index()];
+    WorkloadLoad {
+        workload: model.workload_full_name(workload.index()),
+        request_milli: profile.request,
+        limit_milli: profile.limit,
+        cpu_seconds: sum.work / 1000.0,
+        milli_cpu: sum.work / sum.seconds,
+        requests_per_s: sum.requests as f64 / sum.seconds,
+        throttled: sum.throttled / sum.seconds,
+        starved: sum.starved / sum.seconds,
+        limit_wait_s: sum.limit_wait,
+        node_wait_s: sum.node_wait,
+        worst_node: worst.map(|(node, _)| node.0),
+        busiest_pod_share: busiest_share(pods.iter()),
+        pod_count: pods.len() as u32,
+        idle_pods: pods.iter().filter(is_idle).count() as u32,
+        start_delay_s: sum.start_delay,
+        pods: busiest.into_iter().take(PODS).map(pod_load).collect(),
+    }
+}
+
+/// Returns the totals of each pod that ran after the warm-up, by workload.
+pub(crate) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<WorkloadId, Vec<PodUsage>> {
+    let mut pods = cpu.ended.clone();
+    for tenant in cpu.tenants().filter(|tenant| tenant.usage.seconds > 0.0) {
+        pods.entry(tenant.entity).and_modify(|sum| sum.add(&tenant.usage)).or_insert(tenant.usage);
+    }
+    let mut workloads: BTreeMap<WorkloadId, Vec<PodUsage>> = BTreeMap::new();
+    pods.into_values().for_each(|pod| workloads.entry(pod.workload).or_default().push(pod));
+    workloads
+}
+
+fn busiest_share<'p>(pods: impl Iterator<Item = &'p PodUsage>) -> Option<f64> {
+    let (max, all) = pods.fold((0, 0), |(max, all), pod| (pod.requests.max(max), all + pod.requests));
+    (all > 0).then(|| max as f64 / all as f64)
+}
+
+fn cluster_measures(nodes: &[NodeLoad], workloads: &[WorkloadLoad]) -> Vec<Measure> {
+    let node_max = |value: fn(&NodeLoad) -> f64| Some(nodes.iter().map(value).fold(0.0, f64::max));
+    let workload_max = |value: fn(&WorkloadLoad) -> f64| Some(workloads.iter().map(value).fold(0.0, f64::max));
+    vec![
+        measure("cpu.node.mean", node_max(|node| node.utilization)),
+        measure("cpu.node.peak", node_max(|node| node.peak_utilization)),
+        measure("cpu.saturated", node_max(|node| node.saturated.as_secs_f64())),
+        measure("cpu.throttled", workload_max(|workload| workload.throttled)),
+        measure("cpu.starved", workload_max(|workload| workload.starved)),
+        measure("cpu.surplus_cost", Some(nodes.iter().fold(0.0, |sum, node| sum + node.surplus_usd))),
+        measure("network.node.peak", node_max(NodeLoad::network_utilization)),
+    ]
+}
+
+/// Keeps the busiest nodes, and those that a diagnosis or warning may name.
+fn keep_notable(nodes: &mut Vec<NodeLoad>, workloads: &[WorkloadLoad]) {
+    let highest = |value: fn(&NodeLoad) -> f64| {
+        nodes.iter().max_by(|one, other| value(one).total_cmp(&value(other))).map(|node| node.number)
+    };
+    let mut kept: BTreeSet<u32> = nodes.iter().take(NODES).map(|node| node.number).collect();
+    kept.extend(workloads.iter().filter_map(|workload| workload.worst_node));
+    kept.extend([highest(NodeLoad::network_utilization), highest(|node| node.surplus_usd)].into_iter().flatten());
+    nodes.retain(|node| kept.contains(&node.number));
+}

@@ -1,0 +1,62 @@
+//! The last pod that a recovery waited for, and its progress.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::Pod;
+use crate::engine::metrics::recovery::Wait;
+use crate::model::Model;
+use crate::record::{LastPod, told_workloads, workload_measures_of};
+use sim_kernel::SimTime;
+use std::collections::BTreeMap;
+
+/// Returns, by metric name, the pod that ended the longest wait. For an unfinished wait, it is the oldest waiting
+/// pod.
+pub(crate) fn last_pods(model: &Model, cluster: &ClusterState, end: SimTime) -> BTreeMap<String, LastPod> {
+    let overall = [("workload.recovery".to_owned(), Wait::Recovery), ("workload.growth".to_owned(), Wait::Growth)];
+    let per_workload = told_workloads(model).into_iter().map(|(index, name)| {
+        let [_, recovery, ..] = workload_measures_of(&name);
+        (recovery, Wait::RecoveryOf(index))
+    });
+    let last = |(measure, wait): (String, Wait)| {
+        let is_unfinished = cluster.probe.unfinished().contains(&measure);
+        let waiting = if is_unfinished { still_waiting(model, cluster, wait, end) } else { None };
+        Some((measure, waiting.or_else(|| cluster.last_pods.get(&wait).cloned())?))
+    };
+    overall.into_iter().chain(per_workload).filter_map(last).collect()
+}
+
+/// Returns the oldest pod that an unfinished wait still lacks.
+fn still_waiting(model: &Model, cluster: &ClusterState, wait: Wait, end: SimTime) -> Option<LastPod> {
+    let since = cluster.probe.longest_since(wait, end)?;
+    let is_included = |index: usize| !matches!(wait, Wait::RecoveryOf(workload) if workload != index);
+    let is_missing = |pod: &&Pod| {
+        is_included(pod.deployment.index()) && pod.is_served() && pod.is_active() && !pod.standing().serving
+    };
+    let missing = cluster.pods.iter().filter(is_missing).count() as u32;
+    let first = cluster.pods.iter().filter(is_missing).min_by_key(|pod| (pod.created, pod.entity()));
+    let none = || {
+        // No controller has created a replacement pod.
+        let mut workloads = cluster.deployments.iter().enumerate();
+        let (index, deployment) =
+            workloads.find(|(index, deployment)| is_included(*index) && deployment.serving < deployment.wanted())?;
+        Some(LastPod {
+            missing: deployment.wanted() - deployment.serving,
+            ..LastPod::of(model.workload_full_name(index), since)
+        })
+    };
+    first.map(|pod| LastPod { missing, ..pod_progress(model, pod, since) }).or_else(none)
+}
+
+/// Returns the progress of a pod that has been awaited from `since`.
+pub(crate) fn pod_progress(model: &Model, pod: &Pod, since: SimTime) -> LastPod {
+    let reached = |at: SimTime| (at > SimTime::ZERO).then_some(at);
+    LastPod {
+        created: Some(pod.created),
+        bound: reached(pod.way.bound),
+        starts: reached(pod.way.starts),
+        runs: reached(pod.way.runs),
+        images: pod.pulled,
+        story: pod.story.map(|event| event.index()),
+        kept_by: pod.way.kept_by.map(|event| event.index()),
+        ..LastPod::of(model.workload_full_name(pod.deployment.index()), since)
+    }
+}

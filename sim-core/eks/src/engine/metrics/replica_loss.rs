@@ -1,0 +1,44 @@
+//! Reports to the downtime metrics when a pod starts or stops serving, and why it stopped.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::Pod;
+use crate::engine::metrics::service_outages::Loss;
+use crate::ids::PodId;
+use crate::record::ReplicaLoss;
+use sim_kernel::SimTime;
+
+/// Updates the outages of a pod's services. Must be called after its Deployment has counted the change.
+pub(crate) fn on_serving_change(cluster: &mut ClusterState, now: SimTime, pod: PodId, serves: bool) {
+    let state = &cluster.pods[pod.index()];
+    let (workload, loss) = (state.deployment, if serves { None } else { loss_of(cluster, state, now) });
+    cluster.outages.update(now, workload, &cluster.deployments, loss);
+}
+
+fn loss_of(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Option<Loss> {
+    let (workload, id) = (pod.deployment, pod.node?);
+    let (node, deployment) = (&cluster.nodes[id.index()], &cluster.deployments[workload.index()]);
+    let is_updating = match cluster.stateful_index(workload) {
+        Some(index) => cluster.stateful_sets[index].updating_since().is_some(),
+        None => pod.revision < deployment.revision(),
+    };
+    let how = if !node.lives() {
+        ReplicaLoss::NodeDown
+    } else if pod.is_cut_off {
+        ReplicaLoss::ZoneCutOff
+    } else if pod.is_unresponsive {
+        ReplicaLoss::Unresponsive
+    } else if pod.is_active() {
+        if pod.standing().answers { ReplicaLoss::NotReady } else { ReplicaLoss::Crashed }
+    } else if is_updating && !pod.is_evicted && !node.takes_no_pods() {
+        ReplicaLoss::Replaced
+    } else {
+        ReplicaLoss::Deleted
+    };
+    let event = if how == ReplicaLoss::Replaced { deployment.story } else { pod.story.max(node.story) };
+    // A rolling update deletes the last old pod once a new one is Ready, which kube-proxies learn a moment later.
+    let is_successor = |other: &Pod| other.deployment == workload && other.is_ready() && other.standing().answers;
+    let has_successor = how == ReplicaLoss::Replaced
+        && deployment.serving == 0
+        && cluster.pods.iter().any(|other| is_successor(other) && other.is_active());
+    Some(Loss { workload, node: id, zone: node.zone, at, how, event: event.map(|event| event.index()), has_successor })
+}
