@@ -1,9 +1,9 @@
 //! Fault injection, and the schedule of faults and changes.
 //!
 //! The engine knows a fault only as a target, an effect and a duration, compiled from the model when a run starts. When
-//! a fault begins, its targets are selected, a timeline event is recorded and its effect is applied. While it is active,
-//! the affected components query `Faults`. Their state is always derived from all active faults, so faults may overlap,
-//! and ending one leaves the others in effect. At any one instant, faults end before others begin.
+//! a fault begins, its targets are selected, a timeline event is recorded and its effect is applied. While it is
+//! active, the affected components query `Faults`. Their state is always derived from all active faults, so faults may
+//! overlap, and ending one leaves the others in effect. At any one instant, faults end before others begin.
 //!
 //! A step that writes to the API is retried, as kubectl would be, while the API server rejects writes. Stop conditions
 //! cancel all reversible faults, like those of AWS Fault Injection Service. They do not restore destroyed resources.

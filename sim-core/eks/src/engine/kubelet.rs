@@ -16,7 +16,7 @@
 //! | `client` | the API client state: lease backoff and pending status updates |
 //! | `view` | read-only access to the pods, nodes and faults that decisions need |
 //! | `pod_startup`, `startup_probes` | the duration of a start, and the probes that can kill it |
-//! | `image_store`, `image_puller`, `registry` | the pull queue of a node, pull speed and backoff, registry rate limits |
+//! | `image_store`, `image_puller`, `registry` | pull queues, pull speed and backoff, registry rate limits |
 //! | `memory`, `node_memory` | usage, leaks, eviction and OOM kill ranking, restart backoff |
 //! | `cpu`, `load` | CPU sharing and accounting, and a workload's CPU demand |
 //!

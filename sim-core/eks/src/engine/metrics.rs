@@ -2,7 +2,8 @@
 //!
 //! Most totals count from the end of the warm-up, and time series use fixed windows from time zero. The peak demand on
 //! each control plane limit is measured on those windows, so neither ties nor skipped events move it. A wait that is
-//! still open at the end of a run marks its metric as unfinished. API and pod startup latency follow the Kubernetes SLOs.
+//! still open at the end of a run marks its metric as unfinished. API and pod startup latency follow the Kubernetes
+//! SLOs.
 //!
 //! | files | subject |
 //! | --- | --- |

@@ -1,9 +1,9 @@
 //! The cluster's side of application traffic. The requests themselves are simulated by `sim-traffic`.
 //!
 //! Requests are not calendar events. They form a stream that catches up whenever it is notified or queried. Changes of
-//! pods, endpoints, failed nodes and faults reach the stream immediately. A sync once a second sends the state of nodes,
-//! zones, CoreDNS and load balancer controllers, and reads back probe results, readiness gates and CPU usage. A run
-//! without traffic has no `Serving` state.
+//! pods, endpoints, failed nodes and faults reach the stream immediately. A sync once a second sends the state of
+//! nodes, zones, CoreDNS and load balancer controllers, and reads back probe results, readiness gates and CPU usage. A
+//! run without traffic has no `Serving` state.
 //!
 //! Modelled here: preStop hooks and SIGTERM, sidecar shutdown, the readiness gates and fail-open rules of the AWS Load
 //! Balancer Controller, AWS credentials at startup, and the DNS load of new connections. Routing, connections, health

@@ -1,7 +1,8 @@
-//! Nodes that are not Ready may only have lost the API server, so controllers do not empty a load balancer because of them.
+//! Nodes that are not Ready may only have lost the API server, so controllers do not empty a load balancer because of
+//! them.
 //!
-//! Sources: kubernetes-sigs/aws-load-balancer-controller, pkg/backend/endpoint_resolver.go (EndpointsFailOpen); for the cloud
-//! controller manager, kubernetes/enhancements KEP-3458.
+//! Sources: kubernetes-sigs/aws-load-balancer-controller, pkg/backend/endpoint_resolver.go (EndpointsFailOpen); for the
+//! cloud controller manager, kubernetes/enhancements KEP-3458.
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;

@@ -41,7 +41,7 @@ pub(crate) struct Serving {
     /// Whether the subnets are too full for load balancers to grow.
     pub lacks_addresses: bool,
     pub look_ups: LookUps,
-    /// When a server or a target last changed.
+    /// The time of the last change of a server or target.
     pub last_change: SimTime,
     /// By server: the cause of the last pod's exit.
     pub stories: Vec<Cause>,

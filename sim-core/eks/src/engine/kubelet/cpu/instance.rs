@@ -28,7 +28,8 @@ fn burstable(instance_type: &str) -> Option<(&str, Size)> {
     ["t2", "t3", "t3a", "t4g"].contains(&family).then_some((family, row))
 }
 
-/// The baseline bandwidth in Mbit/s. Except for T instances this is an estimate, from the slower general-purpose families.
+/// The baseline bandwidth in Mbit/s. Except for T instances this is an estimate, from the slower general-purpose
+/// families.
 pub fn baseline_mbps(instance_type: &str, vcpu: u64) -> u64 {
     match (burstable(instance_type), vcpu) {
         (Some((_, (.., mbps))), _) => mbps,

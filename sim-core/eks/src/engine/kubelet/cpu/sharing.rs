@@ -1,4 +1,4 @@
-//! How Linux divides CPU among cgroups: weighted max-min fairness at each level of their hierarchy.
+//! Linux CPU sharing among cgroups: weighted max-min fairness at each level of their hierarchy.
 //!
 //! Every function here is pure. A limit, or a number of threads, is a cap on a demand.
 

@@ -105,7 +105,8 @@ impl Tenant {
         profile.limit.map_or(100.0, |limit| (100.0 * limit as f64 / others).clamp(1.0, 100.0)).round() as u8
     }
 
-    /// The weights of requests, program and stress in the main container. Requests count as one thread, as in an event loop.
+    /// The weights of requests, program and stress in the main container. Requests count as one thread, as in an event
+    /// loop.
     pub fn threads(&self, profile: &Profile) -> [f64; 3] {
         [0.0, self.program_rate(profile), self.stress].map(|milli| (milli / 1000.0).ceil().max(1.0))
     }

@@ -1,4 +1,5 @@
-//! An ALB or a Classic Load Balancer grows by adding nodes, whose addresses come from subnets that it shares with the cluster.
+//! An ALB or a Classic Load Balancer grows by adding nodes, whose addresses come from subnets that it shares with the
+//! cluster.
 
 use crate::engine::world::World;
 use crate::record::{EventKind, Weight};
